@@ -11,7 +11,7 @@
 
 enum {
     LEVEL_FIRST = 1,
-    LEVEL_LATEST = 2, /* that this version knows */
+    LEVEL_LATEST = 3, /* that this version knows */
 };
 
 /*
