@@ -328,6 +328,7 @@ static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__Me
     }
     value_set_string(object, "name", reply->perimeter_name);
     value_set_number(object, "epoch", reply->epoch);
+    value_set_number(object, "era", reply->era);
     value_set_number(object, "manifest_version", reply->manifest_version);
     value_set_time(object, "manifest_not_after", reply->manifest_not_after_s);
     value_set_bool(object, "manifest_expired", reply->manifest_expired);
@@ -369,6 +370,7 @@ static const struct column status_columns[] = {
     {"PERIMETER", "perimeter", false},
     {"NAME", "name", false},
     {"EPOCH", "epoch", false},
+    {"ERA", "era", true},
     {"MANIFEST", "manifest_version", false},
     {"VALID UNTIL", "manifest_not_after", false},
     {"ENDORSED UNTIL", "endorsement_not_after", false},

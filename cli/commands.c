@@ -61,6 +61,14 @@ OPTIONS(ete_endorse_options) = {
     {"out", 0, "FILE", "where the endorsement goes (REQUEST.endorsement)"},
     OPTIONS_END,
 };
+OPTIONS(ete_recover_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"manifest", 0, "FILE", "the last manifest that was signed"},
+    {"era", 0, "NUMBER", "the era that begins (the one after the member's)"},
+    {"out", 0, "FILE", "where the order goes (REQUEST.order)"},
+    OPTIONS_END,
+};
 OPTIONS(ete_succeed_options) = {
     KEY_OPTION,
     ROOT_OPTION,
@@ -184,6 +192,11 @@ OPTIONS(request_options) = {
     {"out", 0, "FILE", "where the request goes (endorsement-request)"},
     OPTIONS_END,
 };
+OPTIONS(recover_options) = {
+    {"out", 0, "FILE", "where the request goes (recovery-request)"},
+    {"order", 0, "FILE", "carry out this order of the key holders"},
+    OPTIONS_END,
+};
 OPTIONS(node_get_options) = {
     {"save-evidence", 0, "DIR", "ask the node for fresh evidence, and keep it in a new folder"},
     OPTIONS_END,
@@ -277,6 +290,10 @@ const struct command commands[] = {
      "The member's quote is appraised under the signed manifest. A key never endorses two seeds\n"
      "for one epoch (KEY.ledger).",
      ete_endorse_options, ete_endorse},
+    {"ete", "recover", "REQUEST", 1, 1, "let one member go on alone, signed by one key",
+     "REQUEST comes from `cluster recover`, and holds for 3 days. Your signature says that the\n"
+     "other members are off, and accepts the loss of what this one has not heard of.",
+     ete_recover_options, ete_recover},
     {"ete", "succeed", "", 0, 0, "replace keys of the ETE, signed by one of those in force",
      "The first key holder says what changes; the others sign the same file. The perimeter's id\n"
      "stays.",
@@ -366,6 +383,11 @@ const struct command commands[] = {
      "that\n"
      "runs, at any time. It is tried by the manifest in force first, as the key holders will do.",
      request_options, cluster_request},
+    {"cluster", "recover", "", 0, 0, "go on from one member where a majority is lost for good",
+     "On that member's machine. Without --order it writes a request for `ete recover`, and\n"
+     "nothing changes. With it the member leads alone, nodes register anew, VMs go on where they\n"
+     "are found, and other members join as new ones do.",
+     recover_options, cluster_recover},
     {"cluster", "status", "", 0, 0, "show how one member sees the cluster",
      "The one that --addr names (on its own machine unix:/run/tccp/tcd.sock), also where nobody\n"
      "leads.",

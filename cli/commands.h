@@ -41,6 +41,7 @@ enum exit_code ete_init(struct cli *cli);
 enum exit_code ete_show(struct cli *cli);
 enum exit_code ete_sign(struct cli *cli);
 enum exit_code ete_endorse(struct cli *cli);
+enum exit_code ete_recover(struct cli *cli);
 enum exit_code ete_succeed(struct cli *cli);
 enum exit_code ete_new_key(struct cli *cli);
 
@@ -71,6 +72,7 @@ enum exit_code policy_download(struct cli *cli);
 /* The coordinator. */
 enum exit_code cluster_bootstrap(struct cli *cli);
 enum exit_code cluster_request(struct cli *cli);
+enum exit_code cluster_recover(struct cli *cli);
 enum exit_code cluster_members(struct cli *cli);
 enum exit_code cluster_status(struct cli *cli);
 enum exit_code cluster_step_down(struct cli *cli);

@@ -28,37 +28,6 @@ static const struct column columns[] = {
 /* Clocks of members may be a little behind this one. */
 enum { CLOCK_TOLERANCE_S = 300 };
 
-/* The manifest under which the member is appraised: signed by enough keys, of this perimeter. */
-static enum exit_code manifest_of(const struct cli *cli, const struct signing *signing,
-                                  struct manifest **ret_manifest)
-{
-    const char *path = option_value(cli, "manifest");
-    OWN(manifest_file) struct manifest_file file = {.manifest = NULL};
-    struct refusal refusal = {.code = REFUSAL_NONE};
-    char what[PATH_MAX + 16];
-    enum exit_code exit_code;
-    enum status status;
-
-    if (!path) {
-        return report_usage(cli, "--manifest is missing: the signed manifest of this epoch");
-    }
-    exit_code = manifest_file_load(cli, path, &file);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    (void)snprintf(what, sizeof what, "verify %s", path);
-    if (!file.document) {
-        return report(cli, EXIT_UNTRUSTED, "sign it first, with `tccpctl ete sign`",
-                      "cannot %s: it is a text without signatures", what);
-    }
-    status =
-        manifest_check(file.document,
-                       &(struct manifest_expectation){
-                           .root = &signing->files.root, .may_be_same = true, .now_s = now_s()},
-                       ret_manifest, &refusal);
-    return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
-}
-
 /* The first key holder fixes the validity; the others sign the same document. */
 static enum exit_code document_of(const struct cli *cli, const struct endorsement *requested,
                                   const char *out_path, struct bytes *ret_document)
@@ -174,7 +143,7 @@ enum exit_code ete_endorse(struct cli *cli)
         exit_code = signing_begin(cli, &signing);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = manifest_of(cli, &signing, &manifest);
+        exit_code = signing_manifest(cli, &signing, &manifest);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;

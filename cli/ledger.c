@@ -15,6 +15,7 @@ static const struct {
 } kinds[] = {
     [LEDGER_MANIFEST] = {"manifest", "sign this manifest", REFUSAL_VERSION_SIGNED},
     [LEDGER_ENDORSEMENT] = {"endorsement", "endorse this seed", REFUSAL_EPOCH_ENDORSED},
+    [LEDGER_RECOVERY] = {"recovery", "order this recovery", REFUSAL_ERA_BEGUN},
 };
 
 /* What the ledger says of this number: a line "KIND NUMBER HEX". */

@@ -48,6 +48,7 @@ cli_libcli_a_SOURCES = \
 	%D%/policy_review.c %D%/policy_review.h \
 	%D%/policy_try.c \
 	%D%/policy_store.c %D%/policy_store.h \
+	%D%/recover.c \
 	%D%/remember.c %D%/remember.h \
 	%D%/report.c \
 	%D%/session.c %D%/session.h \

@@ -272,7 +272,7 @@ static void on_failure(struct client *client, void *argument, enum status reason
         finish(session, report(session->cli, EXIT_FAILED, "look at the state before asking again",
                                "the connection was lost before the answer came: %s", detail));
     } else if (!session->sent && session->failures >= ROUNDS_MAX * session->address_count &&
-               !option_is_set(session->cli, "wait")) {
+               !session->waiting && !option_is_set(session->cli, "wait")) {
         finish(session,
                report(session->cli, EXIT_NOT_READY,
                       strncmp(client_address(client), "unix:", 5) == 0

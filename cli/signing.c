@@ -43,6 +43,36 @@ enum exit_code signing_begin(const struct cli *cli, struct signing *ret_signing)
     return EXIT_DONE;
 }
 
+enum exit_code signing_manifest(const struct cli *cli, const struct signing *signing,
+                                struct manifest **ret_manifest)
+{
+    const char *path = option_value(cli, "manifest");
+    OWN(manifest_file) struct manifest_file file = {.manifest = NULL};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    char what[PATH_MAX + 16];
+    enum exit_code exit_code;
+    enum status status;
+
+    if (!path) {
+        return report_usage(cli, "--manifest is missing: the signed manifest of this epoch");
+    }
+    exit_code = manifest_file_load(cli, path, &file);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    (void)snprintf(what, sizeof what, "verify %s", path);
+    if (!file.document) {
+        return report(cli, EXIT_UNTRUSTED, "sign it first, with `tccpctl ete sign`",
+                      "cannot %s: it is a text without signatures", what);
+    }
+    status =
+        manifest_check(file.document,
+                       &(struct manifest_expectation){
+                           .root = &signing->files.root, .may_be_same = true, .now_s = now_s()},
+                       ret_manifest, &refusal);
+    return status == STATUS_OK ? EXIT_DONE : report_either(cli, what, status, &refusal);
+}
+
 static bool has_signed(const Tccp__SignedDocument *document, const struct digest *key_id)
 {
     for (size_t i = 0; i < document->n_signatures; i++) {

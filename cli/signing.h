@@ -19,6 +19,10 @@ DEFINE_OWN_VALUE(signing, signing_free)
  * force. */
 enum exit_code signing_begin(const struct cli *cli, struct signing *ret_signing);
 
+/* Reads --manifest, under which a member is appraised: signed by enough keys, of this perimeter. */
+enum exit_code signing_manifest(const struct cli *cli, const struct signing *signing,
+                                struct manifest **ret_manifest);
+
 /* What is to be signed. */
 struct signing_job {
     enum document_kind kind;

@@ -1,9 +1,10 @@
 /*
  * Everything else that the ETE signs, as it comes from outside: bundles with their roots,
- * successions and endorsements, files of signed documents, endorsement requests, the file of what
+ * successions and endorsements, files of signed documents, members' requests, the file of what
  * was seen. The first byte chooses the parser.
  */
 #include "lib/perimeter/bundle.h"
+#include "lib/perimeter/recovery.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -34,10 +35,12 @@ static void document_try(struct view input)
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
     struct endorsement endorsement;
     struct perimeter_root root;
+    struct recovery recovery;
 
     (void)!signed_document_parse(input, &document, NULL);
     (void)!endorsement_parse(input, &endorsement, NULL);
     (void)!root_parse(input, &root, NULL);
+    (void)!recovery_parse(input, &recovery, NULL);
 }
 
 /* Under a manifest without members, which no document could be: parsing is what is tried here. */
@@ -45,8 +48,10 @@ static void request_try(struct view input)
 {
     struct manifest manifest = {.epoch = 1};
     struct endorsement_request request;
+    struct recovery recovery;
 
     (void)!endorsement_request_check(input, &manifest, &request, NULL);
+    (void)!recovery_request_check(input, &manifest, 0, &recovery, NULL);
 }
 
 static void memory_try(struct view input)

@@ -360,6 +360,7 @@ static void on_inventory(void *argument, const struct launcher_notice *notice,
     if (is_whole && notice->state != VM_KILLED && !table_find(&vms->table, &notice->vm)) {
         entry = entry_new(vms, &record);
         entry->is_adopted = true;
+        entry->grant_generation = notice->has_run ? notice->generation : 0;
         entry_adopt(entry, fds, notice->state);
         return;
     }

@@ -96,18 +96,33 @@ void vms_tell_running(struct vm_entry *entry)
     }
 }
 
+static Tccp__VmHistory history_of(const struct vm_entry *entry)
+{
+    Tccp__VmHistory history = TCCP__VM_HISTORY__INIT;
+
+    history.grant_generation = entry->grant_generation;
+    history.start_generation = entry->start_generation;
+    /* QEMU wants the keys again when it has given its disk up; a grant that waits is a later one.
+     */
+    history.handed_on =
+        entry->needs_keys && entry->grant_generation != 0 &&
+        (entry->grant.size == 0 || entry->grant_generation == entry->granted_generation);
+    return history;
+}
+
 void vms_send_inventory(struct vms *vms)
 {
     Tccp__VmInventory message = TCCP__VM_INVENTORY__INIT;
     Tccp__HostReport host = TCCP__HOST_REPORT__INIT;
     struct resources resources;
     Tccp__VmCopy *copies = calloc(vms->table.count + 1, sizeof *copies);
+    Tccp__VmHistory *histories = calloc(vms->table.count + 1, sizeof *histories);
     Tccp__VmCopy **list = calloc(vms->table.count + 1, sizeof(Tccp__VmCopy *));
     OWN(bytes) struct bytes bytes = {0};
     struct vm_entry *entry;
     size_t cursor = 0;
 
-    ASSERT(copies && list);
+    ASSERT(copies && histories && list);
     while ((entry = table_next(&vms->table, &cursor))) {
         Tccp__VmCopy *copy = &copies[message.n_copies];
 
@@ -115,6 +130,8 @@ void vms_send_inventory(struct vms *vms)
             tccp__vm_copy__init(copy);
             copy->vm = protobuf_data(digest_view(&entry->record.vm));
             copy->generation = entry->record.generation;
+            copy->history = &histories[message.n_copies];
+            *copy->history = history_of(entry);
             list[message.n_copies++] = copy;
         }
     }
@@ -130,5 +147,6 @@ void vms_send_inventory(struct vms *vms)
         vms_send(vms, TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, bytes_view(&bytes));
     }
     free(copies);
+    free(histories);
     free(list);
 }

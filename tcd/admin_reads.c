@@ -2,6 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
 #include "tcd/admin_members.h"
+#include "tcd/core/recovery.h"
 #include "tcd/levels.h"
 #include "tcd/refusals.h"
 #include "tcd/replica.h"
@@ -59,6 +60,7 @@ static void count_vms(const struct admin_session *session, const struct registry
         if (session->caller == CALLER_CUSTOMER && !digest_equal(&vm->customer, &session->key_id)) {
             continue;
         }
+        reply->vms_sought += recovery_doubts(registry, vm);
         switch (vm->state) {
         case VM_RUNNING:
             reply->vms_running++;
@@ -105,6 +107,8 @@ void admin_status(struct admin_call *call)
     }
     if (perimeter && perimeter->adopted) {
         reply.epoch = perimeter->epoch;
+        reply.era = perimeter->era;
+        reply.manifest_version_min = perimeter->manifest_version_min;
         reply.manifest_version = perimeter->manifest_version;
         reply.manifest_not_after_s = perimeter->not_after_s;
         reply.manifest_expired = perimeter->expired;

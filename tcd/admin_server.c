@@ -6,6 +6,7 @@
 #include "tcd/admin_call.h"
 #include "tcd/bootstrap.h"
 #include "tcd/proposals.h"
+#include "tcd/survivor.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -213,6 +214,8 @@ static const struct {
     {TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_BEGIN, admin_bootstrap_begin, false},
     {TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_COMPLETE, admin_bootstrap_complete, false},
     {TCCP__ADMIN_REQUEST__KIND_ENDORSEMENT_ASK, admin_endorsement_ask, false},
+    {TCCP__ADMIN_REQUEST__KIND_RECOVERY_ASK, admin_recovery_ask, false},
+    {TCCP__ADMIN_REQUEST__KIND_RECOVERY_ORDER, admin_recovery_order, false},
 };
 
 static void take_call(struct admin_call *call)

@@ -196,6 +196,11 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
                       "this version cannot tell which nodes have the hardened host profile: launch "
                       "without needs-host-profile where their root is trusted");
     }
+    if (vm_orders_has_unknown(call->session->tcd->vm_orders, &launch->vm)) {
+        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
+                      "a node holds it, frozen, from before the coordinator's recovery: an "
+                      "operator can delete it");
+    }
     command->kind = COMMAND_LAUNCH_AUTHORIZED;
     command->actor = call->session->key_id;
     command->session = id->session;

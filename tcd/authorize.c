@@ -58,6 +58,9 @@ static const struct {
     {TCCP__ADMIN_REQUEST__KIND_VMS_LIST, ENROLLED},
     {TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_BEGIN, LOCAL},
     {TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_COMPLETE, LOCAL},
+    /* Without a majority nobody can say who is an operator. */
+    {TCCP__ADMIN_REQUEST__KIND_RECOVERY_ASK, LOCAL},
+    {TCCP__ADMIN_REQUEST__KIND_RECOVERY_ORDER, LOCAL},
 };
 
 static const char *const names[CALLER_COUNT] = {

@@ -22,6 +22,7 @@
 #include "tcd/staged_verdicts.h"
 #include "tcd/state_keeper.h"
 #include "tcd/state_number.h"
+#include "tcd/survivor.h"
 #include "tcd/vm_orders.h"
 
 #include <errno.h>
@@ -187,6 +188,10 @@ static void on_tick(void *argument)
 {
     struct tcd *tcd = argument;
 
+    if (tcd->starts_again) {
+        lifecycle_stop(tcd);
+        return;
+    }
     timer_start(tcd->ticker, TICK_MS);
     notify_watchdog();
     state_keeper_tick(tcd->state_keeper, replica_term(tcd->replica), time_boot_ms());
@@ -199,6 +204,7 @@ static void on_tick(void *argument)
         references_follow(tcd);
     }
     leadership_tick(tcd, time_boot_ms());
+    survivor_tick(tcd);
     if (tcd_leads(tcd)) {
         membership_tick(tcd->membership);
         chores_tick(tcd, time_boot_ms());
@@ -279,13 +285,13 @@ static void on_fatal(void *argument, const char *reason, const char *detail)
 static enum status identify_member(void *argument, struct view certificate, uint64_t *ret_raft_id,
                                    struct refusal *ret_refusal)
 {
-    const struct tcd *tcd = argument;
+    struct tcd *tcd = argument;
     struct certificate content;
 
     TRY(credentials_identify(tcd->credentials, certificate, time_wall_s(), &content, ret_refusal));
     TRY(certificate_require_role(&content, ROLE_MEMBER, ret_refusal));
     *ret_raft_id = content.registration_id;
-    return STATUS_OK;
+    return survivor_check_peer(tcd, *ret_raft_id, ret_refusal);
 }
 
 /* Certificates carry the endorsement: with a new one, new certificates. */
@@ -329,7 +335,8 @@ static void on_in_force(void *argument, struct in_force *in_force)
         bundle_scope(in_force->bundle).epoch != authority_scope(tcd->authority)->epoch) {
         return; /* While the log is read at the start, or before the endorsement of a new epoch. */
     }
-    if (lifecycle_keep_member(tcd, in_force, tcd->raft_id) != STATUS_OK) {
+    if (!tcd->starts_again && tcd->phase != PHASE_STOPPING &&
+        lifecycle_keep_member(tcd, in_force, tcd->raft_id) != STATUS_OK) {
         log_event(LOG_ERROR, "member-file-not-written", "directory=%s",
                   tcd->config.state_directory);
     }
@@ -399,6 +406,9 @@ static enum status open_replica(struct tcd *tcd, const struct manifest_member *e
         if (status == STATUS_EXISTS) {
             status = STATUS_OK; /* A founding that was interrupted goes on. */
         }
+    }
+    if (status == STATUS_OK) {
+        status = survivor_prepare(tcd, error);
     }
     if (status == STATUS_OK) {
         status = replica_start(tcd->replica, error);
@@ -595,8 +605,11 @@ static enum status restart(struct tcd *tcd, const struct member_state *state,
     if (status == STATUS_OK) {
         status = log_check(tcd, error, &loss);
     }
+    if (state->is_superseded) {
+        loss = "the coordinator was recovered without this member";
+    }
+    founding_replace(tcd, in_force);
     if (loss) {
-        founding_replace(tcd, in_force);
         return join_again(tcd, in_force, loss, ret_refusal);
     }
     if (status != STATUS_OK) {
@@ -692,8 +705,6 @@ enum status lifecycle_start(struct tcd *tcd, struct refusal *ret_refusal)
 
 static void finish(struct tcd *tcd)
 {
-    void (*on_stopped)(struct tcd * tcd) = tcd->on_stopped;
-
     /* The workers' last jobs may speak of sessions, and sessions of the quoter. */
     worker_close(tcd->verifiers);
     daemon_end_within(TPM_PATIENCE_S);
@@ -724,7 +735,7 @@ static void finish(struct tcd *tcd)
     bytes_free(&tcd->founding_manifest);
     bytes_free(&tcd->founding_endorsement);
     bytes_free(&tcd->said);
-    on_stopped(tcd);
+    log_event(LOG_NOTICE, "stopped", "member=%s", tcd->config.member);
 }
 
 static void on_replica_closed(void *argument)
@@ -746,11 +757,26 @@ static void on_api_closed(void *argument)
     }
 }
 
-void lifecycle_stop(struct tcd *tcd, void (*on_stopped)(struct tcd *tcd))
+void lifecycle_stop(struct tcd *tcd)
 {
     tcd->phase = PHASE_STOPPING;
-    tcd->on_stopped = on_stopped;
+    signals_close(tcd->signals);
     timer_free(tcd->ticker);
     joining_stop(tcd);
     api_server_close(tcd->api_server, on_api_closed, tcd);
+}
+
+enum status lifecycle_start_again(struct tcd *tcd, uint64_t raft_id)
+{
+    OWN(member_state) struct member_state state = {0};
+
+    TRY(member_state_read(tcd->config.state_directory, &state));
+    state.raft_id = raft_id;
+    state.is_superseded = tcd->is_superseded;
+    TRY(member_state_write(tcd->config.state_directory, &state));
+    if (tcd->phase == PHASE_RUNNING) {
+        tcd->starts_again = true;
+        timer_start(tcd->ticker, 0);
+    }
+    return STATUS_OK;
 }

@@ -41,7 +41,10 @@ enum { LIFECYCLE_EXIT_HALTED = 2 };
  * doubt, not even a clean end, which would write. EXIT_FAILURE where it may be otherwise after the
  * next start: "disk", "log" and "join"; else LIFECYCLE_EXIT_HALTED. */
 _Noreturn void lifecycle_halt(const struct tcd *tcd, const char *reason, const char *detail);
-/* Ends everything in order; on_stopped is the last thing that happens. */
-void lifecycle_stop(struct tcd *tcd, void (*on_stopped)(struct tcd *tcd));
+/* Ends everything in order: the loop runs out. */
+void lifecycle_stop(struct tcd *tcd);
+/* Writes down this raft id and whether it is superseded, and stops in a moment; main() then starts
+ * it from what is on the disk. */
+WARN_UNUSED enum status lifecycle_start_again(struct tcd *tcd, uint64_t raft_id);
 
 #endif

@@ -60,12 +60,14 @@ tcd_libtcd_a_SOURCES = \
 	%D%/staged_verdicts.c %D%/staged_verdicts.h \
 	%D%/state_keeper.c %D%/state_keeper.h \
 	%D%/state_number.c %D%/state_number.h \
+	%D%/survivor.c %D%/survivor.h \
 	%D%/tcd.h \
 	%D%/vm_orders.c %D%/vm_orders.h %D%/vm_orders_internal.h \
 	%D%/vm_hosts.c \
 	%D%/vm_migrations.c \
 	%D%/vm_release.c \
 	%D%/vm_reports.c \
+	%D%/vm_search.c \
 	%D%/vm_unknown.c
 tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 

@@ -102,20 +102,14 @@ static int inspect(const struct arguments *arguments, const struct inspection_so
                                                                                    : fail(error);
 }
 
-static void on_stopped(struct tcd *tcd)
-{
-    (void)tcd;
-    log_event(LOG_NOTICE, "stopped", "member=%s", tcd->config.member);
-}
-
 static void on_stop_signal(void *argument, int signal_number)
 {
     struct tcd *tcd = argument;
 
     log_event(LOG_NOTICE, "stopping", "signal=%d", signal_number);
     notify_stopping();
-    signals_close(tcd->signals);
-    lifecycle_stop(tcd, on_stopped);
+    tcd->starts_again = false;
+    lifecycle_stop(tcd);
 }
 
 static enum status open_parts(struct tcd *tcd)
@@ -150,8 +144,24 @@ static int run(struct tcd *tcd)
               tcd_phase_name(tcd->phase));
     notify_ready();
     (void)uv_run(tcd->loop, UV_RUN_DEFAULT);
-    config_free(&tcd->config);
-    return uv_loop_close(tcd->loop) == 0 ? EXIT_SUCCESS : fail("handles were left open");
+    return EXIT_SUCCESS;
+}
+
+/* `fresh`: the member before any of its parts is there. */
+static int run_until_stopped(struct tcd *fresh)
+{
+    struct tcd tcd;
+
+    do {
+        tcd = *fresh;
+        tcd.started_wall_s = time_wall_s();
+        tcd.started_boot_ms = time_boot_ms();
+        if (run(&tcd) != EXIT_SUCCESS) {
+            return EXIT_FAILURE;
+        }
+    } while (tcd.starts_again);
+    config_free(&fresh->config);
+    return uv_loop_close(fresh->loop) == 0 ? EXIT_SUCCESS : fail("handles were left open");
 }
 
 int main(int argc, char **argv)
@@ -195,7 +205,5 @@ int main(int argc, char **argv)
         return fail("no event loop");
     }
     tcd.loop = &loop;
-    tcd.started_wall_s = time_wall_s();
-    tcd.started_boot_ms = time_boot_ms();
-    return run(&tcd);
+    return run_until_stopped(&tcd);
 }

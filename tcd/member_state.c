@@ -29,6 +29,7 @@ enum status member_state_parse(struct view bytes, struct member_state *ret_state
         strlen(message->name) < sizeof state.name) {
         (void)snprintf(state.name, sizeof state.name, "%s", message->name);
         state.raft_id = message->raft_id;
+        state.is_superseded = message->superseded;
         status = bytes_copy(protobuf_view(message->bundle), &state.bundle);
     }
     tccp__member_state__free_unpacked(message, NULL);
@@ -63,6 +64,7 @@ enum status member_state_write(const char *directory, const struct member_state 
     message.format = MEMBER_STATE_FORMAT;
     message.name = protobuf_string(state->name);
     message.raft_id = state->raft_id;
+    message.superseded = state->is_superseded;
     message.bundle = protobuf_data(bytes_view(&state->bundle));
     TRY(protobuf_pack(&message.base, MEMBER_STATE_SIZE_MAX, &bytes));
     return file_replace(path, bytes_view(&bytes));

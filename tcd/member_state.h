@@ -11,6 +11,7 @@
 struct member_state {
     char name[64];
     uint64_t raft_id;
+    bool is_superseded;
     struct bytes bundle; /* PerimeterBundle */
 };
 void member_state_free(struct member_state *state);

@@ -373,6 +373,7 @@ static void replica_free(struct replica *replica)
 {
     raft_transport_free(replica->transport);
     replica_forget_deliveries(replica);
+    bytes_free(&replica->last_loaded);
     if (replica->witness_file >= 0) {
         (void)close(replica->witness_file);
     }
@@ -469,11 +470,12 @@ enum status replica_open(const struct replica_config *config, struct replica **r
         .talk = config->talk,
     };
     struct witness witness;
+    uint64_t last_index;
     enum status status;
 
     ASSERT(config->raft_id != 0 && config->machine.apply && config->callbacks.on_fatal &&
            config->callbacks.on_leadership);
-    status = replica_examine_files(config->directory, &witness, ret_error);
+    status = replica_examine_files(config->directory, &witness, &last_index, ret_error);
     if (status != STATUS_OK) {
         free(replica);
         return status;
@@ -495,6 +497,7 @@ enum status replica_open(const struct replica_config *config, struct replica **r
     reads_init(&replica->round.reads);
     replica->turn_ms = time_boot_ms();
     replica->witness = witness;
+    replica->opened_index = last_index;
     status = replica_open_witness(replica, ret_error);
     status = status == STATUS_OK ? raft_set_up(replica, ret_error) : status;
     if (status != STATUS_OK) {
@@ -506,7 +509,10 @@ enum status replica_open(const struct replica_config *config, struct replica **r
     return STATUS_OK;
 }
 
-enum status replica_bootstrap(struct replica *replica, char *ret_error)
+/* `write` puts a configuration of this member alone into the log. */
+static enum status begin_alone(struct replica *replica,
+                               int (*write)(struct raft *, const struct raft_configuration *),
+                               char *ret_error)
 {
     struct raft_configuration configuration;
     int error;
@@ -515,7 +521,7 @@ enum status replica_bootstrap(struct replica *replica, char *ret_error)
     error = raft_configuration_add(&configuration, replica->config.raft_id, replica->config.address,
                                    RAFT_VOTER);
     if (error == 0) {
-        error = raft_bootstrap(&replica->raft, &configuration);
+        error = write(&replica->raft, &configuration);
     }
     raft_configuration_close(&configuration);
     if (error != 0) {
@@ -523,6 +529,17 @@ enum status replica_bootstrap(struct replica *replica, char *ret_error)
                        raft_strerror(error));
     }
     return status_of_raft(error);
+}
+
+enum status replica_bootstrap(struct replica *replica, char *ret_error)
+{
+    return begin_alone(replica, raft_bootstrap, ret_error);
+}
+
+enum status replica_recover(struct replica *replica, uint64_t last_index, char *ret_error)
+{
+    return replica->opened_index == last_index ? begin_alone(replica, raft_recover, ret_error)
+                                               : STATUS_OK;
 }
 
 static void on_guard(uv_timer_t *timer)

@@ -142,6 +142,10 @@ WARN_UNUSED enum status replica_open(const struct replica_config *config,
 /* Makes this member the first and only one of a new cluster; before replica_start(). STATUS_EXISTS
  * when the directory holds a log already. */
 WARN_UNUSED enum status replica_bootstrap(struct replica *replica, char *ret_error);
+/* Makes this member the only one of the cluster whose log it has, if that ends at last_index; else
+ * it was done before, and nothing happens. Before replica_start(). */
+WARN_UNUSED enum status replica_recover(struct replica *replica, uint64_t last_index,
+                                        char *ret_error);
 /* Listens, restores the last snapshot and takes part. A member that is in no cluster yet waits to
  * be added by the leader. STATUS_EXISTS: the address is in use; else as replica_open(). After a
  * failure there is only replica_close(). */
@@ -216,6 +220,9 @@ struct replica_member {
 /* The members as known here, uncommitted changes included; returns their number. */
 size_t replica_members(const struct replica *replica,
                        struct replica_member ret_members[REPLICA_MEMBER_MAX]);
+
+/* A command of the last entry that the start found, committed or not; empty: there was none. */
+struct view replica_last_loaded(const struct replica *replica);
 
 struct replica_statistics {
     uint64_t applied_index, last_index, term;

@@ -54,7 +54,7 @@ static bool name_take(const char *name, struct raft_file *ret_file)
     if (strlen(name) >= FILE_NAME_SIZE) {
         return false;
     }
-    (void)snprintf(ret_file->name, FILE_NAME_SIZE, "%s", name);
+    memcpy(ret_file->name, name, strlen(name) + 1);
     if (sscanf(name, "snapshot-%" SCNu64 "-%" SCNu64 "-%" SCNu64 ".meta%n", &numbers[0],
                &numbers[1], &numbers[2], &end) == 3) {
         ret_file->kind = FILE_SNAPSHOT;
@@ -297,7 +297,7 @@ static enum status witness_take(struct raft_folder *folder)
 }
 
 enum status replica_examine_files(const char *directory, struct witness *ret_witness,
-                                  char *ret_error)
+                                  uint64_t *ret_last_index, char *ret_error)
 {
     struct raft_folder folder = {.directory = directory, .error = ret_error};
     enum status status = folder_list(&folder);
@@ -308,14 +308,16 @@ enum status replica_examine_files(const char *directory, struct witness *ret_wit
     status = status == STATUS_OK ? segments_check(&folder) : status;
     free(folder.files);
     *ret_witness = folder.witness;
+    *ret_last_index = folder.last_index;
     return status;
 }
 
 enum status replica_check_files(const char *directory, char *ret_error)
 {
     struct witness witness;
+    uint64_t last_index;
 
-    return replica_examine_files(directory, &witness, ret_error);
+    return replica_examine_files(directory, &witness, &last_index, ret_error);
 }
 
 enum status replica_read_metadata(const char *directory, struct raft_metadata *ret_metadata)

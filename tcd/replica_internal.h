@@ -93,6 +93,8 @@ struct replica {
     int (*append_stored)(struct raft_io *io, struct raft_io_append *request,
                          const struct raft_entry entries[], unsigned count, raft_io_append_cb done);
 
+    uint64_t opened_index; /* of the last entry in the files, when they were opened */
+    struct bytes last_loaded;
     int witness_file;
     struct witness witness;
     struct delivery *deliveries; /* one a member that was ever sent a snapshot */
@@ -121,7 +123,7 @@ void replica_watch_promises(struct replica *replica);
 void replica_drop_promises(struct replica *replica);
 /* replica_files.c: as replica_check_files(); what the files hold, for the next witness. */
 enum status replica_examine_files(const char *directory, struct witness *ret_witness,
-                                  char *ret_error);
+                                  uint64_t *ret_last_index, char *ret_error);
 enum status replica_read_metadata(const char *directory, struct raft_metadata *ret_metadata);
 /* replica_witness.c: opens the file; sees what libraft writes; takes note of how far the log is. */
 enum status replica_open_witness(struct replica *replica, char *ret_error);

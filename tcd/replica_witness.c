@@ -100,8 +100,36 @@ static int snapshot_put_watch(struct raft_io *io, unsigned trailing,
     return replica->inner.snapshot_put(io, trailing, request, snapshot, done);
 }
 
+static int load_watch(struct raft_io *io, raft_term *term, raft_id *vote,
+                      struct raft_snapshot **snapshot, raft_index *start_index,
+                      struct raft_entry *entries[], size_t *count)
+{
+    struct replica *replica = replica_of(io);
+    int error = replica->inner.load(io, term, vote, snapshot, start_index, entries, count);
+
+    for (size_t i = error == 0 ? *count : 0; i-- > 0;) {
+        const struct raft_entry *entry = &(*entries)[i];
+        struct entry_header header;
+        struct reader commands;
+
+        if (entry->type == RAFT_COMMAND &&
+            entry_read((struct view){entry->buf.base, entry->buf.len}, &header, &commands) ==
+                STATUS_OK &&
+            bytes_copy(entry_read_command(&commands), &replica->last_loaded) == STATUS_OK) {
+            break;
+        }
+    }
+    return error;
+}
+
+struct view replica_last_loaded(const struct replica *replica)
+{
+    return bytes_view(&replica->last_loaded);
+}
+
 void replica_watch_files(struct replica *replica)
 {
+    replica->io.load = load_watch;
     replica->io.set_term = set_term_watch;
     replica->io.set_vote = set_vote_watch;
     replica->io.truncate = truncate_watch;

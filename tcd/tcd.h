@@ -8,6 +8,7 @@
 #include "lib/attester/host.h"
 #include "lib/daemon/worker.h"
 #include "lib/net/timer.h"
+#include "lib/perimeter/era.h"
 #include "tcd/authority.h"
 #include "tcd/conditions.h"
 #include "tcd/config.h"
@@ -62,6 +63,8 @@ struct tcd {
     uint64_t hand_over_ms;
     struct backoff hand_over_backoff;
     uint64_t raft_id;
+    bool is_superseded;        /* the coordinator was recovered without it (survivor.h) */
+    bool starts_again;         /* lifecycle_start_again() */
     uint64_t manifest_version; /* that it began with; older ones pass by while the log is read */
 
     char address[MANIFEST_ADDRESS_LENGTH_MAX + 1]; /* the manifest's, where none is configured */
@@ -74,7 +77,6 @@ struct tcd {
     struct membership *membership;
     struct timer *ticker;
     uint64_t started_wall_s, started_boot_ms;
-    void (*on_stopped)(struct tcd *tcd);
 };
 
 static inline const struct registry *tcd_registry(const struct tcd *tcd)
@@ -82,10 +84,17 @@ static inline const struct registry *tcd_registry(const struct tcd *tcd)
     return machine_registry(tcd->machine);
 }
 
+/* Not so between the order of a recovery and its commit. */
+static inline bool tcd_is_in_its_era(const struct tcd *tcd)
+{
+    return registry_perimeter(tcd_registry(tcd))->era == era_of(tcd->raft_id);
+}
+
 /* Does this member lead, and has it applied what was committed before? */
 static inline bool tcd_leads(const struct tcd *tcd)
 {
-    return tcd->replica && replica_is_leader(tcd->replica);
+    return tcd->replica && replica_is_leader(tcd->replica) && tcd_is_in_its_era(tcd) &&
+           !tcd->starts_again;
 }
 /* API address of the member that leads, from the manifest; "" while nobody does. */
 const char *tcd_leader_address(const struct tcd *tcd);

@@ -39,6 +39,7 @@ enum status vm_orders_new(struct tcd *tcd, struct vm_orders **ret_orders)
     TABLE_INIT(&orders->obligations, struct obligation, registration);
     TABLE_INIT(&orders->unknown, struct unknown_vm, copy);
     vm_hosts_init(orders);
+    vm_search_init(orders);
     *ret_orders = orders;
     return STATUS_OK;
 }
@@ -47,6 +48,7 @@ static void state_free(struct order_state *state)
 {
     bytes_free(&state->measurement);
     bytes_free(&state->leaf);
+    free(state->sightings);
     free(state);
 }
 
@@ -77,8 +79,10 @@ void vm_orders_free(struct vm_orders *orders)
         vm_unknown_clear(orders);
         table_free(&orders->unknown);
         vm_hosts_clear(orders);
+        vm_search_clear(orders);
         table_free(&orders->table);
         table_free(&orders->hosts);
+        table_free(&orders->shown);
         table_free(&orders->obligations);
         free(orders);
     }
@@ -89,6 +93,7 @@ void vm_orders_restart(struct vm_orders *orders, uint64_t now_ms)
     clear(orders);
     vm_unknown_clear(orders);
     vm_hosts_clear(orders);
+    vm_search_clear(orders);
     orders->restarted_ms = 0;
     orders->now_ms = now_ms;
 }
@@ -322,19 +327,21 @@ static uint64_t generation_since(struct order_state *state, const struct vm *vm,
     return state->generation_since_ms;
 }
 
-/* Nothing can run there any more: the lease, D, the drift of a clock, and the time to kill are
- * over, counted from when this leader saw it first. */
+uint64_t vm_orders_fence_ms(const struct vm *vm, uint64_t lease_s)
+{
+    return (lease_s * 1000 + vm->policy.after_ms) * 21 / 20 + FENCE_MARGIN_MS;
+}
+
+/* Nothing can run there any more, counted from when this leader saw it first. */
 static bool is_fenced(struct vm_orders *orders, struct order_state *state, const struct vm *vm,
                       const struct node *node)
 {
-    uint64_t lease_ms = (uint64_t)node->registration.lease_s * 1000;
-    uint64_t wait_ms = (lease_ms + vm->policy.after_ms) * 21 / 20 + FENCE_MARGIN_MS;
-
     if (state->fence_since_ms == 0 || state->fence_registration != node->registration.id) {
         state->fence_since_ms = orders->now_ms;
         state->fence_registration = node->registration.id;
     }
-    return orders->now_ms - state->fence_since_ms > wait_ms;
+    return orders->now_ms - state->fence_since_ms >
+           vm_orders_fence_ms(vm, node->registration.lease_s);
 }
 
 /* The copy that the migration left behind may run where the customer's policy says so. */
@@ -553,6 +560,7 @@ static void look_at(struct vm_orders *orders, const struct vm *vm)
     for (size_t i = 0; i < count; i++) {
         carry_out(orders, &pending[i]);
     }
+    vm_search_look(orders, vm);
 }
 
 void vm_orders_look(struct vm_orders *orders, const struct digest *vm_id)
@@ -587,6 +595,7 @@ void vm_orders_tick(struct vm_orders *orders, uint64_t now_ms)
 
     orders->now_ms = now_ms;
     obligations_clear(orders);
+    vm_search_tick(orders);
     while ((vm = registry_vm_next(registry, &cursor))) {
         if (pending_seeks_place(registry, vm) &&
             (seekers++ < first || seekers > first + SEARCH_COUNT_MAX)) {

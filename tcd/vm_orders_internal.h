@@ -10,6 +10,7 @@
 #include "lib/protocol/launched.h"
 #include "lib/protocol/migration_ticket.h"
 #include "tcd/core/pending.h"
+#include "tcd/core/recovery.h"
 #include "tcd/vm_orders.h"
 
 #include "proto/node.pb-c.h"
@@ -30,6 +31,8 @@ struct order_state {
     uint64_t fence_registration;
     uint64_t restart_at_ms; /* no earlier is it started anew by itself once more */
     struct backoff restart_backoff;
+    struct sighting *sightings; /* vm_search.c */
+    size_t sighting_count;
     /* The last launch, for the proof. */
     struct launched launched;
     struct bytes measurement, leaf;
@@ -52,6 +55,11 @@ struct vm_orders {
     size_t first_seeker;      /* of another place, whose turn it is at the next one */
     uint64_t restarted_ms;    /* a new start was proposed then, and has not been decided; 0: none */
     struct table hosts;       /* what nodes reported, until the state has it; vm_hosts.c */
+    /* vm_search.c */
+    struct table shown;
+    bool all_have_shown;
+    uint64_t search_since_ms; /* since when nodes can register; 0: they cannot */
+    uint64_t longest_lease_s;
 };
 
 /* What is known of this VM; made where there was nothing. */
@@ -63,6 +71,9 @@ void vm_orders_log_failure(const char *event, const struct digest *vm, enum stat
                            const struct refusal *refusal);
 /* Now, or not again before the interval is over. */
 bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_t interval_ms);
+/* After so long without a renewal no grant lets the VM run: the lease, D, the drift of a clock, and
+ * the time to kill. */
+uint64_t vm_orders_fence_ms(const struct vm *vm, uint64_t lease_s);
 /* Has the node end its copy. */
 void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
                        const struct node *node, Tccp__VmAction action);
@@ -73,6 +84,25 @@ void vm_orders_propose_on(struct vm_orders *orders, const struct vm *vm, const s
 /* The same of a command that names the VM by its id. */
 void vm_orders_propose(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                        struct command *command);
+
+/* --- vm_reports.c --- */
+
+/* Does what the state says about a copy that this node has. */
+void vm_reports_take_copy(struct vm_orders *orders, const struct digest *id,
+                          const struct node *node, const Tccp__VmCopy *copy);
+
+/* --- vm_search.c --- */
+
+void vm_search_init(struct vm_orders *orders);
+/* The node shows all that it has, in place of what it showed before ... */
+void vm_search_inventory(struct vm_orders *orders, const struct node *node);
+/* ... among it this copy of a VM that is sought. */
+void vm_search_sighted(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                       const Tccp__VmCopy *copy);
+/* Once a tick, and then for each VM. */
+void vm_search_tick(struct vm_orders *orders);
+void vm_search_look(struct vm_orders *orders, const struct vm *vm);
+void vm_search_clear(struct vm_orders *orders);
 
 /* --- vm_unknown.c --- */
 

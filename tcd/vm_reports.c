@@ -246,18 +246,14 @@ static bool inventory_has(const Tccp__VmInventory *inventory, const struct diges
     return false;
 }
 
-static void take_copy(struct vm_orders *orders, const struct node *node, const Tccp__VmCopy *copy)
+void vm_reports_take_copy(struct vm_orders *orders, const struct digest *id,
+                          const struct node *node, const Tccp__VmCopy *copy)
 {
     const struct registry *registry = tcd_registry(orders->tcd);
     struct command command = {.kind = COMMAND_VM_READOPTED};
-    struct digest id;
-    const struct vm *vm;
+    const struct vm *vm = registry_vm(registry, id);
 
-    if (digest_of_view(protobuf_view(copy->vm), &id) != STATUS_OK) {
-        return;
-    }
-    vm = registry_vm(registry, &id);
-    switch (pending_copy_fate(registry, &id, node, copy->generation)) {
+    switch (pending_copy_fate(registry, id, node, copy->generation)) {
     case COPY_OWNED:
         if (vm->owner.registration != node->registration.id) {
             memcpy(command.vm.pseudonym, vm->pseudonym, sizeof vm->pseudonym);
@@ -265,10 +261,13 @@ static void take_copy(struct vm_orders *orders, const struct node *node, const T
         }
         return;
     case COPY_DESTROY:
-        vm_orders_command(orders, &id, copy->generation, node, TCCP__VM_ACTION__VM_ACTION_DESTROY);
+        vm_orders_command(orders, id, copy->generation, node, TCCP__VM_ACTION__VM_ACTION_DESTROY);
         return;
     case COPY_UNKNOWN:
-        vm_unknown_found(orders, &id, copy->generation, node);
+        vm_unknown_found(orders, id, copy->generation, node);
+        return;
+    case COPY_SOUGHT:
+        vm_search_sighted(orders, vm, node, copy);
         return;
     case COPY_KEEP:
         return;
@@ -318,8 +317,15 @@ void vm_orders_inventory(struct vm_orders *orders, const struct node *node, stru
     if (inventory->host) {
         vm_hosts_take(orders, node, inventory->host);
     }
-    for (size_t i = 0; i < inventory->n_copies; i++) {
-        take_copy(orders, node, inventory->copies[i]);
+    if (!lacks_launcher(inventory)) {
+        vm_search_inventory(orders, node);
+    }
+    for (size_t i = 0; i < inventory->n_copies && !lacks_launcher(inventory); i++) {
+        struct digest id;
+
+        if (digest_of_view(protobuf_view(inventory->copies[i]->vm), &id) == STATUS_OK) {
+            vm_reports_take_copy(orders, &id, node, inventory->copies[i]);
+        }
     }
     while ((vm = registry_vm_next(registry, &cursor))) {
         struct command command = {
@@ -330,7 +336,7 @@ void vm_orders_inventory(struct vm_orders *orders, const struct node *node, stru
         if (vm->owner.node == node->id && vm->owner.registration != node->registration.id &&
             (vm->state == VM_LAUNCHING || vm->state == VM_RUNNING || vm->state == VM_PAUSED ||
              vm->state == VM_RESUMING || (vm->state == VM_LOST && vm->lost_with_node)) &&
-            !inventory_has(inventory, &vm->id)) {
+            !recovery_seeks(registry, vm) && !inventory_has(inventory, &vm->id)) {
             if (vm->state != VM_LOST && lacks_launcher(inventory)) {
                 command.vm.cause = STOP_FAILED;
                 (void)snprintf(command.vm.detail, sizeof command.vm.detail,

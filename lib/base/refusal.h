@@ -56,6 +56,10 @@
       "raise `version` in the manifest")                                                           \
     X(EPOCH_ENDORSED, "epoch-endorsed", "another seed was endorsed for this epoch already",        \
       "endorse what the coordinator that runs asks for: `tccpctl cluster request`")                \
+    X(ERA_BEGUN, "era-begun", "this key has ordered another recovery into this era",               \
+      "only if that one was not carried out, or its members are lost too: --era, one higher")      \
+    X(RECOVERY_VOID, "recovery-void", "this recovery cannot be carried out any more",              \
+      "if the majority is still lost, ask anew: `tccpctl cluster recover`")                        \
     /* certificates and connections */                                                             \
     X(CERTIFICATE_CHAIN, "certificate-chain",                                                      \
       "the certificate does not chain to the endorsed coordinator", "")                            \

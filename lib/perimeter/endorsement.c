@@ -144,6 +144,27 @@ struct digest endorsement_request_qualifying(const struct scope *scope, struct v
     return canonical_hash(&canonical);
 }
 
+enum status member_request_appraise(const struct manifest *manifest,
+                                    const struct manifest_member *member,
+                                    const Tccp__Evidence *evidence, const struct digest *qualifying,
+                                    struct appraisal *ret_appraisal, struct refusal *ret_refusal)
+{
+    /* The manifest, which the ETE signed, names this very AK: no EK certificate is needed. */
+    const struct appraisal_inputs inputs = {
+        .policy = &manifest->member_policy->pcrs,
+        .qualifying = digest_view(qualifying),
+        .ak_trust = AK_TRUST_BY_NAME,
+        .expected_ak = &member->ak_name,
+    };
+    struct evidence_view view;
+
+    if (!evidence) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the request carries no evidence");
+    }
+    view = evidence_view_of_message(evidence);
+    return appraisal_run(&view, &inputs, ret_appraisal, ret_refusal);
+}
+
 static enum status request_read(const Tccp__EndorsementRequest *message,
                                 const struct manifest *manifest,
                                 struct endorsement_request *ret_request,
@@ -151,8 +172,6 @@ static enum status request_read(const Tccp__EndorsementRequest *message,
 {
     const struct scope scope = {manifest->perimeter_id, manifest->epoch};
     struct endorsement *endorsement = &ret_request->endorsement;
-    struct appraisal_inputs inputs;
-    struct evidence_view evidence;
     struct digest qualifying;
 
     if (message->format != ENDORSEMENT_REQUEST_FORMAT) {
@@ -173,23 +192,13 @@ static enum status request_read(const Tccp__EndorsementRequest *message,
         return refuse(ret_refusal, REFUSAL_NOT_FOUND,
                       "the manifest has no member of the name that the request gives");
     }
-    if (!message->evidence) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "the request carries no evidence");
-    }
     endorsement->perimeter_id = manifest->perimeter_id;
     endorsement->epoch = manifest->epoch;
-    evidence = evidence_view_of_message(message->evidence);
     qualifying =
         endorsement_request_qualifying(&scope, perimeter_key_view(&endorsement->tc_sign),
                                        VIEW_OF_ARRAY(endorsement->tc_kem), ret_request->member);
-    /* The manifest, which the ETE signed, names this very AK: no EK certificate is needed. */
-    inputs = (struct appraisal_inputs){
-        .policy = &manifest->member_policy->pcrs,
-        .qualifying = digest_view(&qualifying),
-        .ak_trust = AK_TRUST_BY_NAME,
-        .expected_ak = &ret_request->member->ak_name,
-    };
-    return appraisal_run(&evidence, &inputs, &ret_request->appraisal, ret_refusal);
+    return member_request_appraise(manifest, ret_request->member, message->evidence, &qualifying,
+                                   &ret_request->appraisal, ret_refusal);
 }
 
 enum status endorsement_request_check(struct view request, const struct manifest *manifest,

@@ -54,6 +54,15 @@ struct digest endorsement_request_qualifying(const struct scope *scope, struct v
                                              struct view tc_kem,
                                              const struct manifest_member *member);
 
+/* Of any request to the ETE: the quote is by this member over `qualifying`, in a boot that members
+ * may have. `evidence` may be NULL. */
+WARN_UNUSED enum status member_request_appraise(const struct manifest *manifest,
+                                                const struct manifest_member *member,
+                                                const Tccp__Evidence *evidence,
+                                                const struct digest *qualifying,
+                                                struct appraisal *ret_appraisal,
+                                                struct refusal *ret_refusal);
+
 /* What a request that was found good asks for. */
 struct endorsement_request {
     struct endorsement endorsement;       /* validity not yet set */

@@ -17,5 +17,6 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/manifest_text_private.h \
 	%D%/manifest_values.c \
 	%D%/memory.c %D%/memory.h \
+	%D%/recovery.c %D%/recovery.h %D%/era.h \
 	%D%/root.c %D%/root.h \
 	%D%/signed_document.c %D%/signed_document.h

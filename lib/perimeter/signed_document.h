@@ -1,12 +1,12 @@
 /*
- * Documents that the ETE signs: manifest, endorsement, succession (docs/PROTOCOL.md, sections 1 and
- * 10).
+ * Documents that the ETE signs: manifest, endorsement, succession, recovery (docs/PROTOCOL.md,
+ * sections 1 and 10).
  *
  * Each signature is over the canonical input
  *
  *     tag, perimeter_id, epoch, SHA-256 of the document's exact bytes
  *
- * with the tags "tccp-manifest", "tccp-endorsement" and "tccp-succession", and the epoch that the
+ * with the tag "tccp-" and the name of its kind, and the epoch that the
  * document names (0 for a succession). Nothing is ever parsed and serialised again to be verified.
  */
 #ifndef TCCP_PERIMETER_SIGNED_DOCUMENT_H
@@ -20,7 +20,12 @@
 
 struct perimeter_root;
 
-enum document_kind { DOCUMENT_MANIFEST, DOCUMENT_ENDORSEMENT, DOCUMENT_SUCCESSION };
+enum document_kind {
+    DOCUMENT_MANIFEST,
+    DOCUMENT_ENDORSEMENT,
+    DOCUMENT_SUCCESSION,
+    DOCUMENT_RECOVERY
+};
 
 enum {
     DOCUMENT_SIGNATURE_COUNT_MAX = 32,
@@ -30,7 +35,7 @@ enum {
     SIGNED_DOCUMENT_SIZE_MAX = DOCUMENT_SIZE_MAX + 8 * 1024,
 };
 
-/* "manifest", "endorsement", "succession". */
+/* "manifest", "endorsement", "succession", "recovery". */
 const char *document_kind_name(enum document_kind kind);
 
 /* The canonical input that a signature of the document is over. */

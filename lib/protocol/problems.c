@@ -128,7 +128,12 @@ static void look_at_documents(const struct finder *finder)
     uint64_t soon_s = status->now_s + DOCUMENT_ENDS_SOON_S;
     char end[TIME_TEXT_SIZE];
 
-    if (status->manifest_expired) {
+    if (status->manifest_version < status->manifest_version_min) {
+        tell(
+            finder, "manifest-behind", "", "`tccpctl perimeter apply` that one, or a newer one",
+            "nobody can register: the member that was recovered lacks version %llu of the manifest",
+            (unsigned long long)status->manifest_version_min);
+    } else if (status->manifest_expired) {
         tell(finder, "manifest-expired", "",
              "sign a newer one (`tccpctl ete sign`), then `tccpctl perimeter apply`",
              "the manifest has expired: no registration, launch or migration");
@@ -175,6 +180,12 @@ static void look_at_guests(const struct finder *finder)
              "`tccpctl vm list` says why, `tccpctl vm start NAME` starts one anew",
              "VMs are lost (%u)", status->vms_lost);
     }
+    if (status->vms_sought) {
+        tell(
+            finder, "vms-sought", "", "`tccpctl node list` says which nodes are not back",
+            "since the recovery VMs wait for all nodes, at most for a lease and their --after (%u)",
+            status->vms_sought);
+    }
     if (status->vms_unknown) {
         tell(finder, "vms-unknown", "",
              "`tccpctl vm list` names them, `tccpctl vm delete NAME` destroys one",
@@ -194,7 +205,8 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
     }
     if (!*status->leader) {
         tell(&finder, "no-leader", "",
-             "a majority has to run and to reach each other: `tccpctl cluster status` on each",
+             "a majority has to run and to reach each other: `tccpctl cluster status` on each; "
+             "where it is lost for good, `tccpctl cluster recover`",
              "no member leads");
     }
     if (members) {

@@ -34,6 +34,7 @@
     X(NODE_REVOKED, "node-revoked", RESTS_MANIFEST, BY_OPERATOR)                                   \
     X(REFERENCE_CHUNK, "reference-chunk", 0, BY_OPERATOR)                                          \
     X(LEVEL_RAISED, "level-raised", 0, BY_OPERATOR)                                                \
+    X(RECOVERED, "recovered", 0, 0)                                                                \
     X(NODE_REGISTERED, "node-registered", RESTS_MANIFEST | RESTS_EPOCH | RESTS_POLICY, 0)          \
     X(RENEWAL_BATCH, "renewal-batch", RESTS_EPOCH, 0)                                              \
     X(LEASE_EXPIRED, "lease-expired", RESTS_REGISTRATION | RESTS_RENEWAL, 0)                       \
@@ -50,6 +51,7 @@
     X(VM_READOPTED, "vm-readopted", RESTS_RELEASE | RESTS_GENERATION, 0)                           \
     X(GRANT_ISSUED, "grant-issued", RESTS_REGISTRATION | RESTS_RENEWAL | RESTS_GENERATION, 0)      \
     X(GRANT_WITHDRAWN, "grant-withdrawn", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
+    X(VM_LOCATED, "vm-located", RESTS_GENERATION, 0)                                               \
     X(COPY_DESTROYED, "copy-destroyed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
     X(TOMBSTONES_PURGED, "tombstones-purged", 0, 0)                                                \
     X(MIGRATION_AUTHORIZED, "migration-authorized",                                                \
@@ -260,6 +262,11 @@ struct command {
             uint32_t level; /* one more than that of the state */
         } level_raised;
         struct {
+            uint64_t era, manifest_version;
+            struct core_name member;
+            struct digest order;
+        } recovered;
+        struct {
             struct core_name node;
             struct tpm_name ek_name, ak_name;
             struct view tk_sign; /* SubjectPublicKeyInfo */
@@ -303,6 +310,7 @@ struct command {
             char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* VM_STOPPED, MIGRATION_AUTHORIZED */
             struct digest source_nonce, destination_nonce; /* MIGRATION_AUTHORIZED */
             uint64_t lifetime_ms;
+            uint64_t node, start_generation; /* VM_LOCATED */
         } vm;
         struct {
             uint64_t migration;

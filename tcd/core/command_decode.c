@@ -1,6 +1,7 @@
 /* Commands from their bytes: every field is bounded here, and nowhere else. */
 #include "tcd/core/command.h"
 
+#include "lib/perimeter/era.h"
 #include "tcd/core/documents.h"
 #include "tcd/core/fields.h"
 #include "tcd/core/level.h"
@@ -265,6 +266,13 @@ static enum status decode_vm_kind(const Tccp__Log__Command *message, struct comm
         return from(
             field_digest(message->vm_readopted->vm, &command->vm.vm) &&
             field_fixed(message->vm_readopted->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE));
+    case TCCP__LOG__COMMAND__KIND_VM_LOCATED:
+        command->kind = COMMAND_VM_LOCATED;
+        command->vm.node = message->vm_located->node;
+        command->vm.start_generation = message->vm_located->start_generation;
+        return from(
+            field_digest(message->vm_located->vm, &command->vm.vm) &&
+            field_fixed(message->vm_located->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE));
     case TCCP__LOG__COMMAND__KIND_TOMBSTONES_PURGED:
         command->kind = COMMAND_TOMBSTONES_PURGED;
         command->tombstones_purged.horizon_s = message->tombstones_purged->horizon_s;
@@ -346,6 +354,13 @@ static enum status decode_kind(const Tccp__Log__Command *message, struct command
         command->kind = COMMAND_LEVEL_RAISED;
         command->level_raised.level = message->level_raised->level;
         return command->level_raised.level <= LEVEL_LATEST ? STATUS_OK : STATUS_UNSUPPORTED;
+    case TCCP__LOG__COMMAND__KIND_RECOVERED:
+        command->kind = COMMAND_RECOVERED;
+        command->recovered.era = message->recovered->era;
+        command->recovered.manifest_version = message->recovered->manifest_version;
+        return from(command->recovered.era <= ERA_MAX &&
+                    field_name(message->recovered->member, &command->recovered.member) &&
+                    field_digest(message->recovered->order, &command->recovered.order));
     case TCCP__LOG__COMMAND__KIND_NODE_REVOKED:
         command->kind = COMMAND_NODE_REVOKED;
         return from(field_name(message->node_revoked->node, &command->node_revoked.node) &&

@@ -36,6 +36,8 @@ struct encoding {
         Tccp__Log__NodeRevoked node_revoked;
         Tccp__Log__ReferenceChunk reference_chunk;
         Tccp__Log__LevelRaised level_raised;
+        Tccp__Log__Recovered recovered;
+        Tccp__Log__VmLocated vm_located;
         Tccp__Log__NodeRegistered node_registered;
         Tccp__Log__RenewalBatch renewal_batch;
         Tccp__Log__LeaseExpired lease_expired;
@@ -323,6 +325,13 @@ static enum status encode_kind(const struct command *command, struct encoding *e
         CHOOSE(LEVEL_RAISED, level_raised);
         encoding->kind.level_raised.level = command->level_raised.level;
         break;
+    case COMMAND_RECOVERED:
+        CHOOSE(RECOVERED, recovered);
+        encoding->kind.recovered.era = command->recovered.era;
+        encoding->kind.recovered.member = text_of(command->recovered.member.text);
+        encoding->kind.recovered.manifest_version = command->recovered.manifest_version;
+        encoding->kind.recovered.order = data_of_digest(&command->recovered.order);
+        break;
     case COMMAND_NODE_REGISTERED:
         CHOOSE(NODE_REGISTERED, node_registered);
         encode_node_registered(command, encoding);
@@ -374,6 +383,13 @@ static enum status encode_kind(const struct command *command, struct encoding *e
         ENCODE_VM(GRANT_WITHDRAWN, grant_withdrawn)
         ENCODE_VM(COPY_DESTROYED, copy_destroyed)
         ENCODE_VM(RESUMED, resumed)
+    case COMMAND_VM_LOCATED:
+        CHOOSE(VM_LOCATED, vm_located);
+        encoding->kind.vm_located.vm = data_of_digest(&command->vm.vm);
+        encoding->kind.vm_located.node = command->vm.node;
+        encoding->kind.vm_located.pseudonym = data_of_pseudonym(command->vm.pseudonym);
+        encoding->kind.vm_located.start_generation = command->vm.start_generation;
+        break;
     case COMMAND_TOMBSTONES_PURGED:
         CHOOSE(TOMBSTONES_PURGED, tombstones_purged);
         encoding->kind.tombstones_purged.horizon_s = command->tombstones_purged.horizon_s;

@@ -16,6 +16,11 @@ static const struct {
     {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HOST_REPORTED, 2},
     {&tccp__log__node_record__descriptor, 39 /* host */, 2},
     {&tccp__log__vm_record__descriptor, 41 /* lost_with_node */, 2},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_RECOVERED, 3},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_LOCATED, 3},
+    {&tccp__log__perimeter_record__descriptor, 6 /* era */, 3},
+    {&tccp__log__perimeter_record__descriptor, 7 /* manifest_version_min */, 3},
+    {&tccp__log__vm_record__descriptor, 42 /* missed_generation */, 3},
 };
 
 uint32_t level_of(const void *descriptor, uint32_t number)

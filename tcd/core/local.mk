@@ -21,6 +21,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/records.h \
 	%D%/records_pack.c %D%/records_pack.h \
 	%D%/records_restore.c \
+	%D%/recovery.c %D%/recovery.h \
 	%D%/references.c %D%/references.h \
 	%D%/registry.c %D%/registry.h \
 	%D%/responses.c %D%/responses.h \

@@ -182,7 +182,7 @@ enum refusal_code perimeter_apply(struct registry *registry, const struct comman
     }
     if (change->manifest_facts) {
         if (change->manifest_facts->version > perimeter->manifest_version) {
-            perimeter->expired = false;
+            perimeter->expired = change->manifest_facts->version < perimeter->manifest_version_min;
         }
         perimeter_put_manifest(perimeter, change->manifest, change->manifest_facts);
     }

@@ -243,6 +243,17 @@ void operations_abort_for(struct registry *registry, const struct node *node, co
     }
 }
 
+void operations_forget(struct registry *registry, struct vm *vm)
+{
+    if (vm->migration != 0) {
+        migration_close(registry, vm, false);
+    }
+    vm->last_migration = 0;
+    vm->last_migration_done = false;
+    vm->peer_complete = false;
+    vm_set_peer(registry, vm, (struct vm_place){0});
+}
+
 enum refusal_code vm_resumed(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);

@@ -16,5 +16,7 @@ enum refusal_code ownership_revert(struct registry *registry, const struct comma
 
 /* A node registered anew: migrations to and from its former registration are aborted. */
 void operations_abort_for(struct registry *registry, const struct node *node, const char *reason);
+/* Nothing is known any more of its migrations, nor of another copy. */
+void operations_forget(struct registry *registry, struct vm *vm);
 
 #endif

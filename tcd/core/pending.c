@@ -1,6 +1,7 @@
 #include "tcd/core/pending.h"
 
 #include "tcd/core/placement.h"
+#include "tcd/core/recovery.h"
 #include "tcd/core/responses.h"
 
 const char *pending_kind_name(enum pending_kind kind)
@@ -215,6 +216,9 @@ size_t pending_of_vm(const struct registry *registry, const struct vm *vm,
     const struct node *owner = registry_node(registry, vm->owner.node);
     const struct node *peer = registry_node(registry, vm->peer.node);
 
+    if (recovery_seeks(registry, vm)) {
+        return 0;
+    }
     switch (vm->state) {
     case VM_LAUNCHING:
     case VM_RUNNING:
@@ -249,6 +253,9 @@ enum copy_fate pending_copy_fate(const struct registry *registry, const struct d
     }
     if (vm->state == VM_DELETED) {
         return COPY_DESTROY;
+    }
+    if (recovery_seeks(registry, vm)) {
+        return COPY_SOUGHT;
     }
     if (vm->generation < seen_generation) {
         return COPY_KEEP;

@@ -66,6 +66,7 @@ enum copy_fate {
     COPY_KEEP,    /* frozen: it may still be decided to run (rule c) */
     COPY_DESTROY, /* nothing can make it run again */
     COPY_UNKNOWN, /* the state has never heard of it, or lost it: people decide */
+    COPY_SOUGHT,  /* after a recovery: one of those among which recovery_choose() decides */
 };
 enum copy_fate pending_copy_fate(const struct registry *registry, const struct digest *vm_id,
                                  const struct node *node, uint64_t seen_generation);

@@ -21,7 +21,9 @@ struct perimeter {
     uint64_t not_before_s, not_after_s;
     uint32_t lease_s;
     bool development;
-    bool expired; /* a committed event, not a look at a clock */
+    uint64_t era;                  /* lib/perimeter/era.h */
+    uint64_t manifest_version_min; /* by the last recovery: an older one counts as expired */
+    bool expired;                  /* a committed event, not a look at a clock */
     struct digest member_policy;
     unsigned reference_count;
     struct digest *references; /* sets that its policies name */
@@ -159,6 +161,7 @@ struct vm {
     uint64_t generation;         /* raised by every decision on who may run it */
     uint64_t granted_generation; /* of the last run grant */
     uint64_t start_generation;   /* at which it was last started from its image */
+    uint64_t missed_generation;  /* at which a recovery lost track of it; 0: none did */
     struct core_name name;
     struct digest customer; /* key id */
     struct digest image;

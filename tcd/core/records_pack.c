@@ -65,6 +65,8 @@ struct bytes record_of_perimeter(const struct perimeter *perimeter)
     message.manifest = protobuf_data(bytes_view(&perimeter->manifest));
     message.endorsement = protobuf_data(bytes_view(&perimeter->endorsement));
     message.expired = perimeter->expired;
+    message.era = perimeter->era;
+    message.manifest_version_min = perimeter->manifest_version_min;
     return pack(&record);
 }
 
@@ -302,6 +304,7 @@ struct bytes record_of_vm(const struct vm *vm, bool with_request)
     message.last_migration = vm->last_migration;
     message.last_migration_done = vm->last_migration_done;
     message.lost_with_node = vm->lost_with_node;
+    message.missed_generation = vm->missed_generation;
     return pack(&record);
 }
 

@@ -114,6 +114,8 @@ static enum status restore_perimeter(struct registry *registry,
         perimeter_put_endorsement(perimeter, protobuf_view(message->endorsement), &facts);
     }
     perimeter->expired = message->expired;
+    perimeter->era = message->era;
+    perimeter->manifest_version_min = message->manifest_version_min;
     return perimeter->expired && perimeter->manifest_version == 0 ? STATUS_MALFORMED : STATUS_OK;
 }
 
@@ -438,6 +440,7 @@ static bool vm_fields_from(const Tccp__Log__VmRecord *message, struct vm *vm)
     vm->last_migration = message->last_migration;
     vm->last_migration_done = message->last_migration_done;
     vm->lost_with_node = message->lost_with_node;
+    vm->missed_generation = message->missed_generation;
     return message->reported <= 3 && field_digest(message->id, &vm->id) &&
            field_vm_state(message->state, &vm->state) && field_name(message->name, &vm->name) &&
            field_digest(message->customer, &vm->customer) &&
@@ -467,7 +470,8 @@ static bool vm_is_consistent(const struct registry *registry, const struct vm *v
            vm->last_migration < registry->next_migration &&
            (!vm->last_migration_done || vm->last_migration != 0) &&
            (!vm->peer_complete || peer->node != 0) && (vm->request.size == 0) == deleted &&
-           (!vm->lost_with_node || vm->state == VM_LOST);
+           (!vm->lost_with_node || vm->state == VM_LOST) &&
+           (vm->missed_generation == 0 || vm->state == VM_LOST || vm->state == VM_STOPPED);
 }
 
 static enum status restore_vm(struct registry *registry, const Tccp__Log__VmRecord *message)

@@ -6,6 +6,7 @@
 #include "tcd/core/members.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/operations.h"
+#include "tcd/core/recovery.h"
 #include "tcd/core/references.h"
 #include "tcd/core/responses.h"
 #include "tcd/core/rests.h"
@@ -191,6 +192,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_NODE_REVOKED] = node_revoke,
     [COMMAND_REFERENCE_CHUNK] = reference_add_chunk,
     [COMMAND_LEVEL_RAISED] = level_raise,
+    [COMMAND_RECOVERED] = recovery_apply,
     [COMMAND_NODE_REGISTERED] = node_register,
     [COMMAND_RENEWAL_BATCH] = leases_renew,
     [COMMAND_LEASE_EXPIRED] = lease_expire,
@@ -207,6 +209,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_READOPTED] = vm_readopt,
     [COMMAND_GRANT_ISSUED] = vm_grant,
     [COMMAND_GRANT_WITHDRAWN] = vm_withdraw,
+    [COMMAND_VM_LOCATED] = recovery_locate,
     [COMMAND_COPY_DESTROYED] = vm_copy_destroyed,
     [COMMAND_TOMBSTONES_PURGED] = tombstones_purge,
     [COMMAND_MIGRATION_AUTHORIZED] = migration_authorize,

@@ -25,6 +25,13 @@ static void forget_oldest(struct registry *registry)
     session_free(session);
 }
 
+void sessions_forget(struct registry *registry)
+{
+    while (registry->sessions.count > 0) {
+        forget_oldest(registry);
+    }
+}
+
 void session_insert(struct registry *registry, struct session *session)
 {
     table_insert(&registry->sessions, session);

@@ -40,6 +40,8 @@ enum session_answer session_look_up(struct registry *registry, const struct comm
 void session_remember(struct registry *registry, uint64_t id, const struct result *result);
 /* SESSION_OPENED: the new session's id. */
 uint64_t session_open(struct registry *registry, const struct digest *actor);
+/* All of them: nobody knows any more what was executed. */
+void sessions_forget(struct registry *registry);
 
 /* Only reads; false when there is no such result. */
 bool session_result(const struct registry *registry, uint64_t id, uint64_t number,

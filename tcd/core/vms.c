@@ -5,6 +5,7 @@
 #include "tcd/core/nodes.h"
 #include "tcd/core/pending.h"
 #include "tcd/core/placement.h"
+#include "tcd/core/recovery.h"
 #include "tcd/core/responses.h"
 
 #include <stdio.h>
@@ -28,6 +29,7 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
         IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_PAUSED) | IN(VM_RESUMING) | IN(VM_LOST),
     [COMMAND_GRANT_ISSUED] = IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_RESUMING),
     [COMMAND_GRANT_WITHDRAWN] = IN(VM_RUNNING) | IN(VM_RESUMING),
+    [COMMAND_VM_LOCATED] = IN(VM_RESUMING) | IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_COPY_DESTROYED] =
         IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_PAUSED) | IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_MIGRATION_AUTHORIZED] = IN(VM_RUNNING),
@@ -101,6 +103,11 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
 {
     const unsigned later = registry_level(registry) >= 2 ? vm_moves_later[kind] : 0;
 
+    if (recovery_doubts(registry, vm) && kind != COMMAND_VM_LOCATED &&
+        kind != COMMAND_VM_STOP_REQUESTED) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "the coordinator was recovered, and still looks for the VM");
+    }
     if (((vm_moves[kind] | later) & IN(vm->state)) == 0) {
         return state_refuse(registry,
                             vm->state == VM_DELETED ? REFUSAL_TOMBSTONE : REFUSAL_WRONG_STATE,
@@ -196,6 +203,9 @@ void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
     count_owner(registry, vm, REMOVED);
     vm->state = state;
     count_owner(registry, vm, ADDED);
+    if (state != VM_LOST && state != VM_STOPPED) {
+        vm->missed_generation = 0;
+    }
 }
 
 void vm_audit(struct registry *registry, const struct vm *vm)
@@ -217,7 +227,9 @@ void vm_note(struct registry *registry, struct vm *vm, enum vm_state state)
 
 void vm_decide(struct registry *registry, struct vm *vm, enum vm_state state)
 {
-    vm->generation++;
+    const uint64_t floor = era_floor(registry->perimeter.era);
+
+    vm->generation = (vm->generation > floor ? vm->generation : floor) + 1;
     vm_note(registry, vm, state);
 }
 

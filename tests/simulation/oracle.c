@@ -250,6 +250,8 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_USER_REMOVED:
     case COMMAND_REFERENCE_CHUNK:
     case COMMAND_LEVEL_RAISED:
+    case COMMAND_RECOVERED:
+    case COMMAND_VM_LOCATED:
     case COMMAND_NODE_CORDONED:
     case COMMAND_TOMBSTONES_PURGED:
     case COMMAND_MIGRATION_REPORTED:

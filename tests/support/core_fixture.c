@@ -612,3 +612,22 @@ void fixture_migrate(struct fixture *fixture, unsigned vm, unsigned node)
         fixture_migration_command(fixture, COMMAND_MIGRATION_REPORTED, vm, MIGRATION_DESTINATION);
     must(fixture, &command);
 }
+
+struct command fixture_recovery(struct fixture *fixture)
+{
+    const struct perimeter *perimeter = registry_perimeter(fixture->registry);
+    struct command joined = fixture_command(fixture, COMMAND_MEMBER_JOINED);
+    struct command command = fixture_command(fixture, COMMAND_RECOVERED);
+
+    fixture_raise_level(fixture->registry);
+    joined.rests.policy = perimeter->member_policy;
+    joined.member_joined.name = (struct core_name){"tc-1"};
+    joined.member_joined.ek_name = fixture_tpm_name(101);
+    joined.member_joined.ak_name = fixture_tpm_name(201);
+    joined.member_joined.key = fixture_digest("survivor", fixture->uses++);
+    ASSERT(fixture_do(fixture, &joined) == REFUSAL_NONE);
+    command.recovered.era = perimeter->era + 1;
+    command.recovered.member = joined.member_joined.name;
+    command.recovered.manifest_version = perimeter->manifest_version;
+    return command;
+}

@@ -87,6 +87,9 @@ struct command fixture_migration(const struct fixture *fixture, unsigned vm, uns
 struct command fixture_migration_command(const struct fixture *fixture, enum command_kind kind,
                                          unsigned vm, enum migration_role role);
 
+/* Into the next era; raises the level for it, and has its member join. */
+struct command fixture_recovery(struct fixture *fixture);
+
 /* A piece of a set of that many bytes. */
 struct command fixture_chunk(const struct fixture *fixture, const struct digest *digest,
                              uint64_t size, uint64_t offset, struct view data);

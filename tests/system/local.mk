@@ -90,3 +90,6 @@ EXTRA_DIST += %D%/large_evidence.bats %D%/reappraisal.bats
 # The manual, on machines that are namespaces.
 TESTS += %D%/operations.bats
 EXTRA_DIST += %D%/operations.bats tests/support/machines.sh
+
+TESTS += %D%/recovery.bats
+EXTRA_DIST += %D%/recovery.bats

@@ -123,8 +123,8 @@ changes_are_made() {
     upgrade tc2
     level_is 1
     upgrade tc3
-    eventually 20 tc1 tc2 tc3 -- level_is 2
-    [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = 2 ]
+    eventually 20 tc1 tc2 tc3 -- level_is 3
+    [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = 3 ]
     run -1 perimeter_ctl cluster raise-level
     grep -q "the latest" <<<"$output"
     changes_are_made

@@ -28,6 +28,7 @@ UNIT_TCD = \
 	tests/unit/tcd/test_segment \
 	tests/unit/tcd/test_vm_orders \
 	tests/unit/tcd/test_vm_release \
+	tests/unit/tcd/test_vm_search \
 	tests/unit/tcd/test_witness \
 	tests/unit/tcd/test_vm_reports
 check_PROGRAMS += $(UNIT_TCD)
@@ -98,3 +99,5 @@ tests_unit_tcd_test_vm_orders_SOURCES = %D%/test_vm_orders.c
 tests_unit_tcd_test_vm_orders_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_test_vm_release_SOURCES = %D%/test_vm_release.c
 tests_unit_tcd_test_vm_release_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_test_vm_search_SOURCES = %D%/test_vm_search.c
+tests_unit_tcd_test_vm_search_LDADD = $(tests_unit_tcd_test_vm_orders_LDADD)

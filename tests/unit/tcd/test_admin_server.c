@@ -5,6 +5,7 @@
 #include "tcd/admin_call.h"
 #include "tcd/bootstrap.h"
 #include "tcd/proposals.h"
+#include "tcd/survivor.h"
 
 #include "tests/support/test.h"
 
@@ -141,6 +142,14 @@ void registry_rest(const struct registry *registry, struct rests *ret_rests)
     fail();
 }
 
+const struct perimeter *registry_perimeter(const struct registry *registry)
+{
+    static const struct perimeter never_recovered;
+
+    (void)registry;
+    return &never_recovered;
+}
+
 bool replica_is_leader(const struct replica *replica)
 {
     (void)replica;
@@ -187,6 +196,8 @@ void admin_audit_note(struct admin_call *call)
 NOT_REACHED(admin_bootstrap_begin)
 NOT_REACHED(admin_bootstrap_complete)
 NOT_REACHED(admin_endorsement_ask)
+NOT_REACHED(admin_recovery_ask)
+NOT_REACHED(admin_recovery_order)
 NOT_REACHED(admin_enroll)
 NOT_REACHED(admin_evidence_get)
 NOT_REACHED(admin_evidence_part)

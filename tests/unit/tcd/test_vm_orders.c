@@ -79,6 +79,13 @@ void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, t
     done(argument, STATUS_OK);
 }
 
+void vm_reports_take_copy(struct vm_orders *orders, const struct digest *id,
+                          const struct node *node, const Tccp__VmCopy *copy)
+{
+    (void)orders, (void)id, (void)node, (void)copy;
+    fail();
+}
+
 static void do_vm(struct fixture_orders *fixture, enum command_kind kind)
 {
     struct command command = fixture_vm_command(&fixture->core, kind, 1);

@@ -61,6 +61,18 @@ void propose(struct replica *replica, struct command *command, proposal_done don
 }
 
 /* Not reached by these tests. */
+uint64_t vm_orders_fence_ms(const struct vm *vm, uint64_t lease_s)
+{
+    (void)vm, (void)lease_s;
+    fail();
+    return 0;
+}
+bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_t interval_ms)
+{
+    (void)orders, (void)last_ms, (void)interval_ms;
+    fail();
+    return false;
+}
 struct order_state *vm_orders_state(struct vm_orders *orders, const struct digest *vm)
 {
     (void)orders;

@@ -2,6 +2,7 @@
 
 #include "lib/attest/evidence_message.h"
 #include "lib/base/protobuf.h"
+#include "lib/perimeter/recovery.h"
 
 #include "tests/support/perimeter.h"
 #include "tests/support/soft_tpm.h"
@@ -152,23 +153,30 @@ static void request_free(struct request *request)
 }
 DEFINE_OWN_POINTER(request, request_free)
 
+static Tccp__Evidence evidence_of(const struct request *request, const struct digest *qualifying,
+                                  struct bytes *ret_quote, struct bytes *ret_signature)
+{
+    struct digest pcr_digest = sha256(VIEW_OF_ARRAY(request->values));
+    struct soft_quote soft_quote = soft_quote_new(digest_view(qualifying), PCR_MASK, &pcr_digest);
+
+    *ret_quote = soft_quote_bytes(&soft_quote);
+    *ret_signature = soft_sign(request->signer, bytes_view(ret_quote));
+    return evidence_view_to_message(&(struct evidence_view){
+        .ak_public = soft_key_public(request->signer),
+        .quote = bytes_view(ret_quote),
+        .signature = bytes_view(ret_signature),
+        .pcr_values = VIEW_OF_ARRAY(request->values),
+    });
+}
+
 static struct bytes request_bytes(const struct request *request)
 {
     const struct manifest_member *member = manifest_member_by_name(request->manifest, "tc2");
     struct digest qualifying = endorsement_request_qualifying(
         &request->quoted_scope, private_key_spki(request->quoted_tc_sign),
         VIEW_OF_ARRAY(request->tc_kem), member);
-    struct digest pcr_digest = sha256(VIEW_OF_ARRAY(request->values));
-    struct soft_quote soft_quote = soft_quote_new(digest_view(&qualifying), PCR_MASK, &pcr_digest);
-    OWN(bytes) struct bytes quote = soft_quote_bytes(&soft_quote);
-    OWN(bytes) struct bytes signature = soft_sign(request->signer, bytes_view(&quote));
-    const struct evidence_view view = {
-        .ak_public = soft_key_public(request->signer),
-        .quote = bytes_view(&quote),
-        .signature = bytes_view(&signature),
-        .pcr_values = VIEW_OF_ARRAY(request->values),
-    };
-    Tccp__Evidence evidence = evidence_view_to_message(&view);
+    OWN(bytes) struct bytes quote = {0}, signature = {0};
+    Tccp__Evidence evidence = evidence_of(request, &qualifying, &quote, &signature);
     Tccp__EndorsementRequest message;
     struct bytes bytes;
 
@@ -306,6 +314,92 @@ static void a_request_without_evidence_is_refused(void **state)
                    refusal, REFUSAL_MALFORMED);
 }
 
+/* --- a recovery, which is asked for and signed in the same way --- */
+
+static struct recovery draft_of(const struct request *request)
+{
+    return (struct recovery){.scope = request->quoted_scope,
+                             .era = 1,
+                             .member = "tc2",
+                             .raft_id = 2,
+                             .last_index = 9,
+                             .manifest_version = 2,
+                             .requested_s = PERIMETER_TEST_NOW_S};
+}
+
+/* Whatever it says, the quote is over draft_of(). */
+static enum refusal_code draft_verdict(const struct request *request, const struct recovery *draft)
+{
+    struct recovery order = draft_of(request);
+    OWN(bytes) struct bytes quoted = {0}, said = {0}, quote = {0}, signature = {0}, bytes = {0};
+    Tccp__RecoveryRequest message = TCCP__RECOVERY_REQUEST__INIT;
+    struct refusal refusal = {0};
+    struct digest qualifying;
+    Tccp__Evidence evidence;
+
+    assert_ok(recovery_build(&order, &quoted));
+    assert_ok(recovery_build(draft, &said));
+    qualifying = recovery_request_qualifying(&order.scope, bytes_view(&quoted));
+    evidence = evidence_of(request, &qualifying, &quote, &signature);
+    message.draft = protobuf_data(bytes_view(&said));
+    message.evidence = &evidence;
+    assert_ok(protobuf_pack(&message.base, RECOVERY_REQUEST_SIZE_MAX, &bytes));
+    if (recovery_request_check(bytes_view(&bytes), request->manifest, PERIMETER_TEST_NOW_S, &order,
+                               &refusal) == STATUS_OK) {
+        assert_int_equal(order.manifest_version, request->manifest->version);
+    }
+    return refusal.code;
+}
+
+static enum refusal_code order_verdict(const struct request *request, const struct recovery *order,
+                                       enum document_kind kind, unsigned signers)
+{
+    OWN(bytes) struct bytes bytes = {0};
+    OWN(signed_document) Tccp__SignedDocument *document = NULL;
+    struct refusal refusal = {0};
+    struct recovery read;
+
+    assert_ok(recovery_build(order, &bytes));
+    document = perimeter_test_signed(request->perimeter, kind, 2, bytes_view(&bytes), signers);
+    (void)!recovery_check(document, &request->perimeter->root, 2, PERIMETER_TEST_NOW_S, &read,
+                          &refusal);
+    return refusal.code;
+}
+
+#define assert_draft(change, as_request, as_order)                                                 \
+    do {                                                                                           \
+        struct recovery draft = draft_of(request);                                                 \
+        draft.change;                                                                              \
+        assert_int_equal(draft_verdict(request, &draft), REFUSAL_##as_request);                    \
+        assert_int_equal(order_verdict(request, &draft, DOCUMENT_RECOVERY, 3),                     \
+                         REFUSAL_##as_order);                                                      \
+    } while (0)
+
+static void a_recovery_that_does_not_hold_is_refused(void **state)
+{
+    OWN(request) struct request *request = request_new();
+    const struct recovery good = draft_of(request);
+
+    (void)state;
+    assert_draft(era = 1, NONE, NONE);
+    assert_draft(era = ERA_MAX + 1, MALFORMED, MALFORMED);
+    assert_draft(raft_id = ERA_SPAN, MALFORMED, MALFORMED);
+    assert_draft(last_index = 0, MALFORMED, MALFORMED);
+    assert_draft(scope.epoch++, EPOCH_MISMATCH, EPOCH_MISMATCH);
+    assert_draft(scope.perimeter_id.bytes[0]++, WRONG_PERIMETER, WRONG_PERIMETER);
+    assert_draft(requested_s += 86400, NOT_YET_VALID, NOT_YET_VALID);
+    assert_draft(requested_s -= RECOVERY_VALIDITY_S + 1, RECOVERY_VOID, RECOVERY_VOID);
+    assert_draft(state_time_s++, QUOTE_BINDING, NONE);
+    assert_draft(manifest_version = 4, WRONG_STATE, NONE);
+    assert_draft(member[2] = '9', NOT_FOUND, NONE);
+    assert_draft(member[2] = '1', AK_NAME, NONE);
+    assert_int_equal(order_verdict(request, &good, DOCUMENT_RECOVERY, 1),
+                     REFUSAL_TOO_FEW_SIGNATURES);
+    assert_int_equal(order_verdict(request, &good, DOCUMENT_ENDORSEMENT, 3), REFUSAL_BAD_SIGNATURE);
+    request->values[4].bytes[0] ^= 1;
+    assert_int_equal(draft_verdict(request, &good), REFUSAL_PCR_NOT_ALLOWED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -319,6 +413,7 @@ int main(void)
         cmocka_unit_test(a_request_of_a_host_with_other_software_is_refused),
         cmocka_unit_test(a_request_that_is_too_long_is_refused_unread),
         cmocka_unit_test(a_request_without_evidence_is_refused),
+        cmocka_unit_test(a_recovery_that_does_not_hold_is_refused),
     };
     return cmocka_run_group_tests_name("endorsement", tests, NULL, NULL);
 }

@@ -32,6 +32,8 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_NODE_REVOKED] = "manifest",
     [COMMAND_REFERENCE_CHUNK] = "",
     [COMMAND_LEVEL_RAISED] = "",
+    [COMMAND_RECOVERED] = "",
+    [COMMAND_VM_LOCATED] = "generation",
     [COMMAND_NODE_REGISTERED] = "manifest epoch policy",
     [COMMAND_RENEWAL_BATCH] = "epoch",
     [COMMAND_LEASE_EXPIRED] = "registration renewal",
@@ -236,6 +238,14 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command = fixture_chunk(fixture, &digest, FIXTURE_SET_SIZE, 0, fixture_set(0, set));
         break;
     }
+    case COMMAND_RECOVERED:
+        command = fixture_recovery(fixture);
+        break;
+    case COMMAND_VM_LOCATED:
+        fixture_run(fixture, 1, 0);
+        must(fixture, fixture_recovery(fixture));
+        command = fixture_vm_command(fixture, kind, 1);
+        break;
     case COMMAND_LEVEL_RAISED:
         command.level_raised.level = LEVEL_FIRST + 1;
         break;

@@ -1,0 +1,160 @@
+#include "lib/perimeter/recovery.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/time_text.h"
+#include "lib/perimeter/endorsement.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { FORMAT = 1, CLOCK_TOLERANCE_S = 3600 };
+
+static enum status recovery_read(const Tccp__ClusterRecovery *message, struct recovery *recovery,
+                                 struct refusal *ret_refusal)
+{
+    if (message->format != FORMAT) {
+        return refuse(ret_refusal, REFUSAL_VERSION, "recovery of format %" PRIu32, message->format);
+    }
+    *recovery = (struct recovery){
+        .scope.epoch = message->epoch,
+        .era = message->era,
+        .raft_id = message->raft_id,
+        .last_index = message->last_index,
+        .state_time_s = message->state_time_s,
+        .manifest_version = message->manifest_version,
+        .requested_s = message->requested_s,
+    };
+    if (digest_of_view(protobuf_view(message->perimeter_id), &recovery->scope.perimeter_id) !=
+            STATUS_OK ||
+        strlen(message->member) >= sizeof recovery->member || message->last_index == 0 ||
+        message->state_time_s > TIME_TEXT_MAX_S || message->requested_s > TIME_TEXT_MAX_S) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "not an order to recover");
+    }
+    if (message->era <= era_of(message->raft_id) || message->era > ERA_MAX) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "era %" PRIu64 " cannot follow era %" PRIu64,
+                      message->era, era_of(message->raft_id));
+    }
+    (void)snprintf(recovery->member, sizeof recovery->member, "%s", message->member);
+    return STATUS_OK;
+}
+
+enum status recovery_parse(struct view document, struct recovery *ret_recovery,
+                           struct refusal *ret_refusal)
+{
+    Tccp__ClusterRecovery *message = (Tccp__ClusterRecovery *)protobuf_unpack_strict(
+        &tccp__cluster_recovery__descriptor, document, RECOVERY_SIZE_MAX);
+    enum status status;
+
+    if (!message) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "not an order to recover");
+    }
+    status = recovery_read(message, ret_recovery, ret_refusal);
+    tccp__cluster_recovery__free_unpacked(message, NULL);
+    return status;
+}
+
+enum status recovery_build(const struct recovery *recovery, struct bytes *ret_document)
+{
+    Tccp__ClusterRecovery message = TCCP__CLUSTER_RECOVERY__INIT;
+
+    message.format = FORMAT;
+    message.perimeter_id = protobuf_data(digest_view(&recovery->scope.perimeter_id));
+    message.epoch = recovery->scope.epoch;
+    message.era = recovery->era;
+    message.member = protobuf_string(recovery->member);
+    message.raft_id = recovery->raft_id;
+    message.last_index = recovery->last_index;
+    message.state_time_s = recovery->state_time_s;
+    message.manifest_version = recovery->manifest_version;
+    message.requested_s = recovery->requested_s;
+    return protobuf_pack(&message.base, RECOVERY_SIZE_MAX, ret_document);
+}
+
+static enum status holds_here(const struct recovery *recovery, const struct scope *scope,
+                              uint64_t now_s, struct refusal *ret_refusal)
+{
+    char requested[TIME_TEXT_SIZE];
+
+    if (!digest_equal(&recovery->scope.perimeter_id, &scope->perimeter_id)) {
+        return refuse(ret_refusal, REFUSAL_WRONG_PERIMETER, "recovery");
+    }
+    if (recovery->scope.epoch != scope->epoch) {
+        return refuse(ret_refusal, REFUSAL_EPOCH_MISMATCH,
+                      "the recovery is for epoch %" PRIu64 ", not %" PRIu64, recovery->scope.epoch,
+                      scope->epoch);
+    }
+    time_print(recovery->requested_s, requested);
+    if (now_s + CLOCK_TOLERANCE_S < recovery->requested_s) {
+        return refuse(ret_refusal, REFUSAL_NOT_YET_VALID, "it was asked for at %s", requested);
+    }
+    if (now_s > recovery->requested_s + RECOVERY_VALIDITY_S) {
+        return refuse(ret_refusal, REFUSAL_RECOVERY_VOID,
+                      "it was asked for at %s, more than %d days ago", requested,
+                      RECOVERY_VALIDITY_S / 86400);
+    }
+    return STATUS_OK;
+}
+
+enum status recovery_check(const Tccp__SignedDocument *document, const struct perimeter_root *root,
+                           uint64_t epoch, uint64_t now_s, struct recovery *ret_recovery,
+                           struct refusal *ret_refusal)
+{
+    const struct scope scope = {root->id, epoch};
+
+    TRY(recovery_parse(protobuf_view(document->document), ret_recovery, ret_refusal));
+    TRY(holds_here(ret_recovery, &scope, now_s, ret_refusal));
+    return signed_document_check(document, DOCUMENT_RECOVERY, &scope, root, ret_refusal);
+}
+
+struct digest recovery_request_qualifying(const struct scope *scope, struct view draft)
+{
+    struct canonical canonical = canonical_begin("tccp-recovery-request", scope);
+
+    canonical_field(&canonical, draft);
+    return canonical_hash(&canonical);
+}
+
+static enum status request_read(const Tccp__RecoveryRequest *message,
+                                const struct manifest *manifest, uint64_t now_s,
+                                struct recovery *recovery, struct refusal *ret_refusal)
+{
+    const struct scope scope = {manifest->perimeter_id, manifest->epoch};
+    const struct manifest_member *member;
+    struct appraisal appraisal;
+    struct digest qualifying;
+
+    TRY(recovery_parse(protobuf_view(message->draft), recovery, ret_refusal));
+    TRY(holds_here(recovery, &scope, now_s, ret_refusal));
+    if (recovery->manifest_version > manifest->version) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "the member knows version %" PRIu64 " of the manifest, this is %" PRIu64
+                      ": give the last one that was signed",
+                      recovery->manifest_version, manifest->version);
+    }
+    recovery->manifest_version = manifest->version;
+    member = manifest_member_by_name(manifest, recovery->member);
+    if (!member) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND,
+                      "the manifest has no member of the name that the request gives");
+    }
+    qualifying = recovery_request_qualifying(&scope, protobuf_view(message->draft));
+    return member_request_appraise(manifest, member, message->evidence, &qualifying, &appraisal,
+                                   ret_refusal);
+}
+
+enum status recovery_request_check(struct view request, const struct manifest *manifest,
+                                   uint64_t now_s, struct recovery *ret_recovery,
+                                   struct refusal *ret_refusal)
+{
+    Tccp__RecoveryRequest *message = (Tccp__RecoveryRequest *)protobuf_unpack(
+        &tccp__recovery_request__descriptor, request, RECOVERY_REQUEST_SIZE_MAX);
+    enum status status;
+
+    if (!message) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "not a request of `tccpctl cluster recover`");
+    }
+    status = request_read(message, manifest, now_s, ret_recovery, ret_refusal);
+    tccp__recovery_request__free_unpacked(message, NULL);
+    return status;
+}
