@@ -416,10 +416,12 @@ static enum status qmp_receive(struct qmp *qmp)
 static void on_poll(uv_poll_t *handle, int status, int events)
 {
     struct qmp *qmp = handle->data;
-    enum status result = status < 0 ? STATUS_IO : STATUS_OK;
+    enum status result = STATUS_OK;
 
     qmp->calls++;
-    if (result == STATUS_OK && (events & UV_READABLE)) {
+    /* A QEMU that ends with a command unread leaves an error on the socket, behind its last events.
+     */
+    if (status < 0 || (events & UV_READABLE)) {
         result = qmp_receive(qmp);
     }
     if (result != STATUS_OK) {

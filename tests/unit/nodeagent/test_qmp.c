@@ -215,6 +215,24 @@ static void a_reply_to_a_command_answered_before_ends_the_connection(void **stat
     peer_close(&peer);
 }
 
+static void a_qemu_that_ends_with_a_command_unread_is_heard_to_its_end(void **state)
+{
+    struct peer peer;
+
+    (void)state;
+    peer_open(&peer, QMP_FRESH);
+    make_ready(&peer);
+    qmp_execute(peer.qmp, "stop", NULL, -1, PATIENCE_MS, on_reply, &peer);
+    (void)uv_run(&peer.loop, UV_RUN_NOWAIT);
+    say(&peer, "{\"event\": \"SHUTDOWN\"}\n");
+    (void)close(peer.fd);
+    peer.fd = -1;
+    wait_for(&peer, &peer.closed, 1);
+    assert_status(peer.closed_status, STATUS_CLOSED);
+    assert_string_equal(peer.event, "SHUTDOWN");
+    peer_close(&peer);
+}
+
 static void a_line_without_end_ends_the_connection(void **state)
 {
     enum { CHUNK = 65536 };
@@ -434,6 +452,7 @@ int main(void)
         cmocka_unit_test(a_second_greeting_ends_the_connection),
         cmocka_unit_test(malformed_json_ends_the_connection),
         cmocka_unit_test(a_reply_to_a_command_answered_before_ends_the_connection),
+        cmocka_unit_test(a_qemu_that_ends_with_a_command_unread_is_heard_to_its_end),
         cmocka_unit_test(a_line_without_end_ends_the_connection),
         cmocka_unit_test(a_refused_negotiation_ends_a_fresh_connection),
         cmocka_unit_test(a_command_that_is_not_answered_times_out_and_its_late_answer_is_ignored),
