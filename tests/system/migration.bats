@@ -63,6 +63,17 @@ has_registered() {
     [ "$(ls "$perimeter/shared")" = "$(vm_id web).1" ]
 }
 
+@test "the disk that the nodes share is read and written past the page cache" {
+    local fd flags=0 o_direct=040000
+
+    refute perimeter_logged n2 shared-directory-is-cached || skip "this file system has no O_DIRECT"
+    for fd in /proc/"$(perimeter_qemus n2)"/fd/*; do
+        [ ! "$fd" -ef "$perimeter/shared/$(vm_id web).1" ] ||
+            flags=$((flags | $(awk '$1 == "flags:" { print $2 }' "${fd/\/fd\///fdinfo/}")))
+    done
+    ((flags & o_direct))
+}
+
 @test "it moves back, to the node that the coordinator picks, as its customer asks" {
     local counted
 

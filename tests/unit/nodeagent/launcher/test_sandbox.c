@@ -1,14 +1,17 @@
 /* What a QEMU finds in its sandbox, and that nothing which the launcher starts outlives it. */
+#include "nodeagent/launcher/confinement.h"
 #include "tests/support/test.h"
 
 #include "nodeagent/launcher/sandbox.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -133,9 +136,32 @@ static void a_qemu_that_was_frozen_before_it_began_does_not_outlive_its_launcher
     assert_int_equal(early, 3);
 }
 
+/* With arguments that the kernel would refuse in another way. */
+static void nobody_below_the_launcher_watches_other_processes(void **state)
+{
+    static const long calls[] = {SYS_perf_event_open, SYS_fanotify_init, SYS_process_vm_readv};
+    pid_t child = fork();
+    int status;
+
+    (void)state;
+    if (child == 0) {
+        const char *step;
+        int network_fd;
+        bool are_denied = confinement_enter(&network_fd, &step) == STATUS_OK;
+
+        for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
+            are_denied &= syscall(calls[i], -1L, -1L, -1L, -1L, -1L, -1L) < 0 && errno == EPERM;
+        }
+        _exit(!are_denied);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(nobody_below_the_launcher_watches_other_processes),
         cmocka_unit_test(its_user_reaches_devices_and_firmware_and_no_other_firmware),
         cmocka_unit_test(a_qemu_that_was_frozen_before_it_began_does_not_outlive_its_launcher),
     };
