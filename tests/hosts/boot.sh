@@ -12,6 +12,7 @@
 #   host_software NAME [FOLDER]           what it unpacks over its initrd from its next start on; without FOLDER, nothing
 #   host_shows NAME PATTERN               whether a line on its console matches
 #   host_remembers NAME PATTERN           whether some text in its memory matches, or in that of a guest of its own
+#   host_memory NAME PATTERN              prints the texts there that match
 #   host_evidence NAME FOLDER             a folder as tests/vectors/boots/README.md describes it
 #
 # The processes are NAME-qemu and NAME-tpm: processes_end() ends them whatever happens.
@@ -93,15 +94,20 @@ host_boot()
         -netdev user,id=net -device virtio-net-pci,netdev=net,romfile=,addr=0x13 "$@"
 }
 
-host_remembers()
+host_memory()
 {
     local pid fd
 
     pid=$(process_pid "$1-qemu") || return 1
     for fd in /proc/"$pid"/fd/*; do
-        [[ $(readlink "$fd") == /memfd:memory-backend* ]] && LC_ALL=C grep -azqE -- "$2" "$fd" && return 0
+        [[ $(readlink "$fd") == /memfd:memory-backend* ]] && LC_ALL=C grep -azoE -- "$2" "$fd" | tr '\0' '\n'
     done
-    return 1
+    return 0
+}
+
+host_remembers()
+{
+    [ -n "$(host_memory "$@")" ]
 }
 
 # It reads a line at a time; nobody does when it is off.

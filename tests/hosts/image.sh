@@ -21,6 +21,8 @@ host_modules=(virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev vir
     net_failover virtio_net)
 # An emulated processor virtualizes as AMD's do.
 host_kvm_modules=(irqbypass kvm kvm-amd)
+# Server and client, in the order in which they are loaded.
+host_nfs_modules=(sunrpc grace lockd auth_rpcgss nfs_acl nfsd netfs fscache nfs dns_resolver nfsv4)
 # Without a file system of its own nothing in an initrd would be measured: tcb leaves out tmpfs.
 # An emulated machine's timer may be late for the kernel's check of it.
 host_cmdline='console=ttyS0 quiet loglevel=3 panic=-1 no_timer_check rootfstype=ramfs ima_policy=tcb ima_hash=sha256'
@@ -69,8 +71,9 @@ host_files()
     host_need objcopy sbsign mformat cpio busybox openssl virt-fw-vars && mkdir -p "$files" || return 1
     (
         flock 9
-        [ -s "$files/modules/${host_kvm_modules[-1]}.ko" ] ||
-            "$host_source/../../guest/fetch-kernel" "$files" "${host_modules[@]}" "${host_kvm_modules[@]}" || exit 1
+        [ -s "$files/modules/${host_nfs_modules[-1]}.ko" ] ||
+            "$host_source/../../guest/fetch-kernel" "$files" "${host_modules[@]}" "${host_kvm_modules[@]}" \
+                "${host_nfs_modules[@]}" || exit 1
         # Debian's test key: the snakeoil variables have it as PK, KEK and db. Its passphrase is public.
         [ -s "$files/snakeoil.pem" ] || {
             host_step openssl rsa -in "$ovmf.key" -passin pass:snakeoil -out "$files/snakeoil.key" &&

@@ -1,0 +1,103 @@
+#!/usr/bin/env bats
+# Two booted hosts that share a folder by NFS, each with a kernel and so a page cache of its own. A VM moves between them
+# under KVM, where it runs on while it is copied, and checks what it reads.
+
+setup() {
+    bats_require_minimum_version 1.5.0
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
+    # shellcheck source=tests/system/support.bash
+    . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/hosts/image.sh
+    . "$TOP_SRCDIR/tests/hosts/image.sh"
+    # shellcheck source=tests/hosts/boot.sh
+    . "$TOP_SRCDIR/tests/hosts/boot.sh"
+    perimeter_lease=60s
+    perimeter_address=localhost
+    perimeter_begin
+}
+
+teardown() {
+    [ -z "${perimeter:-}" ] || { logs n1 n2; perimeter_finish; }
+}
+
+# The demo guest with another first process.
+image_make() {
+    local demo=$TOP_BUILDDIR/guest/demo
+
+    "$TOP_SRCDIR/guest/build-guest" "$demo" >&2
+    install -D -m 755 "$host_source/nfs-guest" "$perimeter/guest/init"
+    { cat "$demo/initrd" && host_initrd "$perimeter/guest"; } >"$perimeter/initrd"
+    truncate -s 256M "$perimeter/raw"
+    perimeter_step customer image seal "$perimeter/raw" --out "$perimeter/image" --kernel "$demo/kernel" \
+        --initrd "$perimeter/initrd" --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1
+}
+
+# switches_on NUMBER
+switches_on() {
+    local name=n$1 software=$perimeter/software-$1 module server=off
+
+    host_vm_software "$software"
+    for module in "${host_nfs_modules[@]}"; do
+        cp "$(host_files)/modules/$module.ko" "$software/modules/"
+    done
+    mkdir -p "$software/etc/tccp"
+    install -m 755 "$host_source/nfs-host" "$software/etc/rc.local"
+    echo "$1 ${host_nfs_modules[*]}" >"$software/etc/nfs-host"
+    host_configure "$software" "$(cat "$perimeter/id")" "localhost:$(perimeter_port tc1 3)"
+    printf 'shared-directory = "/shared"\nmigration-address = "10.78.0.%d:7442"\n' "$1" >>"$software/etc/tccp/nodeagent.conf"
+    mv "$software"/etc/tccp/launcher{,-after-mount}.conf
+    cp -r "$perimeter/image" "$software/images"
+    rm "$software/images/vm.key"
+    chmod -R a+rX "$software/images"
+    host_software "$name" "$software"
+    [ "$1" != 1 ] || server=on
+    host_boot "$name" "$perimeter/host.img" \
+        -netdev "stream,id=lan,server=$server,addr.type=unix,addr.path=$perimeter/lan" \
+        -device "virtio-net-pci,netdev=lan,romfile=,addr=0x14,mac=52:54:00:78:00:0$1"
+    wait_until 20 [ -S "$perimeter/lan" ]
+}
+
+round_on() {
+    host_memory "$1" 'guest: round [0-9]+' | sort -k3n | tail -n 1 | cut -d' ' -f3
+}
+
+has_ended_or_passed() {
+    host_remembers "$1" 'guest: wrong block [0-9]' || [ "0$(round_on "$1")" -gt "$2" ]
+}
+
+@test "a VM that moves to and fro over NFS, under KVM, reads what it wrote" {
+    local name
+
+    perimeter_make 1 2
+    perimeter_start tc1
+    perimeter_bootstrap
+    perimeter_enroll
+    customer_user_make
+    image_make
+    host_root "$perimeter/root"
+    host_image "$perimeter/root" "$perimeter/host.img"
+    switches_on 1
+    switches_on 2
+    for name in n1 n2; do
+        host_ready $name
+        host_shows $name ' /shared nfs4 '
+        host_evidence $name "$perimeter/$name/boot"
+        perimeter_step perimeter_tool policy learn --values --name $name --from "$perimeter/$name/boot" \
+            --out "$perimeter/$name/policy"
+    done
+    perimeter_manifest 2
+    perimeter_sign
+    perimeter_ctl perimeter apply "$perimeter/manifest.signed" --yes
+    for name in n1 n2; do
+        eventually 90 tc1 -- node_is $name live
+        host_shows $name ' accelerator use=kvm '
+    done
+    customer vm launch "$perimeter/image" --name web --node n1 --location file:///images --may-migrate --wait --timeout 200s
+    eventually 120 tc1 -- has_ended_or_passed n1 2
+    for name in n2 n1 n2; do
+        perimeter_ctl vm migrate web --node $name --wait --timeout 300s
+        eventually 60 tc1 -- has_ended_or_passed $name $(($(round_on $name) + 3))
+        refute host_remembers $name 'guest: wrong block [0-9]'
+        refute host_shows $name shared-directory-is-cached
+    done
+}
