@@ -2,6 +2,8 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
 enum status statement_fail(const struct statement_reader *reader, unsigned column,
                            const char *format, ...)
@@ -14,6 +16,12 @@ enum status statement_fail(const struct statement_reader *reader, unsigned colum
     (void)vsnprintf(reader->error->message, sizeof reader->error->message, format, arguments);
     va_end(arguments);
     return STATUS_MALFORMED;
+}
+
+bool word_is(const struct word *word, const char *keyword)
+{
+    return word->text.size == strlen(keyword) &&
+           strncasecmp((const char *)word->text.data, keyword, word->text.size) == 0;
 }
 
 static bool is_blank(uint8_t byte)

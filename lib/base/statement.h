@@ -48,6 +48,9 @@ static inline bool view_is(struct view view, const char *text)
     return view_equal(view, view_string(text));
 }
 
+/* The word is this one, in any case. */
+bool word_is(const struct word *word, const char *keyword);
+
 /* The next line as a statement; an empty one has no words. Call only while bytes are left.
  * STATUS_MALFORMED with *reader->error filled in. */
 WARN_UNUSED enum status statement_read(struct statement_reader *reader,
