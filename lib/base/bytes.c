@@ -25,6 +25,18 @@ int view_compare(struct view left, struct view right)
     return (left.size > right.size) - (left.size < right.size);
 }
 
+bool view_begins_with(struct view view, const char *text)
+{
+    struct view start = view_string(text);
+
+    return view.size >= start.size && view_equal((struct view){view.data, start.size}, start);
+}
+
+bool view_contains(struct view view, const char *text)
+{
+    return view.size > 0 && memmem(view.data, view.size, text, strlen(text));
+}
+
 bool view_is_zero(struct view view)
 {
     uint8_t any = 0;

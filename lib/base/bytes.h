@@ -34,6 +34,9 @@ bool view_equal(struct view left, struct view right);
 /* Lexicographic order, shorter first on a common prefix; for sorting. */
 int view_compare(struct view left, struct view right);
 bool view_is_zero(struct view view);
+/* Of a text, without its NUL. */
+bool view_begins_with(struct view view, const char *text);
+bool view_contains(struct view view, const char *text);
 
 static inline struct view bytes_view(const struct bytes *bytes)
 {

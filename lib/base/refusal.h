@@ -101,15 +101,20 @@
     X(QUOTE_SELECTION, "quote-selection", "the quote does not cover the PCRs that were asked for", \
       "")                                                                                          \
     X(QUOTE_DIGEST, "quote-digest", "the logs do not lead to the PCR values that were quoted",     \
-      "something extended a PCR and is in no log: find out what, and reboot the host")             \
+      "something extended a PCR and is in no log: find out what, and reboot the host. If it is "   \
+      "so after every boot, the firmware's log is full or faulty: update the firmware, or judge "  \
+      "values (`tccpctl policy learn --values`)")                                                  \
     X(RESET, "reset", "the TPM was reset or restarted since the registration",                     \
       "the node must register again")                                                              \
     X(CLOCK, "clock", "the TPM's clock did not advance", "")                                       \
     X(FIRMWARE, "firmware", "the TPM's firmware is of a version that the policy does not allow",   \
       "if the version is wanted, add it to the policy")                                            \
     /* logs and policy */                                                                          \
-    X(EVENT_LOG, "event-log", "the firmware's event log is malformed or inconsistent", "")         \
-    X(IMA_LOG, "ima-log", "the IMA log is malformed or inconsistent", "")                          \
+    X(EVENT_LOG, "event-log",                                                                      \
+      "the firmware's event log is malformed or inconsistent, or of a kind that is not supported", \
+      "")                                                                                          \
+    X(IMA_LOG, "ima-log",                                                                          \
+      "the IMA log is malformed or inconsistent, or of a kind that is not supported", "")          \
     X(EVENT_UNEXPECTED, "event-unexpected",                                                        \
       "the boot has an event that the policy does not expect",                                     \
       "if the change is wanted, add the event's digest to the policy")                             \

@@ -31,7 +31,7 @@ argp.h        tcd/main.c nodeagent/ cli/ bench/ tests/
 PURE_LIBRARIES="lib/base/libbase.a tcd/core/libcore.a lib/health/libhealth.a"
 PURE_IMPORTS='
 abort calloc free malloc realloc reallocarray
-memchr memcmp memcpy memmove memset strchr strcmp strcpy strdup strlen strncmp strndup strnlen strrchr strspn strcspn
+memchr memcmp memcpy memmem memmove memset strchr strcmp strcpy strdup strlen strncmp strndup strnlen strrchr strspn strcspn
 strcasecmp strncasecmp strstr strtok_r strtoul strtoull strtol stpcpy explicit_bzero __ctype_b_loc __ctype_tolower_loc
 qsort bsearch snprintf vsnprintf __snprintf_chk __vsnprintf_chk __memcpy_chk __memmove_chk __memset_chk __strcpy_chk
 __strncpy_chk __explicit_bzero_chk __stack_chk_fail _GLOBAL_OFFSET_TABLE_ __popcountdi2
