@@ -5,7 +5,19 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { HEADER_DIGEST_SIZE = 20, TEMPLATE_NAME_SIZE_MAX = 16, HASH_NAME_SIZE_MAX = 16 };
+/* A template of ima_template_fmt= has its list of fields for a name. */
+enum { HEADER_DIGEST_SIZE = 20, TEMPLATE_NAME_SIZE_MAX = 255, DIGEST_FIELD_SIZE_MAX = 128 };
+
+/* Each is a digest (d-ng, or d-ngv2 with its type), a path (n-ng), and maybe a signature. */
+static const struct template_form {
+    const char *name;
+    bool has_digest_type, has_signature;
+} templates[] = {
+    {"ima-ng", false, false},
+    {"ima-sig", false, true},
+    {"ima-ngv2", true, false},
+    {"ima-sigv2", true, true},
+};
 
 /* Hashes of files. SHA-1 is not believed, but Linux before 5.19 writes its name into violations,
  * which have no digest. */
@@ -36,79 +48,88 @@ static struct view without_nul(struct reader *reader, struct view text)
     return reader->bad ? (struct view){0} : (struct view){text.data, text.size - 1};
 }
 
-/* d-ng: hash name, colon, NUL, digest. */
-static void digest_field_read(struct reader *reader, struct ima_entry *entry)
+static struct view name_before_colon(struct reader *reader)
 {
-    struct view field =
-        field_read(reader, HASH_NAME_SIZE_MAX + 2 + 64); /* the longest known digest */
-    const uint8_t *colon = field.size ? memchr(field.data, ':', field.size) : NULL;
-    bool known = false;
-    size_t name_size;
+    struct view name = {reader->at, 0};
 
-    if (!colon) {
-        reader->bad = true;
-        return;
+    while (reader_u8(reader) != ':' && !reader->bad) {
+        name.size++;
     }
-    name_size = (size_t)(colon - field.data);
-    entry->hash_name = (struct view){field.data, name_size};
-    for (size_t i = 0; i < ARRAY_SIZE(file_hashes); i++) {
-        if (field.size == name_size + 2 + file_hashes[i].size && field.data[name_size + 1] == 0 &&
-            view_equal(entry->hash_name, view_string(file_hashes[i].name)) &&
-            (file_hashes[i].is_believed || entry->violation)) {
-            entry->file_digest = (struct view){field.data + name_size + 2, file_hashes[i].size};
-            known = true;
+    reader_require(reader, name.size > 0);
+    return name;
+}
+
+static const struct template_form *template_find(struct view name)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(templates); i++) {
+        if (view_equal(name, view_string(templates[i].name))) {
+            return &templates[i];
         }
     }
-    reader_require(reader, known);
+    return NULL;
 }
 
-/* ima-ng is d-ng|n-ng, ima-sig is d-ng|n-ng|sig. */
-static bool template_parse(struct ima_entry *entry)
+/* That of fs-verity is the digest of a descriptor, which another file may have for its content. */
+static bool digest_is_of_content(const struct ima_entry *entry)
+{
+    return entry->digest_type.size == 0 || view_equal(entry->digest_type, view_string("ima"));
+}
+
+/* [type, colon,] hash name, colon, NUL, digest. A violation has no digest of anything. */
+static enum status digest_field_parse(struct view field, bool has_type, struct ima_entry *entry)
+{
+    struct reader reader = reader_of(field);
+
+    if (has_type) {
+        entry->digest_type = name_before_colon(&reader);
+    }
+    entry->hash_name = name_before_colon(&reader);
+    reader_require(&reader, reader_u8(&reader) == 0);
+    entry->file_digest = reader_rest(&reader);
+    if (reader.bad || (entry->violation && !view_is_zero(entry->file_digest))) {
+        return STATUS_MALFORMED;
+    }
+    for (size_t i = 0; digest_is_of_content(entry) && i < ARRAY_SIZE(file_hashes); i++) {
+        if (view_equal(entry->hash_name, view_string(file_hashes[i].name)) &&
+            (file_hashes[i].is_believed || entry->violation)) {
+            return entry->file_digest.size == file_hashes[i].size ? STATUS_OK : STATUS_MALFORMED;
+        }
+    }
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status template_parse(const struct template_form *form, struct ima_entry *entry)
 {
     struct reader reader = reader_of(entry->template_data);
-    bool has_signature = view_equal(entry->template_name, view_string("ima-sig"));
+    struct view digest = field_read(&reader, DIGEST_FIELD_SIZE_MAX);
 
-    if (!has_signature && !view_equal(entry->template_name, view_string("ima-ng"))) {
-        return false;
-    }
-    digest_field_read(&reader, entry);
     entry->path = without_nul(&reader, field_read(&reader, IMA_PATH_SIZE_MAX));
     reader_require(&reader, entry->path.size > 0);
-    if (has_signature) {
+    if (form->has_signature) {
         entry->signature = field_read(&reader, IMA_SIGNATURE_SIZE_MAX);
     }
-    return reader_done(&reader);
-}
-
-/* A violation has no digest of anything: neither of the template nor of the file. */
-static bool violation_template_parse(struct ima_entry *entry)
-{
-    return template_parse(entry) && view_is_zero(entry->file_digest);
-}
-
-/* Kernels write such entries where they are told to. */
-static bool is_unsupported(const struct ima_entry *entry)
-{
-    return view_equal(entry->template_name, view_string("ima-buf")) ||
-           view_equal(entry->hash_name, view_string("sha1"));
+    return reader_done(&reader) ? digest_field_parse(digest, form->has_digest_type, entry)
+                                : STATUS_MALFORMED;
 }
 
 enum status ima_entry_read(struct reader *log, struct ima_entry *ret_entry)
 {
-    struct ima_entry entry = {0};
-    uint32_t pcr = reader_u32_le(log);
-    struct view header_digest = reader_view(log, HEADER_DIGEST_SIZE);
-    bool parsed;
+    enum { RULE_PCR_COUNT = 64 }; /* that a rule may name */
+    const struct template_form *form;
 
-    entry.template_name = field_read(log, TEMPLATE_NAME_SIZE_MAX);
-    entry.template_data = field_read(log, IMA_TEMPLATE_SIZE_MAX);
-    if (log->bad || pcr != PCR_IMA) {
+    *ret_entry = (struct ima_entry){.pcr = reader_u32_le(log)};
+    ret_entry->violation = view_is_zero(reader_view(log, HEADER_DIGEST_SIZE));
+    ret_entry->template_name = field_read(log, TEMPLATE_NAME_SIZE_MAX);
+    if (log->bad || ret_entry->template_name.size == 0 || ret_entry->pcr >= RULE_PCR_COUNT) {
         return STATUS_MALFORMED;
     }
-    entry.violation = view_is_zero(header_digest);
-    parsed = entry.violation ? violation_template_parse(&entry) : template_parse(&entry);
-    *ret_entry = entry;
-    return parsed ? STATUS_OK : is_unsupported(&entry) ? STATUS_UNSUPPORTED : STATUS_MALFORMED;
+    /* Before the data: those of the template "ima" have no length. */
+    form = template_find(ret_entry->template_name);
+    if (!form || ret_entry->pcr != PCR_IMA) {
+        return STATUS_UNSUPPORTED;
+    }
+    ret_entry->template_data = field_read(log, IMA_TEMPLATE_SIZE_MAX);
+    return template_parse(form, ret_entry);
 }
 
 struct digest ima_entry_digest(const struct ima_entry *entry)
@@ -133,18 +154,45 @@ enum status ima_entry_extend(struct reader *log, struct digest *pcr10)
     return STATUS_OK;
 }
 
-static enum status unreadable(enum status status, uint64_t number, const struct ima_entry *entry,
-                              struct refusal *refusal)
+/* Says which setting of the kernel gives a log that is taken. */
+static enum status unreadable(enum status status, unsigned long long number,
+                              const struct ima_entry *entry, struct refusal *refusal)
 {
-    const char *what = "is malformed";
+    char name[64];
 
-    if (status == STATUS_UNSUPPORTED) {
-        what = entry->hash_name.size > 0
-                   ? "has a SHA-1 digest, which is not believed: boot with ima_hash=sha256"
-                   : "is no file but an ima-buf, which is not supported: boot without "
-                     "ima_policy=critical_data, and without IMA rules for keys and kexec";
+    if (status != STATUS_UNSUPPORTED) {
+        return refuse(refusal, REFUSAL_IMA_LOG, "entry %llu is malformed", number);
     }
-    return refuse(refusal, REFUSAL_IMA_LOG, "entry %llu %s", (unsigned long long)number, what);
+    if (view_equal(entry->template_name, view_string("ima-buf"))) {
+        return refuse(refusal, REFUSAL_IMA_LOG,
+                      "entry %llu is no file but an ima-buf, which is not supported: boot without "
+                      "ima_policy=critical_data, and without IMA rules for keys and kexec",
+                      number);
+    }
+    if (entry->pcr != PCR_IMA) {
+        return refuse(refusal, REFUSAL_IMA_LOG,
+                      "entry %llu is of PCR %u, not 10: take pcr= out of IMA's rules", number,
+                      entry->pcr);
+    }
+    if (!template_find(entry->template_name)) {
+        path_show(entry->template_name, name, sizeof name);
+        return refuse(
+            refusal, REFUSAL_IMA_LOG,
+            "entry %llu has the template %s, which is not supported: boot with ima_template=ima-ng "
+            "(ima-sig for signed files), and take template= out of IMA's rules",
+            number, name);
+    }
+    if (!digest_is_of_content(entry)) {
+        path_show(entry->digest_type, name, sizeof name);
+        return refuse(refusal, REFUSAL_IMA_LOG,
+                      "entry %llu has a digest of the type %s, not of the file's content: take "
+                      "digest_type= out of IMA's rules",
+                      number, name);
+    }
+    path_show(entry->hash_name, name, sizeof name);
+    return refuse(refusal, REFUSAL_IMA_LOG,
+                  "entry %llu has a %s digest, which is not believed: boot with ima_hash=sha256",
+                  number, strcmp(name, "sha1") == 0 ? "SHA-1" : name);
 }
 
 /* The first entry says on which boot the rest rests; a second such entry comes from a kernel that
@@ -164,7 +212,8 @@ static enum status boot_aggregate_note(struct ima_state *state, const struct ima
     }
     if (!is_boot_aggregate || entry->violation ||
         digest_of_view(entry->file_digest, &state->boot_aggregate) != STATUS_OK) {
-        return refuse(refusal, REFUSAL_IMA_LOG, "the first entry is no SHA-256 boot_aggregate");
+        return refuse(refusal, REFUSAL_IMA_LOG, "the first entry is no SHA-256 boot_aggregate%s",
+                      is_boot_aggregate ? ": boot with ima_hash=sha256" : "");
     }
     return STATUS_OK;
 }

@@ -26,17 +26,19 @@ enum {
 /* Views point into the log. */
 struct ima_entry {
     bool violation;
-    struct view template_name; /* "ima-ng" or "ima-sig" */
+    uint32_t pcr;
+    struct view template_name; /* "ima-ng", "ima-sig", or one of them with "v2" */
     struct view template_data;
+    struct view digest_type; /* "ima" in a v2 template; else empty */
     struct view hash_name;   /* "sha256" */
     struct view file_digest; /* as long as the hash says; all zero in a violation */
     struct view path;        /* without its NUL; never empty; in a violation a claim */
     struct view signature;   /* security.ima, empty when the file has none */
 };
 
-/* The next entry of a log. STATUS_MALFORMED when it is not an exact entry of a known template for
- * PCR 10, STATUS_UNSUPPORTED when it has a SHA-1 digest or is no file (ima-buf); the reader must
- * not be used any more then. Call only while bytes are left. */
+/* The next entry of a log. STATUS_UNSUPPORTED for what a kernel may be told to write and is not
+ * taken: another PCR than 10, another template, hash or type of digest. STATUS_MALFORMED when it is
+ * no exact entry. The reader must not be used any more then. Call only while bytes are left. */
 WARN_UNUSED enum status ima_entry_read(struct reader *log, struct ima_entry *ret_entry);
 /* What the entry extended into PCR 10. */
 struct digest ima_entry_digest(const struct ima_entry *entry);
