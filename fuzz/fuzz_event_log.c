@@ -5,6 +5,8 @@
 #include "lib/attest/event_sequence.h"
 #include "lib/attest/secure_boot.h"
 
+#include <string.h>
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void describe(struct event event, const struct event *previous)
@@ -25,12 +27,16 @@ static void learn(struct view log)
 {
     OWN(event_sequence) struct event_sequence sequence = {0};
     OWN(secure_boot_policy) struct secure_boot_policy secure_boot = {0};
+    struct digest debug_mode = sha256(view_string("UEFI Debug Mode"));
     struct refusal refusal;
 
     if (event_sequence_learn(log, PCR_MASK_ALL, &sequence, &refusal) == STATUS_OK) {
         ASSERT(event_sequence_check_pcrs(&sequence, PCR_MASK_ALL, log, &refusal) == STATUS_OK);
     }
-    if (secure_boot_learn(log, &secure_boot, &refusal) == STATUS_OK) {
+    /* Debug mode is never learned. */
+    if (!view_contains(log, "UEFI Debug Mode") &&
+        !memmem(log.data, log.size, debug_mode.bytes, SHA256_SIZE) &&
+        secure_boot_learn(log, &secure_boot, &refusal) == STATUS_OK) {
         ASSERT(secure_boot_check(&secure_boot, log, &refusal) == STATUS_OK);
     }
 }
@@ -53,7 +59,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (event_log_replay(view, &bank, &refusal) == STATUS_OK) {
         ASSERT(log.reader.left == 0 && !log.reader.bad);
-        ASSERT((bank.mask & 0xff) == 0xff); /* separators */
+        (void)event_log_tells_of_initrd(view);
+        ASSERT(event_log_appraise(view, &bank, PCR_MASK_ALL, &refusal) == STATUS_OK);
         learn(view);
     }
     return 0;

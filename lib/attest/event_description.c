@@ -28,12 +28,51 @@ static const char *separator(const struct event_description *description)
     return description->text[0] ? ", " : "";
 }
 
-static bool vouches(const struct event *event, struct view data)
-{
-    struct digest digest = sha256(data);
+/* --- what was measured --- */
 
-    return digest_equal(&digest, &event->digest);
+/* All of the bytes, all but the last, or all but the zeroes at their end. */
+static struct view vouched_start(const struct event *event, struct view data)
+{
+    if (data.size == 0 || event_vouches_for(event, data)) {
+        return data;
+    }
+    data.size--;
+    if (event_vouches_for(event, data)) {
+        return data;
+    }
+    while (data.size > 0 && data.data[data.size - 1] == 0) {
+        data.size--;
+    }
+    return event_vouches_for(event, data) ? data : (struct view){0};
 }
+
+/* GRUB's labels end with a blank: "grub_cmd: ", and Red Hat's "grub_cmd ". */
+static struct view without_label(struct view data)
+{
+    struct reader reader = reader_of(data);
+
+    while (reader.left > 0 && reader_u8(&reader) != ' ') {
+    }
+    return reader_rest(&reader);
+}
+
+struct view event_measured(const struct event *event)
+{
+    static const uint8_t zero[1];
+    struct view measured = vouched_start(event, event->data);
+    struct digest completed;
+
+    if (measured.size > 0 || event->type != EVENT_IPL || event->data.size == 0) {
+        return measured;
+    }
+    /* An older systemd-boot logs half of the NUL that ends a command line in UTF-16. */
+    completed = sha256_two(event->data, VIEW_OF_ARRAY(zero));
+    return digest_equal(&completed, &event->digest)
+               ? (struct view){event->data.data, event->data.size - 1}
+               : vouched_start(event, without_label(event->data));
+}
+
+/* --- characters --- */
 
 static bool is_printable(uint8_t octet)
 {
@@ -69,10 +108,46 @@ static bool is_section_name(const struct event *event, char ret_name[SECTION_NAM
             return false;
         }
     }
-    return ret_name[0] == '.' && vouches(event, (struct view){(const uint8_t *)ret_name, size});
+    return ret_name[0] == '.' &&
+           event_vouches_for(event, (struct view){(const uint8_t *)ret_name, size});
 }
 
 /* --- variables of the firmware --- */
+
+/* Old shims hash the padding of their structure with it. */
+static bool measured_variable(const struct event *event, struct efi_variable *ret_variable)
+{
+    enum { PADDING_SIZE_MAX = 7 };
+    struct view data = event_measured(event);
+
+    for (size_t padding = 0; padding <= PADDING_SIZE_MAX && padding < data.size; padding++) {
+        if (efi_variable_parse((struct view){data.data, data.size - padding}, ret_variable) ==
+            STATUS_OK) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *event_shim_state(const struct event *event)
+{
+    static const char *const states[][2] = {
+        {"SbatLevel", SHIM_STATE_PREFIX "revocation list (SbatLevel)"},
+        {"MokListTrusted", SHIM_STATE_PREFIX "trust in the owner's keys (MokListTrusted)"},
+        {"MokSBState", SHIM_STATE_PREFIX "switch that turns verification off (MokSBState)"},
+    };
+    struct efi_variable variable;
+
+    if (event->type != EVENT_EFI_VARIABLE_AUTHORITY || !measured_variable(event, &variable)) {
+        return NULL;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
+        if (strcmp(variable.name, states[i][0]) == 0) {
+            return states[i][1];
+        }
+    }
+    return NULL;
+}
 
 /* " \EFI\BOOT\BOOTX64.EFI", where the device path names a file. */
 static void add_file(struct event_description *description, struct view path)
@@ -134,12 +209,10 @@ static void add_variable(struct event_description *description, const struct eve
         event->type == EVENT_EFI_VARIABLE_BOOT || event->type == EVENT_EFI_VARIABLE_BOOT2;
     struct efi_variable variable;
 
-    if (efi_variable_parse(event->data, &variable) != STATUS_OK) {
-        return;
-    }
-    if (vouches(event, event->data)) {
+    if (measured_variable(event, &variable)) {
         add(description, "variable %s", variable.name);
-    } else if (!is_boot || !vouches(event, variable.content)) {
+    } else if (!is_boot || efi_variable_parse(event->data, &variable) != STATUS_OK ||
+               !event_vouches_for(event, variable.content)) {
         return;
     }
     if (is_boot && strcmp(variable.name, "BootOrder") == 0) {
@@ -173,16 +246,6 @@ static void add_text(struct event_description *description, struct view data)
     }
 }
 
-/* GRUB writes "grub_cmd: ..." or "kernel_cmdline: ..." with a NUL, and measures what follows the
- * label. */
-static struct view without_label(struct view data)
-{
-    const uint8_t *colon = data.size ? memchr(data.data, ':', data.size) : NULL;
-    size_t label = colon ? (size_t)(colon - data.data) + 2 : data.size;
-
-    return label < data.size ? (struct view){data.data + label, data.size - label - 1} : data;
-}
-
 static bool is_variable(uint32_t type)
 {
     return type == EVENT_EFI_VARIABLE_DRIVER_CONFIG || type == EVENT_EFI_VARIABLE_BOOT ||
@@ -192,18 +255,19 @@ static bool is_variable(uint32_t type)
 struct event_description event_describe(const struct event *event, const struct event *previous)
 {
     struct event_description description = {""};
+    const char *shim_state = event_shim_state(event);
     char section[SECTION_NAME_SIZE];
 
     if (is_section_name(event, section)) {
         add(&description, "name of %s", section);
     } else if (previous && is_section_name(previous, section)) {
         add(&description, "contents of %s", section);
+    } else if (shim_state) {
+        add(&description, "%s", shim_state);
     } else if (is_variable(event->type)) {
         add_variable(&description, event);
-    } else if (vouches(event, event->data)) {
-        add_text(&description, event->data);
-    } else if (event->type == EVENT_IPL && vouches(event, without_label(event->data))) {
-        add_text(&description, without_label(event->data));
+    } else {
+        add_text(&description, event_measured(event));
     }
     return description;
 }

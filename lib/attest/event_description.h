@@ -10,6 +10,15 @@
 
 #include "lib/attest/event_log.h"
 
+/* The part of the data that was measured; empty where none was. Logs have more than that: GRUB a
+ * label before it, old shims a byte behind it, coreboot zeroes. */
+struct view event_measured(const struct event *event);
+
+/* shim measures some of its own state as if an image had been verified with it. What such an event
+ * is, beginning with SHIM_STATE_PREFIX; NULL for any other. */
+#define SHIM_STATE_PREFIX "shim's "
+const char *event_shim_state(const struct event *event);
+
 enum { EVENT_DESCRIPTION_SIZE = 80 };
 
 /* Printable; cut where it is longer; empty where the digest vouches for nothing that has a name. */

@@ -42,6 +42,7 @@ enum {
     EVENT_EFI_HANDOFF_TABLES2 = 0x8000000b,
     EVENT_EFI_VARIABLE_BOOT2 = 0x8000000c,
     EVENT_EFI_GPT_EVENT2 = 0x8000000d,
+    EVENT_EFI_HCRTM_EVENT = 0x80000010,
     EVENT_EFI_VARIABLE_AUTHORITY = 0x800000e0,
 };
 /* "EFI_BOOT_SERVICES_APPLICATION" and so on; "unknown event" for others. */
@@ -51,16 +52,19 @@ struct event_type_text {
     char text[40];
 };
 struct event_type_text event_type_text(uint32_t type);
-/* The other way round, of names; STATUS_NOT_FOUND. */
+/* The other way round, of names in either case; STATUS_NOT_FOUND. */
 WARN_UNUSED enum status event_type_of_name(struct view name, uint32_t *ret_type);
 
 struct event {
     uint32_t number; /* in the log; the header is 0, the first event 1 */
-    uint32_t pcr;    /* < 24 */
+    uint32_t pcr;    /* < 24; the last one for an EV_NO_ACTION that is of none */
     uint32_t type;
     struct digest digest; /* SHA-256 */
     struct view data;     /* in place */
 };
+
+/* Whether these bytes are what was measured. */
+bool event_vouches_for(const struct event *event, struct view data);
 
 /* Iterates over a log. The log must outlive it. */
 struct event_log {
@@ -77,20 +81,22 @@ struct event_log {
 WARN_UNUSED enum status event_log_open(struct view log, struct event_log *ret_log,
                                        struct refusal *ret_refusal);
 /* STATUS_OK with the next event; STATUS_NOT_FOUND at the end; or refused (REFUSAL_EVENT_LOG): PCR
- * above 23, not exactly the announced digests, SHA-256 missing, longer than the log, too many. */
+ * above 23, a digest twice or not announced, SHA-256 missing, longer than the log, too many. */
 WARN_UNUSED enum status event_log_next(struct event_log *log, struct event *ret_event,
                                        struct refusal *ret_refusal);
 
 /*
- * The PCR values that the log leads to. EV_NO_ACTION extends nothing; a StartupLocality event,
- * which must come before anything is extended into PCR 0, sets PCR 0's start value. PCRs 0 to 7
- * must have exactly one separator each. ret_bank->mask: the PCRs that the log extends.
+ * The PCR values that the log leads to. EV_NO_ACTION extends nothing. PCR 0 starts at 4 where its
+ * first event is that of an H-CRTM, else at what a StartupLocality event before it says. A
+ * separator of PCRs 0 to 7 that marks an error is refused; how many there are is for a policy to
+ * say (ADR 83). ret_bank->mask: the PCRs that the log extends.
  */
 WARN_UNUSED enum status event_log_replay(struct view log, struct pcr_bank *ret_bank,
                                          struct refusal *ret_refusal);
 
 /* Checks 9 and 10. The log leads to the quoted value of every PCR of `explained` that was quoted
- * (QUOTE_DIGEST), but of IMA's, which has a log of its own. */
+ * (QUOTE_DIGEST; EVENT_LOG where it seems to end before the boot did), but of IMA's, which has a
+ * log of its own. */
 WARN_UNUSED enum status event_log_appraise(struct view log, const struct pcr_bank *quoted,
                                            uint32_t explained, struct refusal *ret_refusal);
 

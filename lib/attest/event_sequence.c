@@ -12,18 +12,6 @@ struct step_digests {
     char text[FINDING_VALUE_SIZE];
 };
 
-const char *event_role_name(enum event_role role)
-{
-    static const char *const names[EVENT_ROLE_COUNT] = {
-        [EVENT_ROLE_NONE] = "event",
-        [EVENT_ROLE_KERNEL] = "kernel or boot loader",
-        [EVENT_ROLE_LOAD_OPTIONS] = "load options",
-        [EVENT_ROLE_INITRD] = "initrd",
-    };
-
-    return names[role];
-}
-
 void event_sequence_free(struct event_sequence *sequence)
 {
     for (size_t i = 0; i < sequence->step_count; i++) {
@@ -75,65 +63,12 @@ enum status event_step_allow(struct event_step *step, const struct digest *diges
     return STATUS_OK;
 }
 
-/* EV_EVENT_TAG: {u32 id, u32 size, text}; Linux's EFI stub and systemd-stub write the text with its
- * NUL. */
-static struct view tag_text(struct view data)
-{
-    struct reader reader = reader_of(data);
-    struct view text;
-
-    (void)reader_u32_le(&reader);
-    text = reader_view(&reader, reader_u32_le(&reader));
-    if (!reader_done(&reader) || text.size == 0) {
-        return (struct view){0};
-    }
-    return text.data[text.size - 1] == 0 ? (struct view){text.data, text.size - 1} : text;
-}
-
-static bool contains(struct view text, const char *wanted)
-{
-    return text.size > 0 && memmem(text.data, text.size, wanted, strlen(wanted));
-}
-
-/* GRUB measures what it reads into PCR 9, under its path, and what it runs into PCR 8. */
-static enum event_role role_by_grub(const struct event *event)
-{
-    static const char cmdline[] = "kernel_cmdline:";
-
-    if (event->pcr == 8 && event->data.size >= sizeof cmdline - 1 &&
-        memcmp(event->data.data, cmdline, sizeof cmdline - 1) == 0) {
-        return EVENT_ROLE_LOAD_OPTIONS;
-    }
-    return event->pcr == 9 && contains(event->data, "/initr") ? EVENT_ROLE_INITRD : EVENT_ROLE_NONE;
-}
-
-static enum event_role role_of(const struct event *event)
-{
-    if (event->type == EVENT_IPL) {
-        return role_by_grub(event);
-    }
-    if (event->pcr == 4 && event->type == EVENT_EFI_BOOT_SERVICES_APPLICATION) {
-        return EVENT_ROLE_KERNEL;
-    }
-    if (event->pcr == 9 && event->type == EVENT_TAG) {
-        struct view text = tag_text(event->data);
-
-        if (view_equal(text, view_string("LOADED_IMAGE::LoadOptions"))) {
-            return EVENT_ROLE_LOAD_OPTIONS;
-        }
-        if (view_equal(text, view_string("Linux initrd"))) {
-            return EVENT_ROLE_INITRD;
-        }
-    }
-    return EVENT_ROLE_NONE;
-}
-
 /* A step's name for people. */
 static enum status learn(struct event_sequence *sequence, const struct event *event,
-                         const struct event *previous)
+                         const struct event last[PCR_COUNT])
 {
-    struct event_description description = event_describe(event, previous);
-    enum event_role role = role_of(event);
+    struct event_description description = event_describe(event, &last[event->pcr]);
+    enum event_role role = event_role_of(event, last);
     const char *name = role != EVENT_ROLE_NONE ? event_role_name(role)
                        : description.text[0]   ? description.text
                                                : event_type_name(event->type);
@@ -147,17 +82,20 @@ enum status event_sequence_learn(struct view view, uint32_t covered,
                                  struct event_sequence *ret_sequence, struct refusal *refusal)
 {
     OWN(event_sequence) struct event_sequence sequence = {.covered = covered};
-    struct event previous[PCR_COUNT] = {0};
+    struct event last[PCR_COUNT] = {0};
     struct event_log log;
     struct event event;
     enum status status;
 
     TRY(event_log_open(view, &log, refusal));
     while ((status = event_log_next(&log, &event, refusal)) == STATUS_OK) {
-        if (event.type != EVENT_NO_ACTION && (covered >> event.pcr & 1)) {
-            TRY(learn(&sequence, &event, &previous[event.pcr]));
-            previous[event.pcr] = event;
+        if (event.type == EVENT_NO_ACTION) {
+            continue;
         }
+        if (covered >> event.pcr & 1) {
+            TRY(learn(&sequence, &event, last));
+        }
+        last[event.pcr] = event;
     }
     if (status != STATUS_NOT_FOUND) {
         return status;
@@ -169,7 +107,10 @@ enum status event_sequence_learn(struct view view, uint32_t covered,
 enum status event_sequence_check_roles(const struct event_sequence *sequence,
                                        struct refusal *refusal)
 {
-    bool has[EVENT_ROLE_COUNT] = {[EVENT_ROLE_NONE] = true};
+    bool has[EVENT_ROLE_COUNT] = {
+        [EVENT_ROLE_NONE] = true,
+        [EVENT_ROLE_INITRD] = sequence->has_no_initrd && (sequence->covered >> PCR_INITRD & 1),
+    };
 
     for (size_t i = 0; i < sequence->step_count; i++) {
         if (!sequence->steps[i].optional) {

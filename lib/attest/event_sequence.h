@@ -8,20 +8,9 @@
 #ifndef TCCP_ATTEST_EVENT_SEQUENCE_H
 #define TCCP_ATTEST_EVENT_SEQUENCE_H
 
-#include "lib/attest/event_log.h"
+#include "lib/attest/event_role.h"
 
 enum { EVENT_STEP_COUNT_MAX = 4096, EVENT_STEP_DIGEST_COUNT_MAX = 256, EVENT_NAME_SIZE = 80 };
-
-/* What must not be missing from any boot that is accepted: without these a kernel was started past
- * the firmware's measurements (QEMU's -kernel under Secure Boot, for one). */
-enum event_role {
-    EVENT_ROLE_NONE,
-    EVENT_ROLE_KERNEL,       /* an application that the firmware started: boot loader, kernel */
-    EVENT_ROLE_LOAD_OPTIONS, /* the kernel's command line */
-    EVENT_ROLE_INITRD,
-};
-enum { EVENT_ROLE_COUNT = 4 };
-const char *event_role_name(enum event_role role);
 
 struct event_step {
     uint32_t pcr;
@@ -34,7 +23,8 @@ struct event_step {
 };
 
 struct event_sequence {
-    uint32_t covered; /* the PCRs whose events are looked at, be there steps for them or not */
+    uint32_t covered;   /* the PCRs whose events are looked at, be there steps for them or not */
+    bool has_no_initrd; /* said in so many words: no step needs to be one */
     size_t step_count;
     struct event_step *steps; /* owned; for each PCR in order */
 };
@@ -61,7 +51,8 @@ WARN_UNUSED enum status event_sequence_learn(struct view log, uint32_t covered,
                                              struct refusal *ret_refusal);
 
 /* POLICY_MISSING names the role that no step of the sequence has, or has only as an option: such a
- * policy would accept a boot that measured no kernel. */
+ * policy would accept a boot that measured no kernel. `has_no_initrd` counts where the PCR
+ * is covered in which an initrd would show. */
 WARN_UNUSED enum status event_sequence_check_roles(const struct event_sequence *sequence,
                                                    struct refusal *ret_refusal);
 

@@ -118,6 +118,7 @@ static enum status events_open(const Tccp__ReferenceSet *message, struct referen
         TRY(step_open(step, &set->events));
     }
     set->events.covered = message->judged_pcrs;
+    set->events.has_no_initrd = message->no_initrd;
     return STATUS_OK;
 }
 

@@ -127,15 +127,17 @@ static bool is_debug_mode(const struct event *event)
 {
     static const char text[] = "UEFI Debug Mode";
 
-    return memmem(event->data.data, event->data.size, text, sizeof text - 1) != NULL;
+    return view_contains(event->data, text) || event_vouches_for(event, view_string(text));
 }
 
 static enum status pin_apply(const struct walk *walk, enum secure_boot_pin pin,
                              const struct event *event, struct refusal *refusal)
 {
     struct event_subject subject = event_subject(event, NULL);
+    const char *shim_state = event_shim_state(event);
     const char *const names[SECURE_BOOT_PIN_COUNT] = {
-        "PK", "KEK", "db", "what an image was verified with", subject.text};
+        "PK", "KEK", "db", shim_state ? shim_state : "what an image was verified with",
+        subject.text};
     struct hex_digest wanted, seen;
     const struct digest_set *allowed;
 
@@ -167,6 +169,7 @@ static enum status variable_apply(struct walk *walk, const struct event *event,
                                   struct refusal *refusal)
 {
     static const uint8_t on[1] = {1};
+    struct view measured = event_measured(event);
     struct efi_variable variable;
     struct refusal objection;
     enum variable expected;
@@ -177,8 +180,11 @@ static enum status variable_apply(struct walk *walk, const struct event *event,
     if (walk->separated) {
         return misplaced(event, "no further variable", refusal);
     }
+    if (measured.size == 0) {
+        return misplaced(event, "data under its digest", refusal);
+    }
     expected = (enum variable)walk->variable_count++;
-    if (efi_variable_parse(event->data, &variable) != STATUS_OK ||
+    if (efi_variable_parse(measured, &variable) != STATUS_OK ||
         !(expected >= VARIABLE_DB ? efi_variable_is_database(&variable, variable_names[expected])
                                   : efi_variable_is_global(&variable, variable_names[expected]))) {
         return misplaced(event, variable_names[expected], refusal);
@@ -206,19 +212,17 @@ static enum status variable_apply(struct walk *walk, const struct event *event,
 static enum status event_apply(struct walk *walk, const struct event *event,
                                struct refusal *refusal)
 {
-    struct digest digest = sha256(event->data);
-
-    if (!digest_equal(&digest, &event->digest)) {
-        return misplaced(event, "data under its digest", refusal);
-    }
     switch (event->type) {
     case EVENT_EFI_VARIABLE_DRIVER_CONFIG:
         return variable_apply(walk, event, refusal);
     case EVENT_SEPARATOR:
+        if (walk->separated) {
+            return pin_judge(walk, SECURE_BOOT_OTHER, event, refusal);
+        }
         walk->separated = true;
         return STATUS_OK;
     case EVENT_EFI_VARIABLE_AUTHORITY:
-        walk->authority_count++;
+        walk->authority_count += event_measured(event).size > 0 && !event_shim_state(event);
         return pin_judge(walk, SECURE_BOOT_AUTHORITY, event, refusal);
     default: /* a type of the firmware profile, from outside */
         return pin_judge(walk, SECURE_BOOT_OTHER, event, refusal);

@@ -1,7 +1,7 @@
 /*
  * Secure Boot as the firmware measured it into PCR 7: check 12 of the appraisal. Pure.
  *
- * Here the contents of events count, so an event is refused whose data do not hash to its digest.
+ * The data of an event are read as far as its digest vouches for them; a pin needs none.
  * That the log leads to the quoted PCR 7 is for the caller to have checked.
  */
 #ifndef TCCP_ATTEST_SECURE_BOOT_H
@@ -36,10 +36,10 @@ WARN_UNUSED enum status secure_boot_learn(struct view log, struct secure_boot_po
 
 /*
  * The events of PCR 7 are, in order: the variables SecureBoot (which is 1), PK, KEK, db, dbx, each
- * once; then the separator and, before or after it, at least one authority. All are pinned by the
- * policy, and dbx holds what it requires. Whatever else is there (a variable behind dbx, an action)
- * is pinned under SECURE_BOOT_OTHER and counts for nothing. REFUSAL_SECURE_BOOT names the variable
- * or event.
+ * once; then the separator and, before or after it, at least one authority that is not shim's own
+ * state (SbatLevel). All are pinned by the policy, and dbx holds what it requires. Whatever else is
+ * there (a variable behind dbx, an action, a second separator) is pinned under SECURE_BOOT_OTHER
+ * and counts for nothing. REFUSAL_SECURE_BOOT names the variable or event.
  */
 WARN_UNUSED enum status secure_boot_check(const struct secure_boot_policy *policy, struct view log,
                                           struct refusal *ret_refusal);

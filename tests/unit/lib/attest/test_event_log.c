@@ -119,7 +119,7 @@ static void separators_write_as(struct writer *writer, const uint16_t *algorithm
     }
 }
 
-static void log_without_exactly_the_announced_digests_is_refused(void **state)
+static void event_without_sha256_or_with_a_stray_digest_is_refused(void **state)
 {
     enum { SHA1 = TPM_ALGORITHM_SHA1, SHA256 = TPM_ALGORITHM_SHA256 };
     static const struct {
@@ -134,7 +134,9 @@ static void log_without_exactly_the_announced_digests_is_refused(void **state)
         {0, {0}, 0, {0}, false},
         {1, {SHA1}, 1, {SHA1}, false}, /* no SHA-256 */
         {2, {SHA256, SHA256}, 2, {SHA256, SHA256}, false},
-        {2, {SHA1, SHA256}, 1, {SHA256}, false},         /* one of two */
+        {2, {SHA1, SHA256}, 1, {SHA256}, true}, /* the one that counts */
+        {2, {SHA1, SHA256}, 1, {SHA1}, false},
+        {1, {SHA256}, 0, {0}, false},
         {2, {SHA1, SHA256}, 2, {SHA256, SHA256}, false}, /* one of them twice */
         {1, {SHA256}, 2, {SHA256, SHA1}, false},         /* one that was not announced */
         {1, {SHA256}, 1, {SHA1}, false},
@@ -198,22 +200,6 @@ static void event_longer_than_the_log_is_refused(void **state)
     separators_write(&writer);
     event_write(&writer, 4, EVENT_IPL, &some, (struct view){0});
     memset(writer.data + writer.size - 4, 0xff, 4);
-    assert_replay_refused(&writer, REFUSAL_EVENT_LOG);
-}
-
-static void missing_or_second_separator_is_refused(void **state)
-{
-    OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
-
-    (void)state;
-    event_log_begin(&writer);
-    for (uint32_t pcr = 0; pcr < 7; pcr++) {
-        separator_write(&writer, pcr);
-    }
-    assert_replay_refused(&writer, REFUSAL_EVENT_LOG);
-    separator_write(&writer, 7);
-    assert_ok(event_log_replay(written(&writer), &(struct pcr_bank){0}, NULL));
-    separator_write(&writer, 4);
     assert_replay_refused(&writer, REFUSAL_EVENT_LOG);
 }
 
@@ -311,6 +297,7 @@ static void malformed_startup_locality_is_refused(void **state)
         uint8_t data[18] = "StartupLocality";
 
         data[16] = cases[i].locality;
+        data[17] = 1;
         event_log_begin(&writer);
         event_write(&writer, cases[i].pcr, EVENT_NO_ACTION, &(struct digest){{0}},
                     (struct view){data, cases[i].size});
@@ -373,12 +360,11 @@ int main(void)
         cmocka_unit_test(log_with_trailing_bytes_is_refused),
         cmocka_unit_test(log_above_its_limit_is_refused),
         cmocka_unit_test(log_that_does_not_begin_with_spec_id_03_is_refused),
-        cmocka_unit_test(log_without_exactly_the_announced_digests_is_refused),
+        cmocka_unit_test(event_without_sha256_or_with_a_stray_digest_is_refused),
         cmocka_unit_test(header_without_sha256_is_refused_at_once),
         cmocka_unit_test(header_with_more_than_it_announces_is_refused),
         cmocka_unit_test(event_of_a_pcr_above_23_is_refused),
         cmocka_unit_test(event_longer_than_the_log_is_refused),
-        cmocka_unit_test(missing_or_second_separator_is_refused),
         cmocka_unit_test(separator_that_marks_an_error_is_refused),
         cmocka_unit_test(startup_locality_that_comes_late_or_twice_is_refused),
         cmocka_unit_test(malformed_startup_locality_is_refused),

@@ -251,7 +251,7 @@ static void inflated_log_is_refused(void **state)
 
 /* --- events whose parts do not belong together --- */
 
-/* Data are believed only where somebody held them against the digest: separators, and PCR 7. */
+/* Data are believed only where somebody held them against the digest: the variables of PCR 7. */
 static void data_under_another_digest_are_not_believed(void **state)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("uki-sb");
@@ -265,8 +265,7 @@ static void data_under_another_digest_are_not_believed(void **state)
         size_t at = (size_t)(event->data.data - events->log.data);
         struct refusal refusal;
         enum status status;
-        bool is_judged = event->pcr == PCR_SECURE_BOOT ||
-                         (event->type == EVENT_SEPARATOR && event->pcr < PCR_SECURE_BOOT);
+        bool is_judged = event->pcr == PCR_SECURE_BOOT && event->type != EVENT_SEPARATOR;
 
         if (event->data.size == 0 || event->type == EVENT_NO_ACTION) {
             continue;
@@ -276,8 +275,7 @@ static void data_under_another_digest_are_not_believed(void **state)
                                &references, &refusal);
         events->log.data[at + event->data.size - 1] ^= 1;
         if (status != (is_judged ? STATUS_REFUSED : STATUS_OK) ||
-            (is_judged && refusal.code != (event->type == EVENT_SEPARATOR ? REFUSAL_EVENT_LOG
-                                                                          : REFUSAL_SECURE_BOOT))) {
+            (is_judged && refusal.code != REFUSAL_SECURE_BOOT)) {
             fail_msg("event %u of PCR %u: %s", event->number, event->pcr,
                      refusal_name(refusal.code));
         }
