@@ -36,11 +36,10 @@ static bool is_action(const struct event *event, const char *text)
 static enum status learn_variable(const struct event *event, struct learned *learned,
                                   struct refusal *refusal)
 {
-    struct digest digest = sha256(event->data);
+    struct view measured = event_measured(event);
     struct efi_variable variable;
 
-    if (!digest_equal(&digest, &event->digest) ||
-        efi_variable_parse(event->data, &variable) != STATUS_OK) {
+    if (efi_variable_parse(measured, &variable) != STATUS_OK) {
         return refuse(refusal, REFUSAL_SECURE_BOOT,
                       "event %u is no variable, or its data are not under its digest",
                       event->number);
@@ -49,7 +48,7 @@ static enum status learn_variable(const struct event *event, struct learned *lea
         learned->has_state = true;
         learned->secure_boot = variable.content.size == 1 && variable.content.data[0] == 1;
     } else if (efi_variable_is_database(&variable, "db")) {
-        learned->database = event->data;
+        learned->database = measured;
         learned->db = variable.content;
     } else if (efi_variable_is_database(&variable, "dbx")) {
         learned->dbx = variable.content;

@@ -54,23 +54,36 @@ static void archive_write(struct writer *writer, const char *path, struct view c
     writer_view(writer, VIEW_OF_ARRAY(trailer));
 }
 
-enum status stub_initrd_digest(struct view initrd, struct view pcrsig, struct view pcrpkey,
-                               struct digest *ret_digest)
+static void part_hash(struct sha256 *hash, struct view part, size_t size_of_all)
 {
     static const uint8_t zeroes[3];
+
+    sha256_update(hash, part);
+    if (part.size < size_of_all) {
+        sha256_update(hash, (struct view){zeroes, (4 - part.size % 4) % 4});
+    }
+}
+
+enum status stub_initrd_digest(const struct stub_initrd *parts, struct digest *ret_digest)
+{
     OWN(writer) struct writer writer = writer_new(ARCHIVE_SIZE_MAX);
     OWN(bytes) struct bytes archives = {0};
     struct sha256 hash;
+    size_t size;
 
-    archive_write(&writer, ".extra/tpm2-pcr-signature.json", pcrsig);
-    archive_write(&writer, ".extra/tpm2-pcr-public-key.pem", pcrpkey);
+    archive_write(&writer, ".extra/tpm2-pcr-signature.json", parts->pcrsig);
+    archive_write(&writer, ".extra/tpm2-pcr-public-key.pem", parts->pcrpkey);
+    archive_write(&writer, ".extra/os-release", parts->osrel);
+    archive_write(&writer, ".extra/profile", parts->profile);
     TRY(writer_take(&writer, &archives));
-    sha256_init(&hash);
-    sha256_update(&hash, initrd);
-    if (archives.size > 0) {
-        sha256_update(&hash, (struct view){zeroes, (4 - initrd.size % 4) % 4});
-        sha256_update(&hash, bytes_view(&archives));
+    size = parts->ucode.size + parts->initrd.size + archives.size;
+    if (size == 0) {
+        return STATUS_NOT_FOUND;
     }
+    sha256_init(&hash);
+    part_hash(&hash, parts->ucode, size);
+    part_hash(&hash, parts->initrd, size);
+    part_hash(&hash, bytes_view(&archives), size);
     *ret_digest = sha256_final(&hash);
     return STATUS_OK;
 }

@@ -13,18 +13,41 @@ enum uki_section {
     UKI_OSREL,
     UKI_CMDLINE,
     UKI_INITRD,
+    UKI_UCODE,
     UKI_SPLASH,
     UKI_DTB,
+    UKI_UNAME,
+    UKI_SBAT,
     UKI_PCRSIG, /* signatures of PCR values, so not measured itself */
     UKI_PCRPKEY,
+    UKI_PROFILE,
+    UKI_DTBAUTO,
+    UKI_HWIDS,
 };
-enum { UKI_SECTION_COUNT = UKI_PCRPKEY + 1 };
+enum { UKI_SECTION_COUNT = UKI_HWIDS + 1 };
 static const char *const section_names[UKI_SECTION_COUNT] = {
-    ".linux", ".osrel", ".cmdline", ".initrd", ".splash", ".dtb", ".pcrsig", ".pcrpkey",
+    ".linux", ".osrel", ".cmdline", ".initrd",  ".ucode",   ".splash",  ".dtb",
+    ".uname", ".sbat",  ".pcrsig",  ".pcrpkey", ".profile", ".dtbauto", ".hwids",
+};
+
+/* In what the versions differ. */
+static const struct stub {
+    unsigned version;
+    uint32_t unknown_sections;
+    bool matches_prefix;  /* takes .osrel2 for .osrel */
+    bool trims_both_ends; /* of the command line; and DEL is a blank there */
+    bool hands_on_osrel;
+} stubs[] = {
+    {.version = 252,
+     .unknown_sections = 1 << UKI_UCODE | 1 << UKI_UNAME | 1 << UKI_SBAT | 1 << UKI_PROFILE |
+                         1 << UKI_DTBAUTO | 1 << UKI_HWIDS,
+     .matches_prefix = true},
+    {.version = 257, .trims_both_ends = true, .hands_on_osrel = true},
 };
 
 struct uki {
     struct pe_image image;
+    struct stub stub;
     struct view sections[UKI_SECTION_COUNT]; /* as they are in memory; empty where there is none */
 };
 
@@ -33,28 +56,33 @@ static enum status not_predictable(struct refusal *refusal, const char *why)
     return refuse(refusal, REFUSAL_NOT_PREDICTABLE, "%s", why);
 }
 
-static bool contains(struct view view, const char *text)
+static bool stub_knows(const struct stub *stub, unsigned section)
 {
-    return view.size > 0 && memmem(view.data, view.size, text, strlen(text));
+    return !(stub->unknown_sections >> section & 1);
 }
 
-/* systemd-stub compares no more of a section's name than the name that it looks for, and takes the
- * last that fits. Two that fit are refused instead: the first could only mislead. */
-static enum status section_find(const struct pe_image *image, const char *name,
-                                struct view *ret_content, struct refusal *refusal)
+/* Each .profile begins a group of sections; those of the first replace what stands before it. Two
+ * of one group that fit are refused: the one that the stub passes over could only mislead. */
+static enum status section_find(const struct uki *uki, const char *name, struct view *ret_content,
+                                struct refusal *refusal)
 {
+    size_t compared = uki->stub.matches_prefix ? strlen(name) : PE_SECTION_NAME_SIZE;
     const struct pe_section *found = NULL;
+    unsigned group = 0, found_in = 0;
 
-    for (size_t i = 0; i < image->section_count; i++) {
-        const struct pe_section *section = &image->sections[i];
+    for (size_t i = 0; i < uki->image.section_count; i++) {
+        const struct pe_section *section = &uki->image.sections[i];
 
-        if (strncmp(section->name, name, strlen(name)) != 0) {
+        group += stub_knows(&uki->stub, UKI_PROFILE) &&
+                 strcmp(section->name, section_names[UKI_PROFILE]) == 0;
+        if (group > 1 || strncmp(section->name, name, compared) != 0) {
             continue;
         }
-        if (found) {
+        if (found && found_in == group) {
             return refuse(refusal, REFUSAL_NOT_PREDICTABLE, "two sections %s", name);
         }
         found = section;
+        found_in = group;
     }
     *ret_content = (struct view){0};
     if (found && found->memory_size > 0) {
@@ -68,17 +96,34 @@ static enum status section_find(const struct pe_image *image, const char *name,
 }
 
 /* systemd-stub says in .sdmagic of which version it is. */
-static enum status stub_check(const struct pe_image *image, struct refusal *refusal)
+static enum status stub_find(struct uki *uki, struct refusal *refusal)
 {
-    static const char known[] = "#### LoaderInfo: systemd-stub 252";
+    enum { VERSION_MAX = 9999 };
+    static const char label[] = "#### LoaderInfo: systemd-stub ";
+    unsigned version = 0;
+    struct reader reader;
     struct view magic;
+    uint8_t digit;
 
-    TRY(section_find(image, ".sdmagic", &magic, refusal));
-    if (magic.size <= sizeof known - 1 || memcmp(magic.data, known, sizeof known - 1) != 0 ||
-        (magic.data[sizeof known - 1] >= '0' && magic.data[sizeof known - 1] <= '9')) {
-        return not_predictable(refusal, "not an image of systemd-stub 252");
+    uki->stub = (struct stub){0};
+    TRY(section_find(uki, ".sdmagic", &magic, refusal));
+    reader = reader_of(magic);
+    if (!view_equal(reader_view(&reader, strlen(label)), view_string(label))) {
+        return not_predictable(refusal, "not an image of systemd-stub 252 or 257");
     }
-    return STATUS_OK;
+    while ((digit = reader_u8(&reader)) >= '0' && digit <= '9' && version <= VERSION_MAX) {
+        version = 10 * version + (digit - '0');
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(stubs); i++) {
+        if (stubs[i].version == version) {
+            uki->stub = stubs[i];
+            return STATUS_OK;
+        }
+    }
+    return refuse(refusal, REFUSAL_NOT_PREDICTABLE,
+                  "not an image of systemd-stub 252 or 257, but of %u: boot it once, and use "
+                  "`tccpctl policy learn`",
+                  version);
 }
 
 static enum status kernel_check(struct view linux_image, struct pe_image *ret_kernel,
@@ -93,8 +138,8 @@ static enum status kernel_check(struct view linux_image, struct pe_image *ret_ke
                                "the kernel is too old to take its initrd from systemd-stub");
     }
     /* Its EFI stub is not compressed; these are the texts of the events. */
-    if (!contains(linux_image, "LOADED_IMAGE::LoadOptions") ||
-        !contains(linux_image, "Linux initrd")) {
+    if (!view_contains(linux_image, "LOADED_IMAGE::LoadOptions") ||
+        !view_contains(linux_image, "Linux initrd")) {
         return not_predictable(refusal,
                                "the kernel does not measure its load options and its initrd");
     }
@@ -105,10 +150,16 @@ static enum status uki_open(struct view file, struct uki *ret_uki, struct pe_ima
                             struct refusal *refusal)
 {
     TRY(pe_image_parse(file, &ret_uki->image, refusal));
-    TRY(stub_check(&ret_uki->image, refusal));
+    TRY(stub_find(ret_uki, refusal));
     for (unsigned section = 0; section < UKI_SECTION_COUNT; section++) {
-        TRY(section_find(&ret_uki->image, section_names[section], &ret_uki->sections[section],
-                         refusal));
+        ret_uki->sections[section] = (struct view){0};
+        if (stub_knows(&ret_uki->stub, section)) {
+            TRY(section_find(ret_uki, section_names[section], &ret_uki->sections[section],
+                             refusal));
+        }
+    }
+    if (ret_uki->sections[UKI_DTBAUTO].size > 0) {
+        return not_predictable(refusal, "whether .dtbauto is measured depends on the machine");
     }
     return kernel_check(ret_uki->sections[UKI_LINUX], ret_kernel, refusal);
 }
@@ -165,8 +216,8 @@ static uint16_t character_read(struct reader *reader)
 }
 
 /* The load options that systemd-stub gives the kernel. */
-static enum status load_options_digest(struct view command_line, struct digest *ret_digest,
-                                       struct refusal *refusal)
+static enum status load_options_digest(const struct stub *stub, struct view command_line,
+                                       struct digest *ret_digest, struct refusal *refusal)
 {
     uint8_t text[2 * UKI_COMMAND_LINE_SIZE_MAX + 2];
     const uint8_t *nul = memchr(command_line.data, 0, command_line.size);
@@ -184,8 +235,11 @@ static enum status load_options_digest(struct view command_line, struct digest *
     while (reader.left > 0 && !reader.bad) {
         uint16_t character = character_read(&reader);
 
-        if (character < 0x20) {
+        if (character < 0x20 || (stub->trims_both_ends && character == 0x7f)) {
             character = ' ';
+        }
+        if (stub->trims_both_ends && size == 0 && character == ' ') {
+            continue;
         }
         text[size++] = (uint8_t)character;
         text[size++] = (uint8_t)(character >> 8);
@@ -210,7 +264,7 @@ static enum status add_load_options(struct prediction *prediction, const struct 
     if (command_line.size == 0) {
         return STATUS_OK;
     }
-    TRY(load_options_digest(command_line, &digest, refusal));
+    TRY(load_options_digest(&uki->stub, command_line, &digest, refusal));
     return add(prediction, PCR_KERNEL_STUB, EVENT_TAG, EVENT_ROLE_LOAD_OPTIONS, digest,
                "load options");
 }
@@ -218,21 +272,29 @@ static enum status add_load_options(struct prediction *prediction, const struct 
 static enum status add_initrd(struct prediction *prediction, const struct uki *uki,
                               struct refusal *refusal)
 {
-    struct view initrd = uki->sections[UKI_INITRD], command_line = uki->sections[UKI_CMDLINE];
-    struct view pcrsig = uki->sections[UKI_PCRSIG], pcrpkey = uki->sections[UKI_PCRPKEY];
+    struct view command_line = uki->sections[UKI_CMDLINE];
+    const struct stub_initrd parts = {
+        .ucode = uki->sections[UKI_UCODE],
+        .initrd = uki->sections[UKI_INITRD],
+        .pcrsig = uki->sections[UKI_PCRSIG],
+        .pcrpkey = uki->sections[UKI_PCRPKEY],
+        .osrel = uki->stub.hands_on_osrel ? uki->sections[UKI_OSREL] : (struct view){0},
+        .profile = uki->sections[UKI_PROFILE],
+    };
     struct digest digest;
+    enum status status = stub_initrd_digest(&parts, &digest);
 
-    if (contains(command_line, "noinitrd")) {
+    if (view_contains(command_line, "noinitrd")) {
         return not_predictable(refusal, ".cmdline says noinitrd");
     }
-    if (initrd.size == 0 && pcrsig.size == 0 && pcrpkey.size == 0) {
+    if (status == STATUS_NOT_FOUND) {
         /* The kernel then loads the files that its command line names, and measures none of them.
          */
-        return contains(command_line, "initrd=")
+        return view_contains(command_line, "initrd=")
                    ? not_predictable(refusal, ".cmdline names an initrd that nobody measures")
                    : STATUS_OK;
     }
-    TRY(stub_initrd_digest(initrd, pcrsig, pcrpkey, &digest));
+    TRY(status);
     return add(prediction, PCR_KERNEL_STUB, EVENT_TAG, EVENT_ROLE_INITRD, digest, "initrd");
 }
 

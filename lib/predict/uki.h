@@ -1,20 +1,19 @@
 /*
  * What a unified kernel image adds to the event log when it boots, from its bytes alone. Pure.
  *
- * The image is one of systemd-stub 252 (Debian 12) around an x86-64 kernel whose EFI stub measures
- * its load options and its initrd (6.1 of Debian 12); other stubs measure other things and are
- * refused. In the order of the boot:
+ * The image is one of systemd-stub 252 (Debian 12) or 257 (Debian 13) around an x86-64 kernel whose
+ * EFI stub measures its load options and its initrd (6.1 and later); other stubs measure other
+ * things and are refused. In the order of the boot:
  *
  *     PCR 4   the image, by the firmware
- *     PCR 11  .linux .osrel .cmdline .initrd .splash .dtb .pcrpkey, those that there are: the name
- *             with its NUL, then the contents, by systemd-stub
- *     PCR 4   the kernel, by the firmware; under Secure Boot systemd-stub keeps the firmware from
- * it PCR 9   the load options: .cmdline in UTF-16 with its NUL, control characters made blanks,
- *             blanks at the end cut off; then the initrd: .initrd and, where the image has a
- *             .pcrsig or .pcrpkey, the archives that systemd-stub puts these into; by the kernel
+ *     PCR 11  each section that the stub knows: the name with its NUL, then the contents; of an
+ *             image with profiles, those of the first
+ *     PCR 4   the kernel, by the firmware; not under Secure Boot
+ *     PCR 9   the load options: .cmdline in UTF-16 with its NUL, as the stub has tidied it; then
+ *             the initrd (stub_archive.h); by the kernel
  *
  * This is a good boot: the boot entry has no options of its own, so that nothing goes into PCR 12
- * and an image without .cmdline has no load options, and the ESP no credentials or system
+ * and an image without .cmdline has no load options, and the ESP no add-ons, credentials or system
  * extensions beside the image. What userspace may extend into PCR 11 later (systemd-pcrphase) is in
  * no firmware log.
  */

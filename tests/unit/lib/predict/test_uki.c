@@ -2,6 +2,8 @@
  */
 #include "lib/predict/uki.h"
 
+#include "lib/base/text.h"
+
 #include "tests/support/test.h"
 #include "tests/support/uki_maker.h"
 #include "tests/support/vectors.h"
@@ -549,6 +551,54 @@ static void a_prediction_becomes_the_steps_of_a_policy(void **state)
     assert_int_equal(sequence.steps[1].role, EVENT_ROLE_INITRD);
 }
 
+/* The digests are those that a TPM was sent when an image of these parts was booted in QEMU, with
+ * systemd-stub 257.13 and Linux 6.12 of Debian 13. Here the stub only says that it is that one. */
+static void stub_257_measures_more_sections_and_its_first_profile(void **state)
+{
+    static const struct uki_part parts[] = {
+        {".osrel", 0x4000000, TEXT(EVIDENCE_OSREL)},
+        {".cmdline", 0x4010000, TEXT("base")},
+        {".initrd", 0x4020000, TEXT("an initrd")},
+        {".ucode", 0x4030000, TEXT("microcode")},
+        {".uname", 0x4040000, TEXT("6.12")},
+        {".pcrpkey", 0x4050000, TEXT("key")},
+        {".profile", 0x4060000, TEXT("ID=one")},
+        {".cmdlinX", 0x4070000, TEXT(" \tpanic=-1\177quiet\n")},
+        {".profilX", 0x4080000, TEXT("ID=two")},
+        {".splash", 0x4090000, TEXT("no")},
+    };
+    static const struct seen expected[] = {
+        IMAGE,
+        SECTION(".linux"),
+        SECTION(".osrel"),
+        SECTION(".cmdline"),
+        SECTION(".initrd"),
+        SECTION(".ucode"),
+        SECTION(".uname"),
+        SECTION(".sbat"),
+        SECTION(".pcrpkey"),
+        SECTION(".profile"),
+        LOAD_OPTIONS,
+        INITRD,
+    };
+    const struct fixture *fixture = *state;
+    OWN(bytes) struct bytes image = uki_make(&fixture->maker, parts, ARRAY_SIZE(parts));
+    OWN(prediction) struct prediction prediction = {0};
+
+    find(&image, "systemd-stub 252", 16)[15] = '7';
+    /* objcopy takes no name twice. */
+    section_header(&image, ".cmdlinX")[7] = 'e';
+    section_header(&image, ".profilX")[7] = 'e';
+    prediction = predict(bytes_view(&image), true);
+    has_events(&prediction, expected, ARRAY_SIZE(expected));
+    assert_string_equal(hex_digest(&event_of(&prediction, 9, "load options")->digest).text,
+                        "4bc1096bba26f975cc06a7616d3c3c0ebe254fa99b5d5aee6705dd5ed267e125");
+    assert_string_equal(hex_digest(&event_of(&prediction, 9, "initrd")->digest).text,
+                        "dcb7f6c8b6b3c73227f8a6a501c40e61e9aec52f89b7a67f9ec7cdd06ea313d7");
+    memcpy(section_header(&image, ".uname"), ".dtbauto", PE_SECTION_NAME_SIZE);
+    refused(bytes_view(&image), REFUSAL_NOT_PREDICTABLE, "depends on the machine");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -563,6 +613,7 @@ int main(void)
         cmocka_unit_test(refuses_a_command_line_above_the_limit),
         cmocka_unit_test(an_image_that_is_cut_short_is_refused),
         cmocka_unit_test(events_come_in_the_order_of_the_boot),
+        cmocka_unit_test(stub_257_measures_more_sections_and_its_first_profile),
         cmocka_unit_test(the_firmware_measures_the_kernel_too_without_secure_boot),
         cmocka_unit_test(an_image_of_a_kernel_alone_has_no_options_and_no_initrd),
         cmocka_unit_test(sections_that_the_stub_does_not_know_are_not_measured),
