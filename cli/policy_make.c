@@ -4,6 +4,11 @@
 #include "cli/node_evidence.h"
 #include "cli/output.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { OF_ONE_MACHINE = 1 << 1 | 1 << 5 };
+
 enum exit_code policy_begin(const struct cli *cli, const char *default_name,
                             struct policy **ret_policy)
 {
@@ -27,8 +32,7 @@ enum exit_code policy_begin(const struct cli *cli, const char *default_name,
 static enum status evidence_check(const struct evidence_folder *folder, struct appraisal *appraisal,
                                   struct refusal *refusal)
 {
-    OWN(pcr_policy)
-    struct pcr_policy policy = {.needs_event_log = folder->event_log.size > 0};
+    OWN(pcr_policy) struct pcr_policy policy = {0};
     struct evidence_view evidence = evidence_folder_view(folder);
     struct tpm_public ak;
     struct pcr_bank bank;
@@ -76,10 +80,36 @@ enum exit_code good_evidence_load(const struct cli *cli, const char *path,
     return EXIT_DONE;
 }
 
-uint32_t judgeable_pcrs(const struct cli *cli, const char *path,
-                        const struct evidence_folder *folder, const struct appraisal *appraisal)
+enum status good_log_check(const struct cli *cli, const struct evidence_folder *folder,
+                           const struct appraisal *appraisal, struct refusal *refusal)
 {
-    enum { NOT_RESET_BY_SYSTEM = 0xffff, OF_ONE_MACHINE = 1 << 1 | 1 << 5 };
+    uint32_t left_out = option_is_set(cli, "this-machine") ? 0 : OF_ONE_MACHINE;
+
+    if (folder->event_log.size == 0) {
+        return STATUS_OK;
+    }
+    return event_log_appraise(bytes_view(&folder->event_log), &appraisal->pcrs,
+                              PCR_MASK_BOOT & ~left_out, refusal);
+}
+
+void open_note(const struct cli *cli, const char *about, struct policy *policy, const char *format,
+               ...)
+{
+    char text[2 * REFUSAL_DETAIL_SIZE];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    note(cli, "%s: %s", about, text);
+    policy_add_remark(policy, text);
+}
+
+uint32_t judgeable_pcrs(const struct cli *cli, const char *path,
+                        const struct evidence_folder *folder, const struct appraisal *appraisal,
+                        struct policy *policy)
+{
+    enum { NOT_RESET_BY_SYSTEM = 0xffff };
     const struct pcr_bank *quoted = &appraisal->pcrs;
     uint32_t mask = quoted->mask & NOT_RESET_BY_SYSTEM & ~(1u << PCR_IMA);
     struct pcr_bank replayed;
@@ -95,31 +125,37 @@ uint32_t judgeable_pcrs(const struct cli *cli, const char *path,
         return mask;
     }
     if (replayed.mask & ~quoted->mask) {
-        note(cli, "%s: PCRs %s are not in the quote, and are not judged", path,
-             pcr_names(replayed.mask & ~quoted->mask).text);
+        open_note(cli, path, policy, "PCRs %s are not in the quote, and are not judged",
+                  pcr_names(replayed.mask & ~quoted->mask).text);
     }
-    for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
+    for (unsigned pcr = PCR_IMA + 1; pcr < PCR_COUNT; pcr++) {
         if (mask >> pcr & 1 && !digest_equal(&replayed.values[pcr], &quoted->values[pcr])) {
-            note(cli, "%s: the running system extended PCR %u, which is not judged", path, pcr);
+            open_note(cli, path, policy, "the running system extended PCR %u, which is not judged",
+                      pcr);
             mask &= ~(1u << pcr);
         }
     }
     return mask;
 }
 
-void secure_boot_note(const struct cli *cli, const char *path, const struct policy *policy,
-                      struct view event_log)
+void boot_notes(const struct cli *cli, const char *path, struct policy *policy,
+                struct view event_log)
 {
     OWN(secure_boot_policy) struct secure_boot_policy learned = {0};
     struct refusal objection;
     enum status status = secure_boot_learn(event_log, &learned, &objection);
 
     if (!policy->wants_secure_boot && status == STATUS_REFUSED) {
-        note(cli, "%s: Secure Boot will not be required: %s", path, objection.detail);
+        open_note(cli, path, policy, "Secure Boot will not be required: %s", objection.detail);
     }
     if (policy->wants_secure_boot && status == STATUS_OK &&
         secure_boot_check(&learned, event_log, &objection) == STATUS_REFUSED) {
-        note(cli, "%s: not allowed, though this boot has it: %s", path, objection.detail);
+        open_note(cli, path, policy, "not allowed, though this boot has it: %s", objection.detail);
+    }
+    if (policy->events.has_no_initrd) {
+        open_note(cli, path, policy,
+                  "no initrd is measured, and the policy says `initrd = none`: make sure that the "
+                  "host boots without one");
     }
 }
 

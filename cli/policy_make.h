@@ -13,27 +13,39 @@ enum exit_code policy_begin(const struct cli *cli, const char *default_name,
 
 /*
  * Evidence that is taken for that of a good boot: its quote holds under its own key, over its
- * values, to which its event log leads. Whoever made the folder vouches for the rest; `path` may
+ * values. Whoever made the folder vouches for the rest; `path` may
  * name a node instead, which is asked (evidence_named_load()).
  */
 enum exit_code good_evidence_load(const struct cli *cli, const char *path,
                                   struct evidence_folder *ret_folder,
                                   struct appraisal *ret_appraisal);
 
+/* Its event log, if it has one, leads to those of PCRs 0 to 9 that are to be judged. */
+WARN_UNUSED enum status good_log_check(const struct cli *cli, const struct evidence_folder *folder,
+                                       const struct appraisal *appraisal,
+                                       struct refusal *ret_refusal);
+
+/* Something that the policy leaves open: a note that begins with `about`, and a comment in its
+ * text. */
+PRINTF_LIKE(4, 5)
+void open_note(const struct cli *cli, const char *about, struct policy *policy, const char *format,
+               ...);
+
 /*
  * PCRs of the boot that a policy may judge: those under the quote, but IMA's, those that a running
  * system resets, and those that it extends, as systemd does with PCR 11. That shows where the event
- * log does not lead to what was quoted. PCRs 1 and 5 name network cards and disks, which no other
- * machine has: they are judged with --this-machine. Notes say what is left out.
+ * log does not lead to what was quoted, from PCR 11 on. PCRs 1 and 5 name network cards and disks,
+ * which no other machine has: they are judged with --this-machine. Notes say what is left out.
  */
 uint32_t judgeable_pcrs(const struct cli *cli, const char *path,
-                        const struct evidence_folder *folder, const struct appraisal *appraisal);
+                        const struct evidence_folder *folder, const struct appraisal *appraisal,
+                        struct policy *policy);
 
 /* Says why the policy does not require Secure Boot, where it does not: it was off, or the firmware
  * measures it in another way, and then its events are judged as they were. And what of it was not
- * learned: debug mode. */
-void secure_boot_note(const struct cli *cli, const char *path, const struct policy *policy,
-                      struct view event_log);
+ * learned: debug mode. And that there is no initrd. */
+void boot_notes(const struct cli *cli, const char *path, struct policy *policy,
+                struct view event_log);
 
 /* With --values: the policy is these values of these PCRs, and nothing else. */
 WARN_UNUSED enum status policy_add_values(struct policy *policy, const struct pcr_bank *bank,

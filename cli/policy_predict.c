@@ -6,10 +6,9 @@
 #include "cli/policy_make.h"
 
 #include "lib/predict/boot.h"
-#include "lib/predict/pe_image.h"
+#include "lib/predict/uki.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 enum { PROGRESS_FILE_COUNT = 1000 };
@@ -50,13 +49,16 @@ static enum status events_add(const struct prediction *prediction, struct view g
                               uint32_t judgeable, struct policy *policy, struct refusal *refusal)
 {
     uint32_t judged = 0;
+    bool has_initrd = false;
 
     for (size_t i = 0; i < prediction->count; i++) {
         judged |= 1u << prediction->events[i].pcr;
+        has_initrd |= prediction->events[i].role == EVENT_ROLE_INITRD;
     }
     judged &= judgeable;
     TRY(secure_boot_predict(prediction, good_log, policy, &judged));
     TRY(prediction_sequence(prediction, judged, &policy->events));
+    policy->events.has_no_initrd = !has_initrd;
     return policy_check_boot(policy, refusal);
 }
 
@@ -133,18 +135,11 @@ static enum exit_code gather_initrd(struct gatherer *gatherer, struct view image
     struct refusal refusal = {.code = REFUSAL_NONE};
     const struct file_visitor visitor = visitor_of(gatherer, "the image's initrd");
     size_t before = gatherer->policy->file_count;
-    struct pe_image pe;
-    enum status status = pe_image_parse(image, &pe, &refusal);
+    struct view initrd;
+    enum status status = uki_initrd(image, &initrd, &refusal);
 
-    for (size_t i = 0; status == STATUS_OK && i < pe.section_count; i++) {
-        if (strcmp(pe.sections[i].name, ".initrd") == 0) {
-            struct view initrd = pe.sections[i].content;
-
-            if (initrd.size > pe.sections[i].memory_size) {
-                initrd.size = pe.sections[i].memory_size;
-            }
-            status = file_measurements_of_initramfs(initrd, &visitor, &refusal);
-        }
+    if (status == STATUS_OK && initrd.size > 0) {
+        status = file_measurements_of_initramfs(initrd, &visitor, &refusal);
     }
     return ended(gatherer, before, status, &refusal);
 }
@@ -203,11 +198,15 @@ enum exit_code policy_predict_run(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
+    status = good_log_check(cli, &good, &appraisal, &refusal);
+    if (status != STATUS_OK) {
+        return report_about(cli, "learn from", like, status, &refusal);
+    }
     status = boot_predict(bytes_view(&good.event_log), bytes_view(&image), &prediction, &refusal);
     if (status == STATUS_OK) {
         status = (says_values ? values_add : events_add)(
-            &prediction, bytes_view(&good.event_log), judgeable_pcrs(cli, like, &good, &appraisal),
-            policy, &refusal);
+            &prediction, bytes_view(&good.event_log),
+            judgeable_pcrs(cli, like, &good, &appraisal, policy), policy, &refusal);
     }
     if (status == STATUS_OK && option_is_set(cli, "firmware")) {
         status = policy_add_firmware(policy, good.firmware);
@@ -218,7 +217,7 @@ enum exit_code policy_predict_run(struct cli *cli)
     if (says_values) {
         return policy_write(cli, policy);
     }
-    secure_boot_note(cli, like, policy, bytes_view(&good.event_log));
+    boot_notes(cli, like, policy, bytes_view(&good.event_log));
     exit_code = files_add(cli, bytes_view(&image), policy);
     return exit_code == EXIT_DONE ? policy_write(cli, policy) : exit_code;
 }

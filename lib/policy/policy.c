@@ -26,6 +26,8 @@ void policy_free(struct policy *policy)
     }
     free(policy->files);
     list_free(&policy->signers);
+    list_free(&policy->remarks);
+    event_sequence_free(&policy->pin_names);
     for (unsigned what = 0; what < IMA_EXCEPTION_KIND_COUNT; what++) {
         list_free(&policy->exceptions[what]);
     }
@@ -98,6 +100,18 @@ static enum status list_add(struct policy_list *list, size_t count_max, struct v
     TRY(bytes_copy(item, &items[list->count]));
     list->count++;
     return STATUS_OK;
+}
+
+void policy_add_remark(struct policy *policy, const char *text)
+{
+    enum { REMARK_COUNT_MAX = 64 };
+    struct view line = {(const uint8_t *)text, 0};
+
+    /* What follows the end of a line would be a statement. */
+    while (line.data[line.size] >= ' ' && line.data[line.size] <= '~') {
+        line.size++;
+    }
+    (void)list_add(&policy->remarks, REMARK_COUNT_MAX, line);
 }
 
 enum status policy_add_signer(struct policy *policy, struct view spki)

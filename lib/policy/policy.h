@@ -10,6 +10,7 @@
  *         event 4 EFI_BOOT_SERVICES_APPLICATION kernel = <hex>
  *         or = <hex>                          # another digest that the event before may have
  *         event 5 EFI_GPT_EVENT optional = <hex>
+ *         initrd = none                       # where no event is one
  *         secure_boot = required
  *         pk = <hex>                          # also kek, db, authority, other, dbx: of its data
  *         files = listed                      # every measured file is allowed below
@@ -54,6 +55,9 @@ struct policy {
     struct policy_list exceptions[IMA_EXCEPTION_KIND_COUNT];
     size_t firmware_count;
     uint64_t firmware[REFERENCE_SET_FIRMWARE_COUNT_MAX];
+    /* Comments of a text that is made; none is read back. */
+    struct policy_list remarks;      /* what is left open, a line each */
+    struct event_sequence pin_names; /* the events of PCR 7, for what each pin is */
 };
 
 struct policy *policy_new(void); /* empty, without a name; NULL: out of memory */
@@ -71,6 +75,8 @@ WARN_UNUSED enum status policy_add_signer(struct policy *policy, struct view spk
 WARN_UNUSED enum status policy_add_exception(struct policy *policy, enum ima_exception what,
                                              struct view path);
 WARN_UNUSED enum status policy_add_firmware(struct policy *policy, uint64_t version);
+/* One printable line. A remark that finds no room is left out: it decides nothing. */
+void policy_add_remark(struct policy *policy, const char *text);
 
 /* --- policy_text.c, policy_print.c --- */
 
@@ -101,12 +107,14 @@ struct good_boot {
  * may be learned from many boots. Secure Boot is required from then on where it was on. Files of
  * which IMA cannot say what was read, by a violation or for O_DIRECT, are not learned: they are
  * counted in *ret_unread_count.
+ *
+ * After a refusal the policy has what was learned until then; the refused part accepts no host.
  */
 WARN_UNUSED enum status policy_learn(struct policy *policy, const struct good_boot *boot,
                                      size_t *ret_unread_count, struct refusal *ret_refusal);
 
 /* EVENT_MISSING names what the boot whose events these are does not measure, though every host has
- * to: the kernel, its load options, an initrd. */
+ * to: the kernel, its load options, an initrd if it has one. */
 WARN_UNUSED enum status policy_check_boot(const struct policy *policy, struct refusal *ret_refusal);
 
 /*

@@ -178,6 +178,7 @@ static enum status events_compile(const struct policy *policy, struct compilatio
         }
     }
     compilation->message.judged_pcrs = events->covered;
+    compilation->message.no_initrd = events->has_no_initrd;
     compilation->message.n_events = count;
     compilation->message.events = compilation->step_list;
     return STATUS_OK;

@@ -115,11 +115,6 @@ static void lint_pcrs(struct linter *linter, const struct reference_set *set)
     }
 }
 
-static bool begins_with(struct view path, const char *prefix)
-{
-    return path.size >= strlen(prefix) && memcmp(path.data, prefix, strlen(prefix)) == 0;
-}
-
 /* Whether programs, libraries or modules may lie there. */
 static bool holds_executables(struct view path)
 {
@@ -132,7 +127,7 @@ static bool holds_executables(struct view path)
         struct view folder = view_string(folders[i]);
 
         /* It lies in the folder, or is one that holds the folder. */
-        if (begins_with(path, folders[i]) ||
+        if (view_begins_with(path, folders[i]) ||
             (path.data[path.size - 1] == '/' && folder.size >= path.size &&
              memcmp(folder.data, path.data, path.size) == 0)) {
             return true;
@@ -184,6 +179,11 @@ size_t reference_set_lint(const struct reference_set *set, lint_visitor visit, v
     lint_empty(&linter, set);
     if (set->has_events && event_sequence_check_roles(&set->events, &refusal) != STATUS_OK) {
         found(&linter, LINT_ROLE_MISSING, "No boot fits: %s.", refusal.detail);
+    }
+    if (set->events.has_no_initrd) {
+        found(&linter, LINT_NO_INITRD,
+              "Hosts boot without an initrd: no event covers the first program, nor an initrd that "
+              "is loaded without being measured.");
     }
     lint_secure_boot(&linter, set);
     lint_pcrs(&linter, set);

@@ -8,6 +8,7 @@
 #define LINT_LIST(X)                                                                               \
     X(ACCEPTS_NOTHING, "accepts-nothing")                                                          \
     X(ROLE_MISSING, "role-missing")                                                                \
+    X(NO_INITRD, "no-initrd")                                                                      \
     X(NO_SECURE_BOOT, "no-secure-boot")                                                            \
     X(SECURE_BOOT_UNPINNED, "secure-boot-unpinned")                                                \
     X(NO_DBX, "no-dbx")                                                                            \

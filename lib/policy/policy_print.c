@@ -71,6 +71,9 @@ static void events_print(struct writer *writer, const struct event_sequence *eve
         return;
     }
     writer_format(writer, "\n    events = %s\n", pcr_names(events->covered).text);
+    if (events->has_no_initrd) {
+        writer_format(writer, "    initrd = none\n");
+    }
     for (size_t i = 0; i < events->step_count; i++) {
         step_print(writer, &events->steps[i]);
     }
@@ -83,14 +86,31 @@ static void digests_print(struct writer *writer, const char *key, const struct d
     }
 }
 
-static void secure_boot_print(struct writer *writer, const struct secure_boot_policy *policy)
+/* Pins whose key does not say what they are. */
+static void named_print(struct writer *writer, const char *key, const struct digest_set *set,
+                        const struct event_sequence *names)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        writer_format(writer, "    %s = %s", key, hex_digest(&set->digests[i]).text);
+        for (size_t k = 0; k < names->step_count; k++) {
+            if (digest_equal(&names->steps[k].digests[0], &set->digests[i])) {
+                step_comment(writer, &names->steps[k]);
+                break;
+            }
+        }
+        writer_format(writer, "\n");
+    }
+}
+
+static void secure_boot_print(struct writer *writer, const struct secure_boot_policy *policy,
+                              const struct event_sequence *names)
 {
     writer_format(writer, "\n    secure_boot = required\n");
     digests_print(writer, "pk", &policy->pins[SECURE_BOOT_PK]);
     digests_print(writer, "kek", &policy->pins[SECURE_BOOT_KEK]);
     digests_print(writer, "db", &policy->pins[SECURE_BOOT_DB]);
-    digests_print(writer, "authority", &policy->pins[SECURE_BOOT_AUTHORITY]);
-    digests_print(writer, "other", &policy->pins[SECURE_BOOT_OTHER]);
+    named_print(writer, "authority", &policy->pins[SECURE_BOOT_AUTHORITY], names);
+    named_print(writer, "other", &policy->pins[SECURE_BOOT_OTHER], names);
     digests_print(writer, "dbx", &policy->dbx_required);
 }
 
@@ -138,13 +158,18 @@ enum status policy_text_print(const struct policy *policy, struct bytes *ret_tex
     OWN(writer) struct writer writer = writer_new(POLICY_TEXT_SIZE_MAX);
 
     writer_format(&writer, "policy %s {\n", policy->name);
+    for (size_t i = 0; i < policy->remarks.count; i++) {
+        writer_format(&writer, "    # open: ");
+        writer_view(&writer, bytes_view(&policy->remarks.items[i]));
+        writer_format(&writer, "\n");
+    }
     pcrs_print(&writer, &policy->pcrs);
     for (size_t i = 0; i < policy->firmware_count; i++) {
         writer_format(&writer, "    firmware = %016" PRIx64 "\n", policy->firmware[i]);
     }
     events_print(&writer, &policy->events);
     if (policy->wants_secure_boot) {
-        secure_boot_print(&writer, &policy->secure_boot);
+        secure_boot_print(&writer, &policy->secure_boot, &policy->pin_names);
     }
     if (policy->judges_files) {
         TRY(files_print(&writer, policy));

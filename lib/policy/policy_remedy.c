@@ -1,5 +1,6 @@
 #include "lib/policy/policy_remedy.h"
 
+#include "lib/attest/event_description.h"
 #include "lib/base/sha256.h"
 
 #include <stdio.h>
@@ -61,22 +62,21 @@ static bool event_remedy(const struct finding *finding, char *ret_line)
 
 static bool secure_boot_remedy(const struct finding *finding, char *ret_line)
 {
+    /* How the subject begins, and the key. Of dbx no digest is seen. */
     static const char *const pins[][2] = {
         {"PK", "pk"},
         {"KEK", "kek"},
         {"db", "db"},
         {"what an image was verified with", "authority"},
+        {SHIM_STATE_PREFIX, "authority"},
+        {"event ", "other"},
     };
 
     for (size_t i = 0; is_digest(finding->seen) && i < ARRAY_SIZE(pins); i++) {
-        if (strcmp(finding->subject, pins[i][0]) == 0) {
+        if (view_begins_with(view_string(finding->subject), pins[i][0])) {
             (void)snprintf(ret_line, REMEDY_SIZE, "%s = %s", pins[i][1], finding->seen);
             return true;
         }
-    }
-    if (is_digest(finding->seen) && strncmp(finding->subject, "event ", strlen("event ")) == 0) {
-        (void)snprintf(ret_line, REMEDY_SIZE, "other = %s", finding->seen);
-        return true;
     }
     return false;
 }

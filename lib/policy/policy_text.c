@@ -8,7 +8,7 @@ struct parser {
     struct statement_reader text;
     struct policy *policy;
     bool in_policy, policy_seen;
-    bool events_seen;
+    bool events_seen, initrd_event_seen;
     struct event_step *step; /* of the `event` just before, for `or` */
 };
 
@@ -154,9 +154,8 @@ static enum status pcrs_read(const struct parser *parser, const struct word *wor
 static enum status one_value(const struct parser *parser, const struct word *word,
                              const char *wanted)
 {
-    return view_is(word->text, wanted)
-               ? STATUS_OK
-               : parser_fail(parser, word->column, "`%s` is expected", wanted);
+    return word_is(word, wanted) ? STATUS_OK
+                                 : parser_fail(parser, word->column, "`%s` is expected", wanted);
 }
 
 /* --- keys --- */
@@ -175,7 +174,7 @@ static enum status pcr_assign(struct parser *parser, const struct statement *sta
     uint32_t pcr;
 
     TRY(number_read(parser, &statement->words[1], PCR_COUNT - 1, &pcr));
-    if (view_is(statement->value.text, "none")) {
+    if (word_is(&statement->value, "none")) {
         return pcr_policy_list(&parser->policy->pcrs, pcr);
     }
     TRY(digest_read(parser, &statement->value, &value));
@@ -208,6 +207,27 @@ static enum status events_assign(struct parser *parser, const struct statement *
     return STATUS_OK;
 }
 
+static enum status initrd_check(const struct parser *parser, const struct statement *statement)
+{
+    return parser->initrd_event_seen && parser->policy->events.has_no_initrd
+               ? parser_fail(parser, statement->words[0].column,
+                             "`initrd = none`, and an event is the initrd: take one of them out")
+               : STATUS_OK;
+}
+
+static enum status initrd_assign(struct parser *parser, const struct statement *statement)
+{
+    TRY(one_value(parser, &statement->value, "none"));
+    if (!(parser->policy->events.covered >> PCR_INITRD & 1)) {
+        return parser_fail(parser, statement->words[0].column,
+                           "PCR %d, where an initrd would show, is not among those of `events =`, "
+                           "which comes first",
+                           PCR_INITRD);
+    }
+    parser->policy->events.has_no_initrd = true;
+    return initrd_check(parser, statement);
+}
+
 static enum status role_read(const struct parser *parser, const struct word *word,
                              enum event_role *ret_role, bool *ret_optional)
 {
@@ -223,7 +243,7 @@ static enum status role_read(const struct parser *parser, const struct word *wor
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
-        if (view_is(word->text, words[i].word)) {
+        if (word_is(word, words[i].word)) {
             *ret_role = words[i].role;
             *ret_optional = words[i].optional;
             return STATUS_OK;
@@ -243,7 +263,8 @@ static enum status event_type_read(const struct parser *parser, const struct wor
     if (event_type_of_name(word->text, ret_type) == STATUS_OK) {
         return STATUS_OK;
     }
-    if (word->text.size == 2 + 2 * sizeof octets && memcmp(word->text.data, "0x", 2) == 0) {
+    if (word->text.size == 2 + 2 * sizeof octets &&
+        word_is(&(struct word){.text = {word->text.data, 2}}, "0x")) {
         memcpy(text, word->text.data + 2, 2 * sizeof octets);
         text[2 * sizeof octets] = '\0';
         if (hex_decode(text, octets, sizeof octets) == STATUS_OK) {
@@ -259,7 +280,7 @@ static enum status step_allow(struct parser *parser, const struct statement *sta
 {
     struct digest digest;
 
-    if (view_is(statement->value.text, "none")) {
+    if (word_is(&statement->value, "none")) {
         return STATUS_OK;
     }
     TRY(digest_read(parser, &statement->value, &digest));
@@ -285,6 +306,8 @@ static enum status event_assign(struct parser *parser, const struct statement *s
     TRY(limit(parser, statement,
               event_sequence_add(events, pcr, type, role, event_type_name(type), &parser->step)));
     parser->step->optional = optional;
+    parser->initrd_event_seen |= role == EVENT_ROLE_INITRD;
+    TRY(initrd_check(parser, statement));
     return step_allow(parser, statement);
 }
 
@@ -313,7 +336,7 @@ static enum status pin_assign(struct parser *parser, const struct statement *sta
     struct digest digest;
 
     for (unsigned pin = 0; pin < SECURE_BOOT_PIN_COUNT; pin++) {
-        if (view_is(statement->words[0].text, names[pin])) {
+        if (word_is(&statement->words[0], names[pin])) {
             set = &policy->pins[pin];
         }
     }
@@ -357,9 +380,8 @@ static enum status file_assign(struct parser *parser, const struct statement *st
 
 static enum status exception_assign(struct parser *parser, const struct statement *statement)
 {
-    enum ima_exception what = view_is(statement->words[0].text, "except_file")
-                                  ? IMA_EXCEPTION_FILE
-                                  : IMA_EXCEPTION_VIOLATION;
+    enum ima_exception what =
+        word_is(&statement->words[0], "except_file") ? IMA_EXCEPTION_FILE : IMA_EXCEPTION_VIOLATION;
     OWN(bytes) struct bytes path = {0};
 
     TRY(files_are_judged(parser, statement));
@@ -400,6 +422,7 @@ static const struct {
     {"event", 3, 4, "event PCR TYPE [kernel|load-options|initrd|optional] = <digest>",
      event_assign},
     {"or", 1, 1, "or = <digest>", or_assign},
+    {"initrd", 1, 1, "initrd = none", initrd_assign},
     {"secure_boot", 1, 1, "secure_boot = required", secure_boot_assign},
     {"pk", 1, 1, "pk = <digest>", pin_assign},
     {"kek", 1, 1, "kek = <digest>", pin_assign},
@@ -419,13 +442,13 @@ static enum status key_assign(struct parser *parser, const struct statement *sta
     const struct word *name = &statement->words[0];
 
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-        if (!view_is(name->text, keys[i].name)) {
+        if (!word_is(name, keys[i].name)) {
             continue;
         }
         if (statement->count < keys[i].words_min || statement->count > keys[i].words_max) {
             return parser_fail(parser, name->column, "the form is `%s`", keys[i].form);
         }
-        if (!view_is(name->text, "event") && !view_is(name->text, "or")) {
+        if (!word_is(name, "event") && !word_is(name, "or")) {
             parser->step = NULL;
         }
         return keys[i].assign(parser, statement);
@@ -439,7 +462,7 @@ static enum status policy_open(struct parser *parser, const struct statement *st
 {
     const struct word *kind = &statement->words[0];
 
-    if (!view_is(kind->text, "policy") || statement->count != 2) {
+    if (!word_is(kind, "policy") || statement->count != 2) {
         return parser_fail(parser, kind->column, "a section `policy NAME {` is expected");
     }
     if (parser->in_policy || parser->policy_seen) {

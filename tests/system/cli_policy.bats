@@ -108,6 +108,69 @@ tried() {
     contains "$errors" "missing from the boot (it measures no kernel or boot loader"
 }
 
+@test "learn writes what it can, says in the text what is open, and a gap lets nobody in" {
+    t policy learn --from "$evidence/secureboot" --out bypass.policy
+    expect 3
+    contains "$(cat bypass.policy)" "# open: the boot (event-missing): it measures no kernel"
+    contains "$(cat bypass.policy)" "= /payload/agent"
+    tried bypass.policy secureboot 3 refused policy-missing
+    cp -r "$evidence/good" template
+    LC_ALL=C sed -i 's/ima-sig/evm-sig/; s/ima-ng/evm-ng/' template/ima.bin
+    t policy learn --from template --out template.policy
+    expect 3
+    contains "$(cat template.policy)" "has the template evm-"
+    contains "$(cat template.policy)" "EVENT_TAG initrd = "
+    t policy try template.policy "$evidence/good"
+    expect 3
+    contains "$output" file-not-allowed
+}
+
+@test "a host whose firmware's log is full is judged by values, and not told to reboot" {
+    cp -r "$evidence/good" full
+    truncate -s 1000 full/eventlog.bin
+    t policy learn --from full --out full.policy
+    expect 3
+    contains "$errors" "the firmware's log is full"
+    [[ $errors != *reboot* ]]
+    t policy try full.policy full
+    expect 0
+    tried full.policy cmdline 3 refused pcr-not-allowed
+    tried full.policy tampered 3 refused file-not-allowed
+    t policy learn --values --from full
+    expect 0
+    contains "$output" "# open: the event log does not explain these values"
+    contains "$output" "pcr 9 = "
+}
+
+@test "initrd = none is seen by lint and diff, and stands only where it can be checked" {
+    learn good
+    sed '/ initrd = /d' good.policy >silent.policy
+    sed '/ events = /a initrd = none' silent.policy >none.policy
+    tried silent.policy good 3 refused policy-missing
+    tried none.policy good 3 refused event-unexpected
+    t policy lint none.policy
+    contains "$output$errors" no-initrd
+    t policy diff -v silent.policy none.policy
+    contains "$output" "initrd = none"
+    sed '/ events = /a initrd = none' good.policy >both.policy
+    t policy compile both.policy
+    expect 1
+    contains "$errors" "take one of them out"
+    printf 'policy p {\nevents = 4\ninitrd = none\n}\n' >blind.policy
+    t policy compile blind.policy
+    expect 1
+    contains "$errors" "line 3, column 1: PCR 9"
+}
+
+@test "case and tabs change no policy, but for its name and its paths" {
+    learn uki-sb
+    sed -E '1s/policy/Policy/; 2,$s/^[^/]*/\U&/; s/EFI_[A-Z_]*/\L&/; s/ IPL / 0X0000000d /; s/ +/\t/g' uki-sb.policy >loud.policy
+    t policy compile uki-sb.policy
+    t policy compile loud.policy
+    expect 0
+    cmp uki-sb.policy.set loud.policy.set
+}
+
 @test "a violation is accepted where the policy excepts its path, and nowhere else" {
     t policy learn --name v --from "$evidence/violation" --out v.policy
     expect 0
