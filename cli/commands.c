@@ -326,6 +326,7 @@ const struct command commands[] = {
      perimeter_apply_options, perimeter_apply},
     {"policy", "learn", "", 0, 0, "make a policy of what good boots show",
      "Events and Secure Boot of the first --from, files of all. The quotes and logs are checked.\n"
+     "What cannot be learned is a comment (`# open:`); the rest is written, and it ends with 3.\n"
      "Look at the text before you trust it: it allows whatever ran there.",
      policy_learn_options, policy_learn_run},
     {"policy", "predict", "", 0, 0, "make a policy for an image that was not booted yet",
