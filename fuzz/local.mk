@@ -23,6 +23,10 @@ FUZZ_TARGETS += fuzz/fuzz_text
 fuzz_fuzz_text_SOURCES = fuzz/fuzz_text.c $(FUZZ_DRIVER)
 fuzz_fuzz_text_LDADD = $(LINK_BASE)
 fuzz_fuzz_text_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_plain_text
+fuzz_fuzz_plain_text_SOURCES = fuzz/fuzz_plain_text.c $(FUZZ_DRIVER)
+fuzz_fuzz_plain_text_LDADD = $(LINK_BASE)
+fuzz_fuzz_plain_text_LDFLAGS = $(FUZZ_LDFLAGS)
 
 FUZZ_TARGETS += fuzz/fuzz_protobuf
 fuzz_fuzz_protobuf_SOURCES = fuzz/fuzz_protobuf.c $(FUZZ_DRIVER)

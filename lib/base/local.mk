@@ -3,9 +3,12 @@ noinst_LIBRARIES += lib/base/libbase.a
 lib_base_libbase_a_SOURCES = \
 	%D%/bytes.c %D%/bytes.h \
 	%D%/canonical.c %D%/canonical.h \
+	%D%/character.c %D%/character.h \
 	%D%/log.c %D%/log.h \
 	%D%/log_limit.c %D%/log_limit.h \
 	%D%/merkle.c %D%/merkle.h \
+	%D%/pem.c %D%/pem.h \
+	%D%/plain_text.c %D%/plain_text.h \
 	%D%/protobuf.c %D%/protobuf.h \
 	%D%/refusal.c %D%/refusal.h \
 	%D%/secret.c %D%/secret.h \
@@ -14,4 +17,5 @@ lib_base_libbase_a_SOURCES = \
 	%D%/status.c %D%/status.h \
 	%D%/table.c %D%/table.h \
 	%D%/text.c %D%/text.h \
-	%D%/time_text.c %D%/time_text.h
+	%D%/time_text.c %D%/time_text.h \
+	%D%/typed.c %D%/typed.h

@@ -1,7 +1,11 @@
 #include "lib/base/statement.h"
 
+#include "lib/base/character.h"
+
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
 enum status statement_fail(const struct statement_reader *reader, unsigned column,
                            const char *format, ...)
@@ -16,9 +20,16 @@ enum status statement_fail(const struct statement_reader *reader, unsigned colum
     return STATUS_MALFORMED;
 }
 
+bool word_is(const struct word *word, const char *keyword)
+{
+    return word->text.size == strlen(keyword) &&
+           strncasecmp((const char *)word->text.data, keyword, word->text.size) == 0;
+}
+
+/* Beyond ASCII, line_read() lets nothing but blanks pass. */
 static bool is_blank(uint8_t byte)
 {
-    return byte == ' ' || byte == '\t';
+    return byte == ' ' || byte == '\t' || byte > 0x7f;
 }
 
 /* The next word of a line from *at on: up to a blank, or a mark of its own. */
@@ -129,9 +140,9 @@ static enum status line_read(struct statement_reader *reader, struct view *ret_l
 
     reader->line++;
     while (reader->bytes.left) {
-        uint8_t byte = reader_u8(&reader->bytes);
+        uint32_t character = character_read(&reader->bytes);
 
-        if (byte == '\n') {
+        if (character == '\n') {
             break;
         }
         size++;
@@ -139,16 +150,33 @@ static enum status line_read(struct statement_reader *reader, struct view *ret_l
             return statement_fail(reader, (unsigned)size, "a line of more than %d characters",
                                   STATEMENT_LINE_MAX);
         }
-        in_comment |= byte == '#';
+        in_comment |= character == '#';
         /* Comments may be in any language; nothing else may look like what it is not. */
-        if ((byte < 0x20 && byte != '\t') || byte == 0x7f || (byte > 0x7e && !in_comment)) {
-            return statement_fail(reader, (unsigned)size,
-                                  "a character that is not printable ASCII");
+        if (in_comment) {
+            continue;
         }
-        line.size += !in_comment;
+        if ((character < 0x20 || character > 0x7e) && !character_is_blank(character)) {
+            return statement_fail(reader, (unsigned)size,
+                                  "a character that is not printable ASCII: %s",
+                                  character_name(character).text);
+        }
+        line.size = (size_t)(reader->bytes.at - line.data);
     }
     *ret_line = line;
     return STATUS_OK;
+}
+
+static void keyword_fold(struct statement_reader *reader, struct view *word)
+{
+    if (word->size > sizeof reader->keyword) {
+        return;
+    }
+    for (size_t i = 0; i < word->size; i++) {
+        uint8_t byte = word->data[i];
+
+        reader->keyword[i] = byte >= 'A' && byte <= 'Z' ? byte - 'A' + 'a' : byte;
+    }
+    word->data = reader->keyword;
 }
 
 enum status statement_read(struct statement_reader *reader, struct statement *ret_statement)
@@ -156,5 +184,9 @@ enum status statement_read(struct statement_reader *reader, struct statement *re
     struct view line = {NULL, 0};
 
     TRY(line_read(reader, &line));
-    return statement_parse(reader, line, ret_statement);
+    TRY(statement_parse(reader, line, ret_statement));
+    if (ret_statement->count) {
+        keyword_fold(reader, &ret_statement->words[0].text);
+    }
+    return STATUS_OK;
 }

@@ -7,21 +7,16 @@
  *     }
  *
  * One statement a line; blanks around words do not matter; a comment runs from '#' to the end of
- * the line.
+ * the line. The first word of a statement is a keyword, and is handed on in lower case.
  */
 #ifndef TCCP_BASE_STATEMENT_H
 #define TCCP_BASE_STATEMENT_H
 
-#include "lib/base/bytes.h"
+#include "lib/base/plain_text.h"
 
 enum {
     STATEMENT_WORD_COUNT_MAX = 4,
     STATEMENT_LINE_MAX = 16 * 1024, /* bytes: a certificate stands on one line */
-};
-
-struct text_error {
-    unsigned line, column; /* from 1; 0 where the text as a whole is meant */
-    char message[200];
 };
 
 struct word {
@@ -38,15 +33,19 @@ struct statement {
 };
 
 struct statement_reader {
-    struct reader bytes; /* what is left of the text */
+    struct reader bytes; /* what is left of the text, a plain one (plain_text.h) */
     unsigned line;       /* of the last statement */
     struct text_error *error;
+    uint8_t keyword[32]; /* of the last statement */
 };
 
 static inline bool view_is(struct view view, const char *text)
 {
     return view_equal(view, view_string(text));
 }
+
+/* The word is this one, in any case. */
+bool word_is(const struct word *word, const char *keyword);
 
 /* The next line as a statement; an empty one has no words. Call only while bytes are left.
  * STATUS_MALFORMED with *reader->error filled in. */

@@ -1,5 +1,6 @@
 #include "lib/base/time_text.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 enum { DAY_S = 86400 };
@@ -60,7 +61,7 @@ static unsigned digits_read(struct reader *reader, size_t count)
     return number;
 }
 
-static void character_read(struct reader *reader, char character)
+static void mark_read(struct reader *reader, char character)
 {
     reader_require(reader, reader_u8(reader) == (uint8_t)character);
 }
@@ -72,18 +73,18 @@ enum status time_parse(struct view text, uint64_t *ret_time_s)
     uint64_t days;
 
     year = digits_read(&reader, 4);
-    character_read(&reader, '-');
+    mark_read(&reader, '-');
     month = digits_read(&reader, 2);
-    character_read(&reader, '-');
+    mark_read(&reader, '-');
     day = digits_read(&reader, 2);
     if (reader.left) {
-        character_read(&reader, 'T');
+        mark_read(&reader, 'T');
         hour = digits_read(&reader, 2);
-        character_read(&reader, ':');
+        mark_read(&reader, ':');
         minute = digits_read(&reader, 2);
-        character_read(&reader, ':');
+        mark_read(&reader, ':');
         second = digits_read(&reader, 2);
-        character_read(&reader, 'Z');
+        mark_read(&reader, 'Z');
     }
     if (!reader_done(&reader) || year < 1970 || month < 1 || month > 12 || day < 1 ||
         day > month_days(year, month) || hour > 23 || minute > 59 || second > 59) {
@@ -97,35 +98,48 @@ enum status time_parse(struct view text, uint64_t *ret_time_s)
     return STATUS_OK;
 }
 
+static const struct {
+    uint8_t letter;
+    unsigned seconds;
+} units[] = {{'d', DAY_S}, {'h', 3600}, {'m', 60}, {'s', 1}};
+
 enum status duration_parse(struct view text, uint64_t *ret_duration_s)
 {
-    uint64_t number = 0, unit;
+    struct reader reader = reader_of(text);
+    uint64_t number;
+    uint8_t letter;
 
     if (text.size < 2 || text.size > 10) {
         return STATUS_MALFORMED;
     }
-    switch (text.data[text.size - 1]) {
-    case 's':
-        unit = 1;
-        break;
-    case 'm':
-        unit = 60;
-        break;
-    case 'h':
-        unit = 3600;
-        break;
-    case 'd':
-        unit = DAY_S;
-        break;
-    default: /* a character */
-        return STATUS_MALFORMED;
-    }
-    for (size_t i = 0; i < text.size - 1; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9') {
-            return STATUS_MALFORMED;
+    number = digits_read(&reader, text.size - 1);
+    letter = reader_u8(&reader);
+    for (size_t i = 0; reader_done(&reader) && i < ARRAY_SIZE(units); i++) {
+        if (units[i].letter == letter) {
+            *ret_duration_s = number * units[i].seconds;
+            return STATUS_OK;
         }
-        number = number * 10 + (uint64_t)(text.data[i] - '0');
     }
-    *ret_duration_s = number * unit;
-    return STATUS_OK;
+    return STATUS_MALFORMED;
+}
+
+struct time_shown time_show(uint64_t time_s)
+{
+    struct time_shown shown = {""};
+
+    time_print(time_s < TIME_TEXT_MAX_S ? time_s : TIME_TEXT_MAX_S, shown.text);
+    return shown;
+}
+
+struct time_shown duration_show(uint64_t duration_s)
+{
+    struct time_shown shown;
+    size_t i = 0;
+
+    while (duration_s % units[i].seconds != 0) {
+        i++;
+    }
+    (void)snprintf(shown.text, sizeof shown.text, "%" PRIu64 "%c", duration_s / units[i].seconds,
+                   units[i].letter);
+    return shown;
 }

@@ -18,4 +18,11 @@ WARN_UNUSED enum status time_parse(struct view text, uint64_t *ret_time_s);
 /* A number and a unit: "30s", "5m", "1h", "7d". */
 WARN_UNUSED enum status duration_parse(struct view text, uint64_t *ret_duration_s);
 
+/* For a message: any time, as time_print() has it; a duration, in its largest whole unit. */
+struct time_shown {
+    char text[24];
+};
+struct time_shown time_show(uint64_t time_s);
+struct time_shown duration_show(uint64_t duration_s);
+
 #endif

@@ -1,5 +1,8 @@
 #include "lib/daemon/config_file.h"
 
+#include "lib/base/character.h"
+#include "lib/base/plain_text.h"
+
 #include <confuse.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -143,25 +146,7 @@ static enum status file_read(const char *path, char *buffer, size_t *ret_size, c
     return STATUS_OK;
 }
 
-/* A NUL would end the parse early and silently. */
-static enum status characters_check(const char *path, const char *text, size_t size,
-                                    char *ret_error)
-{
-    unsigned line = 1;
-
-    for (size_t i = 0; i < size; i++) {
-        unsigned char c = (unsigned char)text[i];
-
-        if ((c < 0x20 && c != '\n' && c != '\t' && c != '\r') || c == 0x7f) {
-            return error_of(STATUS_MALFORMED, path, line, ret_error,
-                            "control character 0x%02x in the file", c);
-        }
-        line += c == '\n';
-    }
-    return STATUS_OK;
-}
-
-/* The character after a quoted string, or after the text. */
+/* The character after a quoted string; NULL where it has no end. */
 static char *string_skip(char *at)
 {
     char quote = *at++;
@@ -169,20 +154,43 @@ static char *string_skip(char *at)
     while (*at && *at != quote) {
         at += *at == '\\' && at[1] ? 2 : 1;
     }
-    return *at ? at + 1 : at;
+    return *at ? at + 1 : NULL;
+}
+
+static enum status stumble(const char *path, const char *text, const char *at, const char *what,
+                           const char *why, char *ret_error)
+{
+    unsigned line = 1;
+
+    for (; text < at; text++) {
+        line += *text == '\n';
+    }
+    return error_of(STATUS_MALFORMED, path, line, ret_error, "%s %s", what, why);
 }
 
 /*
  * Blanks comments (`#` or `//` to the end of the line, and C's): libconfuse counts lines wrongly
- * after them. Returns the text at a comment without an end, NULL when all end.
+ * after them. It would also take no-break spaces and curly quotes for parts of a word.
  */
-static const char *comments_blank(char *text)
+static enum status text_prepare(const char *path, char *text, char *ret_error)
 {
+    const char *text_end = text + strlen(text);
+    const char *first_long = NULL; /* string of several lines: there a quote was forgotten */
     bool begins_token = true;
 
     for (char *at = text; *at;) {
         if (*at == '"' || *at == '\'') {
-            at = string_skip(at);
+            char *end = string_skip(at);
+
+            if (!end) {
+                return stumble(path, text, first_long ? first_long : at,
+                               "the string that begins here",
+                               "has no end: close it with the same straight quote", ret_error);
+            }
+            if (!first_long && memchr(at, '\n', (size_t)(end - at))) {
+                first_long = at;
+            }
+            at = end;
             begins_token = false;
         } else if (*at == '#' || (begins_token && at[0] == '/' && at[1] == '/')) {
             while (*at && *at != '\n') {
@@ -192,27 +200,28 @@ static const char *comments_blank(char *text)
             char *end = strstr(at + 2, "*/");
 
             if (!end) {
-                return at;
+                return stumble(path, text, at, "the comment that begins here", "has no end",
+                               ret_error);
             }
             for (; at < end + 2; at++) {
                 *at = *at == '\n' ? '\n' : ' ';
             }
         } else {
-            begins_token = strchr(" \t\r\n={},()+", *at) != NULL;
-            at++;
+            struct reader rest = reader_of((struct view){(uint8_t *)at, (size_t)(text_end - at)});
+            uint32_t character = character_read(&rest);
+            size_t size = (size_t)(text_end - at) - rest.left;
+
+            if (character_is_blank(character)) {
+                memset(at, ' ', size);
+            } else if (character_is_typographic(character)) {
+                return stumble(path, text, at, character_name(character).text,
+                               "outside of straight quotes (\"): type that part anew", ret_error);
+            }
+            begins_token = strchr(" \n={},()+", *at) != NULL;
+            at += size;
         }
     }
-    return NULL;
-}
-
-static unsigned line_of(const char *text, const char *at)
-{
-    unsigned line = 1;
-
-    for (; text < at; text++) {
-        line += *text == '\n';
-    }
-    return line;
+    return STATUS_OK;
 }
 
 static void options_make(const struct config_key *keys, size_t count, cfg_opt_t *ret_options)
@@ -277,20 +286,18 @@ static enum status value_check(const struct config_file *config, const struct co
 
 static enum status text_parse(struct config_file *config, char *text, char *ret_error)
 {
-    const char *endless = comments_blank(text), *variable = strstr(text, "${");
     cfg_opt_t options[KEY_COUNT_MAX + 1];
+    const char *variable;
 
-    if (endless) {
-        return error_of(STATUS_MALFORMED, config->path, line_of(text, endless), ret_error,
-                        "the comment that begins here has no end");
-    }
+    TRY(text_prepare(config->path, text, ret_error));
     /* libconfuse would put the environment's values in their place. */
+    variable = strstr(text, "${");
     if (variable) {
-        return error_of(STATUS_MALFORMED, config->path, line_of(text, variable), ret_error,
-                        "variables of the environment are not taken");
+        return stumble(config->path, text, variable, "variables of the environment",
+                       "are not taken", ret_error);
     }
     options_make(config->keys, config->count, options);
-    config->parsed = cfg_init(options, CFGF_NONE);
+    config->parsed = cfg_init(options, CFGF_NOCASE);
     if (!config->parsed) {
         return error_of(STATUS_NO_MEMORY, config->path, 0, ret_error, "out of memory");
     }
@@ -313,7 +320,8 @@ enum status config_file_parse(const char *name, struct view text, const struct c
                               size_t key_count, struct config_file **ret_config, char *ret_error)
 {
     OWN(config_file) struct config_file *config = calloc(1, sizeof *config);
-    char *copy = malloc(text.size + 1);
+    OWN(bytes) struct bytes plain = {0};
+    struct text_error error;
     enum status status;
 
     ASSERT(key_count > 0 && key_count <= KEY_COUNT_MAX);
@@ -323,20 +331,14 @@ enum status config_file_parse(const char *name, struct view text, const struct c
         config->keys = keys;
         config->count = key_count;
     }
-    if (!config || !config->path || !copy) {
-        free(copy);
+    if (!config || !config->path) {
         return error_of(STATUS_NO_MEMORY, name, 0, ret_error, "out of memory");
     }
-    if (text.size > 0) {
-        memcpy(copy, text.data, text.size);
+    status = plain_text_decode(text, &plain, &error);
+    if (status != STATUS_OK) {
+        return error_of(status, name, error.line, ret_error, "%s", error.message);
     }
-    copy[text.size] = '\0';
-    status = characters_check(name, (const char *)text.data, text.size, ret_error);
-    if (status == STATUS_OK) {
-        status = text_parse(config, copy, ret_error);
-    }
-    free(copy);
-    TRY(status);
+    TRY(text_parse(config, (char *)plain.data, ret_error));
     *ret_config = TAKE(config);
     return STATUS_OK;
 }

@@ -1,5 +1,6 @@
 #include "lib/perimeter/manifest.h"
 
+#include "lib/base/typed.h"
 #include "lib/perimeter/manifest_private.h"
 
 #include <stdlib.h>
@@ -39,23 +40,11 @@ const char *operator_role_name(enum operator_role role)
     return "";
 }
 
-bool character_is_alphanumeric(char character)
-{
-    return (character >= 'a' && character <= 'z') || (character >= 'A' && character <= 'Z') ||
-           (character >= '0' && character <= '9');
-}
-
 bool manifest_name_is_valid(const char *name)
 {
-    if (!character_is_alphanumeric(name[0]) || strlen(name) > MANIFEST_NAME_LENGTH_MAX) {
-        return false;
-    }
-    for (; *name; name++) {
-        if (!character_is_alphanumeric(*name) && !strchr("-_.", *name)) {
-            return false;
-        }
-    }
-    return true;
+    _Static_assert((int)MANIFEST_NAME_LENGTH_MAX == (int)NAME_LENGTH_MAX, "a name must fit");
+
+    return typed_is_valid(TYPED_MANIFEST_NAME, name, NULL);
 }
 
 int tpm_entry_compare(const void *left, const void *right)

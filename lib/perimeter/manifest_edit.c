@@ -82,9 +82,6 @@ static enum status edit(struct view text, const char *node, const char *old_ek, 
             line_print_with(writer, &line, number);
         } else if (in_node && assigns(&line.statement, "ek")) {
             line_print_with(writer, &line, new_ek);
-            if (line.bytes.data[line.bytes.size - 1] != '\n') {
-                writer_u8(writer, '\n');
-            }
             writer_view(writer, indentation(&line));
             writer_format(writer, "replaces = %s\n", old_ek);
         } else {
@@ -110,13 +107,19 @@ enum status manifest_edit_replace(struct view text, const char *node,
     OWN(manifest) struct manifest *before = NULL;
     OWN(manifest) struct manifest *after = NULL;
     OWN(writer) struct writer writer = writer_new(MANIFEST_TEXT_SIZE_MAX);
-    OWN(bytes) struct bytes edited = {0};
+    OWN(bytes) struct bytes plain = {0}, edited = {0};
     char old_ek[HEX_SIZE(TPM_NAME_SIZE_MAX)], new_ek[HEX_SIZE(TPM_NAME_SIZE_MAX)];
     const struct manifest_node *entry;
 
     *ret_error = (struct text_error){.message = ""};
     TRY(compile(text, &before, ret_error, ret_refusal));
     entry = manifest_node_by_name(before, node);
+    if (manifest_member_by_name(before, node)) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND,
+                      "%s is a member, not a node: write its new `ek` and `ak` into its section, "
+                      "with `replaces =` and the old `ak`, and raise `version`",
+                      node);
+    }
     if (!entry) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the manifest has no node %.63s", node);
     }
@@ -130,11 +133,11 @@ enum status manifest_edit_replace(struct view text, const char *node,
     }
     hex_encode(tpm_name_view(&entry->ek_name), old_ek);
     hex_encode(tpm_name_view(ek_name), new_ek);
-    TRY(edit(text, node, old_ek, new_ek, before->version + 1, &writer, ret_error));
+    TRY(plain_text_decode(text, &plain, ret_error));
+    TRY(edit(bytes_view(&plain), node, old_ek, new_ek, before->version + 1, &writer, ret_error));
     TRY(writer_take(&writer, &edited));
     TRY(compile(bytes_view(&edited), &after, ret_error, ret_refusal));
-    *ret_text = TAKE(edited);
-    return STATUS_OK;
+    return plain_text_encode_like(bytes_view(&edited), text, MANIFEST_TEXT_SIZE_MAX, ret_text);
 }
 
 /* --- references --- */
@@ -195,7 +198,7 @@ enum status manifest_edit_reference(struct view text, const char *policy, const 
     OWN(manifest) struct manifest *before = NULL;
     OWN(manifest) struct manifest *after = NULL;
     OWN(writer) struct writer writer = writer_new(MANIFEST_TEXT_SIZE_MAX);
-    OWN(bytes) struct bytes edited = {0};
+    OWN(bytes) struct bytes plain = {0}, edited = {0};
     struct hex_digest name = hex_digest(set);
     const struct manifest_policy *entry;
 
@@ -209,7 +212,8 @@ enum status manifest_edit_reference(struct view text, const char *policy, const 
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "policy %s does not name %s", policy,
                       name.text);
     }
-    TRY(edit_reference(text, policy, name.text, value, version, &writer, ret_error));
+    TRY(plain_text_decode(text, &plain, ret_error));
+    TRY(edit_reference(bytes_view(&plain), policy, name.text, value, version, &writer, ret_error));
     TRY(writer_take(&writer, &edited));
     TRY(compile(bytes_view(&edited), &after, ret_error, ret_refusal));
     entry = manifest_policy_by_name(after, policy);
@@ -218,6 +222,5 @@ enum status manifest_edit_reference(struct view text, const char *policy, const 
         return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS, "policy %s names %s in that way already",
                       policy, name.text);
     }
-    *ret_text = TAKE(edited);
-    return STATUS_OK;
+    return plain_text_encode_like(bytes_view(&edited), text, MANIFEST_TEXT_SIZE_MAX, ret_text);
 }

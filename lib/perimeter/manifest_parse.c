@@ -1,4 +1,5 @@
 #include "lib/attest/pcr_policy_message.h"
+#include "lib/base/character.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
 #include "lib/perimeter/manifest_private.h"
@@ -44,7 +45,7 @@ static bool address_is_valid(const char *address)
         return false;
     }
     for (const char *at = address + bracketed; at < colon - bracketed; at++) {
-        if (!character_is_alphanumeric(*at) && *at != '.' && *at != '-' &&
+        if (!character_is_alphanumeric((uint8_t)*at) && *at != '.' && *at != '-' &&
             !(bracketed && *at == ':')) {
             return false;
         }

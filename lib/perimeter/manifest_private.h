@@ -21,7 +21,4 @@ struct manifest_private {
 /* Order of the index; for qsort and bsearch. */
 int tpm_entry_compare(const void *left, const void *right);
 
-/* ASCII only, whatever the locale. */
-bool character_is_alphanumeric(char character);
-
 #endif

@@ -90,13 +90,16 @@ static enum status compile(struct parser *parser, struct bytes *ret_bytes)
 enum status manifest_text_compile(struct view text, struct bytes *ret_bytes,
                                   struct text_error *ret_error)
 {
-    struct parser parser = {.text = {.bytes = reader_of(text), .error = ret_error}};
+    OWN(bytes) struct bytes plain = {0};
+    struct parser parser = {.text = {.error = ret_error}};
     enum status status;
 
     *ret_error = (struct text_error){0};
     if (text.size > MANIFEST_TEXT_SIZE_MAX) {
         return parser_fail(&parser, 0, "more than %d bytes", MANIFEST_TEXT_SIZE_MAX);
     }
+    TRY(plain_text_decode(text, &plain, ret_error));
+    parser.text.bytes = reader_of(bytes_view(&plain));
     parser.message = malloc(sizeof *parser.message);
     if (!parser.message) {
         return STATUS_NO_MEMORY;

@@ -1,6 +1,7 @@
 /* The values of the text form's keys: one word each, read into a field of the message. */
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
+#include "lib/base/typed.h"
 #include "lib/perimeter/manifest_text_private.h"
 
 #include <stdlib.h>
@@ -21,13 +22,11 @@ enum status string_set(char **string, struct view value)
 
 enum status name_set(const struct parser *parser, const struct word *word, char **string)
 {
+    struct typed_fault fault;
+
     TRY(string_set(string, word->text));
-    if (!manifest_name_is_valid(*string)) {
-        return parser_fail(
-            parser, word->column,
-            "a name has 1 to %d letters, digits, '-', '_', '.', and begins with a letter "
-            "or digit",
-            MANIFEST_NAME_LENGTH_MAX);
+    if (!typed_is_valid(TYPED_MANIFEST_NAME, *string, &fault)) {
+        return parser_fail(parser, word->column, "%s", fault.text);
     }
     return STATUS_OK;
 }
@@ -59,10 +58,10 @@ enum status time_set(const struct parser *parser, const struct word *word, uint6
 enum status bool_set(const struct parser *parser, const struct word *word,
                      protobuf_c_boolean *truth)
 {
-    if (!view_is(word->text, "yes") && !view_is(word->text, "no")) {
+    if (!word_is(word, "yes") && !word_is(word, "no")) {
         return parser_fail(parser, word->column, "neither yes nor no");
     }
-    *truth = view_is(word->text, "yes");
+    *truth = word_is(word, "yes");
     return STATUS_OK;
 }
 

@@ -13,15 +13,7 @@ bool protocol_text_good(const char *text, size_t length_max)
 {
     size_t length = strlen(text);
 
-    if (length == 0 || length > length_max) {
-        return false;
-    }
-    for (size_t i = 0; i < length; i++) {
-        if (text[i] < 0x20 || text[i] > 0x7e) {
-            return false;
-        }
-    }
-    return true;
+    return length > 0 && length <= length_max && typed_is_valid(TYPED_ASCII, text, NULL);
 }
 
 static const Tccp__OnQuarantine quarantine_wire[] = {

@@ -5,6 +5,7 @@
 
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
+#include "lib/base/typed.h"
 
 enum {
     POLICY_SIZE_MAX = 3584, /* bytes: fits into a ticket with all else */
@@ -12,7 +13,7 @@ enum {
     POLICY_VALUE_COUNT_MAX = 8,
     POLICY_TEXT_LENGTH_MAX = 63,
 };
-#define POLICY_AFTER_MS_MAX (UINT64_C(7) * 24 * 3600 * 1000)
+#define POLICY_AFTER_MS_MAX (UINT64_C(1000) * AFTER_MAX_S)
 /* Unless the customer says otherwise. */
 #define POLICY_AFTER_MS_DEFAULT (UINT64_C(5) * 60 * 1000)
 

@@ -3,6 +3,7 @@ UNIT_BASE = \
 	tests/unit/lib/base/test_bytes \
 	tests/unit/lib/base/test_log_limit \
 	tests/unit/lib/base/test_merkle \
+	tests/unit/lib/base/test_plain_text \
 	tests/unit/lib/base/test_table \
 	tests/unit/lib/base/test_text \
 	tests/unit/lib/base/test_time_text
@@ -21,3 +22,5 @@ tests_unit_lib_base_test_table_SOURCES = %D%/test_table.c
 tests_unit_lib_base_test_table_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_log_limit_SOURCES = %D%/test_log_limit.c
 tests_unit_lib_base_test_log_limit_LDADD = $(LINK_BASE) $(LINK_TEST)
+tests_unit_lib_base_test_plain_text_SOURCES = %D%/test_plain_text.c
+tests_unit_lib_base_test_plain_text_LDADD = $(LINK_BASE) $(LINK_TEST)

@@ -1,0 +1,81 @@
+#include "lib/base/typed.h"
+
+#include "lib/base/character.h"
+#include "lib/base/time_text.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+static const char *const rules[] = {
+    [TYPED_NAME] = "a name has 1 to 63 letters (a-z, A-Z), digits, '-', '_', '.', '@'",
+    [TYPED_MANIFEST_NAME] =
+        "a name has 1 to 63 letters, digits, '-', '_', '.', and begins with a letter or digit",
+    [TYPED_LINE] = "one line without control characters is expected",
+    [TYPED_ASCII] = "one line of printable ASCII is expected",
+};
+_Static_assert(NAME_LENGTH_MAX == 63, "as the rules say");
+
+PRINTF_LIKE(2, 3) static bool fault(struct typed_fault *ret_fault, const char *format, ...)
+{
+    va_list arguments;
+
+    if (ret_fault) {
+        va_start(arguments, format);
+        (void)vsnprintf(ret_fault->text, sizeof ret_fault->text, format, arguments);
+        va_end(arguments);
+    }
+    return false;
+}
+
+static bool is_allowed(enum typed_kind kind, uint32_t character, bool is_first)
+{
+    bool is_mark = character == '-' || character == '_' || character == '.';
+
+    switch (kind) {
+    case TYPED_NAME:
+        return character_is_alphanumeric(character) || is_mark || character == '@';
+    case TYPED_MANIFEST_NAME:
+        return character_is_alphanumeric(character) || (is_mark && !is_first);
+    case TYPED_LINE:
+        return !character_is_control(character);
+    case TYPED_ASCII:
+        return !character_is_control(character) && character < 0x80;
+    }
+    return false;
+}
+
+bool typed_is_valid(enum typed_kind kind, const char *text, struct typed_fault *ret_fault)
+{
+    struct reader reader = reader_of(view_string(text));
+    size_t count = 0;
+
+    while (reader.left) {
+        uint32_t character = character_read(&reader);
+
+        if (!is_allowed(kind, character, count++ == 0)) {
+            return fault(ret_fault, "character %zu is %s; %s", count,
+                         character_name(character).text, rules[kind]);
+        }
+    }
+    if ((kind == TYPED_NAME || kind == TYPED_MANIFEST_NAME) &&
+        (count == 0 || count > NAME_LENGTH_MAX)) {
+        return fault(ret_fault, "it has %zu characters; %s", count, rules[kind]);
+    }
+    return true;
+}
+
+bool typed_duration(const char *text, uint64_t min_s, uint64_t max_s, uint64_t *ret_duration_s,
+                    struct typed_fault *ret_fault)
+{
+    if (duration_parse(view_string(text), ret_duration_s) != STATUS_OK) {
+        return fault(ret_fault,
+                     "takes a duration such as 30s, not %.40s: one whole number, then s, m, h or d",
+                     text);
+    }
+    if (*ret_duration_s < min_s || *ret_duration_s > max_s) {
+        return fault(ret_fault, "takes a duration of at %s %s, not %s",
+                     *ret_duration_s < min_s ? "least" : "most",
+                     duration_show(*ret_duration_s < min_s ? min_s : max_s).text, text);
+    }
+    return true;
+}
