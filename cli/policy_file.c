@@ -10,8 +10,9 @@
 /* A set begins with its field `format`, which no text does: texts are printable. */
 static bool is_text(struct view content)
 {
-    return content.size == 0 || content.data[0] >= ' ' || content.data[0] == '\n' ||
-           content.data[0] == '\t';
+    enum { FORMAT_TAG = 0x08 };
+
+    return content.size == 0 || content.data[0] != FORMAT_TAG;
 }
 
 static enum exit_code text_parse(const struct cli *cli, const char *path, struct view text,

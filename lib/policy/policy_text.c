@@ -477,8 +477,8 @@ enum status policy_text_parse(struct view text, struct policy **ret_policy,
                               struct text_error *ret_error)
 {
     OWN(policy) struct policy *policy = policy_new();
-    struct parser parser = {.text = {.bytes = reader_of(text), .error = ret_error},
-                            .policy = policy};
+    OWN(bytes) struct bytes plain = {0};
+    struct parser parser = {.text = {.error = ret_error}, .policy = policy};
 
     *ret_error = (struct text_error){0};
     if (!policy) {
@@ -487,6 +487,8 @@ enum status policy_text_parse(struct view text, struct policy **ret_policy,
     if (text.size > POLICY_TEXT_SIZE_MAX) {
         return parser_fail(&parser, 0, "more than %d bytes", POLICY_TEXT_SIZE_MAX);
     }
+    TRY(plain_text_decode(text, &plain, ret_error));
+    parser.text.bytes = reader_of(bytes_view(&plain));
     while (parser.text.bytes.left > 0) {
         struct statement statement;
 

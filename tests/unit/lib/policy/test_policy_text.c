@@ -95,7 +95,7 @@ static void unknown_keys_and_forms_are_refused(void **state)
     static const struct wrong cases[] = {
         {"colour = red", 2, 1, "unknown key"},
         {"    colour = red", 2, 5, "unknown key"},
-        {"PCR 0 = " A64, 2, 1, "unknown key"},
+        {"pcr0 = " A64, 2, 1, "unknown key"},
         {"pcr = " A64, 2, 1, "the form is `pcr N ="},
         {"pcr 0 1 = " A64, 2, 1, "the form is `pcr N ="},
         {"firmware 1 = 0011223344556677", 2, 1, "the form is `firmware"},
