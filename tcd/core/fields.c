@@ -1,43 +1,27 @@
 #include "tcd/core/fields.h"
 
+#include "lib/base/typed.h"
+
 #include <string.h>
 
-enum { AFTER_MS_MAX = 24 * 3600 * 1000 };
+enum { AFTER_MS_MAX = AFTER_MAX_S * 1000 };
 
 bool field_text(const char *source, char *destination, size_t length_max)
 {
     size_t length = strlen(source);
 
-    if (length > length_max) {
+    if (length > length_max || !typed_is_valid(TYPED_LINE, source, NULL)) {
         return false;
-    }
-    for (size_t i = 0; i < length; i++) {
-        if ((uint8_t)source[i] < 0x20 || source[i] == 0x7f) {
-            return false;
-        }
     }
     memset(destination, 0, length_max + 1);
     memcpy(destination, source, length);
     return true;
 }
 
-static bool name_character(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_' || c == '.' || c == '@';
-}
-
 bool field_name(const char *source, struct core_name *ret_name)
 {
-    if (source[0] == '\0') {
-        return false;
-    }
-    for (const char *at = source; *at; at++) {
-        if (!name_character(*at)) {
-            return false;
-        }
-    }
-    return field_text(source, ret_name->text, CORE_NAME_LENGTH_MAX);
+    return typed_is_valid(TYPED_NAME, source, NULL) &&
+           field_text(source, ret_name->text, CORE_NAME_LENGTH_MAX);
 }
 
 bool field_digest(ProtobufCBinaryData source, struct digest *ret_digest)

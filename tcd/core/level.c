@@ -28,6 +28,19 @@ uint32_t level_of(const void *descriptor, uint32_t number)
     return LEVEL_FIRST;
 }
 
+uint32_t level_of_after(uint64_t after_ms)
+{
+    return after_ms > UINT64_C(24) * 3600 * 1000 ? 3 : LEVEL_FIRST;
+}
+
+/* Of values beyond a limit that has widened. */
+static uint32_t limits_level(const ProtobufCMessage *message)
+{
+    return message->descriptor == &tccp__log__vm_policy__descriptor
+               ? level_of_after(((const Tccp__Log__VmPolicy *)message)->after_ms)
+               : LEVEL_FIRST;
+}
+
 static const void *at(const ProtobufCMessage *message, unsigned offset)
 {
     return (const uint8_t *)message + offset;
@@ -128,7 +141,7 @@ static uint32_t content_level(const ProtobufCMessage *message,
 
 uint32_t message_level(const ProtobufCMessage *message)
 {
-    uint32_t level = LEVEL_FIRST;
+    uint32_t level = limits_level(message);
 
     if (message->n_unknown_fields > 0) {
         return 0;

@@ -21,5 +21,7 @@ enum {
 uint32_t message_level(const ProtobufCMessage *message);
 /* The level of one field of a message, or of one value of an enum. */
 uint32_t level_of(const void *descriptor, uint32_t number);
+/* The level from which a VM's policy may have this `after`. */
+uint32_t level_of_after(uint64_t after_ms);
 
 #endif

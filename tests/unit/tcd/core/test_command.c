@@ -173,7 +173,7 @@ static void fixed_fields_have_their_size(void **state)
     command.launch_authorized.request.size = 0;
     assert_status(decode_command(&command), STATUS_MALFORMED);
     command = good;
-    command.launch_authorized.policy.after_ms = 24 * 3600 * 1000 + 1;
+    command.launch_authorized.policy.after_ms = 7 * 24 * 3600 * 1000 + 1;
     assert_status(decode_command(&command), STATUS_MALFORMED);
     command = good;
     command.launch_authorized.policy.rule_count = 1; /* without key and value */

@@ -214,6 +214,34 @@ static void a_command_above_the_level_is_refused_and_may_come_again(void **state
     fixture_stop(&fixture);
 }
 
+static void a_vm_outlasts_a_lease_by_more_than_a_day_from_level_3_on(void **state)
+{
+    const uint64_t day_ms = UINT64_C(24) * 3600 * 1000;
+    OWN(registry) struct registry *restored = NULL;
+    OWN(bytes) struct bytes snapshot = {0};
+    struct fixture fixture;
+    struct command command;
+
+    (void)state;
+    fixture_start(&fixture, 1);
+    command = fixture_command(&fixture, COMMAND_LEVEL_RAISED);
+    command.level_raised.level = 2;
+    assert_int_equal(fixture_do(&fixture, &command), REFUSAL_NONE);
+    fixture_register(&fixture, 0);
+    command = fixture_launch(&fixture, 1, 0);
+    command.launch_authorized.policy.after_ms = day_ms + 1;
+    assert_int_equal(fixture_do(&fixture, &command), REFUSAL_LEVEL);
+    command.launch_authorized.policy.after_ms = day_ms;
+    assert_int_equal(fixture_do(&fixture, &command), REFUSAL_NONE);
+    fixture_raise_level(fixture.registry);
+    command = fixture_launch(&fixture, 2, 0);
+    command.launch_authorized.policy.after_ms = 7 * day_ms;
+    assert_int_equal(fixture_do(&fixture, &command), REFUSAL_NONE);
+    assert_ok(registry_snapshot(fixture.registry, &snapshot));
+    assert_ok(registry_restore(bytes_view(&snapshot), &restored));
+    fixture_stop(&fixture);
+}
+
 static void the_level_rises_by_one_and_never_goes_back(void **state)
 {
     struct fixture fixture;
@@ -308,6 +336,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_released_level_never_changes),
         cmocka_unit_test(a_command_above_the_level_is_refused_and_may_come_again),
+        cmocka_unit_test(a_vm_outlasts_a_lease_by_more_than_a_day_from_level_3_on),
         cmocka_unit_test(the_level_rises_by_one_and_never_goes_back),
         cmocka_unit_test(a_level_of_a_later_version_is_unsupported),
         cmocka_unit_test(what_an_older_release_wrote_leads_to_the_same_state),
