@@ -1,5 +1,6 @@
 /* Requests that change the state: each becomes a command. */
 #include "lib/base/protobuf.h"
+#include "lib/base/typed.h"
 #include "lib/net/timer.h"
 #include "tcd/admin_call.h"
 #include "tcd/change_check.h"
@@ -11,20 +12,27 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A text from outside into a field of a command; the core checks what it says. */
-static bool take_text(char *field, size_t size, const char *text)
+/* A text from outside into a field of a command. False: the call was answered. */
+static bool take_text(struct admin_call *call, const char *what, enum typed_kind kind,
+                      const char *text, char *field, size_t size)
 {
-    return snprintf(field, size, "%s", text) < (int)size;
-}
-#define TAKE_TEXT(field, text) take_text((field), sizeof(field), (text))
+    struct typed_fault fault;
+    struct refusal refusal;
 
-static void too_long(struct admin_call *call, const char *what)
-{
-    struct refusal refusal = {0};
-
-    refusal = refusal_make(REFUSAL_TOO_LARGE, "%s", what);
+    if (snprintf(field, size, "%s", text) >= (int)size) {
+        refusal = refusal_make(REFUSAL_TOO_LARGE, "%s: %zu bytes; at most %zu", what, strlen(text),
+                               size - 1);
+    } else if (!typed_is_valid(kind, text, &fault)) {
+        refusal = refusal_make(REFUSAL_MALFORMED, "%s: %s", what, fault.text);
+    } else {
+        return true;
+    }
     admin_refuse(call, &refusal);
+    return false;
 }
+
+#define TAKE_TEXT(call, what, kind, text, field)                                                   \
+    take_text((call), (what), (kind), (text), (field), sizeof(field))
 
 void admin_session_open(struct admin_call *call)
 {
@@ -35,8 +43,8 @@ void admin_audit_note(struct admin_call *call)
 {
     struct command command = {.kind = COMMAND_AUDIT_NOTE};
 
-    if (!TAKE_TEXT(command.audit_note.text, call->request->audit_note->text)) {
-        too_long(call, "the note's text");
+    if (!TAKE_TEXT(call, "the note's text", TYPED_LINE, call->request->audit_note->text,
+                   command.audit_note.text)) {
         return;
     }
     admin_propose(call, &command);
@@ -60,8 +68,8 @@ void admin_user_add(struct admin_call *call)
     OWN(public_key) struct public_key *key = NULL;
     struct refusal refusal = {0};
 
-    if (!TAKE_TEXT(command.user_added.name.text, request->name)) {
-        too_long(call, "the user's name");
+    if (!TAKE_TEXT(call, "the user's name", TYPED_NAME, request->name,
+                   command.user_added.name.text)) {
         return;
     }
     if (!user_role_of(request->role, &command.user_added.role) ||
@@ -81,8 +89,8 @@ void admin_user_remove(struct admin_call *call)
     struct command command = {.kind = COMMAND_USER_REMOVED};
     struct refusal refusal = {0};
 
-    if (!TAKE_TEXT(command.user_removed.name.text, call->request->user_remove->name)) {
-        too_long(call, "the user's name");
+    if (!TAKE_TEXT(call, "the user's name", TYPED_NAME, call->request->user_remove->name,
+                   command.user_removed.name.text)) {
         return;
     }
     if (change_check_removal(call->session->tcd, command.user_removed.name.text, &refusal) !=
@@ -98,9 +106,9 @@ void admin_node_revoke(struct admin_call *call)
     const Tccp__NodeRevoke *request = call->request->node_revoke;
     struct command command = {.kind = COMMAND_NODE_REVOKED};
 
-    if (!TAKE_TEXT(command.node_revoked.node.text, request->node) ||
-        !TAKE_TEXT(command.node_revoked.reason, request->reason)) {
-        too_long(call, "the node's name or the reason");
+    if (!TAKE_TEXT(call, "the node's name", TYPED_NAME, request->node,
+                   command.node_revoked.node.text) ||
+        !TAKE_TEXT(call, "the reason", TYPED_LINE, request->reason, command.node_revoked.reason)) {
         return;
     }
     admin_propose(call, &command);
@@ -111,8 +119,8 @@ void admin_node_cordon(struct admin_call *call)
     const Tccp__NodeCordon *request = call->request->node_cordon;
     struct command command = {.kind = COMMAND_NODE_CORDONED};
 
-    if (!TAKE_TEXT(command.node_cordoned.node.text, request->node)) {
-        too_long(call, "the node's name");
+    if (!TAKE_TEXT(call, "the node's name", TYPED_NAME, request->node,
+                   command.node_cordoned.node.text)) {
         return;
     }
     command.node_cordoned.cordoned = request->cordoned;

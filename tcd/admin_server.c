@@ -99,6 +99,18 @@ void admin_refuse(struct admin_call *call, const struct refusal *refusal)
     answer_failure(call, refusal_name(refusal->code), refusal->detail, "");
 }
 
+/* Not ready is only who may answer otherwise when asked the same again. */
+static enum refusal_code refusal_of_status(enum status status)
+{
+    static const enum refusal_code lasting[STATUS_COUNT] = {
+        [STATUS_MALFORMED] = REFUSAL_MALFORMED,
+        [STATUS_TOO_LARGE] = REFUSAL_TOO_LARGE,
+        [STATUS_UNSUPPORTED] = REFUSAL_LEVEL,
+    };
+
+    return lasting[status] != REFUSAL_NONE ? lasting[status] : REFUSAL_NOT_READY;
+}
+
 void admin_fail(struct admin_call *call, enum status status)
 {
     if (status == STATUS_NOT_LEADER) {
@@ -109,7 +121,7 @@ void admin_fail(struct admin_call *call, enum status status)
                        "the leadership was lost meanwhile: ask again with the same request id",
                        tcd_leader_address(call->session->tcd));
     } else {
-        answer_failure(call, refusal_name(REFUSAL_NOT_READY), status_text(status), "");
+        answer_failure(call, refusal_name(refusal_of_status(status)), status_text(status), "");
     }
 }
 

@@ -7,6 +7,7 @@
 #include "lib/net/timer.h"
 #include "lib/protocol/launch_request.h"
 #include "tcd/admin_list.h"
+#include "tcd/core/level.h"
 #include "tcd/core/placement.h"
 #include "tcd/proposals.h"
 #include "tcd/vm_orders.h"
@@ -175,6 +176,24 @@ static void launch_committed(void *argument, enum status status, const struct ou
     admin_answer(call, &response);
 }
 
+/* A request and its ticket can hold more than the state takes. */
+static enum status words_check(const struct registry *registry, const char *name,
+                               const struct launch_policy *policy, struct refusal *ret_refusal)
+{
+    uint32_t level = level_of_after(policy->after_ms);
+    struct typed_fault fault;
+
+    if (!typed_is_valid(TYPED_NAME, name, &fault)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the VM's name: %s", fault.text);
+    }
+    if (level > registry_level(registry)) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "--after of more than 24h needs command level %u, and the perimeter is at %u",
+                      level, registry_level(registry));
+    }
+    return STATUS_OK;
+}
+
 static enum status authorize_launch(struct launch *launch, const struct ticket *ticket,
                                     struct refusal *ret_refusal)
 {
@@ -190,6 +209,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     struct command *command = &launch->command;
 
     TRY(launch_request_check(&launch->request, ticket, &context, &launch->vm, ret_refusal));
+    TRY(words_check(tcd_registry(tcd), launch->request.name, &ticket->policy, ret_refusal));
     /* The manifest's word for it is no proof, and applying the command goes by nothing else. */
     if (ticket->policy.needs_host_profile) {
         return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
@@ -589,7 +609,11 @@ void admin_vm_proof_get(struct admin_call *call)
     }
     if (vm_orders_proof(call->session->tcd->vm_orders, vm, &proof) != STATUS_OK) {
         vm_orders_prove(call->session->tcd->vm_orders, vm);
-        refusal = refusal_make(REFUSAL_NOT_READY, "the VM is %s: its node has not proved it yet",
+        refusal =
+            vm->state == VM_STOPPED || vm->state == VM_DELETED
+                ? refusal_make(REFUSAL_WRONG_STATE, "the VM is %s: only one that runs is proved",
+                               vm_state_name(vm->state))
+                : refusal_make(REFUSAL_NOT_READY, "the VM is %s: its node has not proved it yet",
                                vm_state_name(vm->state));
         admin_refuse(call, &refusal);
         return;
