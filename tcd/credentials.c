@@ -13,6 +13,8 @@ enum status credentials_identify(const struct credentials *credentials, struct v
                                  uint64_t now_s, struct certificate *ret_certificate,
                                  struct refusal *ret_refusal)
 {
+    struct refusal bare = {0};
+
     if (certificate.size == 0) {
         *ret_certificate = (struct certificate){.role = ROLE_NONE};
         return STATUS_OK;
@@ -22,9 +24,12 @@ enum status credentials_identify(const struct credentials *credentials, struct v
         return STATUS_OK;
     }
     /* A bare certificate proves a key and no role; what was refused above is the better answer
-     * otherwise. */
-    return certificate_check_bare(certificate, now_s, ret_certificate, NULL) == STATUS_OK
-               ? STATUS_OK
+     * otherwise, unless it is a bare one from a wrong clock. */
+    if (certificate_check_bare(certificate, now_s, ret_certificate, &bare) == STATUS_OK) {
+        return STATUS_OK;
+    }
+    return bare.code == REFUSAL_NOT_YET_VALID || bare.code == REFUSAL_CERTIFICATE_EXPIRED
+               ? refuse(ret_refusal, bare.code, "%s", bare.detail)
                : STATUS_REFUSED;
 }
 

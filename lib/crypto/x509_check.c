@@ -1,4 +1,5 @@
 /* Reading and checking certificates of our profile (RFC 5280). */
+#include "lib/base/time_text.h"
 #include "lib/crypto/sign.h"
 #include "lib/crypto/x509_profile.h"
 
@@ -134,13 +135,12 @@ static enum status check_signature(const struct parsed *parsed, const struct pub
 static enum status check_dates(const struct parsed *parsed, uint64_t now_s, struct refusal *refusal)
 {
     if (now_s < parsed->not_before_s) {
-        return refuse(refusal, REFUSAL_NOT_YET_VALID,
-                      "certificate: now %" PRIu64 ", valid from %" PRIu64, now_s,
-                      parsed->not_before_s);
+        return refuse(refusal, REFUSAL_NOT_YET_VALID, "certificate: valid from %s, now it is %s",
+                      time_show(parsed->not_before_s).text, time_show(now_s).text);
     }
     if (now_s > parsed->not_after_s) {
-        return refuse(refusal, REFUSAL_CERTIFICATE_EXPIRED, "now %" PRIu64 ", valid until %" PRIu64,
-                      now_s, parsed->not_after_s);
+        return refuse(refusal, REFUSAL_CERTIFICATE_EXPIRED, "valid until %s, now it is %s",
+                      time_show(parsed->not_after_s).text, time_show(now_s).text);
     }
     return STATUS_OK;
 }

@@ -227,7 +227,11 @@ int tls_verify_chain(X509_STORE_CTX *store, void *argument)
     if (tls->refusal) {
         *tls->refusal = refusal;
     }
-    X509_STORE_CTX_set_error(store, X509_V_ERR_APPLICATION_VERIFICATION);
+    /* This chooses the alert, which is all that the other side learns. */
+    X509_STORE_CTX_set_error(
+        store, refusal.code == REFUSAL_CERTIFICATE_EXPIRED ? X509_V_ERR_CERT_HAS_EXPIRED
+               : refusal.code == REFUSAL_NOT_YET_VALID     ? X509_V_ERR_CERT_NOT_YET_VALID
+                                                           : X509_V_ERR_APPLICATION_VERIFICATION);
     return 0;
 }
 
@@ -240,9 +244,46 @@ static enum status fail(struct tls *tls, enum status status, const char *what)
     return status;
 }
 
+#define OTHER_SERVICE "the other side is of another service: check address and port"
+
+/* What an error of OpenSSL means to people; NULL where its own words are the best that we have. */
+static const char *meaning_of(unsigned long error)
+{
+    static const struct {
+        int reason;
+        const char *meaning;
+    } meanings[] = {
+        {SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED,
+         "our certificate has expired by the other side's clock: compare the clocks"},
+        {SSL_R_SSLV3_ALERT_BAD_CERTIFICATE,
+         "our certificate is not valid yet by the other side's clock: compare the clocks"},
+        {SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE, "the other side does not accept our certificate: "
+                                              "compare perimeter ids and clocks; its log says why"},
+        {SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED,
+         "the other side wants a certificate, and we have none for it: check address and port"},
+        {SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL, OTHER_SERVICE},
+        {SSL_R_TLSV1_ALERT_PROTOCOL_VERSION, OTHER_SERVICE},
+        {SSL_R_NO_APPLICATION_PROTOCOL, OTHER_SERVICE},
+        {SSL_R_UNSUPPORTED_PROTOCOL, OTHER_SERVICE},
+        {SSL_R_WRONG_VERSION_NUMBER, OTHER_SERVICE},
+        {SSL_R_HTTP_REQUEST, OTHER_SERVICE},
+    };
+    int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(meanings); i++) {
+        if (meanings[i].reason == reason) {
+            return meanings[i].meaning;
+        }
+    }
+    return reason >= SSL_AD_REASON_OFFSET && reason <= SSL_AD_REASON_OFFSET + UINT8_MAX
+               ? "the other side broke the connection off: its log says why"
+               : NULL;
+}
+
 static enum status fail_from_openssl(struct tls *tls)
 {
     const char *reason = ERR_reason_error_string(ERR_peek_error());
+    const char *meaning = meaning_of(ERR_peek_error());
     char text[TLS_ERROR_SIZE];
 
     ERR_clear_error();
@@ -252,7 +293,7 @@ static enum status fail_from_openssl(struct tls *tls)
         return fail(tls, STATUS_REFUSED, text);
     }
     (void)snprintf(text, sizeof text, "TLS: %s", reason ? reason : "protocol error");
-    return fail(tls, STATUS_UNTRUSTED, text);
+    return fail(tls, STATUS_UNTRUSTED, meaning ? meaning : text);
 }
 
 static enum status handshake_finish(struct tls *tls)
@@ -263,7 +304,7 @@ static enum status handshake_finish(struct tls *tls)
     SSL_get0_alpn_selected(tls->ssl, &name, &length);
     tls->alpn = tls_context_alpn(tls->context, (struct view){name, length});
     if (!tls->alpn) {
-        return fail(tls, STATUS_UNTRUSTED, "TLS: no application protocol in common");
+        return fail(tls, STATUS_UNTRUSTED, OTHER_SERVICE);
     }
     /* verify ran, or the policy allows its absence; anything else is a hole in this file. */
     ASSERT(tls->peer_leaf.size > 0 || tls->context->role == TLS_SERVER);

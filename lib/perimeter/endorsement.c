@@ -97,13 +97,15 @@ enum status endorsement_check(const Tccp__SignedDocument *document,
     TRY(signed_document_check(document, DOCUMENT_ENDORSEMENT, &scope, root, ret_refusal));
     if (now_s < endorsement.not_before_s) {
         return refuse(ret_refusal, REFUSAL_NOT_YET_VALID,
-                      "the endorsement of epoch %" PRIu64 " begins %" PRIu64 " s from now",
-                      endorsement.epoch, endorsement.not_before_s - now_s);
+                      "the endorsement of epoch %" PRIu64 " begins %s, now it is %s",
+                      endorsement.epoch, time_show(endorsement.not_before_s).text,
+                      time_show(now_s).text);
     }
     if (now_s > endorsement.not_after_s) {
         return refuse(ret_refusal, REFUSAL_ENDORSEMENT_EXPIRED,
-                      "the endorsement of epoch %" PRIu64 " ended %" PRIu64 " s ago",
-                      endorsement.epoch, now_s - endorsement.not_after_s);
+                      "the endorsement of epoch %" PRIu64 " ended %s, now it is %s",
+                      endorsement.epoch, time_show(endorsement.not_after_s).text,
+                      time_show(now_s).text);
     }
     *ret_endorsement = endorsement;
     return STATUS_OK;

@@ -1,5 +1,6 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/base/time_text.h"
 #include "lib/perimeter/manifest.h"
 
 #include <inttypes.h>
@@ -39,13 +40,13 @@ enum status manifest_check(const Tccp__SignedDocument *document,
     TRY(version_check(manifest, expectation, ret_refusal));
     if (expectation->now_s < manifest->not_before_s) {
         return refuse(ret_refusal, REFUSAL_NOT_YET_VALID,
-                      "manifest version %" PRIu64 " begins %" PRIu64 " s from now",
-                      manifest->version, manifest->not_before_s - expectation->now_s);
+                      "manifest version %" PRIu64 " begins %s, now it is %s", manifest->version,
+                      time_show(manifest->not_before_s).text, time_show(expectation->now_s).text);
     }
     if (expectation->now_s > manifest->not_after_s && !expectation->tolerate_expired) {
         return refuse(ret_refusal, REFUSAL_MANIFEST_EXPIRED,
-                      "manifest version %" PRIu64 " ended %" PRIu64 " s ago", manifest->version,
-                      expectation->now_s - manifest->not_after_s);
+                      "manifest version %" PRIu64 " ended %s, now it is %s", manifest->version,
+                      time_show(manifest->not_after_s).text, time_show(expectation->now_s).text);
     }
     *ret_manifest = TAKE(manifest);
     return STATUS_OK;

@@ -1,5 +1,6 @@
 #include "lib/protocol/launch_request.h"
 
+#include "lib/base/time_text.h"
 #include "lib/protocol/message.h"
 
 #include "proto/vm.pb-c.h"
@@ -78,14 +79,14 @@ static enum status check_expiry(const struct ticket *ticket,
                                 struct refusal *refusal)
 {
     if (context->now_s > ticket->expiry_s) {
-        return refuse(refusal, REFUSAL_TICKET_EXPIRED, "valid until %" PRIu64 ", now %" PRIu64,
-                      ticket->expiry_s, context->now_s);
+        return refuse(refusal, REFUSAL_TICKET_EXPIRED, "valid until %s, now it is %s",
+                      time_show(ticket->expiry_s).text, time_show(context->now_s).text);
     }
     /* Whatever the clock says: VMs that were deleted before then are forgotten. */
     if (ticket->expiry_s <= context->tombstone_horizon_s) {
-        return refuse(refusal, REFUSAL_TICKET_EXPIRED,
-                      "valid until %" PRIu64 ", tombstones are kept from %" PRIu64,
-                      ticket->expiry_s, context->tombstone_horizon_s);
+        return refuse(
+            refusal, REFUSAL_TICKET_EXPIRED, "valid until %s, tombstones are kept from %s",
+            time_show(ticket->expiry_s).text, time_show(context->tombstone_horizon_s).text);
     }
     if (ticket->expiry_s - context->now_s > TICKET_VALIDITY_MAX_S) {
         return refuse(refusal, REFUSAL_TICKET, "valid for more than %" PRIu64 " days",
