@@ -503,7 +503,9 @@ static void done_fetch(void *argument)
     }
 }
 
-_Static_assert((int)GUEST_VCPUS_MAX == (int)NODE_VCPU_COUNT_MAX,
+_Static_assert((int)GUEST_VCPUS_MAX == (int)NODE_VCPU_COUNT_MAX &&
+                   (int)GUEST_MEMORY_MIB_MIN == (int)NODE_MEMORY_MIB_MIN &&
+                   (int)GUEST_MEMORY_MIB_MAX == (int)NODE_MEMORY_MIB_MAX,
                "what customers are told when they seal");
 
 void entry_begin(struct vm_entry *entry)

@@ -1,5 +1,6 @@
 #include "lib/image/disk_format.h"
 
+#include "lib/base/character.h"
 #include "lib/image/qcow2.h"
 
 #include <string.h>
@@ -17,6 +18,8 @@ static const struct {
     [DISK_VMDK] = {"VMDK", "vmdk", "KDMV", 4, 0},
     [DISK_VHDX] = {"VHDX", "vhdx", "vhdxfile", 8, 0},
     [DISK_VDI] = {"VDI", "vdi", "\x7f\x10\xda\xbe", 4, 64},
+    [DISK_QED] = {"QED", "qed", "QED\0", 4, 0},
+    [DISK_PARALLELS] = {"Parallels", "parallels", "WithouFreSpacExt", 16, 0},
     [DISK_VHD] = {"VHD", "vpc", "conectix", 8, 0}, /* in the last sector */
 };
 
@@ -39,9 +42,12 @@ static const struct {
     {"# Disk DescriptorFile", 21, 0,
      "only the description of a VMDK that lies in other files: join them first (qemu-img convert)"},
     {"COWD", 4, 0, "an old VMDK: convert it first (qemu-img convert)"},
-    {"QED\0", 4, 0, "a QED image: convert it first (qemu-img convert)"},
-    {"WithoutFreeSpace", 16, 0, "a Parallels image: convert it first (qemu-img convert)"},
-    {"WithouFreSpacExt", 16, 0, "a Parallels image: convert it first (qemu-img convert)"},
+    {"WithoutFreeSpace", 16, 0, "an old Parallels image: convert it first (qemu-img convert)"},
+    {"Rar!\x1a", 5, 0, "an archive: unpack it first (unrar x)"},
+    {"07070", 5, 0, "a cpio archive, not a disk: an initrd goes after --initrd"},
+    {"\x89PNG", 4, 0, "a picture, not a disk"},
+    {"\xff\xd8\xff\xe0", 4, 0, "a picture, not a disk"},
+    {"\xd0\xcf\x11\xe0", 4, 0, "a document, not a disk"},
     {"\x7f"
      "ELF",
      4, 0, "a program, not a disk"},
@@ -68,6 +74,11 @@ bool disk_has_boot_sector(struct view head)
     return stands_at(head, DISK_SECTOR_SIZE - 2, "\x55\xaa", 2) &&
            /* A disk that only UEFI starts has a table here, and no program. */
            !view_is_zero((struct view){head.data, 440});
+}
+
+bool disk_is_kernel(struct view head)
+{
+    return stands_at(head, DISK_SECTOR_SIZE + 2, "HdrS", 4);
 }
 
 static enum status refuse_resting(struct refusal *ret_refusal)
@@ -161,6 +172,28 @@ static enum status vhd_check(struct view tail, struct refusal *ret_refusal)
     return reader_u32(&reader) == DIFFERENCING ? refuse_resting(ret_refusal) : STATUS_OK;
 }
 
+static enum status qed_check(struct view head, struct refusal *ret_refusal)
+{
+    enum { FEATURES_OFFSET = 16, BACKING_FILE = 1 };
+    struct reader reader = reader_of(head);
+
+    (void)reader_view(&reader, FEATURES_OFFSET);
+    return reader_u64_le(&reader) & BACKING_FILE ? refuse_resting(ret_refusal) : STATUS_OK;
+}
+
+/* Lines, and nothing else, for a sector or more. */
+static bool is_text(struct view head)
+{
+    for (size_t i = 0; i < head.size; i++) {
+        uint8_t byte = head.data[i];
+
+        if (character_is_control(byte) && byte != '\n' && byte != '\r' && byte != '\t') {
+            return false;
+        }
+    }
+    return head.size >= DISK_SECTOR_SIZE && memchr(head.data, '\n', head.size);
+}
+
 static enum status others_check(struct view head, struct refusal *ret_refusal)
 {
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
@@ -168,7 +201,12 @@ static enum status others_check(struct view head, struct refusal *ret_refusal)
             return refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE, "%s", others[i].what);
         }
     }
-    return STATUS_OK;
+    if (disk_is_kernel(head)) {
+        return refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE,
+                      "a kernel, not a disk: it goes after --kernel");
+    }
+    return is_text(head) ? refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE, "a text, not a disk")
+                         : STATUS_OK;
 }
 
 enum status disk_format_detect(struct view head, struct view tail, enum disk_format *ret_format,
@@ -193,6 +231,9 @@ enum status disk_format_detect(struct view head, struct view tail, enum disk_for
         return vmdk_check(head, ret_refusal);
     case DISK_VHD:
         return vhd_check(tail, ret_refusal);
+    case DISK_QED:
+        return qed_check(head, ret_refusal);
+    case DISK_PARALLELS:
     case DISK_VHDX: /* QEMU refuses one that rests on another. */
     case DISK_VDI:
         break;

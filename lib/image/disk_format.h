@@ -14,7 +14,16 @@ enum {
     DISK_SECTOR_SIZE = 512,
 };
 
-enum disk_format { DISK_RAW, DISK_QCOW2, DISK_VMDK, DISK_VHDX, DISK_VDI, DISK_VHD };
+enum disk_format {
+    DISK_RAW,
+    DISK_QCOW2,
+    DISK_VMDK,
+    DISK_VHDX,
+    DISK_VDI,
+    DISK_QED,
+    DISK_PARALLELS,
+    DISK_VHD
+};
 
 /* As people call it, and as qemu-img does. */
 const char *disk_format_name(enum disk_format format);
@@ -31,5 +40,8 @@ WARN_UNUSED enum status disk_format_detect(struct view head, struct view tail,
 
 /* Would a BIOS start anything from this raw disk? `head` holds its first sector. */
 bool disk_has_boot_sector(struct view head);
+
+/* Does a kernel of Linux for x86 begin so? It has the mark of a boot sector too. */
+bool disk_is_kernel(struct view head);
 
 #endif

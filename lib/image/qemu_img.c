@@ -68,8 +68,7 @@ _Noreturn static void child_run(char *const *arguments, int secret_fd, int targe
     _exit(EXIT_BEFORE_EXEC);
 }
 
-/* Does somebody who blocked these signals have one waiting? */
-static bool is_interrupted(void)
+bool interruption_waits(void)
 {
     sigset_t waiting;
 
@@ -90,7 +89,7 @@ static void read_output(pid_t pid, int fd, char ret_output[OUTPUT_SIZE])
         ssize_t size;
 
         if (poll(&output, 1, INTERRUPTION_POLL_MS) <= 0) {
-            if (is_interrupted()) {
+            if (interruption_waits()) {
                 (void)kill(pid, SIGKILL);
             }
             continue;
@@ -161,11 +160,12 @@ static enum status run(char *const *arguments, int secret_fd, int target_fd,
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%s cannot be run: install qemu-utils",
                       QEMU_IMG);
     }
-    if (status == STATUS_OK || is_interrupted()) {
+    if (status == STATUS_OK || interruption_waits()) {
         return status == STATUS_OK ? STATUS_OK : STATUS_CLOSED;
     }
     return refuse(ret_refusal,
-                  strstr(output, strerror(ENOSPC)) || strstr(output, strerror(EFBIG))
+                  strstr(output, strerror(ENOSPC)) || strstr(output, strerror(EFBIG)) ||
+                          strstr(output, strerror(EDQUOT))
                       ? REFUSAL_NO_ROOM
                       : REFUSAL_MALFORMED,
                   "%.200s", last_line(output));

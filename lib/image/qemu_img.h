@@ -12,7 +12,7 @@
 /*
  * Writes the content of the raw image `source` (an absolute path, which it cannot take for an
  * option, a protocol or JSON) into the encrypted image that is open at target_fd, which is empty
- * and not smaller. Refused with NOT_FOUND when there is no qemu-img, with TOO_LARGE when there is
+ * and not smaller. Refused with NOT_FOUND when there is no qemu-img, with NO_ROOM when there is
  * no room, and with MALFORMED and its own last line when it fails otherwise.
  */
 WARN_UNUSED enum status qemu_img_convert(const char *source, int target_fd, struct view passphrase,
@@ -21,5 +21,8 @@ WARN_UNUSED enum status qemu_img_convert(const char *source, int target_fd, stru
  * it) holds as raw bytes into the empty file that is open at target_fd. Refused as above. */
 WARN_UNUSED enum status qemu_img_to_raw(const char *source, const char *driver, int target_fd,
                                         struct refusal *ret_refusal);
+
+/* Does somebody who blocked those signals have one waiting? */
+bool interruption_waits(void);
 
 #endif
