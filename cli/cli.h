@@ -8,6 +8,7 @@
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
 #include "lib/base/statement.h"
+#include "lib/base/typed.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -73,6 +74,16 @@ const char *option_value(const struct cli *cli, const char *name);
 const char *option_value_at(const struct cli *cli, const char *name, size_t index);
 bool option_is_set(const struct cli *cli, const char *name);
 
+/* These report what is wrong as an error of usage. `what`: "--name", "the note". */
+enum exit_code typed_check(const struct cli *cli, const char *what, enum typed_kind kind,
+                           const char *text);
+/* The value stays as it is where the option is not given. */
+enum exit_code option_duration(const struct cli *cli, const char *name, uint64_t max_s,
+                               uint64_t *duration_s);
+enum exit_code option_count(const struct cli *cli, const char *name, unsigned max, unsigned *count);
+/* All that the table of commands calls a NODE, TEXT, FILE or DIR, and an only argument NAME. */
+enum exit_code command_line_check(const struct cli *cli);
+
 /*
  * Each of these reports a failure once (standard error; as JSON with -o json), and says what to end
  * with: `return report_refusal(cli, "sign the manifest", &refusal);`
@@ -83,7 +94,12 @@ enum exit_code report(const struct cli *cli, enum exit_code exit_code, const cha
 /* what: what was tried, as "verify FILE". */
 enum exit_code report_refusal(const struct cli *cli, const char *what,
                               const struct refusal *refusal);
+/* The same, where the caller knows better what to do next. */
+enum exit_code report_refusal_with(const struct cli *cli, const char *what,
+                                   const struct refusal *refusal, const char *hint);
 enum exit_code report_status(const struct cli *cli, const char *what, enum status status);
+/* "cannot VERB PATH", and why, by errno. */
+enum exit_code report_errno(const struct cli *cli, const char *verb, const char *path);
 /* STATUS_REFUSED by the refusal, anything else by itself. */
 enum exit_code report_either(const struct cli *cli, const char *what, enum status status,
                              const struct refusal *refusal);

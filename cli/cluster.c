@@ -51,7 +51,7 @@ static enum exit_code request_store(const struct cli *cli, const Tccp__Endorseme
     if (digest_of_view(protobuf_view(made->perimeter_id), &perimeter_id) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "the member made no endorsement request");
     }
-    exit_code = file_store(cli, out, 0644, bytes);
+    exit_code = file_store_message(cli, out, &tccp__endorsement_request__descriptor, bytes);
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }

@@ -16,6 +16,7 @@ const struct option_spec common_options[] = {
     {"verbose", 'v', NULL, "more messages on standard error"},
     {"no-color", 0, NULL, "no colours"},
     {"help", 'h', NULL, "show help"},
+    {"version", 'V', NULL, "show the version of this program"},
     {NULL, 0, NULL, NULL},
 };
 
@@ -218,14 +219,14 @@ OPTIONS(image_verify_options) = {
         "key-file", 0, "FILE", "the VM's key (vm.key beside the image)"                            \
     }
 OPTIONS(vm_launch_options) = {
-    {"name", 0, "NAME", "the VM's name among the customer's own"},
+    {"name", 0, "NAME", "the VM's name among the customer's own: letters, digits, - _ . @"},
     {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
     {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"},
     {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; may be repeated"},
     {"on-lost-lease", 0, "ACTION", "pause or stop, when the node lost its lease (pause)"},
     {"on-quarantine", 0, "ACTION",
      "fence, pause, stop or migrate, when the node is found bad (fence: on-lost-lease, then)"},
-    {"after", 0, "DURATION", "so long after it lost it (5m)"},
+    {"after", 0, "DURATION", "so long after it lost it, up to 7d (5m)"},
     {"may-migrate", 0, NULL, "the VM may be moved to another node"},
     {"may-restart", 0, NULL,
      "it is started anew from its image, by itself, when it is lost with its node"},
@@ -427,7 +428,7 @@ const struct command commands[] = {
     {"user", "remove", "NAME", 1, 1, "shut a user out", NULL, NULL, user_remove},
     {"audit", "note", "TEXT", 1, 1, "write a note into the audit log", NULL, NULL, audit_note},
     {"image", "seal", "DISK", 1, 1, "encrypt a disk image under a fresh key, and sign it",
-     "DISK is raw, qcow2, VMDK, VHD, VHDX or VDI: which of them follows from its bytes.\n"
+     "DISK is raw, qcow2, VMDK, VHD, VHDX, VDI, QED or Parallels: its bytes say which.\n"
      "Writes DIR: the encrypted disk, kernel and initrd, each named by its SHA-256; the manifest,\n"
      "its signature by --identity, and the VM's key. All but the key may be published.",
      image_seal_options, image_seal},
@@ -473,7 +474,8 @@ const struct command commands[] = {
     {"config", NULL, "", 0, 0, "show the settings in force", NULL, NULL, config_run},
     {"completion", NULL, "SHELL", 1, 1, "print completion for bash, zsh or fish", NULL, NULL,
      completion_run},
-    {"help", NULL, "[NOUN [VERB]]", 0, 2, "show help", NULL, help_options, help_run},
+    {"help", NULL, "[NOUN [VERB]]", 0, ARGUMENT_COUNT_MAX, "show help", NULL, help_options,
+     help_run},
     {"version", NULL, "", 0, 0, "show the version of this program", NULL, NULL, version_run},
 };
 const size_t command_count = sizeof commands / sizeof commands[0];

@@ -5,6 +5,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/perimeter/manifest_text.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdarg.h>
@@ -97,6 +98,11 @@ enum exit_code root_files_load(const struct cli *cli, const char *beside,
         (void)snprintf(ret_files->path, sizeof ret_files->path, "%s", path);
     } else {
         path_beside(beside, "perimeter.root", sizeof ret_files->path, ret_files->path);
+    }
+    if (!path && !file_exists(ret_files->path) && errno != EACCES) {
+        return report(cli, EXIT_NOT_FOUND,
+                      "give --root with the perimeter.root that `tccpctl ete init` made",
+                      "cannot open %s: %s", ret_files->path, strerror(errno));
     }
     exit_code = file_load(cli, ret_files->path, PERIMETER_ROOT_SIZE_MAX, &ret_files->root_bytes);
     if (exit_code != EXIT_DONE) {

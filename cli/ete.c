@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static const struct column root_columns[] = {
     {"PERIMETER", "perimeter", false},
@@ -22,25 +23,19 @@ static const struct column root_columns[] = {
     {NULL, NULL, false},
 };
 
-static enum exit_code number_option(const struct cli *cli, const char *name, unsigned fallback,
-                                    unsigned max, unsigned *ret_number)
-{
-    const char *text = option_value(cli, name);
-    char *end;
-    unsigned long number;
+#define KEY_PATH "%s/key-%u.pem"
 
-    *ret_number = fallback;
-    if (!text) {
-        return EXIT_DONE;
-    }
-    number = strtoul(text, &end, 10);
-    if (*end || end == text || text[0] == '-' || number < 1 || number > max) {
-        return report_usage(cli, "--%s takes a number from 1 to %u, not %s", name, max, text);
-    }
-    *ret_number = (unsigned)number;
-    return EXIT_DONE;
+static void key_files_remove(const char *folder, unsigned number)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, KEY_PATH, folder, number);
+    (void)unlink(path);
+    (void)snprintf(path, sizeof path, KEY_PATH ".pub", folder, number);
+    (void)unlink(path);
 }
 
+/* ret_keys has those whose files were made, on failure too. */
 static enum exit_code keys_make(const struct cli *cli, const char *folder, unsigned count,
                                 struct private_key **ret_keys)
 {
@@ -58,9 +53,10 @@ static enum exit_code keys_make(const struct cli *cli, const char *folder, unsig
             STATUS_OK) {
             return report_status(cli, "make a key", STATUS_CRYPTO);
         }
-        (void)snprintf(path, sizeof path, "%s/key-%u.pem", folder, i + 1);
+        (void)snprintf(path, sizeof path, KEY_PATH, folder, i + 1);
         exit_code = key_store(cli, path, ret_keys[i]);
         if (exit_code != EXIT_DONE) {
+            private_key_free(TAKE(ret_keys[i]));
             return exit_code;
         }
     }
@@ -93,8 +89,9 @@ static enum exit_code root_make(const struct cli *cli, const char *folder,
     }
     if (root_build(option_value(cli, "name"), spki, count, threshold, salt, &bytes) != STATUS_OK ||
         root_parse(bytes_view(&bytes), &root, NULL) != STATUS_OK) {
-        return report_usage(cli, "--name takes 1 to %d printable ASCII characters",
-                            PERIMETER_NAME_SIZE - 1);
+        return report_usage(
+            cli, "--name takes 1 to %d printable ASCII characters, without a space at either end",
+            PERIMETER_NAME_SIZE - 1);
     }
     (void)snprintf(path, sizeof path, "%s/perimeter.root", folder);
     exit_code = file_create(cli, path, 0644, bytes_view(&bytes));
@@ -109,16 +106,20 @@ enum exit_code ete_init(struct cli *cli)
 {
     struct private_key *keys[PERIMETER_KEY_COUNT_MAX] = {NULL};
     const char *folder = argument_at(cli, 0);
-    unsigned count, threshold;
+    unsigned count = 3, threshold;
     char path[PATH_MAX];
     enum exit_code exit_code;
 
     if (!option_value(cli, "name")) {
         return report_usage(cli, "--name is missing");
     }
-    exit_code = number_option(cli, "keys", 3, PERIMETER_KEY_COUNT_MAX, &count);
+    exit_code = option_count(cli, "keys", PERIMETER_KEY_COUNT_MAX, &count);
+    threshold = count / 2 + 1;
     if (exit_code == EXIT_DONE) {
-        exit_code = number_option(cli, "threshold", count / 2 + 1, count, &threshold);
+        exit_code = option_count(cli, "threshold", count, &threshold);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = typed_check(cli, "--name", TYPED_ASCII, option_value(cli, "name"));
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -137,9 +138,11 @@ enum exit_code ete_init(struct cli *cli)
     if (exit_code == EXIT_DONE) {
         exit_code = root_make(cli, folder, keys, count, threshold);
     }
-    for (unsigned i = 0; i < count; i++) {
-        if (keys[i]) {
-            private_key_free(keys[i]);
+    for (unsigned i = 0; i < count && keys[i]; i++) {
+        private_key_free(keys[i]);
+        /* Keys of no root would stand in the way of the next attempt. */
+        if (exit_code != EXIT_DONE && !file_exists(path)) {
+            key_files_remove(folder, i + 1);
         }
     }
     return exit_code;

@@ -66,8 +66,8 @@ static enum exit_code document_of(const struct cli *cli, const struct endorsemen
     OWN(signed_document) Tccp__SignedDocument *present = NULL;
     struct endorsement endorsement = *requested, there;
     struct refusal refusal = {.code = REFUSAL_NONE};
-    const char *text = option_value(cli, "validity");
-    uint64_t validity_s = ENDORSEMENT_VALIDITY_MAX_S - CLOCK_TOLERANCE_S;
+    const uint64_t longest_s = ENDORSEMENT_VALIDITY_MAX_S - CLOCK_TOLERANCE_S;
+    uint64_t validity_s = longest_s;
     enum exit_code exit_code;
     enum status status;
 
@@ -87,13 +87,13 @@ static enum exit_code document_of(const struct cli *cli, const struct endorsemen
                           "the endorsement in %s has expired", out_path);
         }
     } else {
-        if (text &&
-            (duration_parse(view_string(text), &validity_s) != STATUS_OK || validity_s == 0 ||
-             validity_s > ENDORSEMENT_VALIDITY_MAX_S - CLOCK_TOLERANCE_S)) {
-            return report_usage(cli, "--validity takes a duration such as 20d, less than 30d");
+        if (option_duration(cli, "validity", ENDORSEMENT_VALIDITY_MAX_S, &validity_s) !=
+            EXIT_DONE) {
+            return EXIT_USAGE;
         }
         endorsement.not_before_s = now_s() - CLOCK_TOLERANCE_S;
-        endorsement.not_after_s = now_s() + validity_s;
+        endorsement.not_after_s = endorsement.not_before_s + CLOCK_TOLERANCE_S +
+                                  (validity_s < longest_s ? validity_s : longest_s);
     }
     status = endorsement_build(&endorsement, ret_document);
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, "make the endorsement", status);

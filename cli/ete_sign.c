@@ -59,6 +59,24 @@ static void replacement_add(struct value *list, const char *kind, const char *na
     }
 }
 
+/* Other formats have quotes around a value, and marks after it; here they belong to it. */
+static void attributes_add(struct value *list, const struct manifest_node *node)
+{
+    char text[384];
+
+    for (size_t i = 0; i < node->attribute_count; i++) {
+        const struct manifest_attribute *attribute = &node->attributes[i];
+        const char *mark = strpbrk(attribute->value, "\"',;");
+
+        if (mark) {
+            (void)snprintf(text, sizeof text,
+                           "node %s, attribute %s = %s: the %c is a part of the value", node->name,
+                           attribute->key, attribute->value, *mark);
+            value_add(list, value_string(text));
+        }
+    }
+}
+
 /* What a reviewer should know of a manifest before signing it. */
 static void warnings_add(struct value *list, const struct manifest *manifest)
 {
@@ -82,6 +100,7 @@ static void warnings_add(struct value *list, const struct manifest *manifest)
     }
     for (size_t i = 0; i < manifest->node_count; i++) {
         replacement_add(list, "node", manifest->nodes[i].name, &manifest->nodes[i].replaces);
+        attributes_add(list, &manifest->nodes[i]);
     }
 }
 

@@ -83,11 +83,14 @@ static enum exit_code document_new(const struct cli *cli, const struct perimeter
     struct successor successor = {.count = root->key_count};
     struct view keys[PERIMETER_KEY_COUNT_MAX];
     const char *value, *text = option_value(cli, "threshold");
-    unsigned long threshold = text ? strtoul(text, NULL, 10) : root->threshold;
+    unsigned threshold = root->threshold;
     enum exit_code exit_code;
 
     if (!option_is_set(cli, "add") && !option_is_set(cli, "remove") && !text) {
         return report_usage(cli, "nothing is to be changed: give --add, --remove or --threshold");
+    }
+    if (option_count(cli, "threshold", PERIMETER_KEY_COUNT_MAX, &threshold) != EXIT_DONE) {
+        return EXIT_USAGE;
     }
     memcpy(successor.keys, root->keys, sizeof successor.keys);
     for (size_t i = 0; (value = option_value_at(cli, "remove", i)); i++) {
@@ -105,11 +108,9 @@ static enum exit_code document_new(const struct cli *cli, const struct perimeter
     for (size_t i = 0; i < successor.count; i++) {
         keys[i] = perimeter_key_view(&successor.keys[i]);
     }
-    if (threshold > PERIMETER_KEY_COUNT_MAX ||
-        succession_build(root, keys, successor.count, (uint32_t)threshold, ret_document) !=
-            STATUS_OK) {
+    if (succession_build(root, keys, successor.count, threshold, ret_document) != STATUS_OK) {
         return report_usage(cli,
-                            "these keys are no root: %zu keys, threshold %lu; no key may be there "
+                            "these keys are no root: %zu keys, threshold %u; no key may be there "
                             "twice",
                             successor.count, threshold);
     }

@@ -20,15 +20,6 @@ static void descriptor_close(struct descriptor *descriptor)
 }
 DEFINE_OWN_VALUE(descriptor, descriptor_close)
 
-static enum exit_code report_errno(const struct cli *cli, const char *verb, const char *path)
-{
-    enum exit_code exit_code = errno == ENOENT   ? EXIT_NOT_FOUND
-                               : errno == EACCES ? EXIT_DENIED
-                                                 : EXIT_FAILED;
-
-    return report(cli, exit_code, "", "cannot %s %s: %s", verb, path, strerror(errno));
-}
-
 /* Up to size_max + 1 bytes into `data`. */
 static enum exit_code read_all(const struct cli *cli, const char *path, int fd, uint8_t *data,
                                size_t size_max, size_t *ret_size)
@@ -80,6 +71,19 @@ enum exit_code file_load(const struct cli *cli, const char *path, size_t size_ma
         *ret_content = TAKE(content);
     }
     return exit_code;
+}
+
+enum exit_code file_load_text(const struct cli *cli, const char *path, size_t size_max,
+                              struct bytes *ret_text)
+{
+    OWN(bytes) struct bytes saved = {0};
+    struct text_error error;
+    enum exit_code exit_code = file_load(cli, path, size_max, &saved);
+
+    return exit_code != EXIT_DONE ||
+                   plain_text_decode(bytes_view(&saved), ret_text, &error) == STATUS_OK
+               ? exit_code
+               : report_text(cli, path, &error);
 }
 
 enum exit_code file_load_secret(const struct cli *cli, const char *path, struct secret *ret_content)
@@ -143,8 +147,13 @@ static enum exit_code write_file(const struct cli *cli, const char *path, mode_t
     char temporary[PATH_MAX], folder[PATH_MAX];
     OWN(descriptor) struct descriptor file = {-1};
     OWN(descriptor) struct descriptor parent = {-1};
+    struct stat info;
     bool done;
 
+    if (may_exist && stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
+        return report(cli, EXIT_FAILED, "name a file",
+                      "cannot write %s: it is a folder, a device or a pipe", path);
+    }
     if (snprintf(temporary, sizeof temporary, "%s.%ld.new", path, (long)getpid()) >=
         (int)sizeof temporary) {
         return report(cli, EXIT_FAILED, "", "the path %s is too long", path);
@@ -152,7 +161,7 @@ static enum exit_code write_file(const struct cli *cli, const char *path, mode_t
     path_beside(path, ".", sizeof folder, folder);
     file.fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, mode);
     if (file.fd < 0) {
-        return report_errno(cli, "create", temporary);
+        return report_errno(cli, "create", path);
     }
     done = write_all(file.fd, content);
     /* link() fails where the name exists already: no check that could be outrun. */
@@ -176,6 +185,32 @@ static enum exit_code write_file(const struct cli *cli, const char *path, mode_t
 enum exit_code file_store(const struct cli *cli, const char *path, mode_t mode, struct view content)
 {
     return write_file(cli, path, mode, content, true);
+}
+
+enum exit_code file_store_message(const struct cli *cli, const char *path,
+                                  const ProtobufCMessageDescriptor *kind, struct view content)
+{
+    enum { PRESENT_SIZE_MAX = 256 << 20 };
+    OWN(bytes) struct bytes present = {0};
+    struct stat info;
+
+    if (strcmp(path, "-") != 0 && stat(path, &info) == 0 && S_ISREG(info.st_mode) &&
+        info.st_size > 0) {
+        enum exit_code exit_code = file_load(cli, path, PRESENT_SIZE_MAX, &present);
+        ProtobufCMessage *older;
+
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        older = protobuf_unpack_strict(kind, bytes_view(&present), present.size);
+        if (!older) {
+            return report(cli, EXIT_FAILED, "name another file, or remove this one",
+                          "cannot write %s: it exists already, and holds something of another kind",
+                          path);
+        }
+        protobuf_c_message_free_unpacked(older, NULL);
+    }
+    return file_store(cli, path, 0644, content);
 }
 
 enum exit_code file_create(const struct cli *cli, const char *path, mode_t mode,

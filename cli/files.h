@@ -4,6 +4,7 @@
 
 #include "cli/cli.h"
 
+#include "lib/base/protobuf.h"
 #include "lib/base/secret.h"
 
 #include <sys/types.h>
@@ -11,6 +12,9 @@
 /* The whole file, "-" for standard input. Failures are reported; EXIT_DONE or what to end with. */
 enum exit_code file_load(const struct cli *cli, const char *path, size_t size_max,
                          struct bytes *ret_content);
+/* The same for a text, however it was saved (lib/base/plain_text.h). */
+enum exit_code file_load_text(const struct cli *cli, const char *path, size_t size_max,
+                              struct bytes *ret_text);
 /* The same for a file with a secret in it. */
 enum exit_code file_load_secret(const struct cli *cli, const char *path,
                                 struct secret *ret_content);
@@ -19,6 +23,10 @@ bool file_exists(const char *path);
 /* Writes it whole or not at all: beside it, fsync, rename. `mode`: 0600 or 0644. */
 enum exit_code file_store(const struct cli *cli, const char *path, mode_t mode,
                           struct view content);
+/* The same, of a message that the user gave a place: an older one of its kind gives way, or an
+ * empty file, and nothing else. */
+enum exit_code file_store_message(const struct cli *cli, const char *path,
+                                  const ProtobufCMessageDescriptor *kind, struct view content);
 /* The same, of a file that must not exist yet. */
 enum exit_code file_create(const struct cli *cli, const char *path, mode_t mode,
                            struct view content);

@@ -195,6 +195,10 @@ enum exit_code help_run(struct cli *cli)
     const char *noun = argument_at(cli, 0), *verb = argument_at(cli, 1);
     const struct command *command = noun ? command_find(noun, verb) : NULL;
 
+    /* What follows a command is its arguments. */
+    if (noun && !command) {
+        command = command_find(noun, NULL);
+    }
     if (option_is_set(cli, "man")) {
         help_man(stdout);
     } else if (command) {

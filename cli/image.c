@@ -12,6 +12,7 @@
 #include "lib/image/disk_image.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
+#include "lib/image/qemu_img.h"
 #include "lib/protocol/vm_keys.h"
 
 #include <dirent.h>
@@ -114,20 +115,23 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
 {
     const char *vcpu = option_value(cli, "vcpu"), *memory = option_value(cli, "memory");
     const char *append = option_value(cli, "append");
-    uint64_t count;
+    const uint64_t least = NODE_MEMORY_MIB_MIN * IMAGE_MEMORY_UNIT,
+                   most = NODE_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT;
 
     if (!option_value(cli, "out") || !vcpu || !memory) {
         return report_usage(cli, "--out, --vcpu and --memory are needed");
     }
-    if (number_parse(vcpu, &count) != STATUS_OK || count == 0 || count > NODE_VCPU_COUNT_MAX) {
-        return report_usage(cli, "--vcpu takes a number from 1 to %d, not %s", NODE_VCPU_COUNT_MAX,
-                            vcpu);
+    if (option_count(cli, "vcpu", NODE_VCPU_COUNT_MAX, &manifest->vcpu_count) != EXIT_DONE ||
+        (append && typed_check(cli, "--append", TYPED_ASCII, append) != EXIT_DONE)) {
+        return EXIT_USAGE;
     }
-    manifest->vcpu_count = (uint32_t)count;
-    if (size_parse(memory, &manifest->memory_size) != STATUS_OK || manifest->memory_size == 0 ||
-        manifest->memory_size % IMAGE_MEMORY_UNIT != 0 ||
-        manifest->memory_size > IMAGE_MEMORY_SIZE_MAX) {
-        return report_usage(cli, "--memory takes a size in whole MiB such as 512M, not %s", memory);
+    if (size_parse(memory, &manifest->memory_size) != STATUS_OK ||
+        manifest->memory_size % IMAGE_MEMORY_UNIT != 0 || manifest->memory_size < least ||
+        manifest->memory_size > most) {
+        return report_usage(cli,
+                            "--memory takes a size in whole MiB such as 512M, not %s: a whole "
+                            "number with its unit, from %s to %s",
+                            memory, size_show(least).text, size_show(most).text);
     }
     if (!option_is_set(cli, "kernel") && (append || option_is_set(cli, "initrd"))) {
         return report_usage(cli, "--initrd and --append need --kernel");
@@ -176,8 +180,7 @@ static enum exit_code work_begin(const struct cli *cli, struct sealing_work *wor
         return report_usage(cli, "the path %s is too long", out);
     }
     if (mkdir(work->folder, 0700) != 0) {
-        enum exit_code exit_code = report(cli, errno == EACCES ? EXIT_DENIED : EXIT_FAILED, "",
-                                          "cannot make %s: %s", work->folder, strerror(errno));
+        enum exit_code exit_code = report_errno(cli, "make", work->out);
 
         work->folder[0] = '\0';
         return exit_code;
@@ -199,7 +202,7 @@ static enum exit_code blob_name(const struct cli *cli, const struct sealing_work
     hex_encode(digest_view(digest), name);
     exit_code = path_in(cli, work->folder, name, target);
     if (exit_code == EXIT_DONE && (chmod(path, BLOB_MODE) != 0 || rename(path, target) != 0)) {
-        exit_code = report(cli, EXIT_FAILED, "", "cannot write %s: %s", target, strerror(errno));
+        exit_code = report_errno(cli, "write", target);
     }
     return exit_code;
 }
@@ -286,9 +289,12 @@ static enum exit_code disk_seal(const struct cli *cli, struct sealing_work *work
     note(cli, "hashing it ...");
     status = image_digest(fd, &disk->digest, &disk->size);
     if (status == STATUS_OK && fsync(fd) != 0) {
-        status = STATUS_IO;
+        exit_code = report_errno(cli, "write", target);
     }
     (void)close(fd);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
     return status == STATUS_OK ? blob_name(cli, work, target, &disk->digest)
                                : report_status(cli, "read the encrypted disk", status);
 }
@@ -311,6 +317,10 @@ static enum exit_code blob_copy(const struct cli *cli, const struct sealing_work
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
+    }
+    if (ret_blob == &work->manifest.initrd && disk_is_kernel(bytes_view(&content))) {
+        return report_usage(
+            cli, "--initrd: %s is a kernel; have --kernel and --initrd changed places?", source);
     }
     *ret_blob = (struct image_blob){sha256(bytes_view(&content)), content.size};
     hex_encode(digest_view(&ret_blob->digest), name);
@@ -368,6 +378,9 @@ static enum exit_code key_write(const struct cli *cli, struct sealing_work *work
 
 static enum exit_code work_end(const struct cli *cli, struct sealing_work *work)
 {
+    if (interruption_waits()) {
+        return report_sealing(cli, STATUS_CLOSED, NULL);
+    }
     /* rename() would take the place of an empty folder, and of nothing else. */
     if (chmod(work->folder, FOLDER_MODE) != 0 || rename(work->folder, work->out) != 0) {
         return report(cli, EXIT_FAILED, "", "cannot make %s: %s", work->out, strerror(errno));
@@ -376,28 +389,16 @@ static enum exit_code work_end(const struct cli *cli, struct sealing_work *work)
     return EXIT_DONE;
 }
 
-static enum exit_code seal(struct cli *cli)
+static enum exit_code seal(const struct cli *cli, const struct image_manifest *shape,
+                           const struct private_key *key, const struct digest *perimeter_id)
 {
-    OWN(sealing_work) struct sealing_work work = {.out = ""};
-    OWN(private_key) struct private_key *key = NULL;
+    OWN(sealing_work) struct sealing_work work = {.manifest = *shape};
     OWN(value) struct value *object = NULL;
-    const char *identity = setting_identity(cli), *key_file = option_value(cli, "key-file");
-    struct digest perimeter_id, image;
+    const char *key_file = option_value(cli, "key-file");
+    struct digest image;
     char key_path[IMAGE_PATH_SIZE + sizeof IMAGE_KEY_FILE + 1];
-    enum exit_code exit_code = shape_read(cli, &work.manifest);
+    enum exit_code exit_code = work_begin(cli, &work);
 
-    if (exit_code == EXIT_DONE && !identity) {
-        exit_code = report_usage(cli, "--identity is missing: the key that signs the image");
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = setting_perimeter_id(cli, &perimeter_id);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = key_load(cli, identity, &key);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = work_begin(cli, &work);
-    }
     if (exit_code == EXIT_DONE) {
         exit_code = blob_copy(cli, &work, "kernel", &work.manifest.kernel);
     }
@@ -411,7 +412,7 @@ static enum exit_code seal(struct cli *cli)
         exit_code = disk_seal(cli, &work);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = manifest_sign(cli, &work, key, &perimeter_id, &image);
+        exit_code = manifest_sign(cli, &work, key, perimeter_id, &image);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = key_write(cli, &work);
@@ -439,8 +440,25 @@ enum exit_code image_seal(struct cli *cli)
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
     struct sigaction action;
     sigset_t ends, before;
-    enum exit_code exit_code;
+    OWN(private_key) struct private_key *key = NULL;
+    const char *identity = setting_identity(cli);
+    struct image_manifest shape = {.vcpu_count = 0};
+    struct digest perimeter_id;
+    enum exit_code exit_code = shape_read(cli, &shape);
 
+    if (exit_code == EXIT_DONE && !identity) {
+        exit_code = report_usage(cli, "--identity is missing: the key that signs the image");
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = setting_perimeter_id(cli, &perimeter_id);
+    }
+    /* While Ctrl-C still ends the question for a passphrase. */
+    if (exit_code == EXIT_DONE) {
+        exit_code = key_load(cli, identity, &key);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
     (void)sigemptyset(&ends);
     for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
         if (sigaction(signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) {
@@ -448,7 +466,7 @@ enum exit_code image_seal(struct cli *cli)
         }
     }
     (void)sigprocmask(SIG_BLOCK, &ends, &before);
-    exit_code = seal(cli);
+    exit_code = seal(cli, &shape, key, &perimeter_id);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     return exit_code;
 }

@@ -44,6 +44,7 @@ enum exit_code image_folder_load(const struct cli *cli, const char *path,
     OWN(image_folder) struct image_folder folder = {.path = ""};
     struct refusal refusal = {.code = REFUSAL_NONE};
     char *absolute = realpath(path, NULL);
+    struct stat about;
     enum exit_code exit_code;
     enum status status;
 
@@ -54,6 +55,10 @@ enum exit_code image_folder_load(const struct cli *cli, const char *path,
     }
     strcpy(folder.path, absolute);
     free(absolute);
+    if (stat(folder.path, &about) == 0 && !S_ISDIR(about.st_mode)) {
+        return report(cli, EXIT_FAILED, "`tccpctl image seal` makes one of a disk",
+                      "%s is a file, not the folder of a sealed image", path);
+    }
     exit_code = load(cli, folder.path, IMAGE_MANIFEST_FILE, IMAGE_MANIFEST_SIZE_MAX,
                      &folder.manifest_bytes);
     if (exit_code == EXIT_DONE) {
@@ -82,6 +87,11 @@ enum exit_code image_folder_check_signature(const struct cli *cli,
         image_manifest_check(bytes_view(&folder->manifest_bytes), bytes_view(&folder->signature),
                              perimeter_id, cust_sign, &refusal);
 
+    if (status == STATUS_REFUSED) {
+        return report_refusal_with(cli, "trust the image's manifest", &refusal,
+                                   "it was changed, or sealed with another identity or for another "
+                                   "perimeter: `tccpctl config` shows those in force");
+    }
     return status == STATUS_OK ? EXIT_DONE
                                : report_either(cli, "trust the image's manifest", status, &refusal);
 }

@@ -49,7 +49,7 @@ enum exit_code ledger_note(const struct cli *cli, const char *key_path, enum led
         return report_usage(cli, "the path %s is too long", key_path);
     }
     if (file_exists(path)) {
-        exit_code = file_load(cli, path, LEDGER_SIZE_MAX, &before);
+        exit_code = file_load_text(cli, path, LEDGER_SIZE_MAX, &before);
         if (exit_code != EXIT_DONE) {
             return exit_code;
         }

@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/settings.h"
 
+#include "lib/base/character.h"
 #include "lib/base/secret.h"
 
 #include <signal.h>
@@ -17,6 +18,13 @@ struct words {
     bool only_arguments; /* after "--" */
 };
 
+/* Where one stands for a value, that was forgotten; "--name=--wait" means it. */
+static bool is_option(const struct cli *cli, const char *word)
+{
+    return strncmp(word, "--", 2) == 0 &&
+           option_find(cli->command, word + 2, strcspn(word + 2, "="));
+}
+
 static enum exit_code option_add(struct cli *cli, struct words *words,
                                  const struct option_spec *spec, const char *attached)
 {
@@ -26,7 +34,7 @@ static enum exit_code option_add(struct cli *cli, struct words *words,
         return report_usage(cli, "--%s takes no value", spec->name);
     }
     if (spec->argument && !attached) {
-        if (words->at >= words->count) {
+        if (words->at >= words->count || is_option(cli, words->words[words->at])) {
             return report_usage(cli, "--%s needs a value: %s", spec->name, spec->argument);
         }
         value = words->words[words->at++];
@@ -55,6 +63,9 @@ static enum exit_code option_read(struct cli *cli, struct words *words, const ch
         }
         return option_add(cli, words, spec, equals ? equals + 1 : NULL);
     }
+    if (option_find(cli->command, word + 1, strcspn(word + 1, "="))) {
+        return report_usage(cli, "unknown option %s: -%s has two dashes", word, word);
+    }
     for (const char *letter = word + 1; *letter; letter++) {
         spec = option_find_letter(cli->command, *letter);
         if (!spec) {
@@ -70,13 +81,43 @@ static enum exit_code option_read(struct cli *cli, struct words *words, const ch
     return EXIT_DONE;
 }
 
+static enum exit_code report_surplus(const struct cli *cli, const char *word)
+{
+    for (struct reader reader = reader_of(view_string(word)); reader.left;) {
+        uint32_t character = character_read(&reader);
+
+        if (character_is_typographic(character)) {
+            return report_usage(cli, "%s is one argument too many, and has %s: type it anew", word,
+                                character_name(character).text);
+        }
+    }
+    return report_usage(cli, "%s is one argument too many (what has spaces in it needs quotes)",
+                        word);
+}
+
+/* word: NULL where none was given. */
+static enum exit_code report_verb(const struct cli *cli, const char *noun, const char *word)
+{
+    char hint[256] = "there are:";
+
+    for (size_t i = 0; i < command_count; i++) {
+        size_t used = strlen(hint);
+
+        if (commands[i].verb && strcmp(commands[i].noun, noun) == 0) {
+            (void)snprintf(hint + used, sizeof hint - used, " %s", commands[i].verb);
+        }
+    }
+    return word ? report(cli, EXIT_USAGE, hint, "%s has no verb %s", noun, word)
+                : report(cli, EXIT_USAGE, hint, "%s needs a verb", noun);
+}
+
 /* The noun, the verb, then arguments. */
 static enum exit_code word_read(struct cli *cli, struct words *words, const char *word)
 {
     if (cli->command) {
         if (cli->argument_count == cli->command->argument_max ||
             cli->argument_count == ARGUMENT_COUNT_MAX) {
-            return report_usage(cli, "%s is one argument too many", word);
+            return report_surplus(cli, word);
         }
         cli->arguments[cli->argument_count++] = word;
         return EXIT_DONE;
@@ -90,7 +131,7 @@ static enum exit_code word_read(struct cli *cli, struct words *words, const char
         return EXIT_DONE;
     }
     cli->command = command_find(words->noun, word);
-    return cli->command ? EXIT_DONE : report_usage(cli, "%s has no verb %s", words->noun, word);
+    return cli->command ? EXIT_DONE : report_verb(cli, words->noun, word);
 }
 
 static enum exit_code command_line_read(struct cli *cli, struct words *words)
@@ -130,18 +171,22 @@ static enum exit_code run(struct cli *cli, struct words *words)
         }
         return EXIT_DONE;
     }
+    if (option_is_set(cli, "version")) {
+        return version_run(cli);
+    }
     exit_code = settings_read(cli);
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
     if (!cli->command) {
-        return words->noun ? report_usage(cli, "%s needs a verb", words->noun)
+        return words->noun ? report_verb(cli, words->noun, NULL)
                            : report_usage(cli, "a command is missing");
     }
     if (cli->argument_count < cli->command->argument_min) {
         return report_usage(cli, "an argument is missing: %s", cli->command->arguments);
     }
-    return cli->command->run(cli);
+    exit_code = command_line_check(cli);
+    return exit_code == EXIT_DONE ? cli->command->run(cli) : exit_code;
 }
 
 int main(int argc, char **argv)
@@ -151,6 +196,7 @@ int main(int argc, char **argv)
     enum exit_code exit_code;
 
     (void)signal(SIGPIPE, SIG_IGN);
+    (void)signal(SIGXFSZ, SIG_IGN); /* The write fails then, and what was begun is removed. */
     /* Where memory may not be locked, keys lie in ordinary memory and are wiped all the same. */
     (void)!secret_heap_start(SECRET_HEAP_SIZE);
     settings_early(&cli, argc, argv);

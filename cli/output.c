@@ -1,5 +1,6 @@
 #include "cli/output.h"
 
+#include "cli/size_text.h"
 #include "cli/table.h"
 
 #include <stdlib.h>
@@ -30,9 +31,16 @@ static bool print_structured(const struct cli *cli, const struct value *value)
 /* The caller frees. */
 static char *cell(const struct value *object, const struct column *column)
 {
-    const struct value *value = value_get(object, column->key);
+    char *text = value_text(value_get(object, column->key));
+    uint64_t size;
 
-    return value_text(value);
+    if (strncmp(column->key, "memory_", strlen("memory_")) == 0 &&
+        number_parse(text, &size) == STATUS_OK) {
+        free(text);
+        text = strdup(size_show(size).text);
+        ASSERT(text);
+    }
+    return text;
 }
 
 static void print_name(const struct value *object, const struct column *columns)
@@ -87,14 +95,15 @@ enum exit_code output_list(const struct cli *cli, const struct value *list,
 }
 
 /* A list has a line for each item. */
-static void print_field(const char *title, int width, const struct value *value)
+static void print_field(const struct value *object, const struct column *column, int width)
 {
+    const struct value *value = value_get(object, column->key);
     size_t count = value_count(value);
 
     for (size_t i = 0; i < (count ? count : 1); i++) {
-        char *text = value_text(count ? value_at(value, i) : value);
+        char *text = count ? value_text(value_at(value, i)) : cell(object, column);
 
-        (void)printf("%-*s  %s\n", width, i ? "" : title, text);
+        (void)printf("%-*s  %s\n", width, i ? "" : column->title, text);
         free(text);
     }
 }
@@ -118,7 +127,7 @@ enum exit_code output_object(const struct cli *cli, const struct value *object,
     }
     for (const struct column *column = columns; column->title; column++) {
         if (is_shown(cli, column) && value_get(object, column->key)) {
-            print_field(column->title, (int)width, value_get(object, column->key));
+            print_field(object, column, (int)width);
         }
     }
     return output_end(cli);

@@ -8,7 +8,7 @@
 /* What a table shows of each object; ends a list with a NULL title. */
 struct column {
     const char *title;
-    const char *key;
+    const char *key; /* a number under "memory_..." is bytes, and shown as people type it: 512M */
     bool wide_only;
 };
 

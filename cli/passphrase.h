@@ -21,7 +21,7 @@ enum exit_code key_load(const struct cli *cli, const char *path, struct private_
  */
 enum exit_code key_store(const struct cli *cli, const char *path, const struct private_key *key);
 
-/* Reads a public key: base64, as key_store() writes it. */
+/* Reads a public key: base64, as key_store() writes it, or PEM. */
 enum exit_code public_key_load(const struct cli *cli, const char *path,
                                struct public_key **ret_key);
 

@@ -134,7 +134,8 @@ static enum exit_code bundle_write(const struct cli *cli, const struct root_file
     if (status != STATUS_OK) {
         return report_either(cli, "make this bundle", status, &refusal);
     }
-    exit_code = file_store(cli, path, 0644, bytes_view(&bytes));
+    exit_code =
+        file_store_message(cli, path, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes));
     return exit_code == EXIT_DONE ? bundle_show(cli, bundle) : exit_code;
 }
 

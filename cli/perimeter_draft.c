@@ -6,25 +6,33 @@
 #include "cli/documents.h"
 #include "cli/files.h"
 #include "cli/output.h"
+#include "cli/passphrase.h"
 #include "cli/settings.h"
 
+#include "lib/base/pem.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/perimeter/manifest_text.h"
 
-#include <ctype.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 enum { PART_SIZE_MAX = 256 * 1024, DAY_S = 24 * 60 * 60, VALIDITY_DAYS = 365 };
 
-#define PEM_BEGIN "-----BEGIN CERTIFICATE-----"
-#define PEM_END "-----END CERTIFICATE-----"
+/* A file that stands in the draft line for line, from one offset to the other. */
+struct part {
+    const char *path;
+    long begin, end;
+};
 
 struct draft {
     const struct cli *cli;
     FILE *text;
+    struct part parts[ARGUMENT_COUNT_MAX + 2]; /* identities and policies */
+    size_t part_count;
     /* Names of policies, as their texts have them; "": there is none. */
     char member_policy[MANIFEST_NAME_LENGTH_MAX + 1], node_policy[MANIFEST_NAME_LENGTH_MAX + 1];
 };
@@ -41,54 +49,102 @@ static void text_add(FILE *text, struct view part)
     (void)fwrite(part.data, 1, part.size, text);
 }
 
-/* --- the head --- */
-
-/* A certificate in PEM is the base64 of its DER, in lines. False: there is no (further) one. */
-static bool pem_add(FILE *text, const char **at)
+/* What was written since `begin` is that file. */
+static void part_end(struct draft *draft, const char *path, long begin)
 {
-    const char *begin = strstr(*at, PEM_BEGIN), *end = begin ? strstr(begin, PEM_END) : NULL;
+    ASSERT(draft->part_count < ARRAY_SIZE(draft->parts));
+    draft->parts[draft->part_count++] = (struct part){path, begin, ftell(draft->text)};
+}
 
-    if (!end) {
-        return false;
+static unsigned lines_before(struct view text, long offset)
+{
+    unsigned count = 0;
+
+    for (long i = 0; i < offset; i++) {
+        count += text.data[i] == '\n';
     }
-    (void)fputs("    manufacturer_ca = ", text);
-    for (const char *mark = begin + strlen(PEM_BEGIN); mark < end; mark++) {
-        if (!isspace((unsigned char)*mark)) {
-            (void)fputc(*mark, text);
+    return count;
+}
+
+/* Nobody sees a draft that does not compile: the line is told as that of the file that it is from.
+ */
+static enum exit_code report_draft(const struct draft *draft, struct view text,
+                                   struct text_error error)
+{
+    for (size_t i = 0; i < draft->part_count; i++) {
+        unsigned before = lines_before(text, draft->parts[i].begin);
+
+        if (error.line > before && error.line <= lines_before(text, draft->parts[i].end)) {
+            error.line -= before;
+            return report_text(draft->cli, draft->parts[i].path, &error);
         }
     }
-    (void)fputc('\n', text);
-    *at = end + strlen(PEM_END);
-    return true;
+    return report_text(draft->cli, "the draft", &error);
+}
+
+/* --- the head --- */
+
+/* A sequence with a long length: no text begins so. */
+static bool is_der(struct view content)
+{
+    return content.size > 2 && content.data[0] == 0x30 &&
+           (content.data[1] == 0x81 || content.data[1] == 0x82);
+}
+
+static enum exit_code certificate_add(const struct draft *draft, const char *path, struct view der)
+{
+    char text[BASE64_SIZE(MANIFEST_CA_SIZE_MAX)];
+
+    if (!is_der(der) || der.size > MANIFEST_CA_SIZE_MAX) {
+        return report(draft->cli, EXIT_FAILED, "",
+                      "%s has no certificate of at most %d bytes, in PEM or DER", path,
+                      MANIFEST_CA_SIZE_MAX);
+    }
+    base64_encode(der, text);
+    (void)fprintf(draft->text, "    manufacturer_ca = %s\n", text);
+    return EXIT_DONE;
 }
 
 static enum exit_code authority_add(const struct draft *draft, const char *path)
 {
-    OWN(bytes) struct bytes content = {0};
+    OWN(bytes) struct bytes content = {0}, text = {0};
+    struct text_error error;
+    struct pem_block block;
+    size_t at = 0, count = 0;
     enum exit_code exit_code = file_load(draft->cli, path, PART_SIZE_MAX, &content);
-    char *copy;
-    const char *at;
+    enum status status;
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    copy = malloc(BASE64_SIZE(content.size));
-    if (!copy) {
-        return report_status(draft->cli, "write a draft", STATUS_NO_MEMORY);
+    if (is_der(bytes_view(&content))) {
+        return certificate_add(draft, path, bytes_view(&content));
     }
-    /* Long enough for either form. */
-    memcpy(copy, content.data, content.size);
-    copy[content.size] = '\0';
-    at = copy;
-    if (pem_add(draft->text, &at)) {
-        while (pem_add(draft->text, &at)) {
+    if (plain_text_decode(bytes_view(&content), &text, &error) != STATUS_OK) {
+        return report_text(draft->cli, path, &error);
+    }
+    while ((status = pem_block_parse(bytes_view(&text), &at, &block, &error)) == STATUS_OK) {
+        OWN(bytes) struct bytes der = {0};
+
+        if (strcmp(block.label, "CERTIFICATE") != 0) {
+            continue;
         }
-    } else {
-        base64_encode(bytes_view(&content), copy);
-        (void)fprintf(draft->text, "    manufacturer_ca = %s\n", copy);
+        count++;
+        if (pem_block_decode(&block, PART_SIZE_MAX, &der) != STATUS_OK) {
+            return report(draft->cli, EXIT_FAILED, "copy it anew",
+                          "%s: characters of certificate %zu are missing", path, count);
+        }
+        exit_code = certificate_add(draft, path, bytes_view(&der));
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
     }
-    free(copy);
-    return EXIT_DONE;
+    if (status == STATUS_MALFORMED && (count || *block.label)) {
+        return report_text(draft->cli, path, &error);
+    }
+    return count ? EXIT_DONE
+                 : report(draft->cli, EXIT_FAILED, "",
+                          "%s is neither DER, nor has it a line -----BEGIN CERTIFICATE-----", path);
 }
 
 static enum exit_code head_add(const struct draft *draft, const struct digest *perimeter_id)
@@ -116,70 +172,106 @@ static enum exit_code head_add(const struct draft *draft, const struct digest *p
 
 /* --- machines --- */
 
-struct placeholder {
-    const char *name, *value;
+#define IDENTITY_HINT                                                                              \
+    "`tcd --show-identity` prints a member's, `nodeagent --show-identity` a node's"
+
+struct machine {
+    char name[NAME_MAX + 1], host[NAME_MAX + 1];
+    bool is_member, is_node;
 };
 
-/* The text with the words that `--show-identity` leaves open filled in. */
-static void identity_fill(FILE *text, struct view identity, const struct placeholder *placeholders,
-                          size_t count)
+/* The line, with the word that `--show-identity` leaves open in it filled in. */
+static void line_fill(const struct draft *draft, const struct machine *machine, struct view line,
+                      const struct statement *statement)
 {
-    size_t at = 0;
+    struct view word = statement->opens ? statement->words[1].text : statement->value.text;
+    const uint8_t *port = word.size ? memchr(word.data, ':', word.size) : NULL;
+    const char *value;
 
-    while (at < identity.size) {
-        const struct placeholder *found = NULL;
+    word.size = port ? (size_t)(port - word.data) : word.size;
+    value = view_is(word, "NAME")     ? machine->name
+            : view_is(word, "HOST")   ? machine->host
+            : view_is(word, "POLICY") ? draft->node_policy
+                                      : NULL;
+    if (value) {
+        size_t before = (size_t)(word.data - line.data);
 
-        for (size_t i = 0; i < count && at > 0 && identity.data[at - 1] == ' '; i++) {
-            size_t length = strlen(placeholders[i].name);
-
-            if (identity.size - at > length &&
-                memcmp(identity.data + at, placeholders[i].name, length) == 0 &&
-                !isalnum(identity.data[at + length])) {
-                found = &placeholders[i];
-            }
-        }
-        if (found) {
-            (void)fputs(found->value, text);
-            at += strlen(found->name);
-        } else {
-            (void)fputc(identity.data[at++], text);
-        }
+        text_add(draft->text, (struct view){line.data, before});
+        (void)fputs(value, draft->text);
+        line = (struct view){word.data + word.size, line.size - before - word.size};
     }
+    text_add(draft->text, line);
 }
 
-static bool begins_with(struct view text, const char *word)
+static enum status identity_fill(const struct draft *draft, struct view identity,
+                                 struct machine *machine, struct text_error *ret_error)
 {
-    return text.size > strlen(word) && memcmp(text.data, word, strlen(word)) == 0;
+    struct statement_reader reader = {.bytes = reader_of(identity), .error = ret_error};
+    struct statement statement;
+    bool is_open = false;
+
+    while (reader.bytes.left) {
+        const uint8_t *line = reader.bytes.at;
+
+        TRY(statement_read(&reader, &statement));
+        is_open = statement.opens || (is_open && !statement.closes);
+        machine->is_member |= statement.opens && view_is(statement.words[0].text, "member");
+        machine->is_node |= statement.opens && view_is(statement.words[0].text, "node");
+        line_fill(draft, machine, (struct view){line, (size_t)(reader.bytes.at - line)},
+                  &statement);
+    }
+    return is_open ? statement_fail(&reader, 1, "a '}' is missing") : STATUS_OK;
 }
 
-static enum exit_code identity_add(const struct draft *draft, const char *path)
+/* A file's name up to its first dot, as the name of what is in it. */
+static enum exit_code name_of_file(const struct cli *cli, const char *path, const char *whose,
+                                   char ret_name[NAME_MAX + 1])
+{
+    const char *file = base_name(path);
+    struct typed_fault fault;
+
+    (void)snprintf(ret_name, NAME_MAX + 1, "%.*s", (int)strcspn(file, "."), file);
+    return typed_is_valid(TYPED_MANIFEST_NAME, ret_name, &fault)
+               ? EXIT_DONE
+               : report_usage(cli, "%s: the file is to have its %s name: %s", path, whose,
+                              fault.text);
+}
+
+static enum exit_code identity_add(struct draft *draft, const char *path)
 {
     OWN(bytes) struct bytes identity = {0};
-    const char *host = base_name(path);
-    char name[MANIFEST_NAME_LENGTH_MAX + 1];
-    const struct placeholder placeholders[] = {
-        {"NAME", name}, {"HOST", host}, {"POLICY", draft->node_policy}};
-    enum exit_code exit_code = file_load(draft->cli, path, PART_SIZE_MAX, &identity);
-    bool is_node;
+    struct machine machine = {.is_node = false};
+    struct text_error error = {0};
+    const long begin = ftell(draft->text);
+    char *suffix;
+    enum exit_code exit_code = file_load_text(draft->cli, path, PART_SIZE_MAX, &identity);
 
+    if (exit_code == EXIT_DONE) {
+        exit_code = name_of_file(draft->cli, path, "machine's", machine.name);
+    }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    is_node = begins_with(bytes_view(&identity), "node ");
-    if (!is_node && !begins_with(bytes_view(&identity), "member ")) {
-        return report(
-            draft->cli, EXIT_FAILED,
-            "`tcd --show-identity` prints a member's, `nodeagent --show-identity` a node's",
-            "%s is no machine's identity", path);
+    (void)snprintf(machine.host, sizeof machine.host, "%s", base_name(path));
+    /* Editors add it unasked, and no domain ends so. */
+    suffix = strrchr(machine.host, '.');
+    if (suffix && strcasecmp(suffix, ".txt") == 0) {
+        *suffix = '\0';
     }
-    if (is_node && !*draft->node_policy) {
-        return report_usage(draft->cli, "--node-policy is missing: %s is a node", path);
-    }
-    (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(host, "."), host);
-    if (!manifest_name_is_valid(name) || strpbrk(host, " \t#{}=")) {
+    if (strpbrk(machine.host, " \t\n#{}=")) {
         return report_usage(draft->cli, "%s: the file is to have its machine's name", path);
     }
-    identity_fill(draft->text, bytes_view(&identity), placeholders, ARRAY_SIZE(placeholders));
+    if (identity_fill(draft, bytes_view(&identity), &machine, &error) != STATUS_OK) {
+        return report(draft->cli, EXIT_FAILED, IDENTITY_HINT,
+                      "%s is no machine's identity: line %u: %s", path, error.line, error.message);
+    }
+    if (!machine.is_node && !machine.is_member) {
+        return report(draft->cli, EXIT_FAILED, IDENTITY_HINT, "%s is no machine's identity", path);
+    }
+    if (machine.is_node && !*draft->node_policy) {
+        return report_usage(draft->cli, "--node-policy is missing: %s is a node", path);
+    }
+    part_end(draft, path, begin);
     return EXIT_DONE;
 }
 
@@ -187,18 +279,27 @@ static enum exit_code identity_add(const struct draft *draft, const char *path)
 
 static enum exit_code operator_add(const struct draft *draft, const char *path)
 {
-    OWN(bytes) struct bytes key = {0};
-    const char *file = base_name(path);
-    enum exit_code exit_code = file_load(draft->cli, path, PART_SIZE_MAX, &key);
+    OWN(public_key) struct public_key *key = NULL;
+    char name[NAME_MAX + 1], text[BASE64_SIZE(SPKI_SIZE_MAX)];
+    enum exit_code exit_code = public_key_load(draft->cli, path, &key);
 
     if (exit_code == EXIT_DONE) {
-        (void)fprintf(draft->text,
-                      "operator %.*s {\n    role = operator\n    key = ", (int)strcspn(file, "."),
-                      file);
-        text_add(draft->text, bytes_view(&key));
-        (void)fputs("}\n", draft->text);
+        exit_code = name_of_file(draft->cli, path, "operator's", name);
+    }
+    if (exit_code == EXIT_DONE) {
+        base64_encode(public_key_spki(key), text);
+        (void)fprintf(draft->text, "operator %s {\n    role = operator\n    key = %s\n}\n", name,
+                      text);
     }
     return exit_code;
+}
+
+static void policy_add(struct draft *draft, const char *path, struct view text)
+{
+    const long begin = ftell(draft->text);
+
+    text_add(draft->text, text);
+    part_end(draft, path, begin);
 }
 
 /* Its text, and its name: what stands behind the first "policy". */
@@ -208,7 +309,7 @@ static enum exit_code policy_load(const struct cli *cli, const char *path, struc
     struct text_error error = {0};
     struct statement_reader reader = {.error = &error};
     struct statement statement = {0};
-    enum exit_code exit_code = file_load(cli, path, PART_SIZE_MAX, ret_text);
+    enum exit_code exit_code = file_load_text(cli, path, PART_SIZE_MAX, ret_text);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -252,20 +353,29 @@ static enum exit_code draft_write(struct draft *draft, const struct digest *peri
     for (size_t i = 0; exit_code == EXIT_DONE && option_value_at(cli, "operator", i); i++) {
         exit_code = operator_add(draft, option_value_at(cli, "operator", i));
     }
-    text_add(draft->text, bytes_view(&member_policy));
-    if (strcmp(draft->member_policy, draft->node_policy) != 0) {
-        text_add(draft->text, bytes_view(&node_policy));
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
     }
-    return exit_code;
+    policy_add(draft, members, bytes_view(&member_policy));
+    if (nodes && strcmp(draft->member_policy, draft->node_policy) != 0) {
+        policy_add(draft, nodes, bytes_view(&node_policy));
+    } else if (nodes && !view_equal(bytes_view(&member_policy), bytes_view(&node_policy))) {
+        return report(cli, EXIT_FAILED,
+                      "give one another name: in its text, or by `tccpctl policy learn --name`",
+                      "%s and %s differ, and both are called policy %s", members, nodes,
+                      draft->node_policy);
+    }
+    return EXIT_DONE;
 }
 
-static enum exit_code answer(const struct cli *cli, struct view text)
+static enum exit_code answer(const struct draft *draft, struct view text)
 {
     static const struct column columns[] = {
         {"FILE", "file", false},           {"MEMBERS", "members", false},
         {"NODES", "nodes", false},         {"OPERATORS", "operators", false},
         {"NOT AFTER", "not_after", false}, {NULL, NULL, false},
     };
+    const struct cli *cli = draft->cli;
     const char *out = option_value(cli, "out");
     OWN(bytes) struct bytes bytes = {0};
     OWN(manifest) struct manifest *manifest = NULL;
@@ -276,7 +386,7 @@ static enum exit_code answer(const struct cli *cli, struct view text)
     enum status status = manifest_text_compile(text, &bytes, &error);
 
     if (status != STATUS_OK) {
-        return report_text(cli, "the draft", &error);
+        return report_draft(draft, text, error);
     }
     status = manifest_parse(bytes_view(&bytes), &manifest, &refusal);
     if (status != STATUS_OK) {
@@ -322,7 +432,7 @@ enum exit_code perimeter_draft(struct cli *cli)
         exit_code = report_status(cli, "write a draft", STATUS_NO_MEMORY);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = answer(cli, (struct view){(const uint8_t *)text, size});
+        exit_code = answer(&draft, (struct view){(const uint8_t *)text, size});
     }
     free(text);
     return exit_code;

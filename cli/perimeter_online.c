@@ -56,7 +56,8 @@ static enum exit_code show_online(const struct cli *cli)
     }
     exit_code = shown_verify(cli, response->perimeter, bytes_view(&bytes), &bundle);
     if (exit_code == EXIT_DONE && out) {
-        exit_code = file_store(cli, out, 0644, bytes_view(&bytes));
+        exit_code =
+            file_store_message(cli, out, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes));
     }
     return exit_code == EXIT_DONE ? bundle_show(cli, bundle) : exit_code;
 }

@@ -1,10 +1,9 @@
 #include "cli/policy_options.h"
 
-#include "lib/base/time_text.h"
 #include "lib/daemon/config_file.h"
 
-#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 static const struct config_key keys[] = {
     {.name = "require", .type = CONFIG_STRINGS},
@@ -17,9 +16,15 @@ static const struct config_key keys[] = {
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
 };
 
-/* `length` characters as a text of the protocol. */
+/* `length` characters as a text of the protocol, without spaces around it: no attribute has any. */
 static bool text_copy(char target[POLICY_TEXT_LENGTH_MAX + 1], const char *text, size_t length)
 {
+    for (; length && *text == ' '; length--) {
+        text++;
+    }
+    while (length && text[length - 1] == ' ') {
+        length--;
+    }
     if (length > POLICY_TEXT_LENGTH_MAX) {
         return false;
     }
@@ -33,7 +38,11 @@ enum status policy_require(struct launch_policy *policy, const char *text,
 {
     struct policy_rule rule = {.value_count = 0};
     const char *at = strchr(text, '=');
+    struct typed_fault fault;
 
+    if (!typed_is_valid(TYPED_ASCII, text, &fault)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s", fault.text);
+    }
     if (policy->rule_count == POLICY_RULE_COUNT_MAX) {
         return refuse(ret_refusal, REFUSAL_LIMIT, "more than %d requirements",
                       POLICY_RULE_COUNT_MAX);
@@ -58,28 +67,20 @@ enum status policy_require(struct launch_policy *policy, const char *text,
     return STATUS_OK;
 }
 
-static enum exit_code require_add(const struct cli *cli, struct launch_policy *policy,
-                                  const char *text)
+static enum status lost_lease_set(struct launch_policy *policy, const char *text,
+                                  struct refusal *ret_refusal)
 {
-    struct refusal refusal = {.code = REFUSAL_NONE};
+    bool stops = strcasecmp(text, "stop") == 0;
 
-    return policy_require(policy, text, &refusal) == STATUS_OK
-               ? EXIT_DONE
-               : report_usage(cli, "a requirement is malformed: %s", refusal.detail);
-}
-
-static enum exit_code lost_lease_set(const struct cli *cli, struct launch_policy *policy,
-                                     const char *text)
-{
-    if (strcmp(text, "pause") != 0 && strcmp(text, "stop") != 0) {
-        return report_usage(cli, "on-lost-lease is pause or stop, not %s", text);
+    if (!stops && strcasecmp(text, "pause") != 0) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "is pause or stop, not %s", text);
     }
-    policy->on_lost_lease = *text == 's' ? ON_LOST_LEASE_STOP : ON_LOST_LEASE_PAUSE;
-    return EXIT_DONE;
+    policy->on_lost_lease = stops ? ON_LOST_LEASE_STOP : ON_LOST_LEASE_PAUSE;
+    return STATUS_OK;
 }
 
-static enum exit_code quarantine_set(const struct cli *cli, struct launch_policy *policy,
-                                     const char *text)
+static enum status quarantine_set(struct launch_policy *policy, const char *text,
+                                  struct refusal *ret_refusal)
 {
     static const char *const words[] = {
         [ON_QUARANTINE_FENCE] = "fence",
@@ -89,24 +90,73 @@ static enum exit_code quarantine_set(const struct cli *cli, struct launch_policy
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
-        if (strcmp(text, words[i]) == 0) {
+        if (strcasecmp(text, words[i]) == 0) {
             policy->on_quarantine = (enum on_quarantine)i;
-            return EXIT_DONE;
+            return STATUS_OK;
         }
     }
-    return report_usage(cli, "on-quarantine is fence, pause, stop or migrate, not %s", text);
+    return refuse(ret_refusal, REFUSAL_MALFORMED, "is fence, pause, stop or migrate, not %s", text);
 }
 
-static enum exit_code after_set(const struct cli *cli, struct launch_policy *policy,
-                                const char *text)
+static enum status after_set(struct launch_policy *policy, const char *text,
+                             struct refusal *ret_refusal)
 {
+    struct typed_fault fault;
     uint64_t after_s;
 
-    if (duration_parse(view_string(text), &after_s) != STATUS_OK ||
-        after_s > POLICY_AFTER_MS_MAX / 1000) {
-        return report_usage(cli, "after takes a duration of at most 7d such as 5m, not %s", text);
+    if (!typed_duration(text, 0, AFTER_MAX_S, &after_s, &fault)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s", fault.text);
     }
     policy->after_ms = after_s * 1000;
+    return STATUS_OK;
+}
+
+/* The words that have a value, in a file and as options alike. */
+static const struct setter {
+    const char *name, *subject; /* of the sentence that says what is wrong */
+    bool is_list;
+    enum status (*set)(struct launch_policy *policy, const char *text, struct refusal *ret_refusal);
+} setters[] = {
+    {"require", "a requirement is malformed:", true, policy_require},
+    {"on-lost-lease", "on-lost-lease", false, lost_lease_set},
+    {"on-quarantine", "on-quarantine", false, quarantine_set},
+    {"after", "after", false, after_set},
+};
+
+/* Of the file, or of the options where that is NULL. NULL: there are no more. */
+static const char *text_at(const struct cli *cli, const struct config_file *file,
+                           const struct setter *setter, size_t index)
+{
+    if (!file) {
+        return option_value_at(cli, setter->name, index);
+    }
+    if (setter->is_list) {
+        return index < config_list_size(file, setter->name)
+                   ? config_list_item(file, setter->name, index)
+                   : NULL;
+    }
+    return index == 0 && config_has(file, setter->name) ? config_string(file, setter->name) : NULL;
+}
+
+static enum exit_code values_set(const struct cli *cli, const struct config_file *file,
+                                 struct launch_policy *policy)
+{
+    char error[CONFIG_ERROR_SIZE];
+    struct refusal refusal;
+    const char *text;
+
+    for (const struct setter *setter = setters; setter < setters + ARRAY_SIZE(setters); setter++) {
+        for (size_t i = 0; (text = text_at(cli, file, setter, i)); i++) {
+            if (setter->set(policy, text, &refusal) == STATUS_OK) {
+                continue;
+            }
+            if (!file) {
+                return report_usage(cli, "%s %s", setter->subject, refusal.detail);
+            }
+            (void)!config_error(file, setter->name, error, "%s", refusal.detail);
+            return report_usage(cli, "%s", error);
+        }
+    }
     return EXIT_DONE;
 }
 
@@ -115,52 +165,34 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
 {
     OWN(config_file) struct config_file *file = NULL;
     char error[CONFIG_ERROR_SIZE] = "";
-    enum exit_code exit_code = EXIT_DONE;
+    bool says_something = false;
     enum status status = config_file_read(path, keys, ARRAY_SIZE(keys), &file, error);
 
     if (status != STATUS_OK) {
         return report(cli, status == STATUS_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED, "",
                       "cannot read the policy: %s", error);
     }
-    for (size_t i = 0; exit_code == EXIT_DONE && i < config_list_size(file, "require"); i++) {
-        exit_code = require_add(cli, policy, config_list_item(file, "require", i));
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        says_something |= config_has(file, keys[i].name);
     }
-    if (exit_code == EXIT_DONE && config_has(file, "on-lost-lease")) {
-        exit_code = lost_lease_set(cli, policy, config_string(file, "on-lost-lease"));
-    }
-    if (exit_code == EXIT_DONE && config_has(file, "on-quarantine")) {
-        exit_code = quarantine_set(cli, policy, config_string(file, "on-quarantine"));
-    }
-    if (exit_code == EXIT_DONE && config_has(file, "after")) {
-        exit_code = after_set(cli, policy, config_string(file, "after"));
+    if (!says_something) {
+        note(cli, "warning: the policy %s says nothing", path);
     }
     policy->may_migrate = config_flag(file, "may-migrate");
     policy->may_restart = config_flag(file, "may-restart");
     policy->may_revert = config_flag(file, "may-revert");
     policy->needs_host_profile = config_flag(file, "needs-host-profile");
-    return exit_code;
+    return values_set(cli, file, policy);
 }
 
 enum exit_code policy_read(const struct cli *cli, struct launch_policy *ret_policy)
 {
     struct launch_policy policy = {.after_ms = POLICY_AFTER_MS_DEFAULT};
-    const char *path = option_value(cli, "policy"), *text;
+    const char *path = option_value(cli, "policy");
     enum exit_code exit_code = path ? file_read(cli, path, &policy) : EXIT_DONE;
 
-    for (size_t i = 0; exit_code == EXIT_DONE && (text = option_value_at(cli, "require", i)); i++) {
-        exit_code = require_add(cli, &policy, text);
-    }
-    text = option_value(cli, "on-lost-lease");
-    if (exit_code == EXIT_DONE && text) {
-        exit_code = lost_lease_set(cli, &policy, text);
-    }
-    text = option_value(cli, "on-quarantine");
-    if (exit_code == EXIT_DONE && text) {
-        exit_code = quarantine_set(cli, &policy, text);
-    }
-    text = option_value(cli, "after");
-    if (exit_code == EXIT_DONE && text) {
-        exit_code = after_set(cli, &policy, text);
+    if (exit_code == EXIT_DONE) {
+        exit_code = values_set(cli, NULL, &policy);
     }
     policy.may_migrate |= option_is_set(cli, "may-migrate");
     policy.may_restart |= option_is_set(cli, "may-restart");

@@ -12,6 +12,8 @@
 #include "lib/base/time_text.h"
 #include "lib/perimeter/manifest.h"
 
+#include "proto/policy.pb-c.h"
+
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -315,7 +317,8 @@ enum exit_code policy_download(struct cli *cli)
     }
     exit_code = download(cli, name, &digest, &content);
     if (exit_code == EXIT_DONE) {
-        exit_code = file_store(cli, out, 0644, bytes_view(&content));
+        exit_code =
+            file_store_message(cli, out, &tccp__reference_set__descriptor, bytes_view(&content));
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;

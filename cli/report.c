@@ -2,9 +2,11 @@
 #include "cli/cli.h"
 #include "cli/value.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -140,12 +142,25 @@ enum exit_code report(const struct cli *cli, enum exit_code exit_code, const cha
 enum exit_code report_refusal(const struct cli *cli, const char *what,
                               const struct refusal *refusal)
 {
+    /* One refusal serves nodes and members, and `node replace` only nodes. */
+    bool is_member = refusal->code == REFUSAL_UNDECLARED_REPLACEMENT &&
+                     strncmp(refusal->detail, "member ", strlen("member ")) == 0;
+
+    return report_refusal_with(cli, what, refusal,
+                               is_member ? "write `replaces =` and the `ak` that it had into the "
+                                           "member's section, where the signers see it"
+                                         : refusal_hint(refusal->code));
+}
+
+enum exit_code report_refusal_with(const struct cli *cli, const char *what,
+                                   const struct refusal *refusal, const char *hint)
+{
     char message[MESSAGE_SIZE];
 
     (void)snprintf(message, sizeof message, "cannot %s: %s%s%s%s", what,
                    refusal_sentence(refusal->code), *refusal->detail ? " (" : "", refusal->detail,
                    *refusal->detail ? ")" : "");
-    failure_print(cli, refusal_name(refusal->code), message, refusal_hint(refusal->code));
+    failure_print(cli, refusal_name(refusal->code), message, hint);
     return exit_code_of(refusal->code);
 }
 
@@ -179,6 +194,29 @@ enum exit_code report_about(const struct cli *cli, const char *verb, const char 
 
     (void)snprintf(what, sizeof what, "%s %s", verb, path);
     return report_either(cli, what, status, refusal);
+}
+
+enum exit_code report_errno(const struct cli *cli, const char *verb, const char *path)
+{
+    const int error = errno;
+    enum exit_code exit_code = error == ENOENT   ? EXIT_NOT_FOUND
+                               : error == EACCES ? EXIT_DENIED
+                                                 : EXIT_FAILED;
+    const char *hint = "";
+
+    if (error == ENOSPC || error == EDQUOT || error == EFBIG) {
+        const struct refusal refusal = refusal_make(REFUSAL_NO_ROOM, "%s", strerror(error));
+
+        return report_about(cli, verb, path, STATUS_REFUSED, &refusal);
+    }
+    if (error == EEXIST) {
+        hint = "nothing is written over: name another file, or remove this one";
+    } else if (error == ENOENT && path[0] == '~') {
+        hint = "no shell has put the home folder in the place of '~' here: write the whole path";
+    } else if (error == ENOENT && strchr(path, '\r')) {
+        hint = "the path has a carriage return in it: does a script have the line ends of Windows?";
+    }
+    return report(cli, exit_code, hint, "cannot %s %s: %s", verb, path, strerror(error));
 }
 
 enum exit_code report_text(const struct cli *cli, const char *path, const struct text_error *error)
@@ -229,7 +267,7 @@ enum exit_code confirm(const struct cli *cli, const char *question)
     }
     (void)fprintf(stderr, "%s? [y/N] ", question);
     if (!fgets(answer, sizeof answer, stdin) ||
-        (strcmp(answer, "y\n") != 0 && strcmp(answer, "yes\n") != 0)) {
+        (strcasecmp(answer, "y\n") != 0 && strcasecmp(answer, "yes\n") != 0)) {
         return report(cli, EXIT_FAILED, "", "nothing was done");
     }
     return EXIT_DONE;

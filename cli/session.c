@@ -35,11 +35,14 @@ struct session {
     struct cluster_trust trust;
     bool trusted;
     bool own_is_over;       /* our certificate */
+    struct refusal own;     /* since when */
+    unsigned rejections;    /* of it by members that we trust, in a row */
     struct refusal refusal; /* of the last member that was not trusted */
     unsigned refusals;      /* in a row */
 
     /* The question that is out. */
     enum session_kind kind;
+    Tccp__AdminRequest__KindCase asked;
     const char *what;
     struct bytes question; /* empty: none */
     uint64_t tag;
@@ -92,7 +95,6 @@ static enum status member_check(struct session *session, const struct view *chai
 {
     OWN(public_key) struct public_key *tc_sign = NULL;
     struct certificate certificate;
-    struct refusal own = {0};
     struct scope scope;
 
     if (count != 2) {
@@ -107,10 +109,11 @@ static enum status member_check(struct session *session, const struct view *chai
                           ret_refusal));
     TRY(certificate_require_role(&certificate, ROLE_MEMBER, ret_refusal));
     /* A member only ends the connection of who shows one that is over. */
-    session->own_is_over =
-        certificate_check(bytes_view(&session->identity.certificate), tc_sign, &scope,
-                          session->expectation.now_s, &certificate, &own) != STATUS_OK &&
-        (own.code == REFUSAL_CERTIFICATE_EXPIRED || own.code == REFUSAL_OLD_EPOCH);
+    session->own_is_over = certificate_check(bytes_view(&session->identity.certificate), tc_sign,
+                                             &scope, session->expectation.now_s, &certificate,
+                                             &session->own) == STATUS_REFUSED &&
+                           (session->own.code == REFUSAL_CERTIFICATE_EXPIRED ||
+                            session->own.code == REFUSAL_OLD_EPOCH);
     return STATUS_OK;
 }
 
@@ -155,7 +158,8 @@ static void on_open(struct client *client, void *argument, const struct connecti
     (void)peer;
     if (session->own_is_over) {
         finish(session, report(session->cli, EXIT_DENIED, "run `tccpctl user enroll`",
-                               "the certificate of %s has ended", session->identity.path));
+                               "the certificate of %s has ended (%s)", session->identity.path,
+                               session->own.detail));
         return;
     }
     send_question(session);
@@ -189,10 +193,17 @@ static void answer_failure(struct session *session, const Tccp__Failure *failure
 {
     enum refusal_code code = refusal_of_name(failure->reason);
     struct refusal refusal = {.code = code};
+    const char *detail = failure->detail;
 
     /* So the first release says that it does not know a request. */
     if (code == REFUSAL_MALFORMED && strncmp(failure->detail, "unknown kind of request", 23) == 0) {
         refusal.code = code = REFUSAL_VERSION;
+    }
+    /* So members before level 3 say what their state does not take; names were checked here. */
+    if (code == REFUSAL_NOT_READY && session->asked == TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH &&
+        strcmp(detail, status_text(STATUS_MALFORMED)) == 0) {
+        refusal.code = code = REFUSAL_LEVEL;
+        detail = "--after of more than 24h needs command level 3";
     }
 
     (void)snprintf(session->detail, sizeof session->detail, "%s", failure->detail);
@@ -206,7 +217,7 @@ static void answer_failure(struct session *session, const Tccp__Failure *failure
         return;
     }
     if (code != REFUSAL_CODE_COUNT) {
-        (void)snprintf(refusal.detail, sizeof refusal.detail, "%s", failure->detail);
+        (void)snprintf(refusal.detail, sizeof refusal.detail, "%s", detail);
         session->answered = code == REFUSAL_UNKNOWN_REQUEST ? REFUSAL_NONE : code;
         finish(session, (session->keeps_refusals && session->answered != REFUSAL_NONE) ||
                                 (session->waiting && code == REFUSAL_NOT_READY)
@@ -230,6 +241,7 @@ static void on_frame(struct client *client, void *argument, struct view frame)
     Tccp__AdminResponse *answer = (Tccp__AdminResponse *)protobuf_unpack(
         &tccp__admin_response__descriptor, frame, FRAME_SIZE_MAX);
 
+    session->rejections = 0;
     if (!answer) {
         finish(session,
                report(session->cli, EXIT_FAILED, "",
@@ -251,15 +263,33 @@ static void on_frame(struct client *client, void *argument, struct view frame)
     finish(session, EXIT_DONE);
 }
 
+static enum exit_code report_distrust(const struct session *session)
+{
+    const enum refusal_code code = session->refusal.code;
+    const char *hint = refusal_hint(code);
+    char renewal[DETAIL_SIZE];
+
+    if (code == REFUSAL_CERTIFICATE_EXPIRED) {
+        (void)snprintf(renewal, sizeof renewal,
+                       "if this machine's clock is right, the endorsement has ended: %s",
+                       refusal_hint(REFUSAL_ENDORSEMENT_EXPIRED));
+        hint = renewal;
+    } else if (code == REFUSAL_WRONG_PERIMETER) {
+        hint = "`tccpctl config` shows the addresses and the pinned id";
+    }
+    return report_refusal_with(session->cli, "trust the coordinator", &session->refusal, hint);
+}
+
 static void on_failure(struct client *client, void *argument, enum status reason,
                        const char *detail, bool is_final)
 {
     struct session *session = argument;
 
-    (void)reason;
     (void)is_final;
     (void)snprintf(session->detail, sizeof session->detail, "%s", detail);
     session->failures++;
+    session->rejections =
+        reason == STATUS_UNTRUSTED && session->trusted ? session->rejections + 1 : 0;
     if (session->cli->verbose) {
         note(session->cli, "%s", detail);
     }
@@ -267,7 +297,12 @@ static void on_failure(struct client *client, void *argument, enum status reason
         return;
     }
     if (session->refusals >= session->address_count) {
-        finish(session, report_refusal(session->cli, "trust the coordinator", &session->refusal));
+        finish(session, report_distrust(session));
+    } else if (session->rejections >= ROUNDS_MAX * session->address_count &&
+               !option_is_set(session->cli, "wait")) {
+        finish(session, report(session->cli, EXIT_DENIED,
+                               "where the clocks agree, run `tccpctl user enroll`",
+                               "no member lets %s in: %s", session->identity.path, detail));
     } else if (session->sent && session->kind == SESSION_ONCE) {
         finish(session, report(session->cli, EXIT_FAILED, "look at the state before asking again",
                                "the connection was lost before the answer came: %s", detail));
@@ -328,6 +363,7 @@ static enum exit_code ask(struct session *session, enum session_kind kind,
         return report_status(session->cli, "send a request", STATUS_TOO_LARGE);
     }
     session->kind = kind;
+    session->asked = request->kind_case;
     session->sent = session->done = session->saw_no_leader = false;
     session->detail[0] = '\0';
     session->answer = NULL;
@@ -445,8 +481,8 @@ static enum exit_code tls_open(struct session *session, bool bare)
                },
                &session->tls) == STATUS_OK
                ? EXIT_DONE
-               : report(session->cli, EXIT_FAILED, "", "the certificate of %s does not fit its key",
-                        session->identity.path);
+               : report(session->cli, EXIT_FAILED, "run `tccpctl user enroll`",
+                        "the certificate of %s does not fit its key", session->identity.path);
 }
 
 static enum exit_code connect_start(struct session *session, const char *const *addresses)
@@ -462,10 +498,7 @@ static enum exit_code connect_start(struct session *session, const char *const *
         },
         &session->client);
 
-    return status == STATUS_OK
-               ? EXIT_DONE
-               : report_usage(session->cli, "an address is malformed: host:port, [::1]:port or "
-                                            "unix:/path is expected");
+    return status == STATUS_OK ? EXIT_DONE : report_status(session->cli, "connect", status);
 }
 
 enum exit_code session_open(const struct cli *cli, bool bare, struct session **ret_session)

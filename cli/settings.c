@@ -4,14 +4,15 @@
 #include "cli/files.h"
 #include "cli/output.h"
 
-#include "lib/base/time_text.h"
 #include "lib/daemon/config_file.h"
+#include "lib/net/address.h"
 #include "lib/perimeter/root.h"
 
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -34,7 +35,7 @@ static const char *const format_names[] = {
 static bool format_set(struct cli *cli, const char *name)
 {
     for (size_t i = 0; i < ARRAY_SIZE(format_names); i++) {
-        if (strcmp(name, format_names[i]) == 0) {
+        if (strcasecmp(name, format_names[i]) == 0) {
             cli->format = (enum output_format)i;
             return true;
         }
@@ -143,6 +144,20 @@ const char *setting_identity(const struct cli *cli)
     return setting(cli, "identity", "TCCP_IDENTITY", "identity");
 }
 
+/* A value that is wrong: where the context's file has it, and what cannot be seen in it. */
+static enum exit_code report_setting(const struct cli *cli, const char *key, bool is_in_file,
+                                     const char *value, const char *what, const char *expected)
+{
+    char place[CONFIG_ERROR_SIZE] = "";
+    struct typed_fault fault;
+
+    if (is_in_file) {
+        (void)!config_error(cli->context, key, place, "%s", "");
+    }
+    return report_usage(cli, "%s%.*s is no %s: %s", place, (int)strcspn(value, "\r\n"), value, what,
+                        typed_is_valid(TYPED_ASCII, value, &fault) ? expected : fault.text);
+}
+
 enum exit_code setting_perimeter_id(const struct cli *cli, struct digest *ret_id)
 {
     const char *text = setting_perimeter(cli);
@@ -154,7 +169,9 @@ enum exit_code setting_perimeter_id(const struct cli *cli, struct digest *ret_id
                       "no perimeter is pinned");
     }
     if (perimeter_id_parse(text, ret_id) != STATUS_OK) {
-        return report_usage(cli, "%s is no perimeter id", text);
+        return report_setting(cli, "perimeter", text == context_string(cli, "perimeter"), text,
+                              "perimeter id",
+                              "tccp1- and 52 letters and digits, as `tccpctl ete show` prints it");
     }
     return EXIT_DONE;
 }
@@ -172,7 +189,8 @@ static bool addresses_add(struct address_list *list, const char *text)
 enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret_list)
 {
     const char *value = environment("TCCP_ADDR");
-    bool fits = true;
+    bool fits = true, is_in_file = false;
+    struct address address;
     char *rest, *part;
 
     *ret_list = (struct address_list){.count = 0};
@@ -183,6 +201,7 @@ enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret
     } else if (value) {
         fits = addresses_add(ret_list, value);
     } else if (cli->context && config_has(cli->context, "addr")) {
+        is_in_file = true;
         for (size_t i = 0; i < config_list_size(cli->context, "addr"); i++) {
             fits &= addresses_add(ret_list, config_list_item(cli->context, "addr", i));
         }
@@ -191,6 +210,12 @@ enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret
     }
     rest = ret_list->text;
     while (fits && (part = strsep(&rest, ","))) {
+        part += strspn(part, " ");
+        if (*part && address_parse(part, &address) != STATUS_OK) {
+            return report_setting(cli, "addr", is_in_file, part, "address",
+                                  "host:port (tc1.example:7440), [::1]:port or unix:/path is "
+                                  "expected, with commas between several");
+        }
         fits = ret_list->count < ADDRESS_COUNT_MAX;
         if (*part && fits) {
             ret_list->items[ret_list->count++] = part;
@@ -204,15 +229,11 @@ enum exit_code setting_addresses(const struct cli *cli, struct address_list *ret
 
 static enum exit_code timeout_read(struct cli *cli)
 {
-    const char *text = option_value(cli, "timeout");
     uint64_t timeout_s = TIMEOUT_DEFAULT_S;
+    enum exit_code exit_code = option_duration(cli, "timeout", TIMEOUT_MAX_S, &timeout_s);
 
-    if (text && (duration_parse(view_string(text), &timeout_s) != STATUS_OK || timeout_s == 0 ||
-                 timeout_s > TIMEOUT_MAX_S)) {
-        return report_usage(cli, "--timeout takes a duration such as 30s, not %s", text);
-    }
     cli->timeout_s = (unsigned)timeout_s;
-    return EXIT_DONE;
+    return exit_code;
 }
 
 enum exit_code settings_read(struct cli *cli)

@@ -1,8 +1,13 @@
 #include "cli/size_text.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
+
+static const char units[] = "KMGT";
 
 /* The digits at the beginning; *ret_rest: what follows them. */
 static enum status digits_parse(const char *text, uint64_t *ret_number, const char **ret_rest)
@@ -35,7 +40,6 @@ enum status number_parse(const char *text, uint64_t *ret_number)
 
 enum status size_parse(const char *text, uint64_t *ret_size)
 {
-    static const char units[] = "KMGT";
     const char *rest, *unit;
     unsigned shift = 0;
     uint64_t number;
@@ -48,7 +52,7 @@ enum status size_parse(const char *text, uint64_t *ret_size)
         }
         shift = 10 * (unsigned)(unit - units + 1);
         rest++;
-        if (*rest && strcmp(rest, "iB") != 0) {
+        if (*rest && strcasecmp(rest, "iB") != 0 && strcasecmp(rest, "B") != 0) {
             return STATUS_MALFORMED;
         }
     }
@@ -57,4 +61,17 @@ enum status size_parse(const char *text, uint64_t *ret_size)
     }
     *ret_size = number << shift;
     return STATUS_OK;
+}
+
+struct size_shown size_show(uint64_t size)
+{
+    struct size_shown shown;
+    char unit[2] = "";
+
+    for (const char *at = units; *at && size && size % 1024 == 0; at++) {
+        size /= 1024;
+        unit[0] = *at;
+    }
+    (void)snprintf(shown.text, sizeof shown.text, "%" PRIu64 "%s", size, unit);
+    return shown;
 }

@@ -8,7 +8,14 @@
 
 /* Decimal digits and nothing else. STATUS_MALFORMED. */
 WARN_UNUSED enum status number_parse(const char *text, uint64_t *ret_number);
-/* Bytes: a number, and K, M, G or T for powers of 1024 ("512M", "4GiB"). STATUS_MALFORMED. */
+/* Bytes: a number, and K, M, G or T for powers of 1024 ("512M", "4GiB", "4GB"). STATUS_MALFORMED.
+ */
 WARN_UNUSED enum status size_parse(const char *text, uint64_t *ret_size);
+
+/* As size_parse() reads it, in its largest whole unit. */
+struct size_shown {
+    char text[24];
+};
+struct size_shown size_show(uint64_t size);
 
 #endif

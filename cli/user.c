@@ -13,6 +13,7 @@
 
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 
 enum exit_code user_new(struct cli *cli)
 {
@@ -27,10 +28,6 @@ enum exit_code user_new(struct cli *cli)
     struct digest key_id;
     enum exit_code exit_code;
 
-    if (!manifest_name_is_valid(name)) {
-        return report_usage(cli, "%s is no name: 1 to %d letters, digits, '-', '_', '.'", name,
-                            MANIFEST_NAME_LENGTH_MAX);
-    }
     (void)snprintf(file_name, sizeof file_name, "%s.key", name);
     if (out) {
         (void)snprintf(path, sizeof path, "%s", out);
@@ -129,6 +126,13 @@ enum exit_code user_enroll(struct cli *cli)
 
 /* --- user add, list, remove --- */
 
+static bool role_exists(const char *name)
+{
+    return strcmp(name, certificate_role_name(ROLE_CUSTOMER)) == 0 ||
+           strcmp(name, certificate_role_name(ROLE_OPERATOR)) == 0 ||
+           strcmp(name, certificate_role_name(ROLE_AUDITOR)) == 0;
+}
+
 enum exit_code user_add(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
@@ -140,6 +144,9 @@ enum exit_code user_add(struct cli *cli)
 
     if (!role || !path) {
         return report_usage(cli, "--role and --public-key are needed");
+    }
+    if (!role_exists(role)) {
+        return report_usage(cli, "--role takes customer, operator or auditor, not %s", role);
     }
     exit_code = public_key_load(cli, path, &key);
     if (exit_code != EXIT_DONE) {

@@ -11,7 +11,6 @@
 #include "cli/vm.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/base/time_text.h"
 #include "lib/crypto/entropy.h"
 
 #include <stdio.h>
@@ -75,17 +74,19 @@ static enum exit_code location_read(const struct cli *cli, struct vm_launch *lau
 
 static enum exit_code options_read(const struct cli *cli, struct vm_launch *launch)
 {
-    const char *name = option_value(cli, "name"), *validity = option_value(cli, "validity");
+    const char *name = option_value(cli, "name");
     char file[REQUEST_NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];
 
-    if (!name || !launch_name_good(name)) {
-        return report_usage(cli, "--name is needed: 1 to %d printable characters, without /",
-                            REQUEST_NAME_LENGTH_MAX);
+    if (!name) {
+        return report_usage(cli, "--name is needed");
     }
     launch->validity_s = TICKET_VALIDITY_DEFAULT_S;
-    if (validity && (duration_parse(view_string(validity), &launch->validity_s) != STATUS_OK ||
-                     launch->validity_s == 0 || launch->validity_s >= TICKET_VALIDITY_MAX_S)) {
-        return report_usage(cli, "--validity takes a duration of less than 92d, not %s", validity);
+    if (typed_check(cli, "--name", TYPED_NAME, name) != EXIT_DONE ||
+        option_duration(cli, "validity", TICKET_VALIDITY_MAX_S, &launch->validity_s) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    if (!launch_name_good(name)) {
+        return report_usage(cli, "--name: character 1 is '.', which would hide the VM's files");
     }
     (void)snprintf(file, sizeof file, "%s%s", name, LAUNCH_RECORD_SUFFIX);
     return path_in(cli, launch->image.path, file, launch->record_path);

@@ -166,7 +166,7 @@ seal() {
 @test "a disk of another hypervisor is converted, and what is no disk is refused by name" {
     printf '\353\143' | dd of=raw conv=notrunc status=none
     printf '\125\252' | dd of=raw bs=1 seek=510 conv=notrunc status=none
-    for format in qcow2 vmdk vhdx vdi; do
+    for format in qcow2 vmdk vhdx vdi vpc qed parallels; do
         qemu-img convert -f raw -O "$format" raw "disk.$format"
         t image seal "disk.$format" --out "$format" --vcpu 1 --memory 64M
         expect 0
@@ -176,6 +176,18 @@ seal() {
     qemu-img create -q -f qcow2 -b raw -F raw over.qcow2
     t image seal over.qcow2 --out image --vcpu 1 --memory 64M
     complains 1 "rests on another file"
+    qemu-img create -q -f qed -b raw -F raw over.qed
+    t image seal over.qed --out image --vcpu 1 --memory 64M
+    complains 1 "rests on another file"
+    seq 1000 | head -c 1024 >text
+    t image seal text --out image --vcpu 1 --memory 64M
+    complains 1 "a text, not a disk"
+    cp raw vmlinuz
+    printf HdrS | dd of=vmlinuz bs=1 seek=514 conv=notrunc status=none
+    t image seal vmlinuz --out image --vcpu 1 --memory 64M
+    complains 1 "a kernel, not a disk"
+    t image seal raw --out image --vcpu 1 --memory 64M --kernel initrd --initrd vmlinuz
+    complains 64 "changed places"
     gzip -k raw
     t image seal raw.gz --out image --vcpu 1 --memory 64M
     complains 1 "gunzip"
@@ -191,6 +203,20 @@ seal() {
     t image seal empty --out image --vcpu 1 --memory 64M
     expect 0
     [[ $errors == *"no boot sector"* ]]
+}
+
+@test "memory is what a node would start, and is shown as it is typed" {
+    t image seal raw --out image --vcpu 1 --memory 4M
+    complains 64 "from 16M to 1T"
+    t image seal raw --out image --vcpu 1 --memory 1536MB
+    grep -qx 'MEMORY *1536M' <<<"$output"
+}
+
+@test "no room for a kernel is called that, and nothing is left" {
+    ulimit -f 512
+    t image seal raw --out image --vcpu 1 --memory 64M --kernel raw --initrd initrd
+    complains 1 "is full"
+    [ -z "$(find . -name 'image*')" ]
 }
 
 @test "who interrupts the sealing finds nothing left" {

@@ -120,6 +120,13 @@ node_is_live() {
     expect 64
     t carol vm launch image-carol --name a/b
     expect 64
+    t carol vm launch image-carol --name "my vm"
+    expect 64
+    [[ $errors == *"character 3 is a space"* ]]
+    printf 'On-Lost-Lease = Stop\r\nafter = "2 days"\r\n' | iconv -t UTF-16 >policy
+    t carol vm launch image-carol --name web --policy policy
+    expect 64
+    [[ $errors == *"policy:2: after: takes a duration"* ]]
     t carol vm launch image-carol --name web --require zone
     expect 64
     t carol vm launch image-carol --name web --on-lost-lease sleep
@@ -155,6 +162,29 @@ node_is_live() {
     t dave vm launch image-carol --name web -o json
     refused 3 bad-signature
     [ ! -e image-carol/web.launch ]
+}
+
+# at SECONDS ARGUMENT...: t, on a machine whose clock is ahead by so much.
+at() {
+    echo "$1" >clock
+    TEST_WALL_CLOCK=$PWD/clock LD_PRELOAD=$TOP_BUILDDIR/tests/support/wall_clock.so t "${@:2}"
+}
+
+@test "what is wrong with a certificate or a port is said in dates and words" {
+    at $((40 * 86400)) carol vm list
+    expect 3
+    [[ $errors == *"valid until 2"???-??-??T*"tccpctl cluster request"* ]]
+    at 3600 carol user enroll
+    expect 5
+    [[ $errors == *"not valid yet by the other side's clock"* ]]
+    cp carol.key stranger.key
+    openssl req -x509 -key stranger.key -subj /CN=carol -outform DER -out stranger.key.crt
+    t stranger vm list
+    expect 5
+    [[ $errors == *"does not accept our certificate"*"user enroll"* ]]
+    run perimeter_tool vm list --addr "127.0.0.1:$(awk '$2 == "tc1" { print $4 }' hosts)" --perimeter "$(cat id)" \
+        --identity carol.key
+    [[ $output == *"check address and port"* ]]
 }
 
 @test "a VM is launched once, and asking again is refused" {
@@ -276,7 +306,7 @@ node_is_live() {
 
 @test "a launched VM is proved, and the proof verifies offline and nowhere else" {
     needs_launcher
-    t carol vm launch image-carol --name real --require zone=n1 --wait -o json
+    t carol vm launch image-carol --name real --require "zone = n3, n1" --after 7d --wait -o json
     expect 0
     [ "$(json .generation)" -ge 1 ]
     [ "$(json .image)" = "$(sha256sum <image-carol/manifest | cut -d' ' -f1)" ]
@@ -340,6 +370,8 @@ at_terminal() {
     needs_launcher
     is() { [ "$(ctl carol vm get real -o json | jq -r .state)" = "$1" ]; }
     eventually 10 n1 tc1 -- is stopped
+    t carol vm proof get image-carol/real.launch -o json
+    refused 1 wrong-state
     t dave vm start real
     expect 4
     t carol vm start real --node n2 -o json

@@ -11,6 +11,7 @@ EXTRA_DIST += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats %D%/member_tpm
 TESTS += %D%/loud_nodes.bats
 EXTRA_DIST += %D%/loud_nodes.bats
 # tccpctl without a coordinator.
+TESTS += %D%/cli_people.bats
 TESTS += %D%/cli_offline.bats %D%/cli_policy.bats
 EXTRA_DIST += %D%/cli_offline.bats %D%/cli_policy.bats
 check_PROGRAMS += tests/support/request

@@ -90,6 +90,11 @@ nodes_kept_their_leases() {
     refute grep -h 'lease-expired' "$run"/tc?.log
 }
 
+long_after_is_refused() {
+    run -1 customer vm launch "$perimeter/image" --name patient --after 2d
+    grep -q "needs command level 3" <<<"$output"
+}
+
 changes_are_made() {
     perimeter_ctl node cordon n2
     programs=$last perimeter_ctl node uncordon n2
@@ -106,6 +111,7 @@ changes_are_made() {
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
     customer_make
     customer vm launch "$perimeter/image" --name web --node n1 --may-migrate --wait --timeout 60s
+    long_after_is_refused
 }
 
 @test "a member of today leads those of the last release, and none of them halts" {
@@ -117,6 +123,10 @@ changes_are_made() {
     level_is 1
     run -1 perimeter_ctl cluster raise-level
     grep -q "not every member" <<<"$output"
+    [ "$(id -u)" != 0 ] || long_after_is_refused
+    # Such a client leaves names to the coordinator.
+    programs=$last run -1 perimeter_ctl node cordon "n 2"
+    grep -q "character 2 is a space" <<<"$output"
 }
 
 @test "the others follow, and then the level rises by itself" {
