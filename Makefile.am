@@ -13,8 +13,7 @@ TCCP_ALL_CPPFLAGS = $(DEFS) $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(RAFT_CFLAGS) $(SSL_
 
 BUILT_SOURCES =
 CLEANFILES =
-EXTRA_DIST = docs/ARCHITECTURE.md docs/PROTOCOL.md docs/THREAT_MODEL.md docs/OPERATIONS.md docs/adr README.md LICENSE CONTRIBUTING.md SECURITY.md CHANGELOG.md quickstart check .ci/run \
-	build-aux/packages build-aux/install-packages build-aux/build.sh build-aux/count-results build-aux/show-failed
+EXTRA_DIST =
 ARFLAGS = cr
 noinst_LIBRARIES =
 noinst_PROGRAMS =
@@ -78,6 +77,10 @@ include fuzz/local.mk
 include formal/local.mk
 include packaging/local.mk
 include bench/local.mk
+
+# The tarball has every source, whether a list names it or not. No list may name `check`: make would run the tests.
+dist-hook:
+	$(top_srcdir)/build-aux/copy-sources $(top_srcdir) $(distdir)
 
 # For ./check: what `make check` would run, one a line.
 .PHONY: list-tests

@@ -4,7 +4,7 @@ AC_CONFIG_SRCDIR([lib/base/status.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_HEADERS([config.h])
 AC_REQUIRE_AUX_FILE([tap-driver.sh])
-AM_INIT_AUTOMAKE([1.16 foreign subdir-objects parallel-tests no-dist-gzip dist-xz -Wall -Wno-portability])
+AM_INIT_AUTOMAKE([1.16 foreign subdir-objects parallel-tests no-dist-gzip dist-xz tar-ustar -Wall -Wno-portability])
 AM_SILENT_RULES([yes])
 
 AC_PROG_CC

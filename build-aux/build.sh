@@ -45,6 +45,25 @@ build_configure()
     printf '%s\n' "$wanted" >"$folder/.configured"
 }
 
+# build_unpack_dist BUILD FOLDER: makes the tarball in the configured folder BUILD, and unpacks it as FOLDER. A file that
+# was there with other content is given the time of now: it may have been edited before its last object was made.
+build_unpack_dist()
+{
+    local build=$1 folder=$2 file
+
+    rm -rf "$build"/tccp-*.tar.xz "$folder.new"
+    mkdir -p "$folder.new" && XZ_OPT=-0 make -C "$build" dist &&
+        tar -x --strip-components=1 -f "$build"/tccp-*.tar.xz -C "$folder.new" || return
+    find "$folder.new" \( -name '*.[ch]' -o -name '*.proto' \) -printf '%P\n' | while read -r file; do
+        if cmp -s "$folder/$file" "$folder.new/$file"; then
+            touch -r "$folder/$file" "$folder.new/$file"
+        else
+            touch "$folder.new/$file"
+        fi
+    done
+    rm -rf "$folder" && mv "$folder.new" "$folder"
+}
+
 # Whether sudo lets this user become root; asks for a password only on a terminal.
 may_become_root()
 {
