@@ -267,6 +267,7 @@ struct command {
             struct digest nonce; /* n_TC */
             struct boot_counters boot;
             uint64_t firmware_version;
+            uint64_t ek_not_after_s; /* 0: not known */
             struct appraisal_progress progress;
             struct digest evidence;
         } node_registered;

@@ -123,6 +123,7 @@ static bool decode_reference_chunk(const Tccp__Log__ReferenceChunk *source, stru
 static bool decode_node_registered(const Tccp__Log__NodeRegistered *source, struct command *command)
 {
     command->node_registered.firmware_version = source->firmware_version;
+    command->node_registered.ek_not_after_s = source->ek_not_after_s;
     return field_name(source->node, &command->node_registered.node) &&
            field_tpm_name(source->ek_name, &command->node_registered.ek_name) &&
            field_tpm_name(source->ak_name, &command->node_registered.ak_name) &&

@@ -149,6 +149,7 @@ static void encode_node_registered(const struct command *command, struct encodin
     boot_to_message(&command->node_registered.boot, &encoding->boot);
     message->boot = &encoding->boot;
     message->firmware_version = command->node_registered.firmware_version;
+    message->ek_not_after_s = command->node_registered.ek_not_after_s;
     progress_to_message(&command->node_registered.progress, &encoding->progress);
     message->progress = &encoding->progress;
     message->evidence = data_of_digest(&command->node_registered.evidence);

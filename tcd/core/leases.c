@@ -76,6 +76,7 @@ static void registration_fill(struct registry *registry, struct registration *re
         .tk_sign_size = command->node_registered.tk_sign.size,
         .boot = command->node_registered.boot,
         .firmware_version = command->node_registered.firmware_version,
+        .ek_not_after_s = command->node_registered.ek_not_after_s,
         .progress = command->node_registered.progress,
         .evidence = command->node_registered.evidence,
         .registered_at_s = registry->time_s,

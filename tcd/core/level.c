@@ -16,6 +16,8 @@ static const struct {
     {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HOST_REPORTED, 2},
     {&tccp__log__node_record__descriptor, 39 /* host */, 2},
     {&tccp__log__vm_record__descriptor, 41 /* lost_with_node */, 2},
+    {&tccp__log__node_registered__descriptor, 11 /* ek_not_after_s */, 3},
+    {&tccp__log__node_record__descriptor, 50 /* ek_not_after_s */, 3},
 };
 
 uint32_t level_of(const void *descriptor, uint32_t number)

@@ -103,6 +103,7 @@ struct registration {
     uint8_t tk_kem[CORE_KEM_KEY_SIZE];
     struct boot_counters boot;
     uint64_t firmware_version;
+    uint64_t ek_not_after_s; /* 0: not known */
     struct appraisal_progress progress;
     struct digest evidence;
     uint64_t registered_at_s, renewed_at_s;

@@ -132,6 +132,7 @@ static void registration_to_message(const struct registration *registration,
     boot_to_message(&registration->boot, &parts->boot);
     message->boot = &parts->boot;
     message->firmware_version = registration->firmware_version;
+    message->ek_not_after_s = registration->ek_not_after_s;
     progress_to_message(&registration->progress, &parts->progress);
     message->progress = &parts->progress;
     message->evidence = data_of_digest(&registration->evidence);

@@ -198,6 +198,7 @@ static bool registration_from(const Tccp__Log__NodeRecord *message,
     registration->epoch = message->registration_epoch;
     registration->manifest_version = message->registration_manifest_version;
     registration->firmware_version = message->firmware_version;
+    registration->ek_not_after_s = message->ek_not_after_s;
     registration->registered_at_s = message->registered_at_s;
     registration->renewed_at_s = message->renewed_at_s;
     if (tk_sign.size == 0 || tk_sign.size > sizeof registration->tk_sign) {

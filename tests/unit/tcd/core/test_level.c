@@ -303,6 +303,28 @@ static void a_snapshot_holds_the_level(void **state)
     fixture_stop(&fixture);
 }
 
+static void the_end_of_an_ek_certificate_is_kept_from_level_3_on(void **state)
+{
+    OWN(registry) struct registry *restored = NULL;
+    OWN(bytes) struct bytes snapshot = {0};
+    struct fixture fixture;
+    struct command command;
+    size_t cursor = 0;
+
+    (void)state;
+    fixture_start(&fixture, 1);
+    command = fixture_registration(&fixture, 0);
+    command.node_registered.ek_not_after_s = 1848182400;
+    assert_int_equal(fixture_do(&fixture, &command), REFUSAL_LEVEL);
+    fixture_raise_level(fixture.registry);
+    assert_int_equal(fixture_do(&fixture, &command), REFUSAL_NONE);
+    assert_ok(registry_snapshot(fixture.registry, &snapshot));
+    assert_ok(registry_restore(bytes_view(&snapshot), &restored));
+    assert_int_equal(registry_node_next(restored, &cursor)->registration.ek_not_after_s,
+                     1848182400);
+    fixture_stop(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -312,6 +334,7 @@ int main(void)
         cmocka_unit_test(a_level_of_a_later_version_is_unsupported),
         cmocka_unit_test(what_an_older_release_wrote_leads_to_the_same_state),
         cmocka_unit_test(a_snapshot_holds_the_level),
+        cmocka_unit_test(the_end_of_an_ek_certificate_is_kept_from_level_3_on),
     };
 
     return cmocka_run_group_tests_name("level", tests, NULL, NULL);
