@@ -70,6 +70,11 @@ FUZZ_TARGETS += fuzz/fuzz_ek_certificate
 fuzz_fuzz_ek_certificate_SOURCES = fuzz/fuzz_ek_certificate.c $(FUZZ_DRIVER)
 fuzz_fuzz_ek_certificate_LDADD = $(LINK_ATTEST)
 fuzz_fuzz_ek_certificate_LDFLAGS = $(FUZZ_LDFLAGS)
+
+FUZZ_TARGETS += fuzz/fuzz_certificate_list
+fuzz_fuzz_certificate_list_SOURCES = fuzz/fuzz_certificate_list.c $(FUZZ_DRIVER)
+fuzz_fuzz_certificate_list_LDADD = $(LINK_ATTEST)
+fuzz_fuzz_certificate_list_LDFLAGS = $(FUZZ_LDFLAGS)
 FUZZ_TARGETS += fuzz/fuzz_event_log
 fuzz_fuzz_event_log_SOURCES = fuzz/fuzz_event_log.c $(FUZZ_DRIVER)
 fuzz_fuzz_event_log_LDADD = $(LINK_ATTEST)

@@ -46,17 +46,20 @@ static enum status public_read(struct view view, const char *what, enum refusal_
 
 /* Check 2. */
 static enum status ek_appraise(const struct evidence_view *evidence,
-                               const struct appraisal_inputs *inputs, struct tpm_name *ret_name,
+                               const struct appraisal_inputs *inputs, struct appraisal *appraisal,
                                struct refusal *refusal)
 {
+    const struct ek_trust trust = {.cas = inputs->cas,
+                                   .ca_count = inputs->ca_count,
+                                   .now_s = inputs->now_s,
+                                   .accepts_expired = inputs->accepts_expired_ek};
     struct tpm_public ek;
 
     TRY(public_read(evidence->ek_public, "endorsement key", REFUSAL_EK_MISMATCH,
                     inputs->expected_ek, REFUSAL_EK_NOT_IN_MANIFEST, &ek, refusal));
-    TRY(ek_certificate_check(evidence->ek_certificate, &ek, inputs->cas, inputs->ca_count,
-                             inputs->now_s, refusal));
-    *ret_name = ek.name;
-    return STATUS_OK;
+    appraisal->ek_name = ek.name;
+    return ek_certificate_check(evidence->ek_certificate, evidence->ek_issuers, &ek, &trust,
+                                &appraisal->ek_not_after_s, refusal);
 }
 
 /* Check 8: a renewal continues the boot that was appraised. */
@@ -315,7 +318,7 @@ enum status appraisal_run(const struct evidence_view *evidence,
     staged_set(&inputs->references, REFUSAL_NOT_READY);
     switch (inputs->ak_trust) {
     case AK_TRUST_BY_EK:
-        TRY(ek_appraise(evidence, inputs, &appraisal.ek_name, refusal));
+        TRY(ek_appraise(evidence, inputs, &appraisal, refusal));
         break;
     case AK_TRUST_BY_NAME:
         ASSERT(inputs->expected_ak);

@@ -16,6 +16,7 @@
  */
 struct evidence_view {
     struct view ek_certificate; /* DER */
+    struct view ek_issuers;     /* CAs above it: DER, one after the other */
     struct view ek_public;      /* TPMT_PUBLIC */
     struct view ak_public;      /* TPMT_PUBLIC */
     struct view quote;          /* TPMS_ATTEST */
@@ -68,6 +69,7 @@ struct appraisal_inputs {
     /* With AK_TRUST_BY_EK: CAs of TPM manufacturers, DER. */
     const struct view *cas;
     size_t ca_count;
+    bool accepts_expired_ek;
     /* Names that the keys must have; NULL where any will do. expected_ak is required with
      * AK_TRUST_BY_NAME, and expected_ek, from the manifest, should be given with AK_TRUST_BY_EK. */
     const struct tpm_name *expected_ek, *expected_ak;
@@ -103,6 +105,7 @@ struct evidence_demand appraisal_demand(const struct pcr_policy *policy,
 
 struct appraisal {
     struct tpm_name ek_name; /* empty with AK_TRUST_BY_NAME */
+    uint64_t ek_not_after_s; /* ek_certificate_check(); 0 with AK_TRUST_BY_NAME */
     struct tpm_name ak_name;
     struct boot_state boot;
     struct digest pcr_digest; /* quoted */

@@ -1,11 +1,7 @@
 #include "lib/attest/ek_certificate.h"
 
-#include <openssl/asn1.h>
-#include <openssl/err.h>
-#include <openssl/x509.h>
-#include <openssl/x509v3.h>
+#include "lib/attest/ek_x509.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* TCG EK Credential Profile. */
@@ -13,21 +9,8 @@
 #define OID_TPM_MANUFACTURER "2.23.133.2.1"
 #define OID_TPM_MODEL "2.23.133.2.2"
 #define OID_TPM_VERSION "2.23.133.2.3"
-#define OID_RSA_ENCRYPTION "1.2.840.113549.1.1.1"
-#define OID_EC_PUBLIC_KEY "1.2.840.10045.2.1"
-#define OID_P256 "1.2.840.10045.3.1.7"
-#define OID_P384 "1.3.132.0.34"
 
-enum { OID_TEXT_SIZE = 80, CHAIN_DEPTH_MAX = 6, CHAIN_SECURITY_LEVEL = 2 };
-
-static inline void x509_cleanup(X509 **certificate)
-{
-    X509_free(*certificate);
-}
-static inline void x509_store_ctx_cleanup(X509_STORE_CTX **context)
-{
-    X509_STORE_CTX_free(*context);
-}
+enum { OID_TEXT_SIZE = 80, RSA_EXPONENT = 65537 };
 
 static bool oid_is(const ASN1_OBJECT *object, const char *oid)
 {
@@ -35,124 +18,6 @@ static bool oid_is(const ASN1_OBJECT *object, const char *oid)
     int size = OBJ_obj2txt(text, sizeof text, object, 1);
 
     return size > 0 && (size_t)size < sizeof text && strcmp(text, oid) == 0;
-}
-
-static enum status certificate_parse(struct view der, X509 **ret_certificate)
-{
-    const uint8_t *at = der.data;
-
-    *ret_certificate = NULL;
-    if (der.size == 0 || der.size > EK_CERTIFICATE_SIZE_MAX) {
-        return STATUS_MALFORMED;
-    }
-    *ret_certificate = d2i_X509(NULL, &at, (long)der.size);
-    return *ret_certificate && at == der.data + der.size ? STATUS_OK : STATUS_MALFORMED;
-}
-
-struct ek_authorities {
-    X509_STORE *store; /* looks nowhere else */
-    struct refusal
-        refusal; /* of every certificate; REFUSAL_NONE where the CAs are what they should be */
-};
-
-static enum status store_fill(struct ek_authorities *authorities, const struct view *cas,
-                              size_t ca_count)
-{
-    if (ca_count > EK_CA_COUNT_MAX) {
-        authorities->refusal = refusal_make(REFUSAL_EK_CHAIN, "more than %d CAs", EK_CA_COUNT_MAX);
-        return STATUS_OK;
-    }
-    for (size_t i = 0; i < ca_count; i++) {
-        __attribute__((cleanup(x509_cleanup))) X509 *ca = NULL;
-
-        if (certificate_parse(cas[i], &ca) != STATUS_OK) {
-            authorities->refusal =
-                refusal_make(REFUSAL_EK_CHAIN, "CA %zu of the manifest is no certificate", i + 1);
-            return STATUS_OK;
-        }
-        if (X509_STORE_add_cert(authorities->store, ca) != 1) {
-            return STATUS_NO_MEMORY;
-        }
-    }
-    return STATUS_OK;
-}
-
-enum status ek_authorities_new(const struct view *cas, size_t ca_count,
-                               struct ek_authorities **ret_authorities)
-{
-    OWN(ek_authorities) struct ek_authorities *authorities = calloc(1, sizeof *authorities);
-    X509_VERIFY_PARAM *parameters;
-    enum status status;
-
-    if (!authorities) {
-        return STATUS_NO_MEMORY;
-    }
-    authorities->store = X509_STORE_new();
-    if (!authorities->store) {
-        return STATUS_NO_MEMORY;
-    }
-    parameters = X509_STORE_get0_param(authorities->store);
-    /* The manifest may name an intermediate without its root. */
-    if (X509_VERIFY_PARAM_set_flags(parameters, X509_V_FLAG_PARTIAL_CHAIN) != 1) {
-        return STATUS_CRYPTO;
-    }
-    X509_VERIFY_PARAM_set_depth(parameters, CHAIN_DEPTH_MAX);
-    X509_VERIFY_PARAM_set_auth_level(parameters, CHAIN_SECURITY_LEVEL);
-    status = store_fill(authorities, cas, ca_count);
-    ERR_clear_error(); /* What OpenSSL complained about is in the refusal. */
-    TRY(status);
-    *ret_authorities = TAKE(authorities);
-    return STATUS_OK;
-}
-
-void ek_authorities_free(struct ek_authorities *authorities)
-{
-    if (authorities) {
-        X509_STORE_free(authorities->store);
-        free(authorities);
-    }
-}
-
-static enum status chain_check(X509 *certificate, const struct ek_authorities *authorities,
-                               uint64_t now_s, struct refusal *refusal)
-{
-    __attribute__((cleanup(x509_store_ctx_cleanup))) X509_STORE_CTX *context = X509_STORE_CTX_new();
-    char issuer[128] = "";
-    int error, depth;
-
-    if (!context) {
-        return STATUS_NO_MEMORY;
-    }
-    if (authorities->refusal.code != REFUSAL_NONE) {
-        return refuse(refusal, authorities->refusal.code, "%s", authorities->refusal.detail);
-    }
-    if (X509_STORE_CTX_init(context, authorities->store, certificate, NULL) != 1) {
-        return STATUS_CRYPTO;
-    }
-    X509_VERIFY_PARAM_set_time(X509_STORE_CTX_get0_param(context), (time_t)now_s);
-    if (X509_verify_cert(context) == 1) {
-        /* A certificate that is itself listed among the CAs would be a chain of one. */
-        return X509_STORE_CTX_get0_chain(context) &&
-                       sk_X509_num(X509_STORE_CTX_get0_chain(context)) > 1
-                   ? STATUS_OK
-                   : refuse(refusal, REFUSAL_EK_CHAIN, "the certificate is its own issuer");
-    }
-    error = X509_STORE_CTX_get_error(context);
-    depth = X509_STORE_CTX_get_error_depth(context);
-    if (error == X509_V_ERR_OUT_OF_MEM) {
-        return STATUS_NO_MEMORY;
-    }
-    if (error == X509_V_ERR_CERT_HAS_EXPIRED) {
-        return refuse(refusal, REFUSAL_CERTIFICATE_EXPIRED, "%s of the endorsement key has expired",
-                      depth ? "the issuer of the certificate" : "the certificate");
-    }
-    if (error == X509_V_ERR_CERT_NOT_YET_VALID) {
-        return refuse(refusal, REFUSAL_NOT_YET_VALID, "%s of the endorsement key is not valid yet",
-                      depth ? "the issuer of the certificate" : "the certificate");
-    }
-    (void)X509_NAME_oneline(X509_get_issuer_name(certificate), issuer, sizeof issuer);
-    return refuse(refusal, REFUSAL_EK_CHAIN, "issued by %s: %s", issuer,
-                  X509_verify_cert_error_string(error));
 }
 
 static bool has_ek_usage(X509 *certificate)
@@ -223,116 +88,161 @@ static enum status extensions_check(X509 *certificate, const struct tpm_public *
     return STATUS_OK;
 }
 
-/* DER of RSAPublicKey (RFC 8017, A.1.1), as the subjectPublicKey of a certificate holds it. */
-static struct view rsa_public_key(const struct tpm_public *ek, uint8_t *buffer)
+/* RSAPublicKey (RFC 8017, A.1.1) in the one form that it has for a TPM's key: a modulus of 2048
+ * bits or more whose first bit is set, and the exponent 65537. */
+static bool rsa_key_read(struct reader *reader, struct tpm_public *key)
 {
-    /* 2048 bits with the first bit set: the INTEGER is of 257 octets; 65537 is 01 00 01. */
-    static const uint8_t before[] = {0x30, 0x82, 0x01, 0x0a, 0x02, 0x82, 0x01, 0x01, 0x00};
-    static const uint8_t after[] = {0x02, 0x03, 0x01, 0x00, 0x01};
+    static const uint8_t exponent[] = {0x02, 0x03, 0x01, 0x00, 0x01};
+    size_t size;
 
-    memcpy(buffer, before, sizeof before);
-    memcpy(buffer + sizeof before, ek->rsa.modulus, ek->rsa.size);
-    memcpy(buffer + sizeof before + ek->rsa.size, after, sizeof after);
-    return (struct view){buffer, sizeof before + ek->rsa.size + sizeof after};
+    reader_require(reader, reader_u16(reader) == 0x3082);
+    size = reader_u16(reader);
+    reader_require(reader, size == reader->left && reader_u16(reader) == 0x0282);
+    size = reader_u16(reader);
+    if (size == 0 || size - 1 > sizeof key->rsa.modulus || reader_u8(reader) != 0) {
+        return false;
+    }
+    key->type = TPM_ALGORITHM_RSA;
+    key->rsa.size = size - 1;
+    key->rsa.bits = (uint16_t)(8 * key->rsa.size);
+    key->rsa.exponent = RSA_EXPONENT;
+    reader_copy(reader, key->rsa.modulus, key->rsa.size);
+    return view_equal(reader_rest(reader), VIEW_OF_ARRAY(exponent)) && reader_done(reader);
 }
 
-static struct view ecc_point(const struct tpm_public *ek, uint8_t *buffer)
+static bool ecc_key_read(struct reader *reader, int curve, struct tpm_public *key)
 {
-    buffer[0] = 0x04;
-    memcpy(buffer + 1, ek->ecc.x, ek->ecc.size);
-    memcpy(buffer + 1 + ek->ecc.size, ek->ecc.y, ek->ecc.size);
-    return (struct view){buffer, 1 + 2 * ek->ecc.size};
+    reader_require(reader, curve == NID_X9_62_prime256v1 || curve == NID_secp384r1);
+    key->type = TPM_ALGORITHM_ECC;
+    key->ecc.curve = curve == NID_secp384r1 ? TPM_CURVE_P384 : TPM_CURVE_P256;
+    key->ecc.size = tpm_curve_size(key->ecc.curve);
+    reader_require(reader, reader_u8(reader) == POINT_CONVERSION_UNCOMPRESSED);
+    reader_copy(reader, key->ecc.x, key->ecc.size);
+    reader_copy(reader, key->ecc.y, key->ecc.size);
+    return reader_done(reader);
 }
 
-/* The algorithm in the certificate is the one of the key. */
-static bool algorithm_matches(const X509_ALGOR *algorithm, const struct tpm_public *ek)
+static bool key_read(X509 *certificate, struct tpm_public *ret_key)
 {
     const ASN1_OBJECT *object;
+    const uint8_t *octets;
     const void *parameter;
-    int parameter_type;
+    X509_ALGOR *algorithm;
+    struct reader reader;
+    int size, parameter_type, kind;
 
-    X509_ALGOR_get0(&object, &parameter_type, &parameter, algorithm);
-    if (ek->type == TPM_ALGORITHM_RSA) {
-        return oid_is(object, OID_RSA_ENCRYPTION);
+    *ret_key = (struct tpm_public){0};
+    if (X509_PUBKEY_get0_param(NULL, &octets, &size, &algorithm,
+                               X509_get_X509_PUBKEY(certificate)) != 1) {
+        return false;
     }
-    return oid_is(object, OID_EC_PUBLIC_KEY) && parameter_type == V_ASN1_OBJECT &&
-           oid_is(parameter, ek->ecc.curve == TPM_CURVE_P256 ? OID_P256 : OID_P384);
+    reader = reader_of((struct view){octets, (size_t)size});
+    X509_ALGOR_get0(&object, &parameter_type, &parameter, algorithm);
+    kind = OBJ_obj2nid(object);
+    if (kind == NID_rsaEncryption || kind == NID_rsaesOaep) {
+        return rsa_key_read(&reader, ret_key);
+    }
+    return kind == NID_X9_62_id_ecPublicKey && parameter_type == V_ASN1_OBJECT &&
+           ecc_key_read(&reader, OBJ_obj2nid(parameter), ret_key);
 }
 
-static enum status key_check(X509 *certificate, const struct tpm_public *ek,
-                             struct refusal *refusal)
+bool ek_certificate_key(struct view der, struct tpm_public *ret_key)
 {
-    uint8_t buffer[TPM_RSA_SIZE_MAX + 32];
-    struct view expected =
-        ek->type == TPM_ALGORITHM_RSA ? rsa_public_key(ek, buffer) : ecc_point(ek, buffer);
-    const uint8_t *octets;
-    X509_ALGOR *algorithm;
-    int size;
+    OWN_X509 X509 *certificate = ek_x509_of(der);
+    bool has_key = certificate && !(X509_get_extension_flags(certificate) & EXFLAG_CA) &&
+                   key_read(certificate, ret_key);
 
-    if (X509_PUBKEY_get0_param(NULL, &octets, &size, &algorithm,
-                               X509_get_X509_PUBKEY(certificate)) != 1 ||
-        !algorithm_matches(algorithm, ek) ||
-        !view_equal((struct view){octets, (size_t)size}, expected)) {
-        return refuse(refusal, REFUSAL_EK_MISMATCH,
-                      "the certificate is for another key than the public area");
+    ERR_clear_error();
+    return has_key;
+}
+
+static bool key_equal(const struct tpm_public *left, const struct tpm_public *right)
+{
+    if (left->type != right->type) {
+        return false;
     }
-    return STATUS_OK;
+    if (left->type == TPM_ALGORITHM_RSA) {
+        return left->rsa.exponent == right->rsa.exponent && left->rsa.size == right->rsa.size &&
+               memcmp(left->rsa.modulus, right->rsa.modulus, left->rsa.size) == 0;
+    }
+    return left->ecc.curve == right->ecc.curve &&
+           memcmp(left->ecc.x, right->ecc.x, left->ecc.size) == 0 &&
+           memcmp(left->ecc.y, right->ecc.y, left->ecc.size) == 0;
+}
+
+struct view ek_certificate_find(const struct certificate_list *list, struct view public_area)
+{
+    struct tpm_public ek, key;
+    struct view found = {0};
+    uint64_t found_end_s = 0;
+
+    if (tpm_public_parse(public_area, &ek) != STATUS_OK) {
+        return found;
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        OWN_X509 X509 *certificate = ek_x509_of(list->items[i]);
+
+        if (certificate && key_read(certificate, &key) && key_equal(&key, &ek) &&
+            ek_x509_end_s(certificate) > found_end_s) {
+            found = list->items[i];
+            found_end_s = ek_x509_end_s(certificate);
+        }
+    }
+    return found;
 }
 
 static enum status profile_check(X509 *certificate, const struct tpm_public *ek,
                                  struct refusal *refusal)
 {
+    struct tpm_public key;
+
     TRY(extensions_check(certificate, ek, refusal));
     TRY(ek_template_check(ek, refusal));
-    return key_check(certificate, ek, refusal);
+    return key_read(certificate, &key) && key_equal(&key, ek)
+               ? STATUS_OK
+               : refuse(refusal, REFUSAL_EK_MISMATCH,
+                        "the certificate is for another key than the public area");
 }
 
 static enum status certificate_read(struct view der, X509 **ret_certificate,
                                     struct refusal *refusal)
 {
-    if (certificate_parse(der, ret_certificate) != STATUS_OK) {
-        return refuse(refusal, REFUSAL_EK_CERTIFICATE, "not one X.509 certificate (%zu bytes)",
-                      der.size);
-    }
-    return STATUS_OK;
+    *ret_certificate = ek_x509_of(der);
+    return *ret_certificate ? STATUS_OK
+                            : refuse(refusal, REFUSAL_EK_CERTIFICATE,
+                                     "not one X.509 certificate (%zu bytes)", der.size);
 }
 
 enum status ek_certificate_profile_check(struct view der, const struct tpm_public *ek,
                                          struct refusal *refusal)
 {
-    __attribute__((cleanup(x509_cleanup))) X509 *certificate = NULL;
-    enum status status = certificate_read(der, &certificate, refusal);
+    OWN_X509 X509 *certificate = NULL;
+    enum status status;
 
-    if (status == STATUS_OK) {
-        status = profile_check(certificate, ek, refusal);
-    }
+    TRY(certificate_read(der, &certificate, refusal));
+    status = profile_check(certificate, ek, refusal);
     ERR_clear_error(); /* What OpenSSL complained about is in the refusal. */
     return status;
 }
 
-enum status ek_certificate_check_by(struct view der, const struct tpm_public *ek,
-                                    const struct ek_authorities *authorities, uint64_t now_s,
-                                    struct refusal *refusal)
+enum status ek_certificate_check(struct view der, struct view issuers, const struct tpm_public *ek,
+                                 const struct ek_trust *trust, uint64_t *ret_not_after_s,
+                                 struct refusal *refusal)
 {
-    __attribute__((cleanup(x509_cleanup))) X509 *certificate = NULL;
-    enum status status = certificate_read(der, &certificate, refusal);
+    OWN(ek_authorities) struct ek_authorities *authorities = NULL;
+    OWN_X509 X509 *certificate = NULL;
+    struct ek_trust whole = *trust;
+    enum status status;
 
-    if (status == STATUS_OK) {
-        status = chain_check(certificate, authorities, now_s, refusal);
+    TRY(certificate_read(der, &certificate, refusal));
+    if (!whole.authorities) {
+        TRY(ek_authorities_new(trust->cas, trust->ca_count, &authorities));
+        whole.authorities = authorities;
     }
+    status = ek_chain_check(certificate, issuers, &whole, ret_not_after_s, refusal);
     if (status == STATUS_OK) {
         status = profile_check(certificate, ek, refusal);
     }
     ERR_clear_error();
     return status;
-}
-
-enum status ek_certificate_check(struct view der, const struct tpm_public *ek,
-                                 const struct view *cas, size_t ca_count, uint64_t now_s,
-                                 struct refusal *refusal)
-{
-    OWN(ek_authorities) struct ek_authorities *authorities = NULL;
-
-    TRY(ek_authorities_new(cas, ca_count, &authorities));
-    return ek_certificate_check_by(der, ek, authorities, now_s, refusal);
 }

@@ -9,6 +9,9 @@ enum {
                      TPM_OBJECT_SENSITIVE_DATA_ORIGIN | TPM_OBJECT_ADMIN_WITH_POLICY |
                      TPM_OBJECT_RESTRICTED | TPM_OBJECT_DECRYPT,
     ATTRIBUTES_HIGH = ATTRIBUTES_LOW | TPM_OBJECT_USER_WITH_AUTH,
+    /* How its host is let use it says nothing of where the key lies, or of what it does. H-1 and
+     * H-2 differ from L-1 and L-2 in nothing else. */
+    ATTRIBUTES_OF_USE = TPM_OBJECT_USER_WITH_AUTH | TPM_OBJECT_ADMIN_WITH_POLICY | TPM_OBJECT_NO_DA,
 };
 
 /* PolicyA: PolicySecret(endorsement authorisation), SHA-256. */
@@ -51,6 +54,13 @@ templates[] = {
      256,
      ATTRIBUTES_HIGH,
      {policy_b_sha384, sizeof policy_b_sha384}},
+    {"H-6",
+     TPM_ALGORITHM_RSA,
+     3072,
+     TPM_ALGORITHM_SHA384,
+     256,
+     ATTRIBUTES_HIGH,
+     {policy_b_sha384, sizeof policy_b_sha384}},
 };
 
 static enum status differs(const struct template *template, const char *what,
@@ -66,11 +76,12 @@ static enum status template_check(const struct template *template, const struct 
     if (ek->name_algorithm != template->name_algorithm) {
         return differs(template, "the name algorithm", refusal);
     }
-    if (ek->attributes != template->attributes) {
+    if ((ek->attributes ^ template->attributes) & ~(uint32_t)ATTRIBUTES_OF_USE) {
         return refuse(refusal, REFUSAL_EK_MISMATCH, "attributes 0x%08x, template %s has 0x%08x",
                       ek->attributes, template->name, template->attributes);
     }
-    if (!view_equal((struct view){ek->policy.bytes, ek->policy.size}, template->policy)) {
+    if (!(ek->attributes & TPM_OBJECT_USER_WITH_AUTH) &&
+        !view_equal((struct view){ek->policy.bytes, ek->policy.size}, template->policy)) {
         return differs(template, "the policy", refusal);
     }
     if (ek->symmetric.algorithm != TPM_ALGORITHM_AES ||

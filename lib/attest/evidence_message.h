@@ -11,6 +11,7 @@ static inline struct evidence_view evidence_view_of_message(const Tccp__Evidence
 {
     return (struct evidence_view){
         .ek_certificate = protobuf_view(message->ek_certificate),
+        .ek_issuers = protobuf_view(message->ek_issuers),
         .ek_public = protobuf_view(message->ek_public),
         .ak_public = protobuf_view(message->ak_public),
         .quote = protobuf_view(message->quote),
@@ -58,6 +59,7 @@ static inline Tccp__Evidence evidence_view_to_message(const struct evidence_view
     Tccp__Evidence message = TCCP__EVIDENCE__INIT;
 
     message.ek_certificate = protobuf_data(view->ek_certificate);
+    message.ek_issuers = protobuf_data(view->ek_issuers);
     message.ek_public = protobuf_data(view->ek_public);
     message.ak_public = protobuf_data(view->ak_public);
     message.quote = protobuf_data(view->quote);

@@ -3,10 +3,13 @@ noinst_LIBRARIES += lib/attest/libattest.a
 lib_attest_libattest_a_SOURCES = \
 	%D%/appraisal.c %D%/appraisal.h \
 	%D%/attestation_key.c %D%/attestation_key.h \
+	%D%/certificate_list.c %D%/certificate_list.h \
 	%D%/credential.c %D%/credential.h \
 	%D%/digest_set.c %D%/digest_set.h \
 	%D%/efi_variable.c %D%/efi_variable.h \
 	%D%/ek_certificate.c %D%/ek_certificate.h \
+	%D%/ek_chain.c \
+	%D%/ek_x509.c %D%/ek_x509.h \
 	%D%/ek_template.c \
 	%D%/event_description.c %D%/event_description.h \
 	%D%/event_log.c %D%/event_log.h \

@@ -4,6 +4,7 @@ UNIT_ATTEST = \
 	tests/unit/lib/attest/test_boots \
 	tests/unit/lib/attest/test_credential \
 	tests/unit/lib/attest/test_ek_certificate \
+	tests/unit/lib/attest/test_ek_chain \
 	tests/unit/lib/attest/test_event_description \
 	tests/unit/lib/attest/test_event_log \
 	tests/unit/lib/attest/test_ima \
@@ -27,6 +28,8 @@ tests_unit_lib_attest_test_credential_SOURCES = %D%/test_credential.c
 tests_unit_lib_attest_test_credential_LDADD = $(LINK_SOFT_TPM)
 tests_unit_lib_attest_test_ek_certificate_SOURCES = %D%/test_ek_certificate.c %D%/evidence_files.h
 tests_unit_lib_attest_test_ek_certificate_LDADD = $(LINK_SOFT_TPM)
+tests_unit_lib_attest_test_ek_chain_SOURCES = %D%/test_ek_chain.c
+tests_unit_lib_attest_test_ek_chain_LDADD = $(LINK_SOFT_TPM)
 tests_unit_lib_attest_test_event_description_SOURCES = %D%/test_event_description.c %D%/evidence_files.h \
 	%D%/log_pieces.h %D%/log_writer.h
 tests_unit_lib_attest_test_event_description_LDADD = $(LINK_SOFT_TPM)

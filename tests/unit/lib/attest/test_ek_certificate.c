@@ -4,13 +4,31 @@
 
 #include "tests/support/soft_ca.h"
 
+static enum status check_under(struct view certificate, const struct tpm_public *ek,
+                               const struct view *cas, size_t ca_count, uint64_t now_s,
+                               struct refusal *refusal)
+{
+    const struct ek_trust trust = {.cas = cas, .ca_count = ca_count, .now_s = now_s};
+
+    return ek_certificate_check(certificate, (struct view){0}, ek, &trust, &(uint64_t){0}, refusal);
+}
+
+static enum status check_by(struct view certificate, const struct tpm_public *ek,
+                            const struct ek_authorities *authorities, uint64_t now_s,
+                            struct refusal *refusal)
+{
+    const struct ek_trust trust = {.authorities = authorities, .now_s = now_s};
+
+    return ek_certificate_check(certificate, (struct view){0}, ek, &trust, &(uint64_t){0}, refusal);
+}
+
 static enum status check(struct view certificate, const struct soft_key *ek, struct view ca,
                          uint64_t now_s, struct refusal *refusal)
 {
     struct tpm_public public_area;
 
     assert_ok(tpm_public_parse(soft_key_public(ek), &public_area));
-    return ek_certificate_check(certificate, &public_area, &ca, 1, now_s, refusal);
+    return check_under(certificate, &public_area, &ca, 1, now_s, refusal);
 }
 
 static void certificate_outside_the_profile_is_refused(void **state)
@@ -96,9 +114,8 @@ static void certificate_without_any_ca_is_refused(void **state)
 
     (void)state;
     assert_ok(tpm_public_parse(soft_key_public(&ek), &public_area));
-    assert_refused(
-        ek_certificate_check(bytes_view(&der), &public_area, NULL, 0, EVIDENCE_NOW_S, &refusal),
-        refusal, REFUSAL_EK_CHAIN);
+    assert_refused(check_under(bytes_view(&der), &public_area, NULL, 0, EVIDENCE_NOW_S, &refusal),
+                   refusal, REFUSAL_EK_CHAIN);
 }
 
 /* Were an EK certificate listed as a CA by mistake, it would not vouch for itself. */
@@ -282,14 +299,14 @@ static void captured_certificate_is_accepted_under_its_ca_alone(void **state)
 
     (void)state;
     assert_ok(tpm_public_parse(bytes_view(&files.ek_public), &ek));
-    assert_ok(ek_certificate_check(bytes_view(&files.ek_certificate), &ek, both, 2, EVIDENCE_NOW_S,
-                                   &refusal));
+    assert_ok(
+        check_under(bytes_view(&files.ek_certificate), &ek, both, 2, EVIDENCE_NOW_S, &refusal));
     /* The issuer alone suffices; the root alone does not, for nobody brings the issuer. */
-    assert_ok(ek_certificate_check(bytes_view(&files.ek_certificate), &ek, &both[1], 1,
-                                   EVIDENCE_NOW_S, &refusal));
-    assert_refused(ek_certificate_check(bytes_view(&files.ek_certificate), &ek, &both[0], 1,
-                                        EVIDENCE_NOW_S, &refusal),
-                   refusal, REFUSAL_EK_CHAIN);
+    assert_ok(
+        check_under(bytes_view(&files.ek_certificate), &ek, &both[1], 1, EVIDENCE_NOW_S, &refusal));
+    assert_refused(
+        check_under(bytes_view(&files.ek_certificate), &ek, &both[0], 1, EVIDENCE_NOW_S, &refusal),
+        refusal, REFUSAL_EK_CHAIN);
 }
 
 static void certificate_of_the_other_kind_of_the_same_tpm_is_refused(void **state)
@@ -303,11 +320,10 @@ static void certificate_of_the_other_kind_of_the_same_tpm_is_refused(void **stat
 
     (void)state;
     assert_ok(tpm_public_parse(bytes_view(&files.ek_public), &ek));
-    assert_refused(ek_certificate_check(bytes_view(&p256), &ek, both, 2, EVIDENCE_NOW_S, &refusal),
+    assert_refused(check_under(bytes_view(&p256), &ek, both, 2, EVIDENCE_NOW_S, &refusal), refusal,
+                   REFUSAL_EK_CERTIFICATE);
+    assert_refused(check_under(bytes_view(&platform), &ek, both, 2, EVIDENCE_NOW_S, &refusal),
                    refusal, REFUSAL_EK_CERTIFICATE);
-    assert_refused(
-        ek_certificate_check(bytes_view(&platform), &ek, both, 2, EVIDENCE_NOW_S, &refusal),
-        refusal, REFUSAL_EK_CERTIFICATE);
 }
 
 static void authorities_taken_apart_once_decide_as_those_that_were_not(void **state)
@@ -327,17 +343,16 @@ static void authorities_taken_apart_once_decide_as_those_that_were_not(void **st
     assert_ok(ek_authorities_new(&der, 1, &authorities));
     /* The time is the check's, not the one at which they were taken apart. */
     for (unsigned i = 0; i < 2; i++) {
-        assert_ok(ek_certificate_check_by(bytes_view(&good), &public_area, authorities,
-                                          EVIDENCE_NOW_S, &refusal));
-        assert_refused(ek_certificate_check_by(bytes_view(&good), &public_area, authorities,
-                                               EVIDENCE_NOW_S + 2 * 86400, &refusal),
+        assert_ok(check_by(bytes_view(&good), &public_area, authorities, EVIDENCE_NOW_S, &refusal));
+        assert_refused(check_by(bytes_view(&good), &public_area, authorities,
+                                EVIDENCE_NOW_S + 2 * 86400, &refusal),
                        refusal, REFUSAL_CERTIFICATE_EXPIRED);
-        assert_refused(ek_certificate_check_by(bytes_view(&good), &public_area, authorities,
-                                               EVIDENCE_NOW_S - 2 * 86400, &refusal),
+        assert_refused(check_by(bytes_view(&good), &public_area, authorities,
+                                EVIDENCE_NOW_S - 2 * 86400, &refusal),
                        refusal, REFUSAL_NOT_YET_VALID);
-        assert_refused(ek_certificate_check_by(bytes_view(&foreign), &public_area, authorities,
-                                               EVIDENCE_NOW_S, &refusal),
-                       refusal, REFUSAL_EK_CHAIN);
+        assert_refused(
+            check_by(bytes_view(&foreign), &public_area, authorities, EVIDENCE_NOW_S, &refusal),
+            refusal, REFUSAL_EK_CHAIN);
     }
 }
 
@@ -354,8 +369,7 @@ static void authorities_with_one_that_is_no_certificate_accept_nothing(void **st
     (void)state;
     assert_ok(tpm_public_parse(soft_key_public(&ek), &public_area));
     assert_ok(ek_authorities_new(cas, 2, &authorities));
-    assert_refused(ek_certificate_check_by(bytes_view(&good), &public_area, authorities,
-                                           EVIDENCE_NOW_S, &refusal),
+    assert_refused(check_by(bytes_view(&good), &public_area, authorities, EVIDENCE_NOW_S, &refusal),
                    refusal, REFUSAL_EK_CHAIN);
 }
 

@@ -1,0 +1,122 @@
+#include "lib/attest/certificate_list.h"
+
+#include "lib/attest/ek_x509.h"
+#include "lib/base/text.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Without their blanks. */
+#define PEM_BEGIN "-----BEGINCERTIFICATE-----"
+#define PEM_END "-----ENDCERTIFICATE-----"
+
+enum { DER_SEQUENCE = 0x30, DER_LONG_LENGTH = 0x80 };
+
+void certificate_list_free(struct certificate_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        free((void *)(uintptr_t)list->items[i].data);
+    }
+    free(list->items);
+    *list = (struct certificate_list){0};
+}
+
+static enum status list_add(struct certificate_list *list, struct view der)
+{
+    struct view *items;
+    struct bytes copy;
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (view_equal(list->items[i], der)) {
+            return STATUS_OK;
+        }
+    }
+    if (list->count == CERTIFICATE_LIST_COUNT_MAX) {
+        return STATUS_TOO_LARGE;
+    }
+    items = reallocarray(list->items, list->count + 1, sizeof *items);
+    if (!items) {
+        return STATUS_NO_MEMORY;
+    }
+    list->items = items;
+    TRY(bytes_copy(der, &copy));
+    items[list->count++] = bytes_view(&copy);
+    return STATUS_OK;
+}
+
+static enum status der_add(struct certificate_list *list, struct view input)
+{
+    struct reader reader = reader_of(input);
+    enum status status = STATUS_NOT_FOUND;
+
+    while (reader.left > 0) {
+        const uint8_t *begin = reader.at;
+        struct reader ahead = reader;
+        bool may_begin = reader_u8(&ahead) == DER_SEQUENCE && reader_u8(&ahead) > DER_LONG_LENGTH;
+        OWN_X509 X509 *certificate = may_begin ? ek_x509_next(&reader) : NULL;
+
+        if (certificate) {
+            TRY(list_add(list, (struct view){begin, (size_t)(reader.at - begin)}));
+            status = STATUS_OK;
+        } else {
+            (void)reader_u8(&reader);
+        }
+    }
+    return status;
+}
+
+/* Goes behind the next `mark`, and yields what stood before it. False: there is none. */
+static bool read_past(struct reader *reader, const char *mark, struct view *ret_before)
+{
+    const uint8_t *at = reader->left ? memmem(reader->at, reader->left, mark, strlen(mark)) : NULL;
+
+    if (at) {
+        *ret_before = reader_view(reader, (size_t)(at - reader->at));
+        (void)reader_view(reader, strlen(mark));
+    }
+    return at != NULL;
+}
+
+static enum status pem_add(struct certificate_list *list, struct view input)
+{
+    OWN(writer) struct writer text = writer_new(CERTIFICATE_LIST_INPUT_SIZE_MAX);
+    enum status status = STATUS_NOT_FOUND;
+    struct reader reader;
+    struct view part;
+
+    /* Blanks, ends of lines, and the zeroes of UTF-16 go. */
+    for (size_t i = 0; i < input.size; i++) {
+        if (input.data[i] > ' ') {
+            writer_u8(&text, input.data[i]);
+        }
+    }
+    TRY(text.status);
+    reader = reader_of((struct view){text.data, text.size});
+    while (read_past(&reader, PEM_BEGIN, &part)) {
+        OWN(bytes) struct bytes der = {0};
+
+        if (!read_past(&reader, PEM_END, &part)) {
+            return STATUS_MALFORMED;
+        }
+        TRY(base64_decode(part, EK_CERTIFICATE_SIZE_MAX, &der));
+        status = der_add(list, bytes_view(&der));
+        TRY(status == STATUS_NOT_FOUND ? STATUS_MALFORMED : status);
+    }
+    return status;
+}
+
+enum status certificate_list_parse(struct certificate_list *list, struct view input)
+{
+    enum status status =
+        input.size > CERTIFICATE_LIST_INPUT_SIZE_MAX ? STATUS_TOO_LARGE : der_add(list, input);
+
+    return status == STATUS_NOT_FOUND ? pem_add(list, input) : status;
+}
+
+const char *certificate_list_error(enum status status)
+{
+    return status == STATUS_NOT_FOUND   ? "is no certificate in DER form or in PEM"
+           : status == STATUS_MALFORMED ? "holds a certificate that is damaged or cut off"
+           : status == STATUS_TOO_LARGE ? "holds too many certificates, or too large ones"
+                                        : "cannot be read";
+}
