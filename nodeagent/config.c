@@ -13,6 +13,7 @@ static const struct config_key keys[] = {
     {.name = "shared-directory", .type = CONFIG_STRING},
     {.name = "migration-address", .type = CONFIG_STRING},
     {.name = "tcti", .type = CONFIG_STRING, .default_string = "device:/dev/tpmrm0"},
+    {.name = "ek-certificate", .type = CONFIG_STRING},
     {.name = "event-log", .type = CONFIG_STRING, .default_string = EVENT_LOG_PATH},
     {.name = "ima-log", .type = CONFIG_STRING, .default_string = IMA_LOG_PATH},
     {.name = "development", .type = CONFIG_FLAG},
@@ -84,6 +85,7 @@ static enum status config_take(struct config_file *file, struct config *ret_conf
     OWN(config) struct config config = {.file = file};
 
     config.state_directory = config_string(file, "state-directory");
+    config.ek_certificate_path = config_string(file, "ek-certificate");
     config.event_log_path = config_string(file, "event-log");
     config.ima_log_path = config_string(file, "ima-log");
     config.development = config_flag(file, "development");

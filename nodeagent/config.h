@@ -17,6 +17,7 @@ struct config {
     const char *shared_directory;  /* absolute; NULL: this node's VMs cannot migrate */
     const char *migration_address; /* host:port to take migrations on; NULL: takes none */
     const char *tcti;
+    const char *ek_certificate_path; /* "": none */
     const char *event_log_path, *ima_log_path;
     bool
         development; /* starts without locked memory; registers so only where the manifest agrees */

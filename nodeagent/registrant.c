@@ -277,7 +277,11 @@ static void take_refused(struct registrant *registrant, struct view payload)
 {
     struct refusal refusal = node_message_read_refused(payload);
 
-    registrant_refused(registrant, &refusal, false);
+    if (registration_attempt_try_other_ek(&registrant->attempt, &refusal)) {
+        connection_over(registrant);
+    } else {
+        registrant_refused(registrant, &refusal, false);
+    }
 }
 
 static void take_not_leader(struct registrant *registrant, struct view payload)
@@ -389,7 +393,7 @@ enum status registrant_identity(const struct registrant *registrant,
     *ret_identity = (struct registrant_identity){
         .registration_id = own->id,
         .scope = own->scope,
-        .ek_name = bytes_view(&host_identity(registrant->config.host)->ek_name),
+        .ek_name = bytes_view(&host_ek(registrant->config.host)->name),
         .tc_sign = perimeter_key_view(&own->tc_sign),
         .ca_certificate = bytes_view(&own->ca_certificate),
         .certificate = bytes_view(&own->certificate),

@@ -62,7 +62,7 @@ static enum status on_accepted(void *argument, struct admission *admission)
     const struct bundle *bundle = attester_bundle(registrant->attempt.attester);
     const struct manifest *manifest = bundle->manifest;
     const struct manifest_node *node =
-        manifest_node_by_ek(manifest, bytes_view(&host_identity(registrant->config.host)->ek_name));
+        manifest_node_by_ek(manifest, bytes_view(&host_ek(registrant->config.host)->name));
     const uint64_t sent_ms = registrant->attempt.outbox.sent_ms;
     struct digest key_id; /* as public_key_id() */
 

@@ -14,6 +14,7 @@ static const struct config_key keys[] = {
     {.name = "raft-listen", .type = CONFIG_STRING},
     {.name = "admin-socket", .type = CONFIG_STRING, .default_string = "/run/tccp/tcd.sock"},
     {.name = "tcti", .type = CONFIG_STRING, .default_string = "device:/dev/tpmrm0"},
+    {.name = "ek-certificate", .type = CONFIG_STRING},
     {.name = "event-log", .type = CONFIG_STRING, .default_string = EVENT_LOG_PATH},
     {.name = "ima-log", .type = CONFIG_STRING, .default_string = IMA_LOG_PATH},
     {.name = "development", .type = CONFIG_FLAG},
@@ -40,6 +41,7 @@ enum status config_read(const char *path, struct config *ret_config, char *ret_e
     config.raft_listen = config_string(file, "raft-listen");
     config.admin_socket = config_string(file, "admin-socket");
     config.tcti = config_string(file, "tcti");
+    config.ek_certificate_path = config_string(file, "ek-certificate");
     config.event_log_path = config_string(file, "event-log");
     config.ima_log_path = config_string(file, "ima-log");
     config.development = config_flag(file, "development");

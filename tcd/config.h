@@ -17,6 +17,7 @@ struct config {
     const char *raft_listen;
     const char *admin_socket; /* path of the local socket */
     const char *tcti;
+    const char *ek_certificate_path; /* "": none */
     const char *event_log_path, *ima_log_path;
     bool development; /* starts without locked memory; serves so only where the manifest agrees */
     unsigned verifier_threads;

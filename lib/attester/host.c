@@ -21,6 +21,7 @@ struct job {
     struct host *host;
     struct host_task task;
     struct bytes credential_blob, credential_secret;
+    const struct tpm_ek *ek; /* that the credential is for */
     bool is_look;
     host_done done; /* the loop's; NULL: answered, or forgotten */
     void *argument;
@@ -37,6 +38,7 @@ struct host {
     struct host_config config;
     struct worker *worker;
     struct tpm_identity identity;
+    size_t ek_index; /* host_ek() */
     struct tpm *tpm; /* the worker's thread's, and: */
     struct tpm_boot boot;
     struct tpm_boot refused_boot; /* not accepted, for this reason; STATUS_OK: none was */
@@ -144,7 +146,7 @@ static enum status task_do(struct job *job)
         TRY(task->work.run(task->work.argument, host->tpm));
     }
     if (job->credential_blob.size > 0) {
-        TRY(tpm_activate_credential(host->tpm, bytes_view(&job->credential_blob),
+        TRY(tpm_activate_credential(host->tpm, job->ek, bytes_view(&job->credential_blob),
                                     bytes_view(&job->credential_secret), &activated));
     }
     if (task->demand.pcr_mask != 0) {
@@ -394,6 +396,7 @@ enum status host_submit(struct host *host, const struct host_task *task, host_do
     }
     job->host = host;
     job->task = *task;
+    job->ek = host_ek(host);
     job->task.work.free = NULL; /* Until nothing can fail any more. */
     job->done = done;
     job->argument = argument;
@@ -474,20 +477,14 @@ DEFINE_OWN_POINTER(host, host_free)
 
 static enum status identity_read(struct host *host, char *ret_error)
 {
-    enum status status = tpm_connect(host->tpm);
+    const struct inspection_source source = {
+        .tcti = host->config.tcti, .ek_certificate_path = host->config.ek_certificate_path};
+    enum status status;
 
-    if (status == STATUS_OK) {
-        status = tpm_identity(host->tpm, &host->identity);
-    }
-    if (status == STATUS_OK) {
-        status = tpm_boot(host->tpm, &host->boot);
-    }
-    if (status != STATUS_OK) {
-        (void)snprintf(ret_error, HOST_ERROR_SIZE, "TPM at \"%s\": %s%s%s", host->config.tcti,
-                       tpm_failure(host->tpm)[0] ? tpm_failure(host->tpm) : status_text(status),
-                       tpm_failure_hint(host->tpm)[0] ? "; " : "", tpm_failure_hint(host->tpm));
-    }
-    return status;
+    TRY(inspection_open(&source, &host->tpm, &host->identity, ret_error));
+    status = tpm_boot(host->tpm, &host->boot);
+    return status == STATUS_OK ? STATUS_OK
+                               : inspection_failed(source.tcti, host->tpm, status, ret_error);
 }
 
 enum status host_open(const struct host_config *config, struct host **ret_host, char *ret_error)
@@ -501,7 +498,6 @@ enum status host_open(const struct host_config *config, struct host **ret_host, 
     host->config = *config;
     ima_log_file_init(&host->ima_log);
     host->backoff = (struct backoff){.base_ms = BACKOFF_BASE_MS, .max_ms = BACKOFF_MAX_MS};
-    TRY(tpm_new(config->tcti, &host->tpm));
     TRY(identity_read(host, ret_error));
     TRY(timer_new(config->loop, on_retry, host, &host->retry));
     TRY(timer_new(config->loop, on_deadline, host, &host->deadline));
@@ -514,6 +510,17 @@ enum status host_open(const struct host_config *config, struct host **ret_host, 
 const struct tpm_identity *host_identity(const struct host *host)
 {
     return &host->identity;
+}
+
+const struct tpm_ek *host_ek(const struct host *host)
+{
+    return &host->identity.eks[host->ek_index];
+}
+
+bool host_ek_next(struct host *host)
+{
+    host->ek_index = (host->ek_index + 1) % host->identity.ek_count;
+    return host->ek_index != 0;
 }
 
 struct tpm *host_tpm(struct host *host)

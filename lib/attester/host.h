@@ -9,6 +9,7 @@
 #ifndef TCCP_ATTESTER_HOST_H
 #define TCCP_ATTESTER_HOST_H
 
+#include "lib/attester/inspection.h"
 #include "lib/tpm/host_evidence.h"
 
 struct uv_loop_s;
@@ -17,6 +18,7 @@ struct host;
 struct host_config {
     struct uv_loop_s *loop;
     const char *tcti, *event_log_path, *ima_log_path; /* they outlive the host */
+    const char *ek_certificate_path;                  /* see struct inspection_source */
     /*
      * The TPM was reset, or started again, since it was opened. Runs on its thread before anybody
      * gets evidence of that boot, and says whether this program may go on with what is measured
@@ -28,7 +30,7 @@ struct host_config {
     void *reset_argument;
 };
 
-enum { HOST_ERROR_SIZE = 512 };
+enum { HOST_ERROR_SIZE = INSPECTION_ERROR_SIZE };
 
 /* Blocks: opens the TPM and reads who it is. As tpm_open() and tpm_identity(); ret_error
  * (HOST_ERROR_SIZE characters) is one line for people. */
@@ -36,6 +38,11 @@ WARN_UNUSED enum status host_open(const struct host_config *config, struct host 
                                   char *ret_error);
 /* Never changes. */
 const struct tpm_identity *host_identity(const struct host *host);
+/* The endorsement key that it goes by, and activates credentials with: at first the identity's
+ * first. */
+const struct tpm_ek *host_ek(const struct host *host);
+/* It goes by the next one from now on. False after the last: by the first again. */
+bool host_ek_next(struct host *host);
 /* For a program that starts and has time to wait: not while anything was asked of the host. */
 struct tpm *host_tpm(struct host *host);
 

@@ -1,12 +1,14 @@
 #include "lib/attester/inspection.h"
 
+#include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
 #include "lib/daemon/file.h"
 #include "lib/tpm/host_evidence.h"
 #include "lib/tpm/tcti.h"
 
 #include <errno.h>
-#include <stdio.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -18,29 +20,79 @@ const char *inspection_tcti(const char *config_path)
     return access(config_path, F_OK) != 0 && errno == ENOENT ? "device:/dev/tpmrm0" : NULL;
 }
 
-enum status inspection_open(const char *tcti, struct tpm **ret_tpm,
+static enum status certificates_load(const char *path, struct certificate_list *list,
+                                     char *ret_error)
+{
+    OWN(bytes) struct bytes content = {0};
+    char real[PATH_MAX];
+    enum status status;
+
+    /* It is public, and may well be a link. */
+    if (!realpath(path, real) || access(real, R_OK) != 0) {
+        (void)snprintf(ret_error, INSPECTION_ERROR_SIZE, "ek-certificate: %s: %s", path,
+                       strerror(errno));
+        return STATUS_IO;
+    }
+    status = file_read(real, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content);
+    if (status == STATUS_OK) {
+        status = certificate_list_parse(list, bytes_view(&content));
+    }
+    if (status != STATUS_OK) {
+        (void)snprintf(ret_error, INSPECTION_ERROR_SIZE, "ek-certificate: %s %s", path,
+                       certificate_list_error(status));
+    }
+    return status;
+}
+
+enum status inspection_failed(const char *tcti, const struct tpm *tpm, enum status status,
+                              char *ret_error)
+{
+    (void)snprintf(ret_error, INSPECTION_ERROR_SIZE, "TPM at \"%s\": %s%s%s", tcti,
+                   tpm_failure(tpm)[0] ? tpm_failure(tpm) : status_text(status),
+                   tpm_failure_hint(tpm)[0] ? "; " : "", tpm_failure_hint(tpm));
+    return status;
+}
+
+enum status inspection_open(const struct inspection_source *source, struct tpm **ret_tpm,
                             struct tpm_identity *ret_identity, char *ret_error)
 {
+    OWN(certificate_list) struct certificate_list given = {0};
     OWN(tpm) struct tpm *tpm = NULL;
     const char *why;
-    enum status status = tcti_check(tcti, &why);
+    enum status status = tcti_check(source->tcti, &why);
 
     if (status != STATUS_OK) {
         (void)snprintf(ret_error, INSPECTION_ERROR_SIZE, "%s", why);
         return status;
     }
-    TRY(tpm_new(tcti, &tpm));
+    if (source->ek_certificate_path && source->ek_certificate_path[0]) {
+        TRY(certificates_load(source->ek_certificate_path, &given, ret_error));
+    }
+    TRY(tpm_new(source->tcti, &tpm));
     status = tpm_connect(tpm);
     if (status == STATUS_OK) {
-        status = tpm_identity(tpm, ret_identity);
+        status = tpm_identity(tpm, &given, ret_identity);
     }
     if (status != STATUS_OK) {
-        (void)snprintf(ret_error, INSPECTION_ERROR_SIZE, "TPM at \"%s\": %s; %s", tcti,
-                       tpm_failure(tpm), tpm_failure_hint(tpm));
-        return status;
+        return inspection_failed(source->tcti, tpm, status, ret_error);
     }
     *ret_tpm = TAKE(tpm);
     return STATUS_OK;
+}
+
+void inspection_print_eks(const struct tpm_identity *identity, FILE *stream)
+{
+    for (size_t i = 0; i < identity->ek_count; i++) {
+        char name[HEX_SIZE(TPM_NAME_SIZE_MAX)];
+
+        hex_encode(bytes_view(&identity->eks[i].name), name);
+        if (i == 0) {
+            (void)fprintf(stream, "    ek = %s\n", name);
+        } else {
+            (void)fprintf(stream, "    # the same TPM by its %s key: %s\n", identity->eks[i].kind,
+                          name);
+        }
+    }
 }
 
 struct file {
@@ -96,7 +148,7 @@ enum status inspection_save(const struct inspection_source *source, const char *
     };
     enum status status;
 
-    TRY(inspection_open(source->tcti, &tpm, &identity, ret_error));
+    TRY(inspection_open(source, &tpm, &identity, ret_error));
     entropy_fill(request.qualifying.bytes, sizeof request.qualifying.bytes);
     status = host_evidence_collect(tpm, &identity, &request, &evidence);
     if (status != STATUS_OK) {
@@ -114,8 +166,9 @@ enum status inspection_save(const struct inspection_source *source, const char *
                           {"quote/pcrs_quoted.bin", bytes_view(&evidence.pcr_values)},
                           {"quote/qualifying.bin", digest_view(&request.qualifying)},
                           {"quote/ak.tpmt", bytes_view(&identity.ak_public)},
-                          {"quote/ek.tpmt", bytes_view(&identity.ek_public)},
-                          {"quote/ek.crt", bytes_view(&identity.ek_certificate)},
+                          {"quote/ek.tpmt", bytes_view(&identity.eks[0].public_area)},
+                          {"quote/ek.crt", bytes_view(&identity.eks[0].certificate)},
+                          {"quote/ek_issuers.crt", bytes_view(&identity.eks[0].issuers)},
                       },
-                      9, ret_error);
+                      10, ret_error);
 }

@@ -7,20 +7,31 @@
 
 #include "lib/tpm/tpm.h"
 
+#include <stdio.h>
+
 enum { INSPECTION_ERROR_SIZE = 512 };
 
 /* The TPM of a machine on which `config_path`, where the configuration lies by default, is not
  * there yet; NULL where it is: that names one. */
 const char *inspection_tcti(const char *config_path);
 
-/* On failure ret_error, INSPECTION_ERROR_SIZE bytes, says what is wrong and what to do. */
-WARN_UNUSED enum status inspection_open(const char *tcti, struct tpm **ret_tpm,
-                                        struct tpm_identity *ret_identity, char *ret_error);
-
 /* Where the machine's TPM and logs are. */
 struct inspection_source {
     const char *tcti, *event_log_path, *ima_log_path;
+    const char *ek_certificate_path; /* certificates for tpm_identity(); NULL or "": none */
 };
+
+/* On failure ret_error, INSPECTION_ERROR_SIZE bytes, says what is wrong and what to do. */
+WARN_UNUSED enum status inspection_open(const struct inspection_source *source,
+                                        struct tpm **ret_tpm, struct tpm_identity *ret_identity,
+                                        char *ret_error);
+/* Writes that line for a call of the TPM that failed with `status`, and returns it. */
+enum status inspection_failed(const char *tcti, const struct tpm *tpm, enum status status,
+                              char *ret_error);
+
+/* The line `ek = ...` of an entry of a manifest, and a comment for each other key of the TPM. */
+void inspection_print_eks(const struct tpm_identity *identity, FILE *stream);
+
 /*
  * Makes the folder, which must not be there yet, and saves in it what `tccpctl policy learn` and
  * `try` take: a quote over all PCRs that a boot leaves behind (0 to 14), and the logs, as far as

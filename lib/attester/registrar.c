@@ -145,7 +145,9 @@ static void on_frame(struct client *client, void *argument, struct view frame)
         take_not_leader(registrar, protobuf_view(message->payload));
     } else if (message->kind == TCCP__NODE_MESSAGE_KIND__REFUSED) {
         refusal = node_message_read_refused(protobuf_view(message->payload));
-        fail(registrar, &refusal, true, refusal.detail);
+        if (!registration_attempt_try_other_ek(&registrar->attempt, &refusal)) {
+            fail(registrar, &refusal, true, refusal.detail);
+        }
     } else {
         registration_attempt_take(&registrar->attempt, message);
     }

@@ -1,6 +1,9 @@
 #include "lib/attester/registration_attempt.h"
 
+#include "lib/base/log.h"
+#include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
+#include "lib/net/address.h"
 #include "lib/net/timer.h"
 #include "lib/protocol/node_message.h"
 
@@ -51,6 +54,7 @@ static enum status say_hello(struct registration_attempt *attempt)
 {
     const struct registration_attempt_config *config = &attempt->config;
     const struct tpm_identity *identity = host_identity(config->host);
+    const struct tpm_ek *ek = host_ek(config->host);
     struct attester_config session = {
         .role = config->role,
         .command_level = config->command_level,
@@ -58,8 +62,9 @@ static enum status say_hello(struct registration_attempt *attempt)
         .memory = config->memory,
         .channel = config->channel,
         .tc_sign = perimeter_key_view(&config->trust->endorsement.tc_sign),
-        .ek_certificate = bytes_view(&identity->ek_certificate),
-        .ek_public = bytes_view(&identity->ek_public),
+        .ek_certificate = bytes_view(&ek->certificate),
+        .ek_issuers = bytes_view(&ek->issuers),
+        .ek_public = bytes_view(&ek->public_area),
         .ak_public = bytes_view(&identity->ak_public),
         .bundle = config->bundle,
         .now_s = time_wall_s(),
@@ -213,6 +218,32 @@ void registration_attempt_take(struct registration_attempt *attempt,
         }
     }
     fail(attempt, STATUS_MALFORMED, NULL, "message %d out of order", (int)message->kind);
+}
+
+bool registration_attempt_try_other_ek(struct registration_attempt *attempt,
+                                       struct refusal *refusal)
+{
+    struct client *client = attempt->config.client;
+    struct host *host = attempt->config.host;
+    char address[ADDRESS_TEXT_SIZE], name[HEX_SIZE(TPM_NAME_SIZE_MAX)];
+
+    if (refusal->code != REFUSAL_EK_NOT_IN_MANIFEST || !attempt->attester ||
+        attempt->step != REGISTRATION_SAID_HELLO || host_identity(host)->ek_count == 1) {
+        return false;
+    }
+    if (!host_ek_next(host)) {
+        /* People are to read of the key that --show-identity prints. */
+        hex_encode(bytes_view(&host_ek(host)->name), name);
+        *refusal = refusal_make(REFUSAL_EK_NOT_IN_MANIFEST,
+                                "no %s has the endorsement key %s, or another of this TPM",
+                                attempt->config.role == ATTESTER_MEMBER ? "member" : "node", name);
+        return false;
+    }
+    log_event(LOG_INFO, "trying-other-ek", "kind=%s", host_ek(host)->kind);
+    (void)snprintf(address, sizeof address, "%s", client_address(client));
+    registration_attempt_end(attempt);
+    (void)client_redirect(client, address);
+    return true;
 }
 
 void registration_attempt_drained(struct registration_attempt *attempt)

@@ -8,8 +8,8 @@
  *                     the TPM works -- RegisterEvidence, at once or in parts ->
  *     registration_attempt_take    <- RegisterAccepted -----------------------   on_accepted
  *
- * Nothing is tried again here. Whose attempt it is has the connection, knows what Refused and
- * NotLeader mean to it, and decides what follows a failure. All calls are on the loop's thread.
+ * Nothing but another EK is tried here. Whose attempt it is has the connection, knows what Refused
+ * and NotLeader mean to it, and decides what follows a failure. All calls are on the loop's thread.
  */
 #ifndef TCCP_ATTESTER_REGISTRATION_ATTEMPT_H
 #define TCCP_ATTESTER_REGISTRATION_ATTEMPT_H
@@ -85,6 +85,13 @@ void registration_attempt_begin(struct registration_attempt *attempt,
 /* Takes whatever comes on the connection but Refused and NotLeader. */
 void registration_attempt_take(struct registration_attempt *attempt,
                                const Tccp__NodeMessage *message);
+/*
+ * For a Refused. True where the manifest may name this TPM by another of its endorsement keys: the
+ * attempt is ended, the client connects anew, and the next attempt shows that key. Otherwise the
+ * refusal stands, and speaks of all the keys.
+ */
+bool registration_attempt_try_other_ek(struct registration_attempt *attempt,
+                                       struct refusal *refusal);
 /* For the client's on_drain. */
 void registration_attempt_drained(struct registration_attempt *attempt);
 /* No callback after this. Idempotent. */

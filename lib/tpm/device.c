@@ -164,20 +164,27 @@ void tpm_slot_free(struct tpm_slot *slot)
     }
 }
 
-enum status tpm_primary(struct tpm *tpm, ESYS_TR hierarchy, const TPM2B_PUBLIC *template,
+TSS2_RC tpm_primary_try(struct tpm *tpm, ESYS_TR hierarchy, const TPM2B_PUBLIC *template,
                         struct tpm_slot *ret_slot)
 {
     const TPM2B_SENSITIVE_CREATE sensitive = {0};
     const TPM2B_DATA outside_info = {0};
     const TPML_PCR_SELECTION creation_pcrs = {0};
     ESYS_TR handle;
+    TSS2_RC rc = TPM_RUN(Esys_CreatePrimary(tpm->esys, hierarchy, ESYS_TR_PASSWORD, ESYS_TR_NONE,
+                                            ESYS_TR_NONE, &sensitive, template, &outside_info,
+                                            &creation_pcrs, &handle, NULL, NULL, NULL, NULL));
 
-    TRY(TPM_CALL(tpm, "CreatePrimary",
-                 Esys_CreatePrimary(tpm->esys, hierarchy, ESYS_TR_PASSWORD, ESYS_TR_NONE,
-                                    ESYS_TR_NONE, &sensitive, template, &outside_info,
-                                    &creation_pcrs, &handle, NULL, NULL, NULL, NULL)));
-    *ret_slot = (struct tpm_slot){tpm, handle};
-    return STATUS_OK;
+    if (rc == TSS2_RC_SUCCESS) {
+        *ret_slot = (struct tpm_slot){tpm, handle};
+    }
+    return rc;
+}
+
+enum status tpm_primary(struct tpm *tpm, ESYS_TR hierarchy, const TPM2B_PUBLIC *template,
+                        struct tpm_slot *ret_slot)
+{
+    return tpm_status(tpm, "CreatePrimary", tpm_primary_try(tpm, hierarchy, template, ret_slot));
 }
 
 enum status tpm_session(struct tpm *tpm, TPM2_SE type, ESYS_TR key, TPMA_SESSION attributes,
@@ -216,7 +223,7 @@ static enum status tpm_startup(struct tpm *tpm)
     return tpm_answer(rc) == TPM2_RC_INITIALIZE ? STATUS_OK : tpm_status(tpm, "Startup", rc);
 }
 
-static enum status tpm_list_handles(struct tpm *tpm, TPM2_HANDLE first, TPML_HANDLE *ret_handles)
+enum status tpm_list_handles(struct tpm *tpm, TPM2_HANDLE first, TPML_HANDLE *ret_handles)
 {
     OWN_ESYS TPMS_CAPABILITY_DATA *capability = NULL;
 
@@ -339,7 +346,6 @@ void tpm_disconnect(struct tpm *tpm)
     }
     Esys_Finalize(&tpm->esys);
     Tss2_TctiLdr_Finalize(&tpm->tcti);
-    tpm->ek_kind = NULL;
 }
 
 bool tpm_is_connected(const struct tpm *tpm)

@@ -15,8 +15,7 @@ struct tpm {
     bool logs;                    /* failures are logged where they happen */
     TSS2_TCTI_CONTEXT *tcti;      /* NULL while it is not connected */
     ESYS_CONTEXT *esys;
-    ESYS_TR ak;                    /* ESYS_TR_NONE until it is made */
-    const struct ek_kind *ek_kind; /* NULL until it was looked for */
+    ESYS_TR ak; /* ESYS_TR_NONE until it is made */
     /* What failed first since it was connected; "" while nothing did. */
     char failure[TPM_FAILURE_SIZE];
     const char *hint;
@@ -66,6 +65,9 @@ DEFINE_OWN_VALUE(tpm_slot, tpm_slot_free)
 /* Makes a primary key of a hierarchy that has no password. */
 WARN_UNUSED enum status tpm_primary(struct tpm *tpm, ESYS_TR hierarchy,
                                     const TPM2B_PUBLIC *template, struct tpm_slot *ret_slot);
+/* The same for a template that the TPM need not take: its answer is the caller's to judge. */
+TSS2_RC tpm_primary_try(struct tpm *tpm, ESYS_TR hierarchy, const TPM2B_PUBLIC *template,
+                        struct tpm_slot *ret_slot);
 /*
  * Starts a session, salted by `key` and able to encrypt with AES-128-CFB in the directions that
  * `attributes` says (TPMA_SESSION_DECRYPT: towards the TPM; TPMA_SESSION_ENCRYPT: from it).
@@ -77,6 +79,10 @@ WARN_UNUSED enum status tpm_session(struct tpm *tpm, TPM2_SE type, ESYS_TR key,
  * written over it. To be called after a command that carried a secret.
  */
 void tpm_overwrite_buffer(struct tpm *tpm);
+
+/* Handles in use, of the type of `first` and from it on, ascending; the first few dozen. */
+WARN_UNUSED enum status tpm_list_handles(struct tpm *tpm, TPM2_HANDLE first,
+                                         TPML_HANDLE *ret_handles);
 
 /* A selection of the SHA-256 bank. */
 TPML_PCR_SELECTION tpm_selection(uint32_t pcr_mask);

@@ -1,144 +1,279 @@
-#include "lib/base/log.h"
-#include "lib/tpm/device.h"
+#include "lib/attest/ek_certificate.h"
+#include "lib/tpm/nv.h"
 #include "lib/tpm/templates.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <tss2/tss2_mu.h>
 
-/* Every TPM reads so much of NV memory in one command (PC Client Platform TPM Profile). */
-enum { NV_CHUNK_SIZE = 512 };
+/* CAs in NV memory, which may run from one index into the next (EK Credential Profile 2.5,
+ * 2.2.1.5.2). */
+enum { CHAIN_INDEX_FIRST = 0x01c00100, CHAIN_INDEX_LAST = 0x01c001ff };
+
+static void tpm_ek_free(struct tpm_ek *ek)
+{
+    bytes_free(&ek->certificate);
+    bytes_free(&ek->issuers);
+    bytes_free(&ek->public_area);
+    bytes_free(&ek->name);
+    bytes_free(&ek->template);
+}
+DEFINE_OWN_VALUE(tpm_ek, tpm_ek_free)
 
 void tpm_identity_free(struct tpm_identity *identity)
 {
-    bytes_free(&identity->ek_certificate);
-    bytes_free(&identity->ek_public);
-    bytes_free(&identity->ek_name);
+    while (identity->ek_count > 0) {
+        tpm_ek_free(&identity->eks[--identity->ek_count]);
+    }
     bytes_free(&identity->ak_public);
     bytes_free(&identity->ak_name);
 }
 
-/* Finds the kind of endorsement key that this TPM has a certificate for. */
-static enum status ek_kind_find(struct tpm *tpm, ESYS_TR *ret_index)
+const struct tpm_ek *tpm_identity_ek(const struct tpm_identity *identity, struct view name)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(ek_kinds); i++) {
-        const struct ek_kind *kind = &ek_kinds[i];
-        TSS2_RC rc = TPM_RUN(Esys_TR_FromTPMPublic(tpm->esys, kind->certificate_index, ESYS_TR_NONE,
-                                                   ESYS_TR_NONE, ESYS_TR_NONE, ret_index));
-
-        if (rc == TSS2_RC_SUCCESS) {
-            tpm->ek_kind = kind;
-            return STATUS_OK;
-        }
-        if (tpm_answer(rc) != TPM2_RC_HANDLE) {
-            return tpm_status(tpm, "NV_ReadPublic", rc);
+    for (size_t i = 0; i < identity->ek_count; i++) {
+        if (view_equal(bytes_view(&identity->eks[i].name), name)) {
+            return &identity->eks[i];
         }
     }
-    tpm_failed(tpm, "ask the manufacturer for one: TCCP knows no host without it",
-               "it holds no certificate of an endorsement key");
-    return STATUS_NOT_FOUND;
+    return NULL;
 }
 
-/* A certificate may be padded to the size of its NV index: its own DER header says where it ends.
- */
-static struct view der_trim(struct view der)
+/* --- public areas --- */
+
+static enum status area_write(const TPMT_PUBLIC *area, struct bytes *ret_bytes)
 {
-    struct reader reader = reader_of(der);
+    uint8_t data[sizeof *area];
     size_t size = 0;
-    uint8_t length;
 
-    reader_require(&reader, reader_u8(&reader) == 0x30);
-    length = reader_u8(&reader);
-    if (length < 0x80) {
-        size = length;
-    } else {
-        reader_require(&reader, length == 0x81 || length == 0x82);
-        for (unsigned i = 0; i < (length & 0x7fU) && !reader.bad; i++) {
-            size = size << 8 | reader_u8(&reader);
-        }
-    }
-    /* What is no DER stays as it is, for the verifier to refuse. */
-    if (reader.bad || size > reader.left) {
-        return der;
-    }
-    return (struct view){der.data, der.size - (reader.left - size)};
+    return Tss2_MU_TPMT_PUBLIC_Marshal(area, data, sizeof data, &size) == TSS2_RC_SUCCESS
+               ? bytes_copy((struct view){data, size}, ret_bytes)
+               : STATUS_UNSUPPORTED;
 }
 
-static enum status nv_read(struct tpm *tpm, ESYS_TR index, struct bytes *ret_data)
+static enum status area_describe(const TPMT_PUBLIC *area, struct bytes *ret_public,
+                                 struct bytes *ret_name)
 {
-    OWN(writer) struct writer writer = writer_new(TPM_EK_CERTIFICATE_SIZE_MAX);
-    OWN_ESYS TPM2B_NV_PUBLIC *public = NULL;
-    UINT16 size;
+    struct tpm_public key;
 
-    TRY(TPM_CALL(tpm, "NV_ReadPublic",
-                 Esys_NV_ReadPublic(tpm->esys, index, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE,
-                                    &public, NULL)));
-    size = public->nvPublic.dataSize;
-    if (size > TPM_EK_CERTIFICATE_SIZE_MAX) {
-        return STATUS_TOO_LARGE;
-    }
-    for (UINT16 at = 0; at < size;) {
-        OWN_ESYS TPM2B_MAX_NV_BUFFER *chunk = NULL;
-        UINT16 wanted = size - at < NV_CHUNK_SIZE ? size - at : NV_CHUNK_SIZE;
-
-        /* By the index's own, empty, password: it is readable to everyone (AUTHREAD). */
-        TRY(TPM_CALL(tpm, "NV_Read",
-                     Esys_NV_Read(tpm->esys, index, index, ESYS_TR_PASSWORD, ESYS_TR_NONE,
-                                  ESYS_TR_NONE, wanted, at, &chunk)));
-        if (chunk->size != wanted) {
-            return STATUS_TPM;
-        }
-        writer_view(&writer, (struct view){chunk->buffer, chunk->size});
-        at += chunk->size;
-    }
-    return writer_take(&writer, ret_data);
-}
-
-static enum status ek_certificate_read(struct tpm *tpm, struct bytes *ret_certificate)
-{
-    OWN(bytes) struct bytes data = {0};
-    enum status status;
-    ESYS_TR index;
-
-    TRY(ek_kind_find(tpm, &index));
-    status = nv_read(tpm, index, &data);
-    (void)Esys_TR_Close(tpm->esys, &index);
-    TRY(status);
-    return bytes_copy(der_trim(bytes_view(&data)), ret_certificate);
+    TRY(area_write(area, ret_public));
+    return tpm_public_parse(bytes_view(ret_public), &key) == STATUS_OK
+               ? bytes_copy(tpm_name_view(&key.name), ret_name)
+               : STATUS_UNSUPPORTED;
 }
 
 static enum status object_describe(struct tpm *tpm, ESYS_TR handle, struct bytes *ret_public,
                                    struct bytes *ret_name)
 {
     OWN_ESYS TPM2B_PUBLIC *public = NULL;
-    OWN_ESYS TPM2B_NAME *name = NULL;
-    uint8_t data[sizeof(TPMT_PUBLIC)];
-    size_t size = 0;
 
     TRY(TPM_CALL(tpm, "ReadPublic",
                  Esys_ReadPublic(tpm->esys, handle, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE,
-                                 &public, &name, NULL)));
-    TRY(TPM_CALL(tpm, "marshal",
-                 Tss2_MU_TPMT_PUBLIC_Marshal(&public->publicArea, data, sizeof data, &size)));
-    TRY(bytes_copy((struct view){name->name, name->size}, ret_name));
-    return bytes_copy((struct view){data, size}, ret_public);
+                                 &public, NULL, NULL)));
+    return area_describe(&public->publicArea, ret_public, ret_name);
 }
 
-static enum status ek_make(struct tpm *tpm, struct tpm_slot *ret_ek)
-{
-    TPM2B_PUBLIC template = tpm->ek_kind->template();
+/* --- templates --- */
 
-    return tpm_primary(tpm, ESYS_TR_RH_ENDORSEMENT, &template, ret_ek);
+/* What a key may have been made from, the likeliest first: only its certificate can tell. */
+struct templates {
+    size_t count;
+    TPM2B_PUBLIC items[3]; /* with the nonce; the manufacturer's; the profile's */
+};
+
+/* The nonce, filled up with zeroes, takes the place of the standard's zeroes. False: too long. */
+static bool nonce_put(TPMT_PUBLIC *area, const TPMT_PUBLIC *standard, struct view nonce)
+{
+    bool is_rsa = area->type == TPM2_ALG_RSA;
+
+    area->unique = standard->unique;
+    if (nonce.size > (is_rsa ? area->unique.rsa.size : area->unique.ecc.x.size)) {
+        return false;
+    }
+    memcpy(is_rsa ? area->unique.rsa.buffer : area->unique.ecc.x.buffer, nonce.data, nonce.size);
+    return true;
 }
 
-enum status tpm_identity(struct tpm *tpm, struct tpm_identity *ret_identity)
+static enum status templates_read(struct tpm *tpm, const struct ek_kind *kind,
+                                  struct templates *ret_templates)
 {
+    OWN(bytes) struct bytes stored = {0}, nonce = {0};
+    TPM2B_PUBLIC standard = kind->template(), own = {0}, with_nonce;
+    bool has_own;
+
+    TRY(tpm_nv_read(tpm, kind->template_index, kind->template_index, &stored));
+    if (kind->nonce_index != 0) {
+        TRY(tpm_nv_read(tpm, kind->nonce_index, kind->nonce_index, &nonce));
+    }
+    has_own = stored.size > 0 &&
+              Tss2_MU_TPMT_PUBLIC_Unmarshal(stored.data, stored.size, NULL, &own.publicArea) ==
+                  TSS2_RC_SUCCESS &&
+              own.publicArea.type == standard.publicArea.type;
+    with_nonce = has_own ? own : standard;
+    ret_templates->count = 0;
+    if (nonce.size > 0 &&
+        nonce_put(&with_nonce.publicArea, &standard.publicArea, bytes_view(&nonce))) {
+        ret_templates->items[ret_templates->count++] = with_nonce;
+    }
+    if (has_own) {
+        ret_templates->items[ret_templates->count++] = own;
+    }
+    ret_templates->items[ret_templates->count++] = standard;
+    return STATUS_OK;
+}
+
+/* --- endorsement keys --- */
+
+/* The first certified key of this kind's type and size; with NULL, of any. */
+static bool key_of_kind(const struct certificate_list *list, const struct ek_kind *kind,
+                        struct tpm_public *ret_key)
+{
+    const TPMT_PUBLIC area = kind ? kind->template().publicArea : (TPMT_PUBLIC){0};
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (ek_certificate_key(list->items[i], ret_key) &&
+            (!kind || (area.type == TPM2_ALG_RSA
+                           ? ret_key->rsa.bits == area.parameters.rsaDetail.keyBits
+                           : ret_key->ecc.curve == area.parameters.eccDetail.curveID))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* STATUS_UNSUPPORTED: the TPM makes no such key, or we know none. */
+static enum status ek_make(struct tpm *tpm, const TPM2B_PUBLIC *template, struct tpm_ek *ek)
+{
+    OWN(tpm_slot) struct tpm_slot slot = {0};
+    TSS2_RC rc = tpm_primary_try(tpm, ESYS_TR_RH_ENDORSEMENT, template, &slot);
+
+    if (tpm_faults_parameter(rc)) {
+        return STATUS_UNSUPPORTED;
+    }
+    TRY(tpm_status(tpm, "CreatePrimary", rc));
+    return object_describe(tpm, slot.handle, &ek->public_area, &ek->name);
+}
+
+/* What ek_make() would yield if the RSA key of a certificate is the TPM's. */
+static enum status ek_presume(const TPM2B_PUBLIC *template, const struct tpm_public *key,
+                              struct tpm_ek *ek)
+{
+    TPMT_PUBLIC area = template->publicArea;
+
+    area.unique.rsa.size = (UINT16)key->rsa.size;
+    memcpy(area.unique.rsa.buffer, key->rsa.modulus, key->rsa.size);
+    return area_describe(&area, &ek->public_area, &ek->name);
+}
+
+struct search {
+    struct tpm *tpm;
+    const struct certificate_list *given;
+    struct certificate_list *known; /* all that were given or read: CAs are looked for here */
+    struct tpm_identity *identity;
+    size_t certified_count; /* the identity's first keys, which fit their certificates */
+    const char *given_kind; /* of the last key whose certificate was given; NULL: none was */
+};
+
+/* NV memory may hold anything: what is no certificate keeps no other key from serving. */
+static enum status certificates_glean(struct certificate_list *list, struct view data)
+{
+    return certificate_list_parse(list, data) == STATUS_NO_MEMORY ? STATUS_NO_MEMORY : STATUS_OK;
+}
+
+/* Takes the key. */
+static enum status ek_keep(struct search *search, struct tpm_ek *ek, struct view certificate,
+                           bool is_certified)
+{
+    struct tpm_identity *identity = search->identity;
+    size_t place = is_certified ? search->certified_count++ : identity->ek_count;
+
+    TRY(bytes_copy(certificate, &ek->certificate));
+    TRY(ek_issuers_select(certificate, search->known, &ek->issuers));
+    for (size_t i = identity->ek_count++; i > place; i--) {
+        identity->eks[i] = identity->eks[i - 1];
+    }
+    identity->eks[place] = TAKE(*ek);
+    return STATUS_OK;
+}
+
+static enum status kind_search(struct search *search, const struct ek_kind *kind)
+{
+    OWN(certificate_list) struct certificate_list stored = {0};
+    OWN(bytes) struct bytes data = {0};
+    struct templates templates;
+    struct tpm_public key;
+    bool is_presumed;
+    bool is_given = !(search->given_kind && strcmp(search->given_kind, kind->name) == 0) &&
+                    key_of_kind(search->given, kind, &key);
+
+    TRY(tpm_nv_read(search->tpm, kind->certificate_index, kind->certificate_index, &data));
+    if (data.size == 0 && !is_given) {
+        return STATUS_OK;
+    }
+    TRY(certificates_glean(&stored, bytes_view(&data)));
+    TRY(certificates_glean(search->known, bytes_view(&data)));
+    TRY(templates_read(search->tpm, kind, &templates));
+    /* No host waits at each start for an RSA key that it may never be asked for. */
+    is_presumed = search->certified_count > 0 && !is_given && templates.count == 1 &&
+                  key_of_kind(&stored, kind, &key) && key.type == TPM_ALGORITHM_RSA;
+    for (size_t i = 0; i < templates.count; i++) {
+        const TPM2B_PUBLIC *template = &templates.items[i];
+        OWN(tpm_ek) struct tpm_ek ek = {.kind = kind->name};
+        struct view certificate;
+        enum status status =
+            is_presumed ? ek_presume(template, &key, &ek) : ek_make(search->tpm, template, &ek);
+
+        if (status == STATUS_UNSUPPORTED) {
+            continue;
+        }
+        TRY(status);
+        TRY(area_write(&template->publicArea, &ek.template));
+        certificate = ek_certificate_find(search->given, bytes_view(&ek.public_area));
+        if (certificate.size > 0) {
+            search->given_kind = kind->name;
+        } else {
+            certificate = ek_certificate_find(&stored, bytes_view(&ek.public_area));
+        }
+        if (certificate.size > 0) {
+            return ek_keep(search, &ek, certificate, true);
+        }
+        if (i + 1 == templates.count && data.size > 0) {
+            return ek_keep(search, &ek, stored.count ? stored.items[0] : bytes_view(&data), false);
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status tpm_identity(struct tpm *tpm, const struct certificate_list *given,
+                         struct tpm_identity *ret_identity)
+{
+    static const struct certificate_list none;
     OWN(tpm_identity) struct tpm_identity identity = {0};
-    OWN(tpm_slot) struct tpm_slot ek = {0};
+    OWN(certificate_list) struct certificate_list known = {0};
+    OWN(bytes) struct bytes chain = {0};
+    struct search search = {
+        .tpm = tpm, .given = given ? given : &none, .known = &known, .identity = &identity};
+    struct tpm_public key;
 
-    TRY(ek_certificate_read(tpm, &identity.ek_certificate));
-    TRY(ek_make(tpm, &ek));
-    TRY(object_describe(tpm, ek.handle, &identity.ek_public, &identity.ek_name));
+    TRY(tpm_nv_read(tpm, CHAIN_INDEX_FIRST, CHAIN_INDEX_LAST, &chain));
+    TRY(certificates_glean(&known, bytes_view(&chain)));
+    for (size_t i = 0; i < search.given->count; i++) {
+        TRY(certificates_glean(&known, search.given->items[i]));
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(ek_kinds); i++) {
+        TRY(kind_search(&search, &ek_kinds[i]));
+    }
+    if (!search.given_kind && key_of_kind(search.given, NULL, &key)) {
+        tpm_failed(tpm, "`tpm2_getekcertificate` on this machine fetches its own",
+                   "what `ek-certificate` names is for none of its endorsement keys");
+        return STATUS_CONFLICT;
+    }
+    if (identity.ek_count == 0) {
+        tpm_failed(tpm,
+                   "ask the manufacturer for one (`tpm2_getekcertificate`), and name the file by "
+                   "`ek-certificate` in the configuration, or by --ek-certificate",
+                   "it holds no certificate of an endorsement key");
+        return STATUS_NOT_FOUND;
+    }
     TRY(object_describe(tpm, tpm->ak, &identity.ak_public, &identity.ak_name));
     *ret_identity = TAKE(identity);
     return STATUS_OK;
@@ -150,65 +285,4 @@ enum status tpm_ak_name(struct tpm *tpm, struct bytes *ret_name)
 
     TRY(TPM_CALL(tpm, "GetName", Esys_TR_GetName(tpm->esys, tpm->ak, &name)));
     return bytes_copy((struct view){name->name, name->size}, ret_name);
-}
-
-/*
- * A session that may use the endorsement key, and that carries the answer encrypted. It is salted
- * by the endorsement key itself: who can read the salt can read the credential as well.
- */
-static enum status ek_session(struct tpm *tpm, ESYS_TR ek, struct tpm_slot *ret_session)
-{
-    OWN(tpm_slot) struct tpm_slot session = {0};
-
-    if (!tpm->ek_kind->needs_policy) {
-        return tpm_session(tpm, TPM2_SE_HMAC, ek, TPMA_SESSION_ENCRYPT, ret_session);
-    }
-    TRY(tpm_session(tpm, TPM2_SE_POLICY, ek, TPMA_SESSION_ENCRYPT, &session));
-    TRY(TPM_CALL(tpm, "PolicySecret",
-                 Esys_PolicySecret(tpm->esys, ESYS_TR_RH_ENDORSEMENT, session.handle,
-                                   ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE, NULL, NULL, NULL,
-                                   0, NULL, NULL)));
-    *ret_session = TAKE(session);
-    return STATUS_OK;
-}
-
-enum status tpm_activate_credential(struct tpm *tpm, struct view blob, struct view encrypted_secret,
-                                    struct secret *ret_secret)
-{
-    OWN(tpm_slot) struct tpm_slot ek = {0};
-    OWN(tpm_slot) struct tpm_slot session = {0};
-    TPM2B_ID_OBJECT credential = {.size = (UINT16)blob.size};
-    TPM2B_ENCRYPTED_SECRET encrypted = {.size = (UINT16)encrypted_secret.size};
-    OWN_ESYS TPM2B_DIGEST *opened = NULL;
-    enum status status;
-    TSS2_RC rc;
-
-    if (blob.size == 0 || blob.size > sizeof credential.credential || encrypted_secret.size == 0 ||
-        encrypted_secret.size > sizeof encrypted.secret) {
-        return STATUS_REFUSED;
-    }
-    memcpy(credential.credential, blob.data, blob.size);
-    memcpy(encrypted.secret, encrypted_secret.data, encrypted_secret.size);
-    if (!tpm->ek_kind) {
-        OWN(bytes) struct bytes certificate = {0};
-
-        TRY(ek_certificate_read(tpm, &certificate));
-    }
-    TRY(ek_make(tpm, &ek));
-    TRY(ek_session(tpm, ek.handle, &session));
-    rc = TPM_RUN(Esys_ActivateCredential(tpm->esys, tpm->ak, ek.handle, ESYS_TR_PASSWORD,
-                                         session.handle, ESYS_TR_NONE, &credential, &encrypted,
-                                         &opened));
-    if (tpm_faults_parameter(rc)) {
-        log_event(LOG_WARNING, "tpm-credential-refused", "code=0x%x", rc);
-        return STATUS_REFUSED;
-    }
-    TRY(tpm_status(tpm, "ActivateCredential", rc));
-    if (opened->size == 0) {
-        return STATUS_REFUSED;
-    }
-    status = secret_copy((struct view){opened->buffer, opened->size}, ret_secret);
-    secret_wipe(opened, sizeof *opened);
-    tpm_overwrite_buffer(tpm);
-    return status;
 }

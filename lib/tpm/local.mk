@@ -1,11 +1,13 @@
 # The TPM, behind one header (tpm.h): the only folder that knows tss2.
 noinst_LIBRARIES += lib/tpm/libtpm.a
 lib_tpm_libtpm_a_SOURCES = \
+	%D%/activation.c \
 	%D%/counter.c \
 	%D%/device.c %D%/device.h \
 	%D%/host_evidence.c %D%/host_evidence.h \
 	%D%/identity.c \
 	%D%/ima_log_file.c %D%/ima_log_file.h \
+	%D%/nv.c %D%/nv.h \
 	%D%/quote.c \
 	%D%/seal.c \
 	%D%/seal_policy.c %D%/seal_policy.h \

@@ -1,5 +1,7 @@
 #include "lib/tpm/templates.h"
 
+#include <string.h>
+
 /* TPM2_PolicySecret(TPM_RH_ENDORSEMENT), SHA-256: "PolicyA" of the profile's B.3.3. */
 static const TPM2B_DIGEST policy_a = {
     .size = 32,
@@ -7,7 +9,13 @@ static const TPM2B_DIGEST policy_a = {
                0x8d, 0x46, 0xa5, 0xd7, 0x24, 0xfd, 0x52, 0xd7, 0x6e, 0x06, 0x52,
                0x0b, 0x64, 0xf2, 0xa1, 0xda, 0x1b, 0x33, 0x14, 0x69, 0xaa},
 };
-/* "PolicyB", SHA-384, B.3.4. */
+/* "PolicyB", B.3.4. */
+static const TPM2B_DIGEST policy_b_sha256 = {
+    .size = 32,
+    .buffer = {0xca, 0x3d, 0x0a, 0x99, 0xa2, 0xb9, 0x39, 0x06, 0xf7, 0xa3, 0x34,
+               0x24, 0x14, 0xef, 0xcf, 0xb3, 0xa3, 0x85, 0xd4, 0x4c, 0xd1, 0xfd,
+               0x45, 0x90, 0x89, 0xd1, 0x9b, 0x50, 0x71, 0xc0, 0xb7, 0xa0},
+};
 static const TPM2B_DIGEST policy_b_sha384 = {
     .size = 48,
     .buffer = {0xb2, 0x6e, 0x7d, 0x28, 0xd1, 0x1a, 0x50, 0xbc, 0x53, 0xd8, 0x82, 0xbc,
@@ -76,10 +84,43 @@ static TPM2B_PUBLIC template_ek_p384(void)
     return template;
 }
 
-const struct ek_kind ek_kinds[EK_KIND_COUNT] = {
-    {"p256", 0x01c0000a, template_ek_p256, true},
-    {"rsa2048", 0x01c00002, template_ek_rsa2048, true},
-    {"p384", 0x01c00016, template_ek_p384, false},
+/* What the high range makes of a template of the low range. */
+static TPM2B_PUBLIC high_range(TPM2B_PUBLIC template)
+{
+    template.publicArea.objectAttributes |= TPMA_OBJECT_USERWITHAUTH;
+    template.publicArea.authPolicy = policy_b_sha256;
+    memset(&template.publicArea.unique, 0, sizeof template.publicArea.unique);
+    return template;
+}
+
+static TPM2B_PUBLIC template_ek_p256_high(void)
+{
+    return high_range(template_ek_p256());
+}
+
+static TPM2B_PUBLIC template_ek_rsa2048_high(void)
+{
+    return high_range(template_ek_rsa2048());
+}
+
+static TPM2B_PUBLIC template_ek_rsa3072(void)
+{
+    TPM2B_PUBLIC template = template_ek_rsa2048_high();
+
+    template.publicArea.nameAlg = TPM2_ALG_SHA384;
+    template.publicArea.authPolicy = policy_b_sha384;
+    template.publicArea.parameters.rsaDetail.symmetric = aes_cfb(256);
+    template.publicArea.parameters.rsaDetail.keyBits = 3072;
+    return template;
+}
+
+const struct ek_kind ek_kinds[TPM_EK_COUNT_MAX] = {
+    {"P-256", 0x01c0000a, 0x01c0000c, 0x01c0000b, template_ek_p256},       /* L-2 */
+    {"P-256", 0x01c00014, 0x01c00015, 0, template_ek_p256_high},           /* H-2 */
+    {"P-384", 0x01c00016, 0x01c00017, 0, template_ek_p384},                /* H-3 */
+    {"RSA-2048", 0x01c00002, 0x01c00004, 0x01c00003, template_ek_rsa2048}, /* L-1 */
+    {"RSA-2048", 0x01c00012, 0x01c00013, 0, template_ek_rsa2048_high},     /* H-1 */
+    {"RSA-3072", 0x01c0001c, 0x01c0001d, 0, template_ek_rsa3072},          /* H-6 */
 };
 
 TPM2B_PUBLIC template_ak(void)

@@ -2,22 +2,18 @@
 #ifndef TCCP_TPM_TEMPLATES_H
 #define TCCP_TPM_TEMPLATES_H
 
-#include <stdbool.h>
+#include "lib/tpm/tpm.h"
+
 #include <tss2/tss2_tpm2_types.h>
 
-/* Endorsement keys of the TCG EK Credential Profile 2.5, appendix B; NV index of the certificate.
- */
+/* Endorsement keys of the TCG EK Credential Profile 2.5, appendix B. */
 struct ek_kind {
     const char *name;
-    TPM2_HANDLE certificate_index;
-    TPM2B_PUBLIC (*template)(void);
-    /* The low range wants PolicySecret(endorsement hierarchy) for its use, the high range the key's
-     * own, empty, password. */
-    bool needs_policy;
+    TPM2_HANDLE certificate_index, template_index, nonce_index; /* in NV memory; 0: none */
+    TPM2B_PUBLIC (*template)(void);                             /* where the TPM holds none */
 };
-enum { EK_KIND_COUNT = 3 };
-/* In the order in which we prefer them. */
-extern const struct ek_kind ek_kinds[EK_KIND_COUNT];
+/* In the order in which we prefer them: a TPM takes many seconds to make an RSA key. */
+extern const struct ek_kind ek_kinds[TPM_EK_COUNT_MAX];
 
 /* Restricted P-256 signing key: ECDSA over SHA-256. */
 TPM2B_PUBLIC template_ak(void);

@@ -21,14 +21,15 @@
 #ifndef TCCP_TPM_TPM_H
 #define TCCP_TPM_TPM_H
 
+#include "lib/attest/certificate_list.h"
 #include "lib/attest/pcr_policy.h"
 #include "lib/base/secret.h"
 #include "lib/base/sha256.h"
 
 enum {
     TPM_RETRY_MS_MAX = 5000,
-    TPM_FAILURE_SIZE = 192, /* characters of tpm_failure() */
-    TPM_EK_CERTIFICATE_SIZE_MAX = 8 * 1024,
+    TPM_FAILURE_SIZE = 192,           /* characters of tpm_failure() */
+    TPM_EK_COUNT_MAX = 6,             /* one of each kind */
     TPM_SEALED_SECRET_SIZE_MAX = 128, /* What a TPM must be able to seal (part 2, MAX_SYM_DATA). */
     /* Of a policy that is as large as can be: 256 values for each of 24 PCRs. */
     TPM_SEALED_BLOB_SIZE_MAX = 200 * 1024,
@@ -70,24 +71,39 @@ const char *tpm_failure(const struct tpm *tpm);
 /* What an administrator can do about it, static; "" when there is no more to say. */
 const char *tpm_failure_hint(const struct tpm *tpm);
 
+/* An endorsement key (EK). */
+struct tpm_ek {
+    const char *kind;         /* for people: "P-256" */
+    struct bytes certificate; /* DER */
+    struct bytes issuers;     /* CAs above it, as far as they are known: DER, one after the other */
+    struct bytes public_area; /* TPMT_PUBLIC */
+    struct bytes name;        /* nameAlg (u16), then the digest of the public area: part 1, 16 */
+    struct bytes template;    /* TPMT_PUBLIC from which the TPM makes it */
+};
+
 /* Who this TPM is. All of it is public. */
 struct tpm_identity {
-    struct bytes ek_certificate; /* DER X.509, as in the TPM's NV memory */
-    struct bytes ek_public;      /* TPMT_PUBLIC of the endorsement key */
-    struct bytes ek_name;        /* nameAlg (u16), then the digest of ek_public: part 1, 16 */
-    struct bytes ak_public;      /* TPMT_PUBLIC of the attestation key */
+    size_t ek_count;                     /* at least 1 */
+    struct tpm_ek eks[TPM_EK_COUNT_MAX]; /* a manifest may name any; a new one takes the first */
+    struct bytes ak_public;              /* TPMT_PUBLIC of the attestation key */
     struct bytes ak_name;
 };
 
 /*
- * Reads the certificate of the first kind of endorsement key (TCG EK Credential Profile) that the
- * TPM has one for, P-256 (0x01C0000A, template L-2), RSA-2048 (0x01C00002, L-1) or P-384
- * (0x01C00016, H-3), and makes that key from its template. Whether certificate and key belong
- * together is for the verifier to judge. STATUS_NOT_FOUND when the TPM has no such certificate.
+ * Finds the endorsement keys (TCG EK Credential Profile) that have a certificate, in the order
+ * P-256, P-384, RSA-2048, RSA-3072, with the templates, nonces and CAs that the manufacturer left
+ * in NV memory. `given` (may be NULL) are certificates from elsewhere: of its keys, which count
+ * before those in the TPM, and of CAs. A key that does not fit its certificate in the TPM comes
+ * last, for the verifier to refuse.
+ *
+ * STATUS_NOT_FOUND: no key has a certificate. STATUS_CONFLICT: keys are given, and none is its own.
  */
-WARN_UNUSED enum status tpm_identity(struct tpm *tpm, struct tpm_identity *ret_identity);
+WARN_UNUSED enum status tpm_identity(struct tpm *tpm, const struct certificate_list *given,
+                                     struct tpm_identity *ret_identity);
 void tpm_identity_free(struct tpm_identity *identity);
 DEFINE_OWN_VALUE(tpm_identity, tpm_identity_free)
+/* Its endorsement key of this name, or NULL. */
+const struct tpm_ek *tpm_identity_ek(const struct tpm_identity *identity, struct view name);
 
 /*
  * The name of the attestation key alone. It tells one TPM from another as well as all of the
@@ -108,14 +124,14 @@ static inline bool tpm_boot_equal(const struct tpm_boot *left, const struct tpm_
 }
 
 /*
- * TPM2_ActivateCredential: opens a credential that was made for the endorsement key of
+ * TPM2_ActivateCredential: opens a credential that was made for an endorsement key of
  * tpm_identity() and the name of our attestation key. `blob` is the content of a TPM2B_ID_OBJECT,
  * `encrypted_secret` that of a TPM2B_ENCRYPTED_SECRET, both without the outer length. The secret
  * comes back over a salted session and encrypted, so that the wire to the TPM does not carry it.
  * STATUS_REFUSED when the credential is not for this pair of keys, or is malformed.
  */
-WARN_UNUSED enum status tpm_activate_credential(struct tpm *tpm, struct view blob,
-                                                struct view encrypted_secret,
+WARN_UNUSED enum status tpm_activate_credential(struct tpm *tpm, const struct tpm_ek *ek,
+                                                struct view blob, struct view encrypted_secret,
                                                 struct secret *ret_secret);
 
 /*

@@ -66,7 +66,7 @@ static struct bytes manifest_make(struct coordinator *coordinator, const char *f
     struct bytes bytes;
 
     perimeter_id_print(&coordinator->perimeter->root.id, id);
-    hex_encode(bytes_view(&coordinator->identity.ek_name), ek);
+    hex_encode(bytes_view(&coordinator->identity.eks[0].name), ek);
     hex_encode(bytes_view(&coordinator->identity.ak_name), ak);
     hex_encode(node_ek_name, node);
     writer_format(&writer,
@@ -462,7 +462,7 @@ void coordinator_open(struct coordinator *coordinator, uv_loop_t *loop, const ch
     *coordinator = (struct coordinator){.loop = loop, .lease_ms = lease_ms};
     swtpm_new(folder, "tc1", "p256", &coordinator->swtpm);
     assert_ok(tpm_open(coordinator->swtpm.tcti, &coordinator->tpm));
-    assert_ok(tpm_identity(coordinator->tpm, &coordinator->identity));
+    assert_ok(tpm_identity(coordinator->tpm, NULL, &coordinator->identity));
     assert_ok(private_key_generate(KEY_ECDSA_P256, &leaf));
     perimeter_make(coordinator, folder, node_ek_name, leaf);
     const struct view chain[] = {bytes_view(&coordinator->certificate),

@@ -86,7 +86,7 @@ static int setup(void **state)
     assert_ok(host_open(&(struct host_config){.loop = &fixture->loop, .tcti = fixture->swtpm.tcti},
                         &fixture->host, (char[HOST_ERROR_SIZE]){0}));
     coordinator_open(&fixture->coordinator, &fixture->loop, fixture->folder,
-                     bytes_view(&host_identity(fixture->host)->ek_name), LEASE_MS);
+                     bytes_view(&host_identity(fixture->host)->eks[0].name), LEASE_MS);
     *state = fixture;
     return 0;
 }

@@ -28,6 +28,8 @@ tccp_migration_address: ""
 
 # Its TPM, as tpm2-tss names it.
 tccp_tcti: device:/dev/tpmrm0
+# A file on the host with certificates that its TPM lacks (docs/TPMS.md); empty: none.
+tccp_ek_certificate: ""
 
 # Addresses to listen on, host:port; empty: those of the manifest.
 tccp_listen: ""

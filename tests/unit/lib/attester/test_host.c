@@ -75,7 +75,8 @@ static int setup(void **state)
     assert_int_equal(uv_loop_init(&fixture->loop), 0);
     fixture->relay = tpm_relay_new(fixture->folder);
     host_open_at(fixture, tpm_relay_tcti(fixture->relay));
-    assert_ok(tpm_public_parse(bytes_view(&host_identity(fixture->host)->ek_public), &fixture->ek));
+    assert_ok(tpm_public_parse(bytes_view(&host_identity(fixture->host)->eks[0].public_area),
+                               &fixture->ek));
     assert_ok(tpm_public_parse(bytes_view(&host_identity(fixture->host)->ak_public), &fixture->ak));
     memset(&lines, 0, sizeof lines);
     log_set_sink(count_lines, LOG_NOTICE);

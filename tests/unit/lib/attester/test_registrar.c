@@ -66,7 +66,7 @@ static int setup(void **state)
         &(struct host_config){.loop = &fixture->loop, .tcti = tpm_relay_tcti(fixture->relay)},
         &fixture->host, error));
     coordinator_open(&fixture->coordinator, &fixture->loop, fixture->folder,
-                     bytes_view(&host_identity(fixture->host)->ek_name), LEASE_MS);
+                     bytes_view(&host_identity(fixture->host)->eks[0].name), LEASE_MS);
     *state = fixture;
     return 0;
 }

@@ -27,14 +27,16 @@ struct fixture {
     struct swtpm swtpm;
     struct tpm *tpm;
     struct tpm_identity identity;
+    const struct tpm_ek *key; /* its last one */
     struct tpm_public ek, ak;
 };
 
 static void fixture_open(struct fixture *fixture)
 {
     assert_ok(tpm_open(fixture->swtpm.tcti, &fixture->tpm));
-    assert_ok(tpm_identity(fixture->tpm, &fixture->identity));
-    assert_ok(tpm_public_parse(bytes_view(&fixture->identity.ek_public), &fixture->ek));
+    assert_ok(tpm_identity(fixture->tpm, NULL, &fixture->identity));
+    fixture->key = &fixture->identity.eks[fixture->identity.ek_count - 1];
+    assert_ok(tpm_public_parse(bytes_view(&fixture->key->public_area), &fixture->ek));
     assert_ok(tpm_public_parse(bytes_view(&fixture->identity.ak_public), &fixture->ak));
 }
 
@@ -162,9 +164,9 @@ static void a_credential_for_another_name_does_not_open(void **state)
     name.bytes[name.size - 1] ^= 1;
     assert_ok(credential_make(&fixture->ek, &name, digest_view(&credential), VIEW_OF_ARRAY(entropy),
                               &blob, &secret));
-    assert_status(
-        tpm_activate_credential(fixture->tpm, bytes_view(&blob), bytes_view(&secret), &opened),
-        STATUS_REFUSED);
+    assert_status(tpm_activate_credential(fixture->tpm, fixture->key, bytes_view(&blob),
+                                          bytes_view(&secret), &opened),
+                  STATUS_REFUSED);
     assert_ok(tpm_count_handles(fixture->tpm, &objects, &sessions));
     assert_int_equal(objects, 1);
     assert_int_equal(sessions, 0);
@@ -182,9 +184,9 @@ static void a_credential_for_another_tpm_does_not_open(void **state)
     fixture_open(&other);
     assert_ok(credential_make(&other.ek, &fixture->ak.name, digest_view(&credential),
                               VIEW_OF_ARRAY(entropy), &blob, &secret));
-    assert_status(
-        tpm_activate_credential(fixture->tpm, bytes_view(&blob), bytes_view(&secret), &opened),
-        STATUS_REFUSED);
+    assert_status(tpm_activate_credential(fixture->tpm, fixture->key, bytes_view(&blob),
+                                          bytes_view(&secret), &opened),
+                  STATUS_REFUSED);
     fixture_close(&other);
     swtpm_free(&other.swtpm);
 }
@@ -201,8 +203,8 @@ static void a_credential_opens_where_it_belongs(void **state)
 
         assert_ok(credential_make(&fixture->ek, &fixture->ak.name, digest_view(&credential),
                                   VIEW_OF_ARRAY(entropy), &blob, &secret));
-        assert_ok(
-            tpm_activate_credential(fixture->tpm, bytes_view(&blob), bytes_view(&secret), &opened));
+        assert_ok(tpm_activate_credential(fixture->tpm, fixture->key, bytes_view(&blob),
+                                          bytes_view(&secret), &opened));
         assert_true(secret_equal(secret_view(&opened), digest_view(&credential)));
     }
 }
@@ -229,12 +231,13 @@ static void the_certificate_is_for_the_key(void **state)
                                der_read(fixture->folder, "issuer.der", issuer)};
     struct refusal refusal = {0};
 
-    if (ek_certificate_check(bytes_view(&fixture->identity.ek_certificate), &fixture->ek, cas, 2,
-                             (uint64_t)time(NULL), &refusal) != STATUS_OK) {
+    if (ek_certificate_check(
+            bytes_view(&fixture->key->certificate), (struct view){0}, &fixture->ek,
+            &(struct ek_trust){.cas = cas, .ca_count = 2, .now_s = (uint64_t)time(NULL)},
+            &(uint64_t){0}, &refusal) != STATUS_OK) {
         fail_msg("%s: %s", refusal_name(refusal.code), refusal.detail);
     }
-    assert_true(
-        view_equal(tpm_name_view(&fixture->ek.name), bytes_view(&fixture->identity.ek_name)));
+    assert_true(view_equal(tpm_name_view(&fixture->ek.name), bytes_view(&fixture->key->name)));
     assert_true(
         view_equal(tpm_name_view(&fixture->ak.name), bytes_view(&fixture->identity.ak_name)));
 }

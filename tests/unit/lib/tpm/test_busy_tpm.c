@@ -121,7 +121,7 @@ static void a_failure_to_tidy_up_is_no_secret(void **state)
 
     assert_ok(tpm_open(tpm_relay_tcti(relay), &tpm));
     tpm_relay_disturb(relay, RELAY_FLUSH_CONTEXT, RELAY_ANSWERS, RELAY_LOCKOUT, 0, 1);
-    assert_ok(tpm_identity(tpm, &identity));
+    assert_ok(tpm_identity(tpm, NULL, &identity));
     assert_int_equal(strncmp(tpm_failure(tpm), "FlushContext: ", 14), 0);
 }
 

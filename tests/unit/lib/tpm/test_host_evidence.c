@@ -29,7 +29,7 @@ static int setup(void **state)
     (void)snprintf(fixture->log_path, sizeof fixture->log_path, "%s/ima", fixture->folder);
     fixture->relay = tpm_relay_new(fixture->folder);
     assert_ok(tpm_open(tpm_relay_tcti(fixture->relay), &fixture->tpm));
-    assert_ok(tpm_identity(fixture->tpm, &fixture->identity));
+    assert_ok(tpm_identity(fixture->tpm, NULL, &fixture->identity));
     ima_log_file_init(&fixture->log);
     *state = fixture;
     return 0;

@@ -69,9 +69,11 @@ static void assert_no_leak(struct tpm *tpm)
 static void assert_identities_equal(const struct tpm_identity *left,
                                     const struct tpm_identity *right)
 {
-    assert_true(view_equal(bytes_view(&left->ek_certificate), bytes_view(&right->ek_certificate)));
-    assert_true(view_equal(bytes_view(&left->ek_public), bytes_view(&right->ek_public)));
-    assert_true(view_equal(bytes_view(&left->ek_name), bytes_view(&right->ek_name)));
+    assert_true(
+        view_equal(bytes_view(&left->eks[0].certificate), bytes_view(&right->eks[0].certificate)));
+    assert_true(
+        view_equal(bytes_view(&left->eks[0].public_area), bytes_view(&right->eks[0].public_area)));
+    assert_true(view_equal(bytes_view(&left->eks[0].name), bytes_view(&right->eks[0].name)));
     assert_true(view_equal(bytes_view(&left->ak_public), bytes_view(&right->ak_public)));
     assert_true(view_equal(bytes_view(&left->ak_name), bytes_view(&right->ak_name)));
 }
@@ -106,10 +108,13 @@ static void a_malformed_credential_is_refused(void **state)
     const uint8_t junk[300] = {0, 32, 1, 2, 3};
     const struct view views[] = {{junk, 0}, {junk, 1}, {junk, 52}, VIEW_OF_ARRAY(junk)};
     struct secret secret = {0};
+    OWN(tpm_identity) struct tpm_identity identity = {0};
 
+    assert_ok(tpm_identity(fixture->tpm, NULL, &identity));
     for (size_t i = 0; i < ARRAY_SIZE(views); i++) {
         for (size_t j = 0; j < ARRAY_SIZE(views); j++) {
-            assert_status(tpm_activate_credential(fixture->tpm, views[i], views[j], &secret),
+            assert_status(tpm_activate_credential(fixture->tpm, &identity.eks[0], views[i],
+                                                  views[j], &secret),
                           STATUS_REFUSED);
         }
     }
@@ -122,19 +127,19 @@ static void the_identity_survives_a_reset(void **state)
     OWN(tpm_identity) struct tpm_identity before = {0};
     OWN(tpm_identity) struct tpm_identity after = {0};
 
-    assert_ok(tpm_identity(fixture->tpm, &before));
+    assert_ok(tpm_identity(fixture->tpm, NULL, &before));
     assert_no_leak(fixture->tpm);
     tpm_close(fixture->tpm);
     swtpm_reset(&fixture->swtpm);
     assert_ok(tpm_open(fixture->swtpm.tcti, &fixture->tpm));
-    assert_ok(tpm_identity(fixture->tpm, &after));
+    assert_ok(tpm_identity(fixture->tpm, NULL, &after));
     assert_identities_equal(&before, &after);
 
     /* nameAlg SHA-256, then the digest of the public area. */
     assert_int_equal(before.ak_name.size, 2 + SHA256_SIZE);
     struct digest digest = sha256(bytes_view(&before.ak_public));
     assert_memory_equal(before.ak_name.data + 2, digest.bytes, SHA256_SIZE);
-    assert_false(view_equal(bytes_view(&before.ak_name), bytes_view(&before.ek_name)));
+    assert_false(view_equal(bytes_view(&before.ak_name), bytes_view(&before.eks[0].name)));
 }
 
 static void the_first_known_kind_of_endorsement_key_is_taken(void **state)
@@ -146,13 +151,16 @@ static void the_first_known_kind_of_endorsement_key_is_taken(void **state)
     OWN(tpm) struct tpm *tpm = NULL;
 
     /* TPMT_PUBLIC begins with the type: TPM_ALG_ECC, TPM_ALG_RSA. */
-    assert_ok(tpm_identity(fixture->tpm, &p256));
-    assert_int_equal(p256.ek_public.data[1], 0x23);
+    assert_ok(tpm_identity(fixture->tpm, NULL, &p256));
+    assert_int_equal(p256.eks[0].public_area.data[1], 0x23);
     swtpm_new(fixture->folder, "rsa", "rsa", &other);
     assert_ok(tpm_open(other.tcti, &tpm));
-    assert_ok(tpm_identity(tpm, &rsa));
-    assert_int_equal(rsa.ek_public.data[1], 0x01);
-    assert_true(rsa.ek_certificate.size > 256);
+    assert_ok(tpm_identity(tpm, NULL, &rsa));
+    assert_int_equal(rsa.ek_count, 2);
+    assert_string_equal(rsa.eks[0].kind, "P-384");
+    assert_int_equal(rsa.eks[0].public_area.data[1], 0x23);
+    assert_int_equal(rsa.eks[1].public_area.data[1], 0x01);
+    assert_true(rsa.eks[0].certificate.size > 256);
     assert_no_leak(tpm);
     swtpm_free(&other);
 }
