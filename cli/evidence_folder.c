@@ -25,6 +25,7 @@ void evidence_folder_free(struct evidence_folder *folder)
     bytes_free(&folder->pcr_values);
     bytes_free(&folder->ek_public);
     bytes_free(&folder->ek_certificate);
+    bytes_free(&folder->ek_issuers);
 }
 
 /* `other`: a second name, or NULL. */
@@ -44,6 +45,7 @@ static const struct part parts[] = {
     {"quote/pcrs_quoted.bin", NULL, PART_SIZE_MAX, false, PART(pcr_values)},
     {"quote/ek.tpmt", "quote/ek_rsa.tpmt", PART_SIZE_MAX, true, PART(ek_public)},
     {"quote/ek.crt", "quote/ek_rsa.crt", PART_SIZE_MAX, true, PART(ek_certificate)},
+    {"quote/ek_issuers.crt", NULL, PART_SIZE_MAX, true, PART(ek_issuers)},
     {"eventlog.bin", NULL, EVENT_LOG_SIZE_MAX, true, PART(event_log)},
     {"ima.bin", NULL, IMA_LOG_SIZE_MAX, true, PART(ima_log)},
 };
@@ -123,6 +125,7 @@ enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
         struct bytes *to;
     } copies[] = {
         {evidence->ek_certificate, &folder.ek_certificate},
+        {evidence->ek_issuers, &folder.ek_issuers},
         {evidence->ek_public, &folder.ek_public},
         {evidence->ak_public, &folder.ak_public},
         {evidence->quote, &folder.quote},
@@ -196,6 +199,7 @@ struct evidence_view evidence_folder_view(const struct evidence_folder *folder)
 {
     return (struct evidence_view){
         .ek_certificate = bytes_view(&folder->ek_certificate),
+        .ek_issuers = bytes_view(&folder->ek_issuers),
         .ek_public = bytes_view(&folder->ek_public),
         .ak_public = bytes_view(&folder->ak_public),
         .quote = bytes_view(&folder->quote),
@@ -204,6 +208,38 @@ struct evidence_view evidence_folder_view(const struct evidence_folder *folder)
         .ima_log = bytes_view(&folder->ima_log),
         .pcr_values = bytes_view(&folder->pcr_values),
     };
+}
+
+enum exit_code evidence_folder_sort_certificates(const struct cli *cli,
+                                                 struct evidence_folder *folder,
+                                                 struct certificate_list *known)
+{
+    OWN(certificate_list) struct certificate_list own = {0};
+    struct view certificate;
+    enum status status = folder->ek_issuers.size
+                             ? certificate_list_parse(known, bytes_view(&folder->ek_issuers))
+                             : STATUS_OK;
+
+    if (status != STATUS_OK) {
+        return report(cli, EXIT_FAILED, "", "quote/ek_issuers.crt %s",
+                      certificate_list_error(status));
+    }
+    /* What is no certificate, or another key's, is for the appraisal to refuse. */
+    if (certificate_list_parse(&own, bytes_view(&folder->ek_certificate)) != STATUS_OK) {
+        return EXIT_DONE;
+    }
+    certificate = ek_certificate_find(&own, bytes_view(&folder->ek_public));
+    certificate = certificate.size ? certificate : own.items[0];
+    status = certificate_list_parse(known, bytes_view(&folder->ek_certificate));
+    bytes_free(&folder->ek_certificate);
+    bytes_free(&folder->ek_issuers);
+    if (status == STATUS_OK) {
+        status = bytes_copy(certificate, &folder->ek_certificate);
+    }
+    if (status == STATUS_OK) {
+        status = ek_issuers_select(certificate, known, &folder->ek_issuers);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "read the certificates", status);
 }
 
 static enum status demand_check(const struct evidence_folder *folder,
@@ -229,31 +265,33 @@ static enum status demand_check(const struct evidence_folder *folder,
 }
 
 enum status evidence_folder_appraise(const struct evidence_folder *folder,
-                                     const struct reference_set *set, const struct view *cas,
-                                     size_t ca_count, struct refusal *ret_refusal)
+                                     const struct reference_set *set, const struct ek_trust *trust,
+                                     struct appraisal *ret_appraisal, struct refusal *ret_refusal)
 {
     static const struct pcr_policy nothing_more;
     const struct references references = {.enforced = {1, {set}}};
     struct evidence_view evidence = evidence_folder_view(folder);
     struct evidence_demand demand = appraisal_demand(&nothing_more, &references);
+    const struct ek_trust ek = trust ? *trust : (struct ek_trust){.now_s = now_s()};
     struct appraisal appraisal;
     struct tpm_public ak;
 
     if (tpm_public_parse(evidence.ak_public, &ak) != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_AK_ATTRIBUTES, "quote/ak.tpmt is no TPMT_PUBLIC");
     }
-    TRY(demand_check(folder, &demand, ca_count > 0, ret_refusal));
+    TRY(demand_check(folder, &demand, ek.ca_count > 0, ret_refusal));
     return appraisal_run(&evidence,
                          &(struct appraisal_inputs){
                              .policy = &nothing_more,
                              .references = references,
                              .more_pcrs = folder->pcr_mask & ~demand.pcr_mask,
                              .qualifying = bytes_view(&folder->qualifying),
-                             .ak_trust = ca_count ? AK_TRUST_BY_EK : AK_TRUST_BY_NAME,
-                             .cas = cas,
-                             .ca_count = ca_count,
+                             .ak_trust = ek.ca_count ? AK_TRUST_BY_EK : AK_TRUST_BY_NAME,
+                             .cas = ek.cas,
+                             .ca_count = ek.ca_count,
+                             .accepts_expired_ek = ek.accepts_expired,
                              .expected_ak = &ak.name,
-                             .now_s = now_s(),
+                             .now_s = ek.now_s,
                          },
-                         &appraisal, ret_refusal);
+                         ret_appraisal ? ret_appraisal : &appraisal, ret_refusal);
 }

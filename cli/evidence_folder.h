@@ -10,6 +10,9 @@
  *     quote/pcrs_quoted.bin    32 bytes for each PCR that was quoted, ascending
  *     quote/ek.tpmt, ek.crt    the endorsement key and its certificate; may be missing (the names
  *                              ek_rsa.tpmt, ek_rsa.crt are read as well)
+ *     quote/ek_issuers.crt     CAs above that certificate, trusted with nothing; may be missing
+ *
+ * Certificates are in any form of lib/attest/certificate_list.h, and the CAs may stand in ek.crt.
  */
 #ifndef TCCP_CLI_EVIDENCE_FOLDER_H
 #define TCCP_CLI_EVIDENCE_FOLDER_H
@@ -17,10 +20,11 @@
 #include "cli/cli.h"
 
 #include "lib/attest/appraisal.h"
+#include "lib/attest/ek_certificate.h"
 
 struct evidence_folder {
     struct bytes event_log, ima_log, quote, signature, ak_public, qualifying, pcr_values, ek_public,
-        ek_certificate;
+        ek_certificate, ek_issuers;
     uint32_t pcr_mask; /* that the quote says it covers; nothing is believed of it */
     uint64_t firmware;
 };
@@ -44,11 +48,18 @@ enum exit_code evidence_folder_store(const struct cli *cli, const char *path,
 
 struct evidence_view evidence_folder_view(const struct evidence_folder *folder);
 
-/* By a set alone, as the coordinator would appraise it; whose TPM it is only with CAs of
- * manufacturers (DER). As appraisal_run(); and STATUS_NOT_FOUND, which is no verdict: the evidence
- * does not show what is judged, as the detail says, because its host was not asked for it. */
+/* Brings certificate and CAs into the form in which a host sends them. `known`: more CAs that are
+ * not trusted; the folder's are added to them. */
+enum exit_code evidence_folder_sort_certificates(const struct cli *cli,
+                                                 struct evidence_folder *folder,
+                                                 struct certificate_list *known);
+
+/* By a set alone, as the coordinator would appraise it; whose TPM it is only where `trust` has CAs.
+ * As appraisal_run(); and STATUS_NOT_FOUND, which is no verdict: the evidence does not show what is
+ * judged, as the detail says, because its host was not asked for it. `trust` and ret_appraisal may
+ * be NULL. */
 enum status evidence_folder_appraise(const struct evidence_folder *folder,
-                                     const struct reference_set *set, const struct view *cas,
-                                     size_t ca_count, struct refusal *ret_refusal);
+                                     const struct reference_set *set, const struct ek_trust *trust,
+                                     struct appraisal *ret_appraisal, struct refusal *ret_refusal);
 
 #endif

@@ -29,6 +29,7 @@ static const struct column columns[] = {
     {"STATE", "state", true},
     {"SINCE", "registered_at", true},
     {"EK", "ek_name", true},
+    {"EK ENDS", "ek_not_after", true},
     {"ATTRIBUTES", "attributes", true},
     {NULL, NULL, false},
 };
@@ -57,6 +58,7 @@ static const struct column detail_columns[] = {
     {"LAST REFUSAL", "last_refusal", false},
     {"STAGED SETS", "staged", false},
     {"EK", "ek_name", false},
+    {"EK ENDS", "ek_not_after", false},
     {"POLICY DIGEST", "policy_digest", true},
     {"APPRAISED POLICY", "appraised_policy", true},
     {"ATTRIBUTES", "attributes", false},
@@ -116,6 +118,8 @@ static struct value *node_value(const Tccp__NodeStatus *node)
     value_set_number(object, "renewal", node->renewal);
     value_set_time(object, "registered_at", node->registered_at_s);
     value_set_hex(object, "ek_name", protobuf_view(node->ek_name));
+    value_set_time(object, "ek_not_after", node->ek_not_after_s);
+    value_set_bool(object, "ek_needs_decision", node->ek_needs_decision);
     set_resources(object, node);
     for (size_t i = 0; i < node->n_attributes; i++) {
         value_set_string(attributes, node->attributes[i]->key, node->attributes[i]->value);

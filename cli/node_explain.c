@@ -3,6 +3,8 @@
 #include "cli/node.h"
 #include "cli/output.h"
 
+#include "lib/attest/ek_certificate.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -110,7 +112,11 @@ static void next_fill(struct node_explanation *explanation, enum refusal_code co
     char *next = explanation->next;
     const size_t size = sizeof explanation->next;
 
-    if (explanation->is_good) {
+    if (explanation->is_good ? node->ek_needs_decision : code == REFUSAL_CERTIFICATE_EXPIRED) {
+        (void)snprintf(next, size, "%s\n%s", EK_EXPIRED_REMEDY,
+                       "or, where its manufacturer has a newer certificate: name that by "
+                       "`ek-certificate` in nodeagent.conf");
+    } else if (explanation->is_good) {
         (void)snprintf(next, size, "%s",
                        explanation->reason
                            ? "nothing: it has a lease; the refusal is of another attempt"
@@ -225,6 +231,8 @@ static const struct column columns[] = {
     {"ATTEMPTS", "attempts", false},
     {"FROM", "address", false},
     {"CAUTION", "caution", false},
+    {"EK ENDS", "ek_not_after", false},
+    {"ATTENTION", "attention", false},
     {"NEXT", "next", false},
     {NULL, NULL, false},
 };
@@ -268,6 +276,11 @@ static struct value *explanation_value(struct node_explanation *explanation,
     }
     value_set_string(object, "address", explanation->address);
     value_set_string(object, "caution", explanation->is_unproven ? unproven : NULL);
+    value_set_time(object, "ek_not_after", node->ek_not_after_s);
+    value_set_string(object, "attention",
+                     node->ek_needs_decision
+                         ? "from the end of its EK certificate on it cannot register again"
+                         : NULL);
     value_set(object, "next", lines_value(explanation->next));
     return object;
 }

@@ -1,4 +1,5 @@
 /* `policy try`: evidence that was kept, appraised offline. */
+#include "cli/certificate_files.h"
 #include "cli/commands.h"
 #include "cli/evidence_folder.h"
 #include "cli/files.h"
@@ -6,14 +7,11 @@
 #include "cli/policy_file.h"
 
 #include "lib/attest/objections.h"
+#include "lib/base/time_text.h"
 #include "lib/policy/policy_remedy.h"
 
 #include <stdio.h>
 #include <string.h>
-
-/* What a certificate in DER form begins with. */
-enum { DER_SEQUENCE = 0x30 };
-enum { CA_COUNT_MAX = 16, CA_SIZE_MAX = 8192 };
 
 /* Of what a boot shows. */
 static const struct column columns[] = {
@@ -82,34 +80,37 @@ static void add_all_reasons(const struct cli *cli, struct value *reasons,
     }
 }
 
-/* Another form would look like a CA that did not issue the certificate, and so like a verdict. */
-static enum exit_code ca_load(const struct cli *cli, const char *path, struct bytes *ret_ca)
+/* Whose TPM it has to be, and when; `cas` holds what *ret_trust points to. */
+static enum exit_code trust_load(const struct cli *cli, struct evidence_folder *folder,
+                                 struct certificate_list *cas, struct ek_trust *ret_trust)
 {
-    enum exit_code exit_code = file_load(cli, path, CA_SIZE_MAX, ret_ca);
+    OWN(certificate_list) struct certificate_list untrusted = {0};
+    const char *at = option_value_at(cli, "at", 0);
+    enum exit_code exit_code = certificate_files_load(cli, "ca", EK_CA_COUNT_MAX, cas);
 
-    return exit_code != EXIT_DONE || (ret_ca->size > 0 && ret_ca->data[0] == DER_SEQUENCE)
-               ? exit_code
-               : report(cli, EXIT_FAILED, "`openssl x509 -in FILE -outform DER` makes one of PEM",
-                        "%s is no certificate in DER form", path);
-}
-
-static enum exit_code cas_load(const struct cli *cli, struct bytes *cas, size_t *ret_count)
-{
-    enum exit_code exit_code = EXIT_DONE;
-    size_t count = 0;
-
-    for (; exit_code == EXIT_DONE && option_value_at(cli, "ca", count); count++) {
-        if (count == CA_COUNT_MAX) {
-            return report_usage(cli, "more than %d of --ca", CA_COUNT_MAX);
-        }
-        exit_code = ca_load(cli, option_value_at(cli, "ca", count), &cas[count]);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
     }
-    *ret_count = count;
-    return exit_code;
+    *ret_trust = (struct ek_trust){.cas = cas->items,
+                                   .ca_count = cas->count,
+                                   .now_s = now_s(),
+                                   .accepts_expired = option_is_set(cli, "accept-expired-ek")};
+    if (cas->count == 0) {
+        return at || ret_trust->accepts_expired || option_is_set(cli, "intermediate")
+                   ? report_usage(cli, "--intermediate, --at and --accept-expired-ek need --ca")
+                   : EXIT_DONE;
+    }
+    if (at && time_parse(view_string(at), &ret_trust->now_s) != STATUS_OK) {
+        return report_usage(cli, "--at: %s is no time like 2030-01-31 or 2030-01-31T12:00:00Z", at);
+    }
+    exit_code = certificate_files_load(cli, "intermediate", CERTIFICATE_LIST_COUNT_MAX, &untrusted);
+    return exit_code == EXIT_DONE ? evidence_folder_sort_certificates(cli, folder, &untrusted)
+                                  : exit_code;
 }
 
 static enum exit_code answer(const struct cli *cli, const struct reference_set *set,
-                             const struct refusal *first, struct value *reasons)
+                             const struct refusal *first, struct value *reasons,
+                             uint64_t ek_not_after_s)
 {
     OWN(value) struct value *object = value_object();
     bool accepted = value_count(reasons) == 0;
@@ -119,6 +120,7 @@ static enum exit_code answer(const struct cli *cli, const struct reference_set *
         value_set_string(object, "verdict", accepted ? "accepted" : "refused");
         value_set_string(object, "policy", set->name);
         value_set_hex(object, "digest", digest_view(&set->digest));
+        value_set_time(object, "ek_not_after", ek_not_after_s);
         value_set(object, "reasons", reasons);
         exit_code = output_object(cli, object, columns);
     } else if (accepted) {
@@ -138,9 +140,9 @@ enum exit_code policy_try_run(struct cli *cli)
     OWN(reference_set) struct reference_set *set = NULL;
     OWN(evidence_folder) struct evidence_folder folder = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
-    struct bytes cas[CA_COUNT_MAX] = {{0}};
-    struct view ca_views[CA_COUNT_MAX];
-    size_t ca_count = 0;
+    OWN(certificate_list) struct certificate_list cas = {0};
+    struct appraisal appraisal = {0};
+    struct ek_trust trust = {0};
     struct value *reasons;
     enum exit_code exit_code = reference_file_open(cli, argument_at(cli, 0), &set, NULL);
     enum status status;
@@ -149,33 +151,30 @@ enum exit_code policy_try_run(struct cli *cli)
         exit_code = evidence_folder_load(cli, argument_at(cli, 1), &folder);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = cas_load(cli, cas, &ca_count);
-    }
-    for (size_t i = 0; i < ca_count; i++) {
-        ca_views[i] = bytes_view(&cas[i]);
-    }
-    status = exit_code == EXIT_DONE
-                 ? evidence_folder_appraise(&folder, set, ca_views, ca_count, &refusal)
-                 : STATUS_OK;
-    for (size_t i = 0; i < CA_COUNT_MAX; i++) {
-        bytes_free(&cas[i]);
+        exit_code = trust_load(cli, &folder, &cas, &trust);
     }
     if (exit_code != EXIT_DONE) {
         /* Whatever could not be read, and why: there is no verdict. */
         return exit_code == EXIT_USAGE ? exit_code : EXIT_FAILED;
     }
+    status = evidence_folder_appraise(&folder, set, &trust, &appraisal, &refusal);
     if (status == STATUS_NOT_FOUND) {
         return report(cli, EXIT_FAILED, "", "%s", refusal.detail);
     }
     if (status != STATUS_OK && status != STATUS_REFUSED) {
         return report_status(cli, "appraise the evidence", status);
     }
-    if (ca_count == 0) {
+    if (cas.count == 0) {
         note(cli, "without --ca nothing is said of whose TPM it is");
+    } else if (!trust.accepts_expired && ek_ends_soon(appraisal.ek_not_after_s, trust.now_s)) {
+        char end[TIME_TEXT_SIZE];
+
+        time_print(appraisal.ek_not_after_s, end);
+        note(cli, "its EK certificate ends at %s; " EK_EXPIRED_REMEDY, end);
     }
     reasons = value_list();
     if (status == STATUS_REFUSED) {
         add_all_reasons(cli, reasons, set, &folder, &refusal);
     }
-    return answer(cli, set, &refusal, reasons);
+    return answer(cli, set, &refusal, reasons, appraisal.ek_not_after_s);
 }

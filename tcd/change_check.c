@@ -1,5 +1,7 @@
 #include "tcd/change_check.h"
 
+#include "tcd/ek_ends.h"
+
 #include <string.h>
 
 /* --- epoch and seed --- */
@@ -133,6 +135,30 @@ enum status change_check_removal(const struct tcd *tcd, const char *name,
     return refuse(ret_refusal, REFUSAL_NO_OPERATOR, "%s is the last one", removed->name.text);
 }
 
+/* --- what older members cannot read --- */
+
+static enum status check_level(const struct registry *registry, const struct manifest *manifest,
+                               struct refusal *ret_refusal)
+{
+    bool is_used = false;
+
+    for (size_t i = 0; i < manifest->member_count; i++) {
+        is_used |= manifest->members[i].accept_expired_ek;
+    }
+    for (size_t i = 0; i < manifest->node_count; i++) {
+        is_used |= manifest->nodes[i].accept_expired_ek;
+    }
+    /* The one in force, with which the coordinator was founded, all members have read. */
+    if (!is_used || registry_level(registry) >= EK_ENDS_LEVEL ||
+        manifest->version == registry_perimeter(registry)->manifest_version) {
+        return STATUS_OK;
+    }
+    return refuse(ret_refusal, REFUSAL_VERSION,
+                  "`accept_expired_ek` needs command level %d, the coordinator is at %u: upgrade "
+                  "all members first; `tccpctl cluster members` shows who holds it back",
+                  EK_ENDS_LEVEL, registry_level(registry));
+}
+
 /* --- all of it --- */
 
 enum status change_check(const struct tcd *tcd, const struct bundle *after, bool is_endorsement,
@@ -145,6 +171,7 @@ enum status change_check(const struct tcd *tcd, const struct bundle *after, bool
     if (is_endorsement) {
         TRY(check_endorsement(tcd, after, ret_refusal));
     }
+    TRY(check_level(registry, manifest, ret_refusal));
     TRY(check_members(registry, manifest, ret_refusal));
     TRY(check_operators(registry, manifest, ret_refusal));
     /* Whatever runs without locked memory halts where the perimeter is not for development. */

@@ -5,6 +5,7 @@
 #include "lib/protocol/node_message.h"
 #include "lib/protocol/sealing.h"
 #include "tcd/boot_record.h"
+#include "tcd/ek_ends.h"
 #include "tcd/node_session.h"
 #include "tcd/proposals.h"
 #include "tcd/staged_verdicts.h"
@@ -319,6 +320,9 @@ static struct command node_registered(const struct node_session *session)
     command.node_registered.firmware_version = boot->firmware;
     command.node_registered.progress = progress_of_boot(boot);
     command.node_registered.evidence = session->task->evidence_digest;
+    if (registry_level(tcd_registry(session->server->tcd)) >= EK_ENDS_LEVEL) {
+        command.node_registered.ek_not_after_s = facts->ek_not_after_s;
+    }
     return command;
 }
 

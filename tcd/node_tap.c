@@ -85,7 +85,7 @@ void node_tap_renewal(struct node_session *session, const struct digest *qualify
     if (message->evidence) {
         evidence = evidence_view_of_message(message->evidence);
         /* A renewal brings no EK, and nobody would have looked at it. */
-        evidence.ek_certificate = evidence.ek_public = (struct view){0};
+        evidence.ek_certificate = evidence.ek_issuers = evidence.ek_public = (struct view){0};
         show(session, &evidence, qualifying);
     }
     tccp__renew_evidence__free_unpacked(message, NULL);

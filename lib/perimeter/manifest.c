@@ -88,6 +88,14 @@ const struct manifest_node *manifest_node_by_ek(const struct manifest *manifest,
     return entry ? entry->node : NULL;
 }
 
+bool manifest_accepts_expired_ek(const struct manifest *manifest, struct view ek_name)
+{
+    const struct tpm_entry *entry = tpm_entry_find(manifest, ek_name);
+
+    return entry &&
+           (entry->member ? entry->member->accept_expired_ek : entry->node->accept_expired_ek);
+}
+
 const struct manifest_member *manifest_member_by_ak(const struct manifest *manifest,
                                                     struct view ak_name)
 {

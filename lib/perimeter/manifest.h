@@ -45,6 +45,7 @@ struct manifest_member {
     struct tpm_name ek_name, ak_name;
     const char *address, *raft_address; /* host:port; an IPv6 host in brackets */
     struct tpm_name replaces;           /* the AK of this name before; size 0: none */
+    bool accept_expired_ek;
 };
 
 /* A reference set, named by its content. */
@@ -66,6 +67,7 @@ struct manifest_node {
     const char *name;
     struct tpm_name ek_name;
     struct tpm_name replaces; /* the EK of this name before; size 0: none */
+    bool accept_expired_ek;
     const struct manifest_policy *policy;
     size_t attribute_count;
     const struct manifest_attribute *attributes; /* sorted by key, keys unique */
@@ -181,6 +183,9 @@ const struct manifest_operator *manifest_operator_by_key(const struct manifest *
                                                          const struct digest *key_id);
 const struct manifest_policy *manifest_policy_by_name(const struct manifest *manifest,
                                                       const char *name);
+/* Whether the key holders let the member or node of this EK in after its certificate, or a CA above
+ * it, has ended. */
+bool manifest_accepts_expired_ek(const struct manifest *manifest, struct view ek_name);
 /* The policy's entry for this set. */
 const struct manifest_reference *manifest_policy_reference(const struct manifest_policy *policy,
                                                            const struct digest *digest);

@@ -138,6 +138,10 @@ KEY(member_raft_address_key)
     return string_set(&member_now(parser)->raft_address, value->text);
 }
 
+KEY(member_expired_ek_key)
+{
+    return bool_set(parser, value, &member_now(parser)->accept_expired_ek);
+}
 KEY(member_replaces_key)
 {
     return tpm_name_set(parser, value, &member_now(parser)->replaces);
@@ -146,6 +150,10 @@ KEY(member_replaces_key)
 KEY(node_ek_key)
 {
     return tpm_name_set(parser, value, &node_now(parser)->ek_name);
+}
+KEY(node_expired_ek_key)
+{
+    return bool_set(parser, value, &node_now(parser)->accept_expired_ek);
 }
 KEY(node_replaces_key)
 {
@@ -297,8 +305,10 @@ static const struct {
     {SECTION_MEMBER, "address", REQUIRED, member_address_key},
     {SECTION_MEMBER, "raft_address", REQUIRED, member_raft_address_key},
     {SECTION_MEMBER, "replaces", 0, member_replaces_key},
+    {SECTION_MEMBER, "accept_expired_ek", 0, member_expired_ek_key},
     {SECTION_NODE, "ek", REQUIRED, node_ek_key},
     {SECTION_NODE, "replaces", 0, node_replaces_key},
+    {SECTION_NODE, "accept_expired_ek", 0, node_expired_ek_key},
     {SECTION_NODE, "policy", REQUIRED, node_policy_key},
     {SECTION_NODE, "attribute", REPEATED | NAMED, node_attribute_key},
     {SECTION_OPERATOR, "role", REQUIRED, operator_role_key},

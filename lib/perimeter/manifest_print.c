@@ -75,6 +75,9 @@ void member_print(struct writer *writer, const struct manifest_member *member)
     if (member->replaces.size > 0) {
         name_print(writer, "replaces", &member->replaces);
     }
+    if (member->accept_expired_ek) {
+        bool_print(writer, "accept_expired_ek", true);
+    }
     string_print(writer, "address", member->address);
     string_print(writer, "raft_address", member->raft_address);
     writer_format(writer, "}\n");
@@ -86,6 +89,9 @@ void node_print(struct writer *writer, const struct manifest_node *node)
     name_print(writer, "ek", &node->ek_name);
     if (node->replaces.size > 0) {
         name_print(writer, "replaces", &node->replaces);
+    }
+    if (node->accept_expired_ek) {
+        bool_print(writer, "accept_expired_ek", true);
     }
     string_print(writer, "policy", node->policy->name);
     for (size_t i = 0; i < node->attribute_count; i++) {

@@ -1,5 +1,6 @@
 #include "lib/protocol/problems.h"
 
+#include "lib/attest/ek_certificate.h"
 #include "lib/base/time_text.h"
 
 #include <stdarg.h>
@@ -25,6 +26,12 @@ static void tell(const struct finder *finder, const char *code, const char *subj
     va_end(arguments);
     (void)snprintf(problem.next, sizeof problem.next, "%s", next);
     finder->found(finder->argument, &problem);
+}
+
+/* Of a time that a member said. */
+static void time_said_print(uint64_t time_s, char ret_text[TIME_TEXT_SIZE])
+{
+    time_print(time_s <= TIME_TEXT_MAX_S ? time_s : 0, ret_text);
 }
 
 /* --- members --- */
@@ -68,7 +75,7 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
 {
     uint64_t ahead_s = (uint64_t)member->clock_ahead_s;
     uint64_t off_s = member->clock_ahead_s < 0 ? 0 - ahead_s : ahead_s;
-    char duration[32];
+    char duration[32], end[TIME_TEXT_SIZE];
 
     if (member->disk_low) {
         tell(finder, "disk-low", member->name,
@@ -86,6 +93,12 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
         tell(finder, "tpm-unavailable", member->name, "there `journalctl -u tcd` says why",
              "the TPM of member %s does not work: it registers nobody", member->name);
     }
+    if (member->ek_needs_decision) {
+        time_said_print(member->ek_not_after_s, end);
+        tell(finder, "member-ek-ends", member->name, EK_EXPIRED_REMEDY,
+             "the EK certificate of member %s %s at %s: from then on it cannot join again",
+             member->name, member->ek_not_after_s <= finder->status->now_s ? "ended" : "ends", end);
+    }
 }
 
 static void look_at_members(const struct finder *finder, const Tccp__MembersReply *members)
@@ -97,8 +110,7 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
         const Tccp__MemberStatus *member = members->members[i];
 
         if (strcmp(member->contact, "silent") == 0) {
-            time_print(member->silent_since_s <= TIME_TEXT_MAX_S ? member->silent_since_s : 0,
-                       since);
+            time_said_print(member->silent_since_s, since);
             tell(finder, "member-silent", member->name,
                  "there `systemctl status tcd`; where its disk is lost it joins again by itself",
                  "member %s has not answered since %s", member->name, since);
@@ -169,6 +181,17 @@ static void look_at_guests(const struct finder *finder)
         tell(finder, "nodes-revoked", "",
              "take them out of the manifest, or `tccpctl node replace NAME`",
              "the manifest names nodes that were revoked (%u)", status->nodes_revoked);
+    }
+    if (status->nodes_ek_ending) {
+        char end[TIME_TEXT_SIZE];
+
+        time_said_print(status->nodes_ek_first_end_s, end);
+        tell(finder, "nodes-ek-end", "",
+             "`tccpctl node list -o wide` has the dates; " EK_EXPIRED_REMEDY,
+             "EK certificates of nodes end (%u), the first %sat %s: from then on they cannot "
+             "register again",
+             status->nodes_ek_ending, status->nodes_ek_first_end_s <= status->now_s ? "did " : "",
+             end);
     }
     if (status->vms_lost) {
         tell(finder, "vms-lost", "",

@@ -54,7 +54,7 @@ struct attester_config {
     struct perimeter_memory memory; /* highest epoch and manifest version seen before */
     struct channel channel;
     struct view tc_sign; /* key under which the TLS layer trusted the member's certificate */
-    struct view ek_certificate, ek_public, ak_public;
+    struct view ek_certificate, ek_issuers, ek_public, ak_public;
     struct view bundle;     /* PerimeterBundle that the host was shown before; empty: none */
     uint32_t command_level; /* members only: that it knows */
     const struct private_key *tk_sign;
@@ -158,6 +158,7 @@ struct registration_facts {
     enum attester_role role;
     const char *name; /* of the node or member in the manifest */
     struct tpm_name ek_name, ak_name;
+    uint64_t ek_not_after_s;          /* ek_certificate_check() */
     struct view ak_public;            /* TPMT_PUBLIC, for the renewals' quotes */
     struct key_pair_view trusted_key; /* TK */
     uint8_t nonce[NONCE_SIZE];        /* n_TC */

@@ -113,6 +113,7 @@ enum status attester_begin(struct attester *attester, struct bytes *ret_hello)
                                                  : TCCP__ATTESTER_ROLE__ATTESTER_NODE;
     hello.nonce = protobuf_data(VIEW_OF_ARRAY(config->nonce));
     hello.ek_certificate = protobuf_data(config->ek_certificate);
+    hello.ek_issuers = protobuf_data(config->ek_issuers);
     hello.ek_public = protobuf_data(config->ek_public);
     hello.ak_public = protobuf_data(config->ak_public);
     hello.tk_sign = protobuf_data(private_key_spki(attester->config.tk_sign));
@@ -266,7 +267,7 @@ enum status attester_evidence(struct attester *attester, const struct attester_r
 
     TRY(step_begin(attester, ATTESTER_CHALLENGED, NULL));
     /* The keys are the Hello's. */
-    view.ek_certificate = view.ek_public = view.ak_public = (struct view){0};
+    view.ek_certificate = view.ek_issuers = view.ek_public = view.ak_public = (struct view){0};
     evidence = evidence_view_to_message(&view);
     digest = evidence_digest(&attester->scope, &view);
     mac = activation_mac(&attester->scope, result->activated, &attester->transcript, &digest);

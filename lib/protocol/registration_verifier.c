@@ -31,6 +31,7 @@ struct verifier {
     Tccp__RegisterHello *hello; /* parsed from hello_bytes */
     enum attester_role role;
     struct tpm_public ek, ak;
+    uint64_t ek_not_after_s;
     struct public_key *tk_sign;
     const struct manifest_policy *policy;
     struct references references;
@@ -165,17 +166,21 @@ enum status registration_policy(const struct manifest *manifest, enum attester_r
                   role == ATTESTER_MEMBER ? "member" : "node", text);
 }
 
-static enum status check_ek(const struct verifier *verifier, struct refusal *ret_refusal)
+static enum status check_ek(struct verifier *verifier, struct refusal *ret_refusal)
 {
     const struct verifier_config *config = &verifier->config;
     const struct manifest *manifest = config->bundle->manifest;
-    struct view certificate = protobuf_view(verifier->hello->ek_certificate);
+    const struct ek_trust trust = {
+        .cas = manifest->cas,
+        .ca_count = manifest->ca_count,
+        .authorities = config->authorities,
+        .now_s = config->now_s,
+        .accepts_expired = manifest_accepts_expired_ek(manifest, tpm_name_view(&verifier->ek.name)),
+    };
 
-    return config->authorities
-               ? ek_certificate_check_by(certificate, &verifier->ek, config->authorities,
-                                         config->now_s, ret_refusal)
-               : ek_certificate_check(certificate, &verifier->ek, manifest->cas, manifest->ca_count,
-                                      config->now_s, ret_refusal);
+    return ek_certificate_check(protobuf_view(verifier->hello->ek_certificate),
+                                protobuf_view(verifier->hello->ek_issuers), &verifier->ek, &trust,
+                                &verifier->ek_not_after_s, ret_refusal);
 }
 
 /* Appraisal checks 2 and 3, and the manifest: may this TPM come in at all? */
@@ -308,6 +313,7 @@ enum status verifier_shown(const struct verifier *verifier, struct evidence_view
     }
     *ret_evidence = evidence_view_of_message(verifier->evidence->evidence);
     ret_evidence->ek_certificate = protobuf_view(verifier->hello->ek_certificate);
+    ret_evidence->ek_issuers = protobuf_view(verifier->hello->ek_issuers);
     ret_evidence->ek_public = protobuf_view(verifier->hello->ek_public);
     ret_evidence->ak_public = protobuf_view(verifier->hello->ak_public);
     *ret_qualifying = qualifying_of(verifier);
@@ -362,6 +368,7 @@ enum status verifier_evidence(struct verifier *verifier, struct view message,
         .name = verifier->name,
         .ek_name = verifier->ek.name,
         .ak_name = verifier->ak.name,
+        .ek_not_after_s = verifier->ek_not_after_s,
         .ak_public = protobuf_view(verifier->hello->ak_public),
         .trusted_key = trusted_key(verifier),
         .policy = verifier->policy,
@@ -378,7 +385,8 @@ enum status verifier_evidence(struct verifier *verifier, struct view message,
         return refuse(ret_refusal, REFUSAL_MALFORMED, "RegisterEvidence");
     }
     evidence = evidence_view_of_message(verifier->evidence->evidence);
-    if (evidence.ek_certificate.size || evidence.ek_public.size || evidence.ak_public.size) {
+    if (evidence.ek_certificate.size || evidence.ek_issuers.size || evidence.ek_public.size ||
+        evidence.ak_public.size) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
                       "RegisterEvidence with keys: they are the Hello's");
     }

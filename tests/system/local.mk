@@ -8,6 +8,9 @@ TESTS += %D%/quarantine.bats %D%/node_verdicts.bats
 EXTRA_DIST += %D%/quarantine.bats %D%/node_verdicts.bats
 TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats %D%/member_tpm.bats
 EXTRA_DIST += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats %D%/member_tpm.bats
+# TPMs as manufacturers ship them.
+TESTS += %D%/endorsement_keys.bats
+EXTRA_DIST += %D%/endorsement_keys.bats
 TESTS += %D%/loud_nodes.bats
 EXTRA_DIST += %D%/loud_nodes.bats
 # tccpctl without a coordinator.

@@ -118,6 +118,21 @@ static void an_endorsement_that_does_not_hold_now_brings_nothing(void **state)
     assert_int_equal(check(false), REFUSAL_NONE);
 }
 
+static void a_word_that_older_members_cannot_read_waits_for_the_level(void **state)
+{
+    struct manifest_node node = {.accept_expired_ek = true};
+
+    (void)state;
+    world.members[1].accept_expired_ek = true;
+    assert_int_equal(check(false), REFUSAL_VERSION);
+    world.members[1].accept_expired_ek = false;
+    world.manifest.nodes = &node;
+    world.manifest.node_count = 1;
+    assert_int_equal(check(false), REFUSAL_VERSION);
+    fixture_raise_level(world.fixture.registry);
+    assert_int_equal(check(false), REFUSAL_NONE);
+}
+
 static void members_go_one_by_one(void **state)
 {
     (void)state;
@@ -210,6 +225,7 @@ int main(void)
         TEST(an_endorsement_of_another_seed_would_end_it),
         TEST(an_endorsement_that_does_not_hold_now_brings_nothing),
         TEST(members_go_one_by_one),
+        TEST(a_word_that_older_members_cannot_read_waits_for_the_level),
         TEST(somebody_has_to_be_left_who_applies_the_next_manifest),
         TEST(the_last_operator_is_not_removed),
         TEST(members_without_locked_memory_would_halt),
