@@ -167,7 +167,10 @@ OPTIONS(policy_enable_options) = {
     OPTIONS_END,
 };
 OPTIONS(policy_try_options) = {
-    {"ca", 0, "FILE", "a CA of the TPM's manufacturer, DER; may be repeated"},
+    {"ca", 0, "FILE", "CAs of the TPM's manufacturer, PEM or DER; may be repeated"},
+    {"intermediate", 0, "FILE", "CAs below those, not trusted by themselves; may be repeated"},
+    {"at", 0, "TIME", "judge the certificates as of then, not now"},
+    {"accept-expired-ek", 0, NULL, "as with `accept_expired_ek = yes` in the manifest"},
     OPTIONS_END,
 };
 OPTIONS(policy_diff_options) = {

@@ -5,6 +5,7 @@ noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/archived_files.c %D%/archived_files.h \
 	%D%/cli.h \
+	%D%/certificate_files.c %D%/certificate_files.h \
 	%D%/cluster.c \
 	%D%/commands.c %D%/commands.h \
 	%D%/completion.c \

@@ -105,7 +105,7 @@ static enum verdict judge(const struct evidence_folder *evidence, const struct r
     enum status status;
 
     *refusal = (struct refusal){.code = REFUSAL_NONE};
-    status = evidence_folder_appraise(evidence, set, NULL, 0, refusal);
+    status = evidence_folder_appraise(evidence, set, NULL, NULL, refusal);
     if (status == STATUS_OK || status == STATUS_REFUSED) {
         return status == STATUS_OK ? VERDICT_ACCEPTED : VERDICT_REFUSED;
     }

@@ -5,7 +5,6 @@
 #include "nodeagent/registrant.h"
 #include "nodeagent/vms.h"
 
-#include "lib/attest/tpm_structures.h"
 #include "lib/attester/inspection.h"
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
@@ -49,8 +48,9 @@ const char *argp_program_version = "nodeagent " PACKAGE_VERSION;
 struct options {
     const char *config_path; /* NULL: the default, or the launcher's */
     bool show_identity, try_once;
-    const char *evidence_folder; /* NULL: not to be saved */
-    const char *tcti;            /* with that and show_identity */
+    const char *evidence_folder;     /* NULL: not to be saved */
+    const char *tcti;                /* with that and show_identity */
+    const char *ek_certificate_path; /* likewise */
 };
 
 enum { OPTION_TRY = 0x100 }; /* beyond the short options */
@@ -62,6 +62,8 @@ static const struct argp_option option_list[] = {
     {"save-evidence", 's', "FOLDER", 0,
      "Save what this machine has measured, for `tccpctl policy learn', and exit", 0},
     {"tcti", 't', "TCTI", 0, "The TPM, with these two (default: the configuration's)", 0},
+    {"ek-certificate", 'e', "FILE", 0,
+     "Certificates that the TPM lacks, with these two (default: the configuration's)", 0},
     {"try", OPTION_TRY, NULL, 0, "Register once, tell what came of it, and exit", 0},
     {0},
 };
@@ -80,11 +82,20 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
     case 's':
         options->evidence_folder = value;
         return 0;
+    case 'e':
+        options->ek_certificate_path = value;
+        return 0;
     case 't':
         options->tcti = value;
         return 0;
     case OPTION_TRY:
         options->try_once = true;
+        return 0;
+    case ARGP_KEY_END:
+        if (options->ek_certificate_path && !options->show_identity && !options->evidence_folder) {
+            argp_error(state, "--ek-certificate goes with -i or -s; otherwise it is "
+                              "`ek-certificate` in the configuration");
+        }
         return 0;
     case ARGP_KEY_ARG:
         argp_usage(state);
@@ -102,17 +113,18 @@ static enum exit_code complain(const char *what)
 
 /* --- who is this? --- */
 
-static enum exit_code identity_show(const char *tcti)
+static enum exit_code identity_show(const struct inspection_source *source)
 {
     OWN(tpm) struct tpm *tpm = NULL;
     OWN(tpm_identity) struct tpm_identity identity = {0};
-    char ek[HEX_SIZE(TPM_NAME_SIZE_MAX)], error[INSPECTION_ERROR_SIZE] = "";
+    char error[INSPECTION_ERROR_SIZE] = "";
 
-    if (inspection_open(tcti, &tpm, &identity, error) != STATUS_OK) {
+    if (inspection_open(source, &tpm, &identity, error) != STATUS_OK) {
         return complain(error);
     }
-    hex_encode(bytes_view(&identity.ek_name), ek);
-    (void)printf("node NAME {\n    ek = %s\n    policy = POLICY\n}\n", ek);
+    (void)printf("node NAME {\n");
+    inspection_print_eks(&identity, stdout);
+    (void)printf("    policy = POLICY\n}\n");
     return fflush(stdout) == 0 ? EXIT_DONE : complain("standard output cannot be written");
 }
 
@@ -121,7 +133,7 @@ static enum exit_code inspect(const struct options *options, const struct inspec
     char error[INSPECTION_ERROR_SIZE] = "";
 
     if (options->show_identity) {
-        return identity_show(source->tcti);
+        return identity_show(source);
     }
     return inspection_save(source, options->evidence_folder, error) == STATUS_OK ? EXIT_DONE
                                                                                  : complain(error);
@@ -366,6 +378,7 @@ static enum exit_code program_start(struct program *program)
     }
     status = host_open(&(struct host_config){.loop = program->loop,
                                              .tcti = config->tcti,
+                                             .ek_certificate_path = config->ek_certificate_path,
                                              .event_log_path = config->event_log_path,
                                              .ima_log_path = config->ima_log_path},
                        &program->host, tpm_error);
@@ -452,7 +465,8 @@ int main(int argc, char **argv)
     }
     if (inspects && options.tcti) {
         return inspect(&options,
-                       &(struct inspection_source){options.tcti, EVENT_LOG_PATH, IMA_LOG_PATH});
+                       &(struct inspection_source){options.tcti, EVENT_LOG_PATH, IMA_LOG_PATH,
+                                                   options.ek_certificate_path});
     }
     if (launcher_client_inherited(&launcher_fd) != STATUS_OK) {
         launcher_fd = -1;
@@ -468,8 +482,9 @@ int main(int argc, char **argv)
         return complain(error);
     }
     if (inspects) {
-        return inspect(&options, &(struct inspection_source){config.tcti, config.event_log_path,
-                                                             config.ima_log_path});
+        return inspect(&options, &(struct inspection_source){
+                                     config.tcti, config.event_log_path, config.ima_log_path,
+                                     options.ek_certificate_path ?: config.ek_certificate_path});
     }
     if (daemon_harden(&(struct daemon_hardening){.keep_fds = &launcher_fd,
                                                  .keep_fd_count = launcher_fd >= 0 ? 1 : 0,

@@ -28,8 +28,9 @@ const char *argp_program_version = "tcd " PACKAGE_VERSION;
 struct arguments {
     const char *config_path; /* NULL: the default */
     bool show_identity;
-    const char *evidence_folder; /* NULL: not to be saved */
-    const char *tcti;            /* with these two */
+    const char *evidence_folder;     /* NULL: not to be saved */
+    const char *tcti;                /* with these two */
+    const char *ek_certificate_path; /* likewise */
 };
 
 static const struct argp_option options[] = {
@@ -39,6 +40,8 @@ static const struct argp_option options[] = {
     {"save-evidence", 's', "FOLDER", 0,
      "Save what this machine has measured, for `tccpctl policy learn', and exit", 0},
     {"tcti", 't', "TCTI", 0, "The TPM, with these two (default: the configuration's)", 0},
+    {"ek-certificate", 'e', "FILE", 0,
+     "Certificates that the TPM lacks, with these two (default: the configuration's)", 0},
     {0},
 };
 
@@ -56,8 +59,18 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
     case 's':
         arguments->evidence_folder = value;
         return 0;
+    case 'e':
+        arguments->ek_certificate_path = value;
+        return 0;
     case 't':
         arguments->tcti = value;
+        return 0;
+    case ARGP_KEY_END:
+        if (arguments->ek_certificate_path && !arguments->show_identity &&
+            !arguments->evidence_folder) {
+            argp_error(state, "--ek-certificate goes with -i or -s; otherwise it is "
+                              "`ek-certificate` in the configuration");
+        }
         return 0;
     case ARGP_KEY_ARG:
         argp_usage(state);
@@ -73,21 +86,20 @@ static int fail(const char *line)
     return EXIT_FAILURE;
 }
 
-static int show_identity(const char *tcti)
+static int show_identity(const struct inspection_source *source)
 {
     OWN(tpm) struct tpm *tpm = NULL;
     OWN(tpm_identity) struct tpm_identity identity = {0};
-    char ek[HEX_SIZE(TPM_NAME_SIZE_MAX)], ak[HEX_SIZE(TPM_NAME_SIZE_MAX)];
+    char ak[HEX_SIZE(TPM_NAME_SIZE_MAX)];
     char error[INSPECTION_ERROR_SIZE] = "";
 
-    if (inspection_open(tcti, &tpm, &identity, error) != STATUS_OK) {
+    if (inspection_open(source, &tpm, &identity, error) != STATUS_OK) {
         return fail(error);
     }
-    hex_encode(bytes_view(&identity.ek_name), ek);
     hex_encode(bytes_view(&identity.ak_name), ak);
-    (void)printf("member NAME {\n    ek = %s\n    ak = %s\n    address = HOST:7440\n"
-                 "    raft_address = HOST:7441\n}\n",
-                 ek, ak);
+    (void)printf("member NAME {\n");
+    inspection_print_eks(&identity, stdout);
+    (void)printf("    ak = %s\n    address = HOST:7440\n    raft_address = HOST:7441\n}\n", ak);
     return EXIT_SUCCESS;
 }
 
@@ -96,7 +108,7 @@ static int inspect(const struct arguments *arguments, const struct inspection_so
     char error[INSPECTION_ERROR_SIZE] = "";
 
     if (arguments->show_identity) {
-        return show_identity(source->tcti);
+        return show_identity(source);
     }
     return inspection_save(source, arguments->evidence_folder, error) == STATUS_OK ? EXIT_SUCCESS
                                                                                    : fail(error);
@@ -174,7 +186,8 @@ int main(int argc, char **argv)
     }
     if (inspects && arguments.tcti) {
         return inspect(&arguments,
-                       &(struct inspection_source){arguments.tcti, EVENT_LOG_PATH, IMA_LOG_PATH});
+                       &(struct inspection_source){arguments.tcti, EVENT_LOG_PATH, IMA_LOG_PATH,
+                                                   arguments.ek_certificate_path});
     }
     if (config_read(arguments.config_path ? arguments.config_path : CONFIG_PATH, &tcd.config,
                     error) != STATUS_OK) {
@@ -182,8 +195,9 @@ int main(int argc, char **argv)
     }
     if (inspects) {
         return inspect(&arguments,
-                       &(struct inspection_source){tcd.config.tcti, tcd.config.event_log_path,
-                                                   tcd.config.ima_log_path});
+                       &(struct inspection_source){
+                           tcd.config.tcti, tcd.config.event_log_path, tcd.config.ima_log_path,
+                           arguments.ek_certificate_path ?: tcd.config.ek_certificate_path});
     }
     if (daemon_harden(&(struct daemon_hardening){.secret_heap_size = SECRET_HEAP_SIZE,
                                                  .must_lock_memory = !tcd.config.development},

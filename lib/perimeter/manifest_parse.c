@@ -226,6 +226,7 @@ static enum status member_read(const Tccp__MemberEntry *source, struct manifest_
     TRY(replaces_read(source->name, source->replaces, &ret_member->ak_name, &ret_member->replaces,
                       ret_refusal));
     ret_member->name = source->name;
+    ret_member->accept_expired_ek = source->accept_expired_ek;
     ret_member->address = source->address;
     ret_member->raft_address = source->raft_address;
     return STATUS_OK;
@@ -312,6 +313,7 @@ static enum status node_read(const struct manifest *manifest, const Tccp__NodeEn
                       ret_refusal));
     TRY(attributes_read(source, attributes, ret_refusal));
     ret_node->name = source->name;
+    ret_node->accept_expired_ek = source->accept_expired_ek;
     ret_node->attribute_count = source->n_attributes;
     ret_node->attributes = attributes;
     return STATUS_OK;

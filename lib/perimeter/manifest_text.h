@@ -23,6 +23,7 @@
  *     node n1 {
  *         ek = 000b...
  *         replaces = 000b...     # new hardware: the EK of this name before; of a member, the AK
+ *         accept_expired_ek = yes     # its certificate or a CA may have ended; of a member too
  *         policy = compute
  *         attribute zone = a
  *     }

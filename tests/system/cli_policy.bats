@@ -290,7 +290,7 @@ tried() {
     t policy try good.policy "$evidence/good" --ca missing.der
     expect 1
     # Not a CA that did not issue the certificate: that would be a verdict.
-    openssl x509 -inform DER -in "$evidence/ca/rootca.der" -out root.pem
+    openssl x509 -inform DER -in "$evidence/ca/rootca.der" -noout -pubkey >root.pem
     t policy try good.policy "$evidence/good" --ca root.pem
     expect 1
     contains "$errors" "no certificate in DER form"
