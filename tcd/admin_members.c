@@ -2,6 +2,7 @@
 #include "tcd/admin_members.h"
 
 #include "lib/base/protobuf.h"
+#include "tcd/ek_ends.h"
 #include "tcd/leadership.h"
 
 static size_t entry_count(const struct registry *registry)
@@ -46,6 +47,7 @@ static void fill_condition(const struct condition *condition, uint64_t now_ms,
         item->disk_free = report->disk_free;
         item->disk_low = report->is_disk_low;
         item->tpm_well = report->is_tpm_well;
+        item->ek_not_after_s = report->ek_not_after_s;
         item->last_index = report->last_index;
         item->clock_ahead_s = condition->clock_ahead_s;
         item->clock_wrong = condition->clock_is_wrong;
@@ -84,6 +86,8 @@ bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
         items[i].role = protobuf_string("absent");
         if (condition) {
             fill_condition(condition, now_ms, &items[i]);
+            items[i].ek_needs_decision =
+                ek_ends_need_decision(tcd, &entry->ek_name, items[i].ek_not_after_s);
         }
     }
     reply->n_members = count;

@@ -2,6 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
 #include "tcd/admin_list.h"
+#include "tcd/ek_ends.h"
 #include "tcd/leases.h"
 #include "tcd/refusals.h"
 #include "tcd/staged_verdicts.h"
@@ -51,6 +52,8 @@ static void fill_node(const struct tcd *tcd, Tccp__NodeStatus *item, const struc
     item->renewal = node->registration.renewal;
     item->registered_at_s = node->registration.registered_at_s;
     item->ek_name = protobuf_data(tpm_name_view(&node->ek_name));
+    item->ek_not_after_s = node->registration.ek_not_after_s;
+    item->ek_needs_decision = ek_ends_node_needs_decision(tcd, node);
     item->policy = protobuf_string(node->policy_name.text);
     item->cordoned = node->cordoned;
     item->verdict = protobuf_string(verdict_of(tcd, node));

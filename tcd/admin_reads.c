@@ -2,6 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
 #include "tcd/admin_members.h"
+#include "tcd/ek_ends.h"
 #include "tcd/levels.h"
 #include "tcd/refusals.h"
 #include "tcd/replica.h"
@@ -33,6 +34,13 @@ static void count_nodes(const struct tcd *tcd, Tccp__StatusReply *reply)
     while ((node = registry_node_next(tcd_registry(tcd), &cursor))) {
         reply->nodes_expired += node_state(node) == NODE_EXPIRED;
         reply->nodes_revoked += node_state(node) == NODE_OUT && node->in_manifest;
+        if (ek_ends_node_needs_decision(tcd, node)) {
+            uint64_t end_s = node->registration.ek_not_after_s;
+
+            if (reply->nodes_ek_ending++ == 0 || end_s < reply->nodes_ek_first_end_s) {
+                reply->nodes_ek_first_end_s = end_s;
+            }
+        }
         if (node_state(node) == NODE_LIVE) {
             reply->nodes_live++;
         } else if (node_state(node) == NODE_IN_QUARANTINE ||

@@ -6,6 +6,7 @@
 #include "lib/net/timer.h"
 #include "lib/perimeter/endorsement.h"
 #include "tcd/custody.h"
+#include "tcd/ek_ends.h"
 #include "tcd/joining.h"
 #include "tcd/lifecycle.h"
 
@@ -66,14 +67,19 @@ static void answer_request(struct admin_call *call, const struct host_evidence *
 {
     const struct tcd *tcd = call->session->tcd;
     const struct scope *scope = authority_scope(tcd->authority);
-    const struct tpm_identity *identity = host_identity(tcd->host);
+    const struct in_force *in_force = machine_in_force(tcd->machine);
+    const struct tpm_ek *ek =
+        ek_ends_own_key(tcd, (in_force ? in_force : tcd->founding)->bundle->manifest);
     struct evidence_view view = host_evidence_view(evidence);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__EndorsementRequest request = TCCP__ENDORSEMENT_REQUEST__INIT;
     Tccp__Evidence message;
 
-    view.ek_certificate = bytes_view(&identity->ek_certificate);
-    view.ek_public = bytes_view(&identity->ek_public);
+    if (ek) {
+        view.ek_certificate = bytes_view(&ek->certificate);
+        view.ek_issuers = bytes_view(&ek->issuers);
+        view.ek_public = bytes_view(&ek->public_area);
+    }
     message = evidence_view_to_message(&view);
     request.format = REQUEST_FORMAT;
     request.perimeter_id = protobuf_data(digest_view(&scope->perimeter_id));
@@ -102,7 +108,7 @@ static const struct manifest_member *own_entry(const struct tcd *tcd,
     const struct manifest_member *member = manifest_member_by_name(manifest, tcd->config.member);
     const struct tpm_identity *identity = host_identity(tcd->host);
 
-    return member && view_equal(tpm_name_view(&member->ek_name), bytes_view(&identity->ek_name)) &&
+    return member && tpm_identity_ek(identity, tpm_name_view(&member->ek_name)) &&
                    view_equal(tpm_name_view(&member->ak_name), bytes_view(&identity->ak_name))
                ? member
                : NULL;

@@ -41,6 +41,7 @@ static struct peer_report own_report(const struct tcd *tcd)
         .command_level = LEVEL_LATEST,
         .wall_s = time_wall_s(),
         .is_tpm_well = host_is_well(tcd->host),
+        .ek_not_after_s = tcd->ek_not_after_s,
         .is_level_held = levels_is_held(tcd),
     };
 

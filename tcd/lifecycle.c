@@ -8,6 +8,7 @@
 #include "tcd/api_server.h"
 #include "tcd/chores.h"
 #include "tcd/custody.h"
+#include "tcd/ek_ends.h"
 #include "tcd/evidence_tap.h"
 #include "tcd/joining.h"
 #include "tcd/leadership.h"
@@ -83,6 +84,7 @@ enum status lifecycle_open_host(struct tcd *tcd, char *ret_error)
 {
     return host_open(&(struct host_config){.loop = tcd->loop,
                                            .tcti = tcd->config.tcti,
+                                           .ek_certificate_path = tcd->config.ek_certificate_path,
                                            .event_log_path = tcd->config.event_log_path,
                                            .ima_log_path = tcd->config.ima_log_path,
                                            .on_reset = on_tpm_reset,
@@ -323,6 +325,7 @@ static void on_in_force(void *argument, struct in_force *in_force)
             STATUS_OK) {
         lifecycle_halt(tcd, refusal_name(refusal.code), refusal.detail);
     }
+    tcd->ek_not_after_s = ek_ends_own_s(tcd, in_force);
     staged_verdicts_follow(tcd->staged_verdicts, in_force->bundle->manifest);
     references_follow(tcd);
     if (!in_force->bundle->endorsed ||

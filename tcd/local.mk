@@ -72,6 +72,7 @@ tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 # The replicated log. raft.h is included by replica.c and raft_transport.c only.
 noinst_LIBRARIES += tcd/libreplica.a
 tcd_libreplica_a_SOURCES = \
+	%D%/ek_ends.c %D%/ek_ends.h \
 	%D%/entry.c %D%/entry.h \
 	%D%/raft_format.c %D%/raft_format.h \
 	%D%/raft_transport.c %D%/raft_transport.h \

@@ -27,7 +27,8 @@ struct peer_report {
     unsigned command_level; /* that it knows: 1 or more */
     uint64_t wall_s;        /* its wall clock when it said so, since 1970 UTC */
     uint64_t applied_index, last_index, term;
-    uint64_t disk_free; /* bytes */
+    uint64_t disk_free;      /* bytes */
+    uint64_t ek_not_after_s; /* tcd/ek_ends.h; 0: not known */
     bool is_disk_low, is_tpm_well;
     bool is_level_held; /* it was asked to hold the command level (tcd/levels.h) */
     bool can_lead;      /* as far as it knows itself */

@@ -63,6 +63,7 @@ struct tcd {
     struct backoff hand_over_backoff;
     uint64_t raft_id;
     uint64_t manifest_version; /* that it began with; older ones pass by while the log is read */
+    uint64_t ek_not_after_s;   /* ek_ends_own_s() by the manifest in force */
 
     char address[MANIFEST_ADDRESS_LENGTH_MAX + 1]; /* the manifest's, where none is configured */
     struct api_server *api_server;

@@ -17,7 +17,7 @@
 #   perimeter_manifest VERSION       writes the manifest's text from the hosts there are; members may have any of the
 #                                    values of PCR 0 in $perimeter_boots, where that is set
 #   perimeter_sign                   signs it with two of three keys, and makes the bundle
-#   perimeter_host KIND NAME         a TPM for a host, and its identity
+#   perimeter_host KIND NAME         a TPM for a host (of the kind $perimeter_ek, see swtpm.sh), and its identity
 #   perimeter_start NAME             starts the program of a host
 #   perimeter_launcher NAME          has a node run VMs: its agent is started by a launcher, which needs root
 #   perimeter_bootstrap              makes the first member found the cluster
@@ -55,7 +55,7 @@ perimeter_host()
     program=$programs/tcd/tcd
     [ "$kind" = member ] || program=$programs/nodeagent/nodeagent
     mkdir -p "$perimeter/tpm" "$perimeter/$name"
-    swtpm_create "$perimeter/tpm/$name" "$perimeter/ca" p256 && swtpm_start "$perimeter/tpm/$name" &&
+    swtpm_create "$perimeter/tpm/$name" "$perimeter/ca" "${perimeter_ek:-p256}" && swtpm_start "$perimeter/tpm/$name" &&
         "$program" --show-identity --tcti="$(swtpm_tcti "$perimeter/tpm/$name")" >"$perimeter/$name/identity"
 }
 

@@ -28,7 +28,8 @@ setup_file() {
     "$TOP_SRCDIR/build-aux/build-release" "$release" "$TOP_BUILDDIR/releases/$release"
     perimeter_begin
     programs=$last
-    perimeter_make 3 2
+    # That release names these TPMs by RSA-2048, where P-384 is preferred today.
+    perimeter_ek=rsa perimeter_make 3 2
     for name in n1 n2; do
         [ "$(id -u)" = 0 ] || continue
         perimeter_vm_uid=$((745000 + 1000 * ${name#n})) perimeter_launcher "$name"
