@@ -2,12 +2,14 @@
  * `perimeter draft`: the first manifest's text, of what machines printed about themselves. What it
  * puts together compiles; people read and change it before they sign.
  */
+#include "cli/certificate_files.h"
 #include "cli/commands.h"
 #include "cli/documents.h"
 #include "cli/files.h"
 #include "cli/output.h"
 #include "cli/settings.h"
 
+#include "lib/attest/ek_certificate.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/perimeter/manifest_text.h"
@@ -18,9 +20,6 @@
 #include <string.h>
 
 enum { PART_SIZE_MAX = 256 * 1024, DAY_S = 24 * 60 * 60, VALIDITY_DAYS = 365 };
-
-#define PEM_BEGIN "-----BEGIN CERTIFICATE-----"
-#define PEM_END "-----END CERTIFICATE-----"
 
 struct draft {
     const struct cli *cli;
@@ -43,59 +42,13 @@ static void text_add(FILE *text, struct view part)
 
 /* --- the head --- */
 
-/* A certificate in PEM is the base64 of its DER, in lines. False: there is no (further) one. */
-static bool pem_add(FILE *text, const char **at)
-{
-    const char *begin = strstr(*at, PEM_BEGIN), *end = begin ? strstr(begin, PEM_END) : NULL;
-
-    if (!end) {
-        return false;
-    }
-    (void)fputs("    manufacturer_ca = ", text);
-    for (const char *mark = begin + strlen(PEM_BEGIN); mark < end; mark++) {
-        if (!isspace((unsigned char)*mark)) {
-            (void)fputc(*mark, text);
-        }
-    }
-    (void)fputc('\n', text);
-    *at = end + strlen(PEM_END);
-    return true;
-}
-
-static enum exit_code authority_add(const struct draft *draft, const char *path)
-{
-    OWN(bytes) struct bytes content = {0};
-    enum exit_code exit_code = file_load(draft->cli, path, PART_SIZE_MAX, &content);
-    char *copy;
-    const char *at;
-
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    copy = malloc(BASE64_SIZE(content.size));
-    if (!copy) {
-        return report_status(draft->cli, "write a draft", STATUS_NO_MEMORY);
-    }
-    /* Long enough for either form. */
-    memcpy(copy, content.data, content.size);
-    copy[content.size] = '\0';
-    at = copy;
-    if (pem_add(draft->text, &at)) {
-        while (pem_add(draft->text, &at)) {
-        }
-    } else {
-        base64_encode(bytes_view(&content), copy);
-        (void)fprintf(draft->text, "    manufacturer_ca = %s\n", copy);
-    }
-    free(copy);
-    return EXIT_DONE;
-}
-
 static enum exit_code head_add(const struct draft *draft, const struct digest *perimeter_id)
 {
     const uint64_t today_s = now_s() / DAY_S * DAY_S;
     char id[PERIMETER_ID_TEXT_SIZE], not_before[TIME_TEXT_SIZE], not_after[TIME_TEXT_SIZE];
-    enum exit_code exit_code = EXIT_DONE;
+    OWN(certificate_list) struct certificate_list cas = {0};
+    enum exit_code exit_code =
+        certificate_files_load(draft->cli, "manufacturer-ca", MANIFEST_CA_COUNT_MAX, &cas);
 
     perimeter_id_print(perimeter_id, id);
     time_print(today_s, not_before);
@@ -106,9 +59,11 @@ static enum exit_code head_add(const struct draft *draft, const struct digest *p
                   "    member_policy = %s\n%s",
                   id, not_before, not_after, draft->member_policy,
                   option_is_set(draft->cli, "development") ? "    development = yes\n" : "");
-    for (size_t i = 0; exit_code == EXIT_DONE && option_value_at(draft->cli, "manufacturer-ca", i);
-         i++) {
-        exit_code = authority_add(draft, option_value_at(draft->cli, "manufacturer-ca", i));
+    for (size_t i = 0; i < cas.count; i++) {
+        char text[BASE64_SIZE(EK_CERTIFICATE_SIZE_MAX)];
+
+        base64_encode(cas.items[i], text);
+        (void)fprintf(draft->text, "    manufacturer_ca = %s\n", text);
     }
     (void)fputs("}\n", draft->text);
     return exit_code;
