@@ -44,7 +44,9 @@ static enum status list_add(struct certificate_list *list, struct view der)
     return STATUS_OK;
 }
 
-static enum status der_add(struct certificate_list *list, struct view input)
+/* What lies around them goes to `text`, unless that is NULL: without blanks, ends of lines, and the
+ * zeroes of UTF-16. */
+static enum status der_add(struct certificate_list *list, struct view input, struct writer *text)
 {
     struct reader reader = reader_of(input);
     enum status status = STATUS_NOT_FOUND;
@@ -52,7 +54,8 @@ static enum status der_add(struct certificate_list *list, struct view input)
     while (reader.left > 0) {
         const uint8_t *begin = reader.at;
         struct reader ahead = reader;
-        bool may_begin = reader_u8(&ahead) == DER_SEQUENCE && reader_u8(&ahead) > DER_LONG_LENGTH;
+        uint8_t first = reader_u8(&ahead);
+        bool may_begin = first == DER_SEQUENCE && reader_u8(&ahead) > DER_LONG_LENGTH;
         OWN_X509 X509 *certificate = may_begin ? ek_x509_next(&reader) : NULL;
 
         if (certificate) {
@@ -60,6 +63,9 @@ static enum status der_add(struct certificate_list *list, struct view input)
             status = STATUS_OK;
         } else {
             (void)reader_u8(&reader);
+            if (text && first > ' ') {
+                writer_u8(text, first);
+            }
         }
     }
     return status;
@@ -77,21 +83,12 @@ static bool read_past(struct reader *reader, const char *mark, struct view *ret_
     return at != NULL;
 }
 
-static enum status pem_add(struct certificate_list *list, struct view input)
+static enum status pem_add(struct certificate_list *list, struct view text)
 {
-    OWN(writer) struct writer text = writer_new(CERTIFICATE_LIST_INPUT_SIZE_MAX);
     enum status status = STATUS_NOT_FOUND;
-    struct reader reader;
+    struct reader reader = reader_of(text);
     struct view part;
 
-    /* Blanks, ends of lines, and the zeroes of UTF-16 go. */
-    for (size_t i = 0; i < input.size; i++) {
-        if (input.data[i] > ' ') {
-            writer_u8(&text, input.data[i]);
-        }
-    }
-    TRY(text.status);
-    reader = reader_of((struct view){text.data, text.size});
     while (read_past(&reader, PEM_BEGIN, &part)) {
         OWN(bytes) struct bytes der = {0};
 
@@ -99,7 +96,7 @@ static enum status pem_add(struct certificate_list *list, struct view input)
             return STATUS_MALFORMED;
         }
         TRY(base64_decode(part, EK_CERTIFICATE_SIZE_MAX, &der));
-        status = der_add(list, bytes_view(&der));
+        status = der_add(list, bytes_view(&der), NULL);
         TRY(status == STATUS_NOT_FOUND ? STATUS_MALFORMED : status);
     }
     return status;
@@ -107,10 +104,17 @@ static enum status pem_add(struct certificate_list *list, struct view input)
 
 enum status certificate_list_parse(struct certificate_list *list, struct view input)
 {
-    enum status status =
-        input.size > CERTIFICATE_LIST_INPUT_SIZE_MAX ? STATUS_TOO_LARGE : der_add(list, input);
+    OWN(writer) struct writer text = writer_new(CERTIFICATE_LIST_INPUT_SIZE_MAX);
+    enum status of_der, of_pem;
 
-    return status == STATUS_NOT_FOUND ? pem_add(list, input) : status;
+    if (input.size > CERTIFICATE_LIST_INPUT_SIZE_MAX) {
+        return STATUS_TOO_LARGE;
+    }
+    of_der = der_add(list, input, &text);
+    TRY(of_der == STATUS_NOT_FOUND ? STATUS_OK : of_der);
+    TRY(text.status);
+    of_pem = pem_add(list, (struct view){text.data, text.size});
+    return of_pem == STATUS_NOT_FOUND ? of_der : of_pem;
 }
 
 const char *certificate_list_error(enum status status)

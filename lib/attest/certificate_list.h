@@ -9,14 +9,14 @@ enum { CERTIFICATE_LIST_COUNT_MAX = 1024, CERTIFICATE_LIST_INPUT_SIZE_MAX = 2 <<
 /* Zeroes: empty. */
 struct certificate_list {
     size_t count;
-    struct view *items; /* DER, each once, in the order in which they came; the list's own */
+    struct view *items; /* DER, each once; the list's own */
 };
 void certificate_list_free(struct certificate_list *list);
 DEFINE_OWN_VALUE(certificate_list, certificate_list_free)
 
 /*
  * Adds the X.509 certificates in a file or in a TPM's NV memory: any number in DER, whatever header
- * or padding stands around them, or else in PEM, with any line ends, in UTF-8 or UTF-16. Nothing is
+ * or padding stands around them, and in PEM, with any line ends, in UTF-8 or UTF-16. Nothing is
  * verified. STATUS_NOT_FOUND: there is none; STATUS_MALFORMED: a block of PEM is damaged;
  * STATUS_TOO_LARGE. What came before a failure stays in the list.
  */

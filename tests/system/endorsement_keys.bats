@@ -267,6 +267,7 @@ setup() {
     sed 's/$/\r/' maker2.pem own.crt bare.crt maker3.pem | iconv -t UTF-16 >form1
     openssl x509 -in bare.crt -text >form2
     openssl crl2pkcs7 -nocrl -certfile bare.crt -outform DER >form3
+    cat maker3.der bare.crt >form4
     for form in form? bare.der; do
         "${show[@]}" --ek-certificate "$form" | grep -F "ek = $(cat bare.name)"
     done
