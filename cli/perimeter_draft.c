@@ -2,6 +2,7 @@
  * `perimeter draft`: the first manifest's text, of what machines printed about themselves. What it
  * puts together compiles; people read and change it before they sign.
  */
+#include "cli/certificate_files.h"
 #include "cli/commands.h"
 #include "cli/documents.h"
 #include "cli/files.h"
@@ -9,7 +10,7 @@
 #include "cli/passphrase.h"
 #include "cli/settings.h"
 
-#include "lib/base/pem.h"
+#include "lib/attest/ek_certificate.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/perimeter/manifest_text.h"
@@ -84,74 +85,13 @@ static enum exit_code report_draft(const struct draft *draft, struct view text,
 
 /* --- the head --- */
 
-/* A sequence with a long length: no text begins so. */
-static bool is_der(struct view content)
-{
-    return content.size > 2 && content.data[0] == 0x30 &&
-           (content.data[1] == 0x81 || content.data[1] == 0x82);
-}
-
-static enum exit_code certificate_add(const struct draft *draft, const char *path, struct view der)
-{
-    char text[BASE64_SIZE(MANIFEST_CA_SIZE_MAX)];
-
-    if (!is_der(der) || der.size > MANIFEST_CA_SIZE_MAX) {
-        return report(draft->cli, EXIT_FAILED, "",
-                      "%s has no certificate of at most %d bytes, in PEM or DER", path,
-                      MANIFEST_CA_SIZE_MAX);
-    }
-    base64_encode(der, text);
-    (void)fprintf(draft->text, "    manufacturer_ca = %s\n", text);
-    return EXIT_DONE;
-}
-
-static enum exit_code authority_add(const struct draft *draft, const char *path)
-{
-    OWN(bytes) struct bytes content = {0}, text = {0};
-    struct text_error error;
-    struct pem_block block;
-    size_t at = 0, count = 0;
-    enum exit_code exit_code = file_load(draft->cli, path, PART_SIZE_MAX, &content);
-    enum status status;
-
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    if (is_der(bytes_view(&content))) {
-        return certificate_add(draft, path, bytes_view(&content));
-    }
-    if (plain_text_decode(bytes_view(&content), &text, &error) != STATUS_OK) {
-        return report_text(draft->cli, path, &error);
-    }
-    while ((status = pem_block_parse(bytes_view(&text), &at, &block, &error)) == STATUS_OK) {
-        OWN(bytes) struct bytes der = {0};
-
-        if (strcmp(block.label, "CERTIFICATE") != 0) {
-            continue;
-        }
-        count++;
-        if (pem_block_decode(&block, PART_SIZE_MAX, &der) != STATUS_OK) {
-            return report(draft->cli, EXIT_FAILED, "copy it anew",
-                          "%s: characters of certificate %zu are missing", path, count);
-        }
-        exit_code = certificate_add(draft, path, bytes_view(&der));
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
-    }
-    if (status == STATUS_MALFORMED && (count || *block.label)) {
-        return report_text(draft->cli, path, &error);
-    }
-    return count ? EXIT_DONE
-                 : report(draft->cli, EXIT_FAILED, "",
-                          "%s is neither DER, nor has it a line -----BEGIN CERTIFICATE-----", path);
-}
-
 static enum exit_code head_add(const struct draft *draft, const struct digest *perimeter_id)
 {
     const uint64_t today_s = now_s() / DAY_S * DAY_S;
     char id[PERIMETER_ID_TEXT_SIZE], not_before[TIME_TEXT_SIZE], not_after[TIME_TEXT_SIZE];
-    enum exit_code exit_code = EXIT_DONE;
+    OWN(certificate_list) struct certificate_list cas = {0};
+    enum exit_code exit_code =
+        certificate_files_load(draft->cli, "manufacturer-ca", MANIFEST_CA_COUNT_MAX, &cas);
 
     perimeter_id_print(perimeter_id, id);
     time_print(today_s, not_before);
@@ -162,9 +102,11 @@ static enum exit_code head_add(const struct draft *draft, const struct digest *p
                   "    member_policy = %s\n%s",
                   id, not_before, not_after, draft->member_policy,
                   option_is_set(draft->cli, "development") ? "    development = yes\n" : "");
-    for (size_t i = 0; exit_code == EXIT_DONE && option_value_at(draft->cli, "manufacturer-ca", i);
-         i++) {
-        exit_code = authority_add(draft, option_value_at(draft->cli, "manufacturer-ca", i));
+    for (size_t i = 0; i < cas.count; i++) {
+        char text[BASE64_SIZE(EK_CERTIFICATE_SIZE_MAX)];
+
+        base64_encode(cas.items[i], text);
+        (void)fprintf(draft->text, "    manufacturer_ca = %s\n", text);
     }
     (void)fputs("}\n", draft->text);
     return exit_code;

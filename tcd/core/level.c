@@ -21,6 +21,8 @@ static const struct {
     {&tccp__log__perimeter_record__descriptor, 6 /* era */, 3},
     {&tccp__log__perimeter_record__descriptor, 7 /* manifest_version_min */, 3},
     {&tccp__log__vm_record__descriptor, 42 /* missed_generation */, 3},
+    {&tccp__log__node_registered__descriptor, 11 /* ek_not_after_s */, 3},
+    {&tccp__log__node_record__descriptor, 50 /* ek_not_after_s */, 3},
 };
 
 uint32_t level_of(const void *descriptor, uint32_t number)
