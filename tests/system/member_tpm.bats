@@ -105,7 +105,9 @@ revision() {
 # The member has what the leader had when it was asked.
 catches_up() {
     local revision
-    revision=$(revision "$(leader)")
+    # It may have led itself until a moment ago.
+    leader_answers() { revision=$(revision "$(leader)") && [ -n "$revision" ]; }
+    eventually 20 tc1 tc2 tc3 -- leader_answers
     caught_up() { [ "$(revision "$1")" -ge "$revision" ]; }
     eventually 20 "$1" -- caught_up "$1"
 }
