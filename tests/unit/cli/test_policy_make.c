@@ -2,6 +2,8 @@
 
 #include "tests/unit/lib/attest/evidence_files.h"
 
+#include <stdlib.h>
+
 /* Only what the quote covers, what the running system leaves alone, and what other machines have.
  */
 static void pcrs_that_nothing_vouches_for_are_not_judged(void **state)
@@ -12,19 +14,19 @@ static void pcrs_that_nothing_vouches_for_are_not_judged(void **state)
     OWN(evidence_folder)
     struct evidence_folder folder = {.event_log = vector_load("evidence/uki-sb/eventlog.bin")};
     struct appraisal appraisal = {0};
-    OWN(policy) struct policy policy = {0};
+    OWN(policy) struct policy *policy = calloc(1, sizeof *policy);
     struct pcr_bank *quoted = &appraisal.pcrs;
 
     (void)state;
     assert_ok(event_log_replay(bytes_view(&folder.event_log), quoted, NULL));
     assert_true(quoted->mask >> 11 & 1);
     quoted->mask = 0xffffff;
-    assert_int_equal(judgeable_pcrs(&cli, "", &folder, &appraisal, &policy), JUDGEABLE);
+    assert_int_equal(judgeable_pcrs(&cli, "", &folder, &appraisal, policy), JUDGEABLE);
     quoted->values[11].bytes[0] ^= 1;
     quoted->values[15].bytes[0] ^= 1; /* the log has no event of it */
-    assert_int_equal(judgeable_pcrs(&cli, "", &folder, &appraisal, &policy), JUDGEABLE & ~SYSTEM);
+    assert_int_equal(judgeable_pcrs(&cli, "", &folder, &appraisal, policy), JUDGEABLE & ~SYSTEM);
     quoted->mask = BOOT & ~(1u << PCR_SECURE_BOOT);
-    assert_int_equal(judgeable_pcrs(&cli, "", &folder, &appraisal, &policy),
+    assert_int_equal(judgeable_pcrs(&cli, "", &folder, &appraisal, policy),
                      quoted->mask & ~(unsigned)MACHINE);
 }
 
