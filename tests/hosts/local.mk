@@ -4,4 +4,4 @@ EXTRA_DIST += %D%/whole_boot.bats %D%/image.sh %D%/boot.sh %D%/make_boots.sh %D%
 # With --all it boots nine machines, and others may want the processor.
 tests/hosts/whole_boot.log: TEST_LIMIT_S = 1200
 TESTS += %D%/nfs.bats
-EXTRA_DIST += %D%/nfs.bats %D%/nfs-host %D%/nfs-guest
+EXTRA_DIST += %D%/nfs.bats %D%/nfs-host %D%/nfs-guest.s

@@ -20,16 +20,11 @@ teardown() {
     [ -z "${perimeter:-}" ] || { logs n1 n2; perimeter_finish; }
 }
 
-# The demo guest with another first process.
 image_make() {
-    local demo=$TOP_BUILDDIR/guest/demo
-
-    "$TOP_SRCDIR/guest/build-guest" "$demo" >&2
-    install -D -m 755 "$host_source/nfs-guest" "$perimeter/guest/init"
-    { cat "$demo/initrd" && host_initrd "$perimeter/guest"; } >"$perimeter/initrd"
+    as --32 "$host_source/nfs-guest.s" -o "$perimeter/guest.o"
+    ld -m elf_i386 -Ttext 0x7c00 -e 0x7c00 --oformat binary "$perimeter/guest.o" -o "$perimeter/raw"
     truncate -s 256M "$perimeter/raw"
-    perimeter_step customer image seal "$perimeter/raw" --out "$perimeter/image" --kernel "$demo/kernel" \
-        --initrd "$perimeter/initrd" --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1
+    perimeter_step customer image seal "$perimeter/raw" --out "$perimeter/image" --memory 32M --vcpu 1
 }
 
 # switches_on NUMBER
@@ -58,11 +53,11 @@ switches_on() {
 }
 
 round_on() {
-    host_memory "$1" 'guest: round [0-9]+' | sort -k3n | tail -n 1 | cut -d' ' -f3
+    host_memory "$1" 'guest: round [0-9]{5}' | sort -k3n | tail -n 1 | cut -d' ' -f3
 }
 
 has_ended_or_passed() {
-    host_remembers "$1" 'guest: wrong block [0-9]' || [ "0$(round_on "$1")" -gt "$2" ]
+    host_remembers "$1" 'wrong blocks: 1' || [ "0$(round_on "$1")" -gt "$2" ]
 }
 
 @test "a VM that moves to and fro over NFS, under KVM, reads what it wrote" {
@@ -93,11 +88,11 @@ has_ended_or_passed() {
         host_shows $name ' accelerator use=kvm '
     done
     customer vm launch "$perimeter/image" --name web --node n1 --location file:///images --may-migrate --wait --timeout 200s
-    eventually 120 tc1 -- has_ended_or_passed n1 2
+    eventually 120 tc1 -- has_ended_or_passed n1 10002
     for name in n2 n1 n2; do
         perimeter_ctl vm migrate web --node $name --wait --timeout 300s
         eventually 60 tc1 -- has_ended_or_passed $name $(($(round_on $name) + 3))
-        refute host_remembers $name 'guest: wrong block [0-9]'
+        refute host_remembers $name 'wrong blocks: 1'
         refute host_shows $name shared-directory-is-cached
     done
 }

@@ -2,8 +2,6 @@
 
 #include "tests/unit/lib/attest/evidence_files.h"
 
-#include <stdlib.h>
-
 /* Only what the quote covers, what the running system leaves alone, and what other machines have.
  */
 static void pcrs_that_nothing_vouches_for_are_not_judged(void **state)
@@ -14,7 +12,7 @@ static void pcrs_that_nothing_vouches_for_are_not_judged(void **state)
     OWN(evidence_folder)
     struct evidence_folder folder = {.event_log = vector_load("evidence/uki-sb/eventlog.bin")};
     struct appraisal appraisal = {0};
-    OWN(policy) struct policy *policy = calloc(1, sizeof *policy);
+    OWN(policy) struct policy *policy = policy_new();
     struct pcr_bank *quoted = &appraisal.pcrs;
 
     (void)state;
