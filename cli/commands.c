@@ -309,7 +309,7 @@ const struct command commands[] = {
      "as its machine is reached: of tc1.example the name is tc1, and the address "
      "tc1.example:7440.\n"
      "A policy is a text of `policy learn --values`. Asks nobody. Read the text before you sign "
-     "it.",
+     "it.\nmanifest(5) explains every word of it.",
      perimeter_draft_options, perimeter_draft},
     {"perimeter", "bundle", "FILE", 1, 1, "put root, manifest and endorsement into one file",
      "The file is what members and nodes are given, and what others verify.",

@@ -13,4 +13,4 @@ $(SYSTEMD_UNITS): %.service: %.service.in
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && sed -e 's|[@]sbindir[@]|$(sbindir)|g' -e 's|[@]sysconfdir[@]|$(sysconfdir)|g' \
 		-e 's|[@]libexecdir[@]|$(libexecdir)|g' $< >$@
 
-dist_man_MANS += docs/man/tcd.8 docs/man/tcd.conf.5
+dist_man_MANS += docs/man/tcd.8 docs/man/tcd.conf.5 docs/man/manifest.5
