@@ -399,6 +399,31 @@ rule_documents_name_what_exists()
     done)
 }
 
+# Counted in characters, not bytes: diagrams are drawn in UTF-8.
+rule_markdown_fits_120_columns()
+{
+    (cd "$top" && { texts; compgen -G 'tests/vectors/*/*.md'; } | grep '\.md$' |
+        LC_ALL=C.UTF-8 xargs -r grep -HnE '^.{121}' | cut -d: -f1,2 | sed 's/$/: longer than 120 columns/')
+}
+
+# Each key in the parser's table is an item of manifest(5), under the heading of its section.
+rule_manifest_page_names_every_key()
+{
+    local parser=lib/perimeter/manifest_keys.c page=docs/man/manifest.5 keys section key
+
+    keys=$(sed -nE 's/^ *\{SECTION_([A-Z_]+), "([^"]+)".*/\L\1 \2/p' "$top/$parser")
+    if [ -z "$keys" ]; then
+        printf '%s: no table of keys found\n' "$parser"
+        return
+    fi
+    while read -r section key; do
+        awk -v section="$section" -v key="$key" '
+            /^\.S[hs] / { inside = $2 == section }
+            inside && /^\.It Cm / && $3 == key { found = 1 }
+            END { exit !found }' "$top/$page" || printf '%s: lacks the key %s of %s\n' "$page" "$key" "$section"
+    done <<<"$keys"
+}
+
 rule_scripts_pass_shellcheck()
 {
     local file

@@ -16,7 +16,7 @@ fresh_tree()
 {
     rm -rf "$top"
     mkdir -p "$top"/{lib/base,lib/net,tcd/core,nodeagent,fuzz/corpus/fuzz_good,tests} "$built/lib/base"
-    printf 'include %s/local.mk\n' lib/base lib/net tcd nodeagent >"$top/Makefile.am"
+    printf 'include %s/local.mk\n' lib/base lib/perimeter lib/net tcd nodeagent >"$top/Makefile.am"
     cp "$TOP_SRCDIR/.clang-format" "$top/"
     printf '/* What it is. */\n#ifndef TCCP_BASE_GOOD_H\n#define TCCP_BASE_GOOD_H\n\n/* Parses. */\nint good_parse(int value);\n\n#endif\n' \
         >"$top/lib/base/good.h"
@@ -27,6 +27,9 @@ fresh_tree()
     printf 'x' >"$top/fuzz/corpus/fuzz_good/one"
     printf 'list-tests:\n\t@echo tests/test_listed.sh\n' >"$built/Makefile"
     printf '#!/bin/sh\nexit 0\n' >"$top/tests/test_listed.sh"
+    put docs/full.md "$(printf '─%.0s' {1..120})\n"
+    put lib/perimeter/manifest_keys.c 'static const struct key keys[] = {\n    {SECTION_NODE, "ek", 0},\n};\n'
+    put docs/man/manifest.5 '.Ss node NAME\n.It Cm ek\n'
     export TCCP_CPPFLAGS="-I$top"
     archive lib/base/good.c
 }
@@ -147,6 +150,12 @@ bites no_paths_of_a_developer no_path_of_a_developer 'docs/x.md:1'
 
 put docs/x.md 'see `lib/base/good.h`, `lib/base/*.c`, lib/base/good and lib/base/gone.h.\n'
 bites documents_name_what_exists a_document_names_no_file_that_is_gone 'docs/x.md:1: names lib/base/gone.h,'
+put docs/x.md "one\n$(printf 'x%.0s' {1..121})\n"
+bites markdown_fits_120_columns markdown_is_wrapped 'docs/x.md:2: longer'
+put docs/man/manifest.5 '.Ss node NAME\n.It Cm ek_other\n.Ss member NAME\n.It Cm ek\n'
+bites manifest_page_names_every_key a_key_is_explained_in_its_own_section 'lacks the key ek of node'
+put lib/perimeter/manifest_keys.c 'int moved;\n'
+bites manifest_page_names_every_key a_table_of_keys_that_moved_is_missed 'no table of keys'
 
 put fuzz/fuzz_bad.c 'int x;\n'
 bites every_fuzz_target_is_built_and_has_a_corpus a_fuzz_target_is_built 'fuzz/fuzz_bad.c: not in'
