@@ -22,7 +22,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/migration_ticket.c %D%/migration_ticket.h \
 	%D%/problems.c %D%/problems.h \
 	%D%/run_grant.c %D%/run_grant.h \
-	%D%/signed_message.c %D%/signed_message.h \
+	%D%/signed_message.c %D%/signed_message.h %D%/signer.c \
 	%D%/ticket.c %D%/ticket.h \
 	%D%/vm_keys.c %D%/vm_keys.h \
 	%D%/vm_secret.c %D%/vm_secret.h

@@ -17,17 +17,6 @@ const char *signed_kind_name(enum signed_kind kind)
     return kinds[kind].name;
 }
 
-static enum status sign_with_key(const void *key, struct view canonical,
-                                 struct bytes *ret_signature)
-{
-    return sign_message(key, canonical, ret_signature);
-}
-
-struct signer signer_of_key(const struct private_key *key)
-{
-    return (struct signer){sign_with_key, key};
-}
-
 enum status signed_input(enum signed_kind kind, const struct scope *scope, struct view document,
                          struct bytes *ret_input)
 {

@@ -1,6 +1,5 @@
 #include "lib/crypto/keys.h"
 
-#include "lib/crypto/hpke_kdf.h"
 #include "lib/crypto/key_material.h"
 
 #include <openssl/core_names.h>
@@ -9,8 +8,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-
-enum { SCALAR_SIZE = 32, ED25519_POINT_SIZE = 32, DERIVE_CANDIDATES_MAX = 256 };
 
 /* RFC 5480: id-ecPublicKey, prime256v1, then the point as a BIT STRING. */
 static const uint8_t p256_prefix[] = {0x30, 0x59, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48,
@@ -23,27 +20,16 @@ _Static_assert(sizeof p256_prefix + P256_POINT_SIZE == P256_SPKI_SIZE, "size of 
 _Static_assert(sizeof ed25519_prefix + ED25519_POINT_SIZE == ED25519_SPKI_SIZE,
                "size of an encoding");
 
-struct encoded {
-    uint8_t bytes[SPKI_SIZE_MAX];
-    size_t size;
-};
-
-struct private_key {
-    enum key_algorithm algorithm;
-    EVP_PKEY *pkey;
-    struct encoded spki;
-};
-
 struct public_key {
     enum key_algorithm algorithm;
     EVP_PKEY *pkey;
-    struct encoded spki;
+    struct spki spki;
     struct digest id;
 };
 
-static struct encoded spki_of_point(enum key_algorithm algorithm, const uint8_t *point)
+struct spki spki_of_point(enum key_algorithm algorithm, const uint8_t *point)
 {
-    struct encoded spki = {.size = 0};
+    struct spki spki = {.size = 0};
 
     switch (algorithm) {
     case KEY_ECDSA_P256:
@@ -60,14 +46,6 @@ static struct encoded spki_of_point(enum key_algorithm algorithm, const uint8_t 
     return spki;
 }
 
-void private_key_free(struct private_key *key)
-{
-    if (key) {
-        EVP_PKEY_free(key->pkey);
-        free(key);
-    }
-}
-
 void public_key_free(struct public_key *key)
 {
     if (key) {
@@ -76,12 +54,8 @@ void public_key_free(struct public_key *key)
     }
 }
 
-/* ---- public keys ---- */
-
-/* Makes the P-256 key of a point, and of a scalar where there is one. OpenSSL refuses a point that
- * is not on the curve. */
-static enum status p256_pkey(const uint8_t point[P256_POINT_SIZE], const BIGNUM *scalar,
-                             EVP_PKEY **ret_pkey)
+enum status p256_pkey(const uint8_t point[P256_POINT_SIZE], const BIGNUM *scalar,
+                      EVP_PKEY **ret_pkey)
 {
     OWN(param_builder) OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
     OWN(pkey_context) EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
@@ -226,157 +200,4 @@ bool public_key_equal(const struct public_key *left, const struct public_key *ri
 struct evp_pkey_st *public_key_handle(const struct public_key *key)
 {
     return key->pkey;
-}
-
-/* ---- private keys ---- */
-
-enum status private_key_wrap(EVP_PKEY *pkey, struct private_key **ret_key)
-{
-    OWN(private_key) struct private_key *key = calloc(1, sizeof *key);
-    uint8_t point[P256_POINT_SIZE];
-    size_t size = 0;
-
-    if (!key) {
-        return STATUS_NO_MEMORY;
-    }
-    if (EVP_PKEY_is_a(pkey, "EC")) {
-        char group[32];
-
-        if (EVP_PKEY_get_group_name(pkey, group, sizeof group, &size) != 1 ||
-            strcmp(group, SN_X9_62_prime256v1) != 0) {
-            return STATUS_UNSUPPORTED;
-        }
-        key->algorithm = KEY_ECDSA_P256;
-        if (EVP_PKEY_get_octet_string_param(pkey, OSSL_PKEY_PARAM_PUB_KEY, point, sizeof point,
-                                            &size) != 1 ||
-            size != P256_POINT_SIZE || point[0] != 0x04) {
-            return STATUS_CRYPTO;
-        }
-    } else if (EVP_PKEY_is_a(pkey, "ED25519")) {
-        size = sizeof point;
-        key->algorithm = KEY_ED25519;
-        if (EVP_PKEY_get_raw_public_key(pkey, point, &size) != 1 || size != ED25519_POINT_SIZE) {
-            return STATUS_CRYPTO;
-        }
-    } else {
-        return STATUS_UNSUPPORTED;
-    }
-    key->spki = spki_of_point(key->algorithm, point);
-    key->pkey = pkey;
-    *ret_key = TAKE(key);
-    return STATUS_OK;
-}
-
-enum status private_key_generate(enum key_algorithm algorithm, struct private_key **ret_key)
-{
-    OWN(pkey) EVP_PKEY *pkey = NULL;
-
-    switch (algorithm) {
-    case KEY_ECDSA_P256:
-        pkey = EVP_EC_gen(SN_X9_62_prime256v1);
-        break;
-    case KEY_ED25519:
-        pkey = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
-        break;
-    }
-    if (!pkey) {
-        return STATUS_CRYPTO;
-    }
-    TRY(private_key_wrap(pkey, ret_key));
-    pkey = NULL;
-    return STATUS_OK;
-}
-
-enum status private_key_of_scalar(const uint8_t scalar[SCALAR_SIZE], struct private_key **ret_key)
-{
-    OWN(group) EC_GROUP *group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
-    OWN(secret_number) BIGNUM *number = BN_secure_new();
-    OWN(point) EC_POINT *public = group ? EC_POINT_new(group) : NULL;
-    OWN(pkey) EVP_PKEY *pkey = NULL;
-    uint8_t point[P256_POINT_SIZE];
-
-    if (!public || !number || !BN_bin2bn(scalar, SCALAR_SIZE, number)) {
-        return STATUS_NO_MEMORY;
-    }
-    BN_set_flags(number, BN_FLG_CONSTTIME);
-    if (BN_is_zero(number) || BN_cmp(number, EC_GROUP_get0_order(group)) >= 0) {
-        return STATUS_MALFORMED;
-    }
-    if (EC_POINT_mul(group, public, number, NULL, NULL, NULL) != 1 ||
-        EC_POINT_point2oct(group, public, POINT_CONVERSION_UNCOMPRESSED, point, sizeof point,
-                           NULL) != sizeof point) {
-        return STATUS_CRYPTO;
-    }
-    TRY(p256_pkey(point, number, &pkey));
-    TRY(private_key_wrap(pkey, ret_key));
-    pkey = NULL;
-    return STATUS_OK;
-}
-
-/* DeriveKeyPair: candidates until one is a scalar; the second is needed once in 2^32 keys. */
-enum status private_key_derive_p256(struct view ikm, struct private_key **ret_key)
-{
-    struct digest prk;
-    uint8_t scalar[SCALAR_SIZE];
-    enum status status = STATUS_MALFORMED;
-
-    ASSERT(ikm.size >= SCALAR_SIZE);
-    prk = hpke_labeled_extract(HPKE_KEM_SUITE, (struct view){0}, "dkp_prk", ikm);
-    for (unsigned i = 0; i < DERIVE_CANDIDATES_MAX && status == STATUS_MALFORMED; i++) {
-        uint8_t counter = (uint8_t)i;
-
-        hpke_labeled_expand(HPKE_KEM_SUITE, &prk, "candidate", (struct view){&counter, 1}, scalar,
-                            sizeof scalar);
-        status = private_key_of_scalar(scalar, ret_key);
-    }
-    secret_wipe(&prk, sizeof prk);
-    secret_wipe(scalar, sizeof scalar);
-    return status == STATUS_MALFORMED ? STATUS_CRYPTO : status;
-}
-
-enum key_algorithm private_key_algorithm(const struct private_key *key)
-{
-    return key->algorithm;
-}
-
-enum status private_key_public(const struct private_key *key, struct public_key **ret_public_key)
-{
-    return public_key_parse(private_key_spki(key), ret_public_key);
-}
-
-struct view private_key_spki(const struct private_key *key)
-{
-    return (struct view){key->spki.bytes, key->spki.size};
-}
-
-void private_key_point(const struct private_key *key, uint8_t ret_point[P256_POINT_SIZE])
-{
-    ASSERT(key->algorithm == KEY_ECDSA_P256);
-    memcpy(ret_point, key->spki.bytes + sizeof p256_prefix, P256_POINT_SIZE);
-}
-
-struct evp_pkey_st *private_key_handle(const struct private_key *key)
-{
-    return key->pkey;
-}
-
-enum status private_key_agree(const struct private_key *key, const struct public_key *peer,
-                              struct secret *ret_shared)
-{
-    OWN(pkey_context) EVP_PKEY_CTX *context = NULL;
-    OWN(secret) struct secret shared = {0};
-    size_t size = SCALAR_SIZE;
-
-    ASSERT(key->algorithm == KEY_ECDSA_P256 && peer->algorithm == KEY_ECDSA_P256);
-    TRY(secret_new(SCALAR_SIZE, &shared));
-    context = EVP_PKEY_CTX_new_from_pkey(NULL, key->pkey, NULL);
-    if (!context) {
-        return STATUS_NO_MEMORY;
-    }
-    if (EVP_PKEY_derive_init(context) != 1 || EVP_PKEY_derive_set_peer(context, peer->pkey) != 1 ||
-        EVP_PKEY_derive(context, shared.data, &size) != 1 || size != SCALAR_SIZE) {
-        return STATUS_CRYPTO;
-    }
-    *ret_shared = TAKE(shared);
-    return STATUS_OK;
 }
