@@ -10,7 +10,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/perimeter/endorsement.h"
+#include "lib/perimeter/endorsement_request.h"
 #include "lib/protocol/problems.h"
 
 #include <stdio.h>

@@ -7,6 +7,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
+#include "lib/perimeter/endorsement_request.h"
 
 #include <inttypes.h>
 #include <limits.h>

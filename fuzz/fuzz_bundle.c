@@ -4,6 +4,7 @@
  * was seen. The first byte chooses the parser.
  */
 #include "lib/perimeter/bundle.h"
+#include "lib/perimeter/endorsement_request.h"
 #include "lib/perimeter/recovery.h"
 
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "lib/base/log.h"
 #include "lib/crypto/entropy.h"
 #include "lib/net/timer.h"
-#include "lib/perimeter/endorsement.h"
+#include "lib/perimeter/endorsement_request.h"
 #include "tcd/custody.h"
 #include "tcd/ek_ends.h"
 #include "tcd/joining.h"

@@ -1,17 +1,15 @@
 #include "lib/perimeter/endorsement.h"
 
-#include "lib/attest/evidence_message.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-enum { ENDORSEMENT_FORMAT = 1, ENDORSEMENT_REQUEST_FORMAT = 1 };
+enum { ENDORSEMENT_FORMAT = 1 };
 
-/* The cluster's two public keys, into *endorsement. */
-static enum status keys_read(ProtobufCBinaryData tc_sign, ProtobufCBinaryData tc_kem,
-                             struct endorsement *endorsement, struct refusal *ret_refusal)
+enum status endorsement_read_keys(ProtobufCBinaryData tc_sign, ProtobufCBinaryData tc_kem,
+                                  struct endorsement *endorsement, struct refusal *ret_refusal)
 {
     OWN(public_key) struct public_key *sign_key = NULL;
     OWN(public_key) struct public_key *kem_key = NULL;
@@ -59,7 +57,7 @@ static enum status endorsement_read(const Tccp__ClusterEndorsement *message,
     ret_endorsement->epoch = message->epoch;
     ret_endorsement->not_before_s = message->not_before_s;
     ret_endorsement->not_after_s = message->not_after_s;
-    return keys_read(message->tc_sign, message->tc_kem, ret_endorsement, ret_refusal);
+    return endorsement_read_keys(message->tc_sign, message->tc_kem, ret_endorsement, ret_refusal);
 }
 
 enum status endorsement_parse(struct view document, struct endorsement *ret_endorsement,
@@ -129,100 +127,5 @@ enum status endorsement_build(const struct endorsement *endorsement, struct byte
         return STATUS_MALFORMED;
     }
     *ret_document = TAKE(bytes);
-    return STATUS_OK;
-}
-
-struct digest endorsement_request_qualifying(const struct scope *scope, struct view tc_sign,
-                                             struct view tc_kem,
-                                             const struct manifest_member *member)
-{
-    struct canonical canonical = canonical_begin("tccp-endorsement-request", scope);
-
-    canonical_field(&canonical, tc_sign);
-    canonical_field(&canonical, tc_kem);
-    canonical_field(&canonical, view_string(member->name));
-    canonical_field(&canonical, tpm_name_view(&member->ek_name));
-    canonical_field(&canonical, tpm_name_view(&member->ak_name));
-    return canonical_hash(&canonical);
-}
-
-enum status member_request_appraise(const struct manifest *manifest,
-                                    const struct manifest_member *member,
-                                    const Tccp__Evidence *evidence, const struct digest *qualifying,
-                                    struct appraisal *ret_appraisal, struct refusal *ret_refusal)
-{
-    /* The manifest, which the ETE signed, names this very AK: no EK certificate is needed. */
-    const struct appraisal_inputs inputs = {
-        .policy = &manifest->member_policy->pcrs,
-        .qualifying = digest_view(qualifying),
-        .ak_trust = AK_TRUST_BY_NAME,
-        .expected_ak = &member->ak_name,
-    };
-    struct evidence_view view;
-
-    if (!evidence) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "the request carries no evidence");
-    }
-    view = evidence_view_of_message(evidence);
-    return appraisal_run(&view, &inputs, ret_appraisal, ret_refusal);
-}
-
-static enum status request_read(const Tccp__EndorsementRequest *message,
-                                const struct manifest *manifest,
-                                struct endorsement_request *ret_request,
-                                struct refusal *ret_refusal)
-{
-    const struct scope scope = {manifest->perimeter_id, manifest->epoch};
-    struct endorsement *endorsement = &ret_request->endorsement;
-    struct digest qualifying;
-
-    if (message->format != ENDORSEMENT_REQUEST_FORMAT) {
-        return refuse(ret_refusal, REFUSAL_VERSION, "endorsement request of format %" PRIu32,
-                      message->format);
-    }
-    if (!view_equal(protobuf_view(message->perimeter_id), digest_view(&manifest->perimeter_id))) {
-        return refuse(ret_refusal, REFUSAL_WRONG_PERIMETER, "endorsement request");
-    }
-    if (message->epoch != manifest->epoch) {
-        return refuse(ret_refusal, REFUSAL_EPOCH_MISMATCH,
-                      "the request is for epoch %" PRIu64 ", the manifest for %" PRIu64,
-                      message->epoch, manifest->epoch);
-    }
-    TRY(keys_read(message->tc_sign, message->tc_kem, endorsement, ret_refusal));
-    ret_request->member = manifest_member_by_name(manifest, message->member);
-    if (!ret_request->member) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND,
-                      "the manifest has no member of the name that the request gives");
-    }
-    endorsement->perimeter_id = manifest->perimeter_id;
-    endorsement->epoch = manifest->epoch;
-    qualifying =
-        endorsement_request_qualifying(&scope, perimeter_key_view(&endorsement->tc_sign),
-                                       VIEW_OF_ARRAY(endorsement->tc_kem), ret_request->member);
-    return member_request_appraise(manifest, ret_request->member, message->evidence, &qualifying,
-                                   &ret_request->appraisal, ret_refusal);
-}
-
-enum status endorsement_request_check(struct view request, const struct manifest *manifest,
-                                      struct endorsement_request *ret_request,
-                                      struct refusal *ret_refusal)
-{
-    struct endorsement_request result = {.member = NULL};
-    Tccp__EndorsementRequest *message;
-    enum status status;
-
-    if (request.size > ENDORSEMENT_REQUEST_SIZE_MAX) {
-        return refuse(ret_refusal, REFUSAL_TOO_LARGE, "an endorsement request of %zu bytes",
-                      request.size);
-    }
-    message = (Tccp__EndorsementRequest *)protobuf_unpack(&tccp__endorsement_request__descriptor,
-                                                          request, ENDORSEMENT_REQUEST_SIZE_MAX);
-    if (!message) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "not an endorsement request");
-    }
-    status = request_read(message, manifest, &result, ret_refusal);
-    tccp__endorsement_request__free_unpacked(message, NULL);
-    TRY(status);
-    *ret_request = result;
     return STATUS_OK;
 }

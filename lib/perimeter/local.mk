@@ -2,7 +2,9 @@
 noinst_LIBRARIES += lib/perimeter/libperimeter.a
 lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/bundle.c %D%/bundle.h \
+	%D%/cluster_trust.c %D%/cluster_trust.h \
 	%D%/endorsement.c %D%/endorsement.h \
+	%D%/endorsement_request.c %D%/endorsement_request.h \
 	%D%/manifest.c %D%/manifest.h \
 	%D%/manifest_build.c \
 	%D%/manifest_check.c \
@@ -19,4 +21,4 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/memory.c %D%/memory.h \
 	%D%/recovery.c %D%/recovery.h %D%/era.h \
 	%D%/root.c %D%/root.h \
-	%D%/signed_document.c %D%/signed_document.h
+	%D%/signed_document.c %D%/signed_document.h %D%/signed_document_make.c

@@ -2,7 +2,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/base/time_text.h"
-#include "lib/perimeter/endorsement.h"
+#include "lib/perimeter/endorsement_request.h"
 
 #include <inttypes.h>
 #include <stdio.h>

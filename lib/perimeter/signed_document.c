@@ -5,7 +5,6 @@
 #include "lib/perimeter/root.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 static const struct {
     const char *name, *tag;
@@ -31,15 +30,6 @@ enum status document_input(enum document_kind kind, const struct scope *scope, s
      * input may be. */
     canonical_digest(&canonical, &digest);
     return canonical_take(&canonical, ret_input);
-}
-
-enum status document_sign(enum document_kind kind, const struct scope *scope, struct view document,
-                          const struct private_key *key, struct bytes *ret_signature)
-{
-    OWN(bytes) struct bytes input = {0};
-
-    TRY(document_input(kind, scope, document, &input));
-    return sign_message(key, bytes_view(&input), ret_signature);
 }
 
 /* One signature: by a key in force that has not signed before, and it holds. */
@@ -131,28 +121,4 @@ enum status signed_document_parse(struct view bytes, Tccp__SignedDocument **ret_
     }
     *ret_document = document;
     return STATUS_OK;
-}
-
-enum status signed_document_append(const Tccp__SignedDocument *signatures, struct view document,
-                                   const struct digest *key_id, struct view signature,
-                                   struct bytes *ret_bytes)
-{
-    Tccp__Signature *list[DOCUMENT_SIGNATURE_COUNT_MAX];
-    Tccp__Signature last = TCCP__SIGNATURE__INIT;
-    Tccp__SignedDocument message = TCCP__SIGNED_DOCUMENT__INIT;
-    size_t count = signatures ? signatures->n_signatures : 0;
-
-    if (count + 1 > DOCUMENT_SIGNATURE_COUNT_MAX) {
-        return STATUS_TOO_LARGE;
-    }
-    if (count) {
-        memcpy(list, signatures->signatures, count * sizeof list[0]);
-    }
-    last.key_id = protobuf_data(digest_view(key_id));
-    last.signature = protobuf_data(signature);
-    list[count] = &last;
-    message.document = protobuf_data(document);
-    message.signatures = list;
-    message.n_signatures = count + 1;
-    return protobuf_pack(&message.base, SIGNED_DOCUMENT_SIZE_MAX, ret_bytes);
 }

@@ -7,7 +7,7 @@
 
 #include "nodeagent/launcher/grants.h"
 
-#include "lib/perimeter/bundle.h"
+#include "lib/perimeter/cluster_trust.h"
 
 struct trust {
     struct digest perimeter_id;     /* pinned */

@@ -11,7 +11,7 @@
 #include "lib/attest/evidence_message.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/perimeter/endorsement.h"
+#include "lib/perimeter/endorsement_request.h"
 
 #include "tests/support/soft_tpm.h"
 

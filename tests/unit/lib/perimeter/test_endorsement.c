@@ -1,4 +1,4 @@
-#include "lib/perimeter/endorsement.h"
+#include "lib/perimeter/endorsement_request.h"
 
 #include "lib/attest/evidence_message.h"
 #include "lib/base/protobuf.h"

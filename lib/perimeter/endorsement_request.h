@@ -1,0 +1,52 @@
+/*
+ * A member's request for the endorsement of its cluster's keys (docs/PROTOCOL.md, section 2).
+ *
+ * The first member of an epoch makes the seed and asks for the endorsement with a quote over the
+ * seed's public keys. The holders of the ETE's keys appraise that quote against the manifest that
+ * they signed, offline, and sign. Two seeds are never endorsed for one epoch.
+ */
+#ifndef TCCP_PERIMETER_ENDORSEMENT_REQUEST_H
+#define TCCP_PERIMETER_ENDORSEMENT_REQUEST_H
+
+#include "lib/attest/appraisal.h"
+#include "lib/perimeter/endorsement.h"
+#include "lib/perimeter/manifest.h"
+
+/* With the member's logs. */
+enum { ENDORSEMENT_REQUEST_SIZE_MAX = 4 << 20 };
+
+/*
+ * What the quote of an endorsement request is made over: SHA-256 of the canonical input
+ * "tccp-endorsement-request" with the fields tc_sign, tc_kem, member's name, EK name, AK name.
+ */
+struct digest endorsement_request_qualifying(const struct scope *scope, struct view tc_sign,
+                                             struct view tc_kem,
+                                             const struct manifest_member *member);
+
+/* Of any request to the ETE: the quote is by this member over `qualifying`, in a boot that members
+ * may have. `evidence` may be NULL. */
+WARN_UNUSED enum status member_request_appraise(const struct manifest *manifest,
+                                                const struct manifest_member *member,
+                                                const Tccp__Evidence *evidence,
+                                                const struct digest *qualifying,
+                                                struct appraisal *ret_appraisal,
+                                                struct refusal *ret_refusal);
+
+/* What a request that was found good asks for. */
+struct endorsement_request {
+    struct endorsement endorsement;       /* validity not yet set */
+    const struct manifest_member *member; /* points into the manifest */
+    struct appraisal appraisal;
+};
+
+/*
+ * Appraises the bytes of an EndorsementRequest under a manifest that the caller has checked: same
+ * perimeter and epoch, the member and its AK are named in the manifest, the quote is by that AK
+ * over this very request, and its PCRs are allowed by the policy for members.
+ */
+WARN_UNUSED enum status endorsement_request_check(struct view request,
+                                                  const struct manifest *manifest,
+                                                  struct endorsement_request *ret_request,
+                                                  struct refusal *ret_refusal);
+
+#endif
