@@ -8,4 +8,4 @@ lib_net_libnet_a_SOURCES = \
 	%D%/frame.c %D%/frame.h \
 	%D%/listener.c \
 	%D%/timer.c %D%/timer.h \
-	%D%/tls.c %D%/tls.h %D%/tls_context.c %D%/tls_internal.h
+	%D%/tls.c %D%/tls.h %D%/tls_buffer.c %D%/tls_context.c %D%/tls_internal.h %D%/tls_verify.c

@@ -1,113 +1,11 @@
 #include "lib/net/tls_internal.h"
 
 #include <openssl/err.h>
-#include <openssl/x509.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { BUFFER_CAPACITY_MIN = 512, RECORD_SIZE_MAX = 16384, RECORD_OVERHEAD_MAX = 64 };
-
-/* --- buffers --- */
-
-static enum status buffer_reserve(struct tls_buffer *buffer, size_t more)
-{
-    size_t held = buffer->size - buffer->start, capacity = buffer->capacity;
-    uint8_t *data;
-
-    if (buffer->start > 0 && more > capacity - buffer->size) {
-        memmove(buffer->data, buffer->data + buffer->start, held);
-        buffer->start = 0;
-        buffer->size = held;
-    }
-    if (more <= capacity - buffer->size) {
-        return STATUS_OK;
-    }
-    capacity = capacity ? capacity : BUFFER_CAPACITY_MIN;
-    while (capacity - held < more) {
-        capacity *= 2;
-    }
-    data = realloc(buffer->data, capacity);
-    if (!data) {
-        return STATUS_NO_MEMORY;
-    }
-    buffer->data = data;
-    buffer->capacity = capacity;
-    return STATUS_OK;
-}
-
-enum status tls_buffer_append(struct tls_buffer *buffer, struct view bytes)
-{
-    if (bytes.size == 0) {
-        return STATUS_OK;
-    }
-    TRY(buffer_reserve(buffer, bytes.size));
-    memcpy(buffer->data + buffer->size, bytes.data, bytes.size);
-    buffer->size += bytes.size;
-    return STATUS_OK;
-}
-
-void tls_buffer_free(struct tls_buffer *buffer)
-{
-    free(buffer->data);
-    *buffer = (struct tls_buffer){0};
-}
-
-void tls_buffer_consume(struct tls_buffer *buffer, size_t size)
-{
-    ASSERT(size <= buffer->size - buffer->start);
-    buffer->start += size;
-    /* An idle connection holds no buffer. */
-    if (buffer->start == buffer->size) {
-        tls_buffer_free(buffer);
-    }
-}
-
-static int bio_read(BIO *bio, char *data, size_t size, size_t *ret_size)
-{
-    struct tls *tls = BIO_get_data(bio);
-    size_t held = tls_kept(tls);
-
-    BIO_clear_retry_flags(bio);
-    if (held == 0) {
-        BIO_set_retry_read(bio);
-        return 0;
-    }
-    *ret_size = size < held ? size : held;
-    memcpy(data, tls->in.data + tls->in.start, *ret_size);
-    tls_buffer_consume(&tls->in, *ret_size);
-    return 1;
-}
-
-static int bio_write(BIO *bio, const char *data, size_t size, size_t *ret_size)
-{
-    struct tls *tls = BIO_get_data(bio);
-
-    BIO_clear_retry_flags(bio);
-    if (tls_buffer_append(&tls->out, (struct view){(const uint8_t *)data, size}) != STATUS_OK) {
-        return 0;
-    }
-    *ret_size = size;
-    return 1;
-}
-
-static long bio_control(BIO *bio, int command, long number, void *pointer)
-{
-    (void)bio, (void)number, (void)pointer;
-    return command == BIO_CTRL_FLUSH ? 1 : 0;
-}
-
-BIO_METHOD *tls_bio_method_new(void)
-{
-    BIO_METHOD *method = BIO_meth_new(BIO_TYPE_SOURCE_SINK | BIO_get_new_index(), "tccp buffers");
-
-    if (method && BIO_meth_set_read_ex(method, bio_read) &&
-        BIO_meth_set_write_ex(method, bio_write) && BIO_meth_set_ctrl(method, bio_control)) {
-        return method;
-    }
-    BIO_meth_free(method);
-    return NULL;
-}
+enum { RECORD_SIZE_MAX = 16384, RECORD_OVERHEAD_MAX = 64 };
 
 /* --- making one --- */
 
@@ -161,79 +59,6 @@ void tls_set_verify(struct tls *tls, tls_verify verify, void *argument)
 }
 
 /* --- handshake --- */
-
-static enum status certificate_to_der(X509 *certificate, struct bytes *ret_der)
-{
-    unsigned char *encoded = NULL;
-    int size = i2d_X509(certificate, &encoded);
-
-    if (size <= 0) {
-        return STATUS_MALFORMED;
-    }
-    *ret_der = (struct bytes){0};
-    if (bytes_copy((struct view){encoded, (size_t)size}, ret_der) != STATUS_OK) {
-        OPENSSL_free(encoded);
-        return STATUS_NO_MEMORY;
-    }
-    OPENSSL_free(encoded);
-    return STATUS_OK;
-}
-
-static enum status chain_decide(struct tls *tls, STACK_OF(X509) * stack, struct refusal *refusal)
-{
-    int count = sk_X509_num(stack);
-    struct bytes ders[TLS_CHAIN_MAX] = {{0}};
-    struct view chain[TLS_CHAIN_MAX];
-    enum status status = STATUS_OK;
-
-    if (count < 1 || count > TLS_CHAIN_MAX) {
-        return refuse(refusal, REFUSAL_CERTIFICATE_CHAIN, "%d certificates shown, at most %d",
-                      count, TLS_CHAIN_MAX);
-    }
-    for (int i = 0; i < count && status == STATUS_OK; i++) {
-        status = certificate_to_der(sk_X509_value(stack, i), &ders[i]);
-        chain[i] = bytes_view(&ders[i]);
-    }
-    if (status == STATUS_OK) {
-        status = tls->verify(tls->verify_argument, chain, (size_t)count, refusal);
-    }
-    if (status == STATUS_OK) {
-        bytes_free(&tls->peer_leaf);
-        tls->peer_leaf = TAKE(ders[0]);
-    }
-    for (int i = 0; i < count; i++) {
-        bytes_free(&ders[i]);
-    }
-    return status;
-}
-
-int tls_verify_chain(X509_STORE_CTX *store, void *argument)
-{
-    SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
-    struct tls *tls = SSL_get_app_data(ssl);
-    struct refusal refusal = {0};
-    enum status status;
-
-    (void)argument;
-    status = chain_decide(tls, X509_STORE_CTX_get0_untrusted(store), &refusal);
-    if (status == STATUS_OK) {
-        X509_STORE_CTX_set_error(store, X509_V_OK);
-        return 1;
-    }
-    if (refusal.code == REFUSAL_NONE) {
-        status = refuse(&refusal, REFUSAL_CERTIFICATE_CHAIN, "%s", status_text(status));
-    }
-    tls->refusal = malloc(sizeof *tls->refusal);
-    if (tls->refusal) {
-        *tls->refusal = refusal;
-    }
-    /* This chooses the alert, which is all that the other side learns. */
-    X509_STORE_CTX_set_error(
-        store, refusal.code == REFUSAL_CERTIFICATE_EXPIRED ? X509_V_ERR_CERT_HAS_EXPIRED
-               : refusal.code == REFUSAL_NOT_YET_VALID     ? X509_V_ERR_CERT_NOT_YET_VALID
-                                                           : X509_V_ERR_APPLICATION_VERIFICATION);
-    return 0;
-}
 
 static enum status fail(struct tls *tls, enum status status, const char *what)
 {
@@ -336,11 +161,6 @@ enum status tls_keep(struct tls *tls, struct view ciphertext)
     return STATUS_OK;
 }
 
-size_t tls_kept(const struct tls *tls)
-{
-    return tls->in.size - tls->in.start;
-}
-
 enum status tls_feed(struct tls *tls, struct view ciphertext)
 {
     TRY(tls_keep(tls, ciphertext));
@@ -390,8 +210,8 @@ enum status tls_write(struct tls *tls, struct view plaintext)
         return STATUS_OK;
     }
     /* All records at once: growing step by step would copy them again and again. */
-    if (buffer_reserve(&tls->out, plaintext.size + (plaintext.size / RECORD_SIZE_MAX + 1) *
-                                                       RECORD_OVERHEAD_MAX) != STATUS_OK) {
+    if (tls_buffer_reserve(&tls->out, plaintext.size + (plaintext.size / RECORD_SIZE_MAX + 1) *
+                                                           RECORD_OVERHEAD_MAX) != STATUS_OK) {
         return fail(tls, STATUS_NO_MEMORY, "out of memory");
     }
     ERR_clear_error();

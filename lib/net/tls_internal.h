@@ -1,4 +1,4 @@
-/* Shared by tls.c (one connection) and tls_context.c (settings). */
+/* Shared by tls.c (one connection), tls_context.c (settings), tls_buffer.c and tls_verify.c. */
 #ifndef TCCP_NET_TLS_INTERNAL_H
 #define TCCP_NET_TLS_INTERNAL_H
 
@@ -46,6 +46,7 @@ struct tls {
     char *error;
 };
 
+WARN_UNUSED enum status tls_buffer_reserve(struct tls_buffer *buffer, size_t more);
 WARN_UNUSED enum status tls_buffer_append(struct tls_buffer *buffer, struct view bytes);
 void tls_buffer_consume(struct tls_buffer *buffer, size_t size);
 void tls_buffer_free(struct tls_buffer *buffer);
