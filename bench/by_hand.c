@@ -193,11 +193,11 @@ static void machine_start(struct by_hand *hand, unsigned index, bool is_incoming
         .vm = hand->vm,
         .generation = 1,
         .prepare_ms = PREPARE_MS,
-        .shape = {.memory_mib = hand->memory_mib,
-                  .vcpus = 1,
-                  .is_incoming = is_incoming,
-                  .has_kernel = true,
-                  .command_line = view_string(hand->append)},
+        .is_incoming = is_incoming,
+        .machine = {.memory_mib = hand->memory_mib,
+                    .vcpus = 1,
+                    .has_kernel = true,
+                    .command_line = view_string(hand->append)},
     };
     struct machine *machine = &hand->machines[index];
     struct refusal refusal = {0};

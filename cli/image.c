@@ -13,6 +13,7 @@
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 #include "lib/image/qemu_img.h"
+#include "lib/protocol/guest_machine.h"
 #include "lib/protocol/vm_keys.h"
 
 #include <dirent.h>
@@ -115,13 +116,13 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
 {
     const char *vcpu = option_value(cli, "vcpu"), *memory = option_value(cli, "memory");
     const char *append = option_value(cli, "append");
-    const uint64_t least = NODE_MEMORY_MIB_MIN * IMAGE_MEMORY_UNIT,
-                   most = NODE_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT;
+    const uint64_t least = GUEST_MEMORY_MIB_MIN * IMAGE_MEMORY_UNIT,
+                   most = GUEST_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT;
 
     if (!option_value(cli, "out") || !vcpu || !memory) {
         return report_usage(cli, "--out, --vcpu and --memory are needed");
     }
-    if (option_count(cli, "vcpu", NODE_VCPU_COUNT_MAX, &manifest->vcpu_count) != EXIT_DONE ||
+    if (option_count(cli, "vcpu", GUEST_VCPUS_MAX, &manifest->vcpu_count) != EXIT_DONE ||
         (append && typed_check(cli, "--append", TYPED_ASCII, append) != EXIT_DONE)) {
         return EXIT_USAGE;
     }

@@ -2,6 +2,7 @@
 
 #include "lib/base/text.h"
 #include "lib/net/timer.h"
+#include "lib/protocol/guest_machine.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -378,11 +379,10 @@ void vm_attach_disk(struct vm *vm, int base_fd, int overlay_fd, const struct vm_
     script_add_image(script, "overlay", overlay_fd, FD_SET_IMAGE_OVERLAY, SLOT_IMAGE_OVERLAY,
                      "key-overlay", "base", true);
     arguments = qmp_arguments_new();
-    qmp_arguments_string(arguments, "driver", "virtio-blk-pci");
+    qmp_arguments_string(arguments, "driver", guest_board.disk_driver);
     qmp_arguments_string(arguments, "id", "disk");
     qmp_arguments_string(arguments, "drive", "overlay");
-    /* The same place on both ends of a migration. */
-    qmp_arguments_string(arguments, "addr", "0x5");
+    qmp_arguments_string(arguments, "addr", guest_board.disk_address);
     qmp_script_add(script, "device_add", arguments);
     script_remove_keys(script);
     vm_run_script(vm, TAKE(script), on_done, argument);

@@ -446,21 +446,16 @@ static void on_started(void *argument, const struct launcher_reply *reply)
 
 static void entry_start(struct vm_entry *entry)
 {
-    const struct image_manifest *manifest = &entry->manifest;
+    const struct guest_machine machine = guest_machine_of(&entry->manifest);
+    const bool is_incoming = entry->migration != 0;
     const int fds[] = {entry->images.kernel, entry->images.initrd};
     struct launcher_request request = {
         .kind = LAUNCHER_START,
         .vm = entry->record.vm,
         .generation = entry->record.generation,
-        .prepare_ms = PREPARE_MS + (uint32_t)(entry->migration == 0
-                                                  ? 0
-                                                  : manifest->memory_size / IMAGE_MEMORY_UNIT *
-                                                        PREPARE_MS_PER_MIB),
-        .shape = {.memory_mib = (uint32_t)(manifest->memory_size / IMAGE_MEMORY_UNIT),
-                  .vcpus = (uint16_t)manifest->vcpu_count,
-                  .is_incoming = entry->migration != 0,
-                  .has_kernel = manifest->kernel.size > 0,
-                  .command_line = view_string(manifest->command_line)},
+        .prepare_ms = PREPARE_MS + (is_incoming ? machine.memory_mib * PREPARE_MS_PER_MIB : 0),
+        .is_incoming = is_incoming,
+        .machine = machine,
     };
 
     entry->calls++;
@@ -503,22 +498,15 @@ static void done_fetch(void *argument)
     }
 }
 
-_Static_assert((int)GUEST_VCPUS_MAX == (int)NODE_VCPU_COUNT_MAX &&
-                   (int)GUEST_MEMORY_MIB_MIN == (int)NODE_MEMORY_MIB_MIN &&
-                   (int)GUEST_MEMORY_MIB_MAX == (int)NODE_MEMORY_MIB_MAX,
-               "what customers are told when they seal");
-
 void entry_begin(struct vm_entry *entry)
 {
-    const struct image_manifest *manifest = &entry->manifest;
-    uint64_t memory_mib = manifest->memory_size / IMAGE_MEMORY_UNIT;
+    const struct guest_machine machine = guest_machine_of(&entry->manifest);
     char why[HOST_MEMORY_WHY_SIZE];
     enum status status;
 
-    if (memory_mib < GUEST_MEMORY_MIB_MIN || memory_mib > GUEST_MEMORY_MIB_MAX ||
-        manifest->vcpu_count > GUEST_VCPUS_MAX) {
-        entry_end(entry, RECORD_FAILED, "limit: %" PRIu64 " MiB and %u CPUs are not served here",
-                  memory_mib, manifest->vcpu_count);
+    if (!guest_machine_is_served(&machine)) {
+        entry_end(entry, RECORD_FAILED, "limit: %u MiB and %u CPUs are not served here",
+                  machine.memory_mib, machine.vcpus);
         return;
     }
     if (entry->overlay_mode != OVERLAY_PRIVATE && !entry->vms->config.shared_folder) {

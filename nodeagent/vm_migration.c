@@ -54,7 +54,8 @@ static enum status make_report(const struct vm_entry *entry,
         .vm = entry->record.vm,
         .generation = move->ticket.generation,
         .session = move->session,
-        .configuration = machine_configuration(&entry->manifest, &identity->scope.perimeter_id),
+        .configuration =
+            guest_machine_digest(&guest_board, &entry->manifest, &identity->scope.perimeter_id),
     };
 
     return migration_report_make(&report, &identity->scope, &signer, ret_report);

@@ -90,9 +90,6 @@ void vms_log_refusal(const char *event, const struct digest *vm, enum status sta
 
 void vms_take_order(struct vms *vms, struct view payload,
                     const struct registrant_identity *identity, const struct public_key *tc_sign);
-/* As QEMU is given it: the same at both ends of a migration. */
-struct digest machine_configuration(const struct image_manifest *manifest,
-                                    const struct digest *perimeter_id);
 
 /* --- vms_reports.c --- */
 

@@ -2,28 +2,13 @@
  * that is here (docs/PROTOCOL.md, section 4). */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "lib/protocol/guest_machine.h"
 #include "lib/protocol/launch_proof.h"
 #include "lib/protocol/vm_keys.h"
-#include "nodeagent/launcher/command.h"
 #include "nodeagent/vms_internal.h"
 
 #include <inttypes.h>
 #include <string.h>
-
-struct digest machine_configuration(const struct image_manifest *manifest,
-                                    const struct digest *perimeter_id)
-{
-    struct canonical canonical =
-        canonical_begin("tccp-machine-configuration", &(struct scope){*perimeter_id, 0});
-
-    canonical_field(&canonical, view_string(QEMU_MACHINE));
-    canonical_number(&canonical, manifest->vcpu_count);
-    canonical_number(&canonical, manifest->memory_size);
-    canonical_digest(&canonical, &manifest->kernel.digest);
-    canonical_digest(&canonical, &manifest->initrd.digest);
-    canonical_field(&canonical, view_string(manifest->command_line));
-    return canonical_hash(&canonical);
-}
 
 /* What `Launched` will say. Its measurement is true: nothing else than the manifest's blobs is
  * started under this VM's id, which binds the manifest. */
@@ -44,8 +29,8 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
         .measurement = {.disk = order->manifest.disk.digest,
                         .kernel = order->manifest.kernel.digest,
                         .initrd = order->manifest.initrd.digest,
-                        .configuration =
-                            machine_configuration(&order->manifest, &identity->scope.perimeter_id)},
+                        .configuration = guest_machine_digest(&guest_board, &order->manifest,
+                                                              &identity->scope.perimeter_id)},
         .proof = launch_proof_mac(secret->key, &identity->scope, &fields),
     };
     /* A migration's destination did not launch it. */

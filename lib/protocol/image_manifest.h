@@ -9,10 +9,6 @@ enum {
     IMAGE_MANIFEST_SIZE_MAX = 4096,
     IMAGE_COMMAND_LINE_LENGTH_MAX = 2047,
     IMAGE_VCPU_COUNT_MAX = 1024,
-    /* Of a VM that a node of this version starts. */
-    NODE_VCPU_COUNT_MAX = 64,
-    NODE_MEMORY_MIB_MIN = 16,
-    NODE_MEMORY_MIB_MAX = 1024 * 1024,
 };
 #define IMAGE_BLOB_SIZE_MAX (UINT64_C(1) << 46)   /* bytes */
 #define IMAGE_MEMORY_UNIT (UINT64_C(1) << 20)     /* bytes */

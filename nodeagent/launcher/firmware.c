@@ -2,6 +2,8 @@
 
 #include "nodeagent/launcher/sealed_file.h"
 
+#include "lib/protocol/guest_machine.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -13,9 +15,6 @@
 #include <unistd.h>
 
 enum { FIRMWARE_SIZE_MAX = 16 << 20 };
-
-/* For the machine and the devices of command.c; a network card would have one more. */
-static const char *const names[] = {"bios-256k.bin", "kvmvapic.bin", "linuxboot_dma.bin"};
 
 /* Where distributions put them, and QEMU looks: beside the folder that its program lies in. */
 static const char *const folders[] = {"share/qemu", "share/seabios", "share/qemu-firmware"};
@@ -72,16 +71,17 @@ const char *firmware_add(const char *qemu, const char *root, int fd_min)
     if (mkdir(path, 0755) != 0) {
         return "folder of the firmware";
     }
-    for (unsigned i = 0; i < ARRAY_SIZE(names); i++) {
+    for (size_t i = 0; i < guest_board.firmware_count; i++) {
+        const char *name = guest_board.firmware[i];
         int fd;
-        enum status status = find(qemu, names[i], &fd);
+        enum status status = find(qemu, name, &fd);
 
         if (status == STATUS_NOT_FOUND) {
             continue;
         }
         /* The duplicate outlives exec(); the first one does not. */
-        if (status != STATUS_OK || !link_add(root, names[i], fcntl(fd, F_DUPFD, fd_min))) {
-            return names[i];
+        if (status != STATUS_OK || !link_add(root, name, fcntl(fd, F_DUPFD, fd_min))) {
+            return name;
         }
     }
     for (unsigned i = 0; i < ARRAY_SIZE(searched); i++) {

@@ -54,12 +54,11 @@ static enum status spawn(struct guest *guest, const struct guest_settings *setti
         (ssize_t)strlen(WITNESS_HELLO)) {
         return STATUS_IO;
     }
-    TRY(guest_memory_new(request->shape.memory_mib, sandbox.uid, sandbox.gid,
+    TRY(guest_memory_new(request->machine.memory_mib, sandbox.uid, sandbox.gid,
                          &inherited[QEMU_FD_MEMORY], &guest->memory_fd));
     TRY(secrets_folder_new(settings->agent_uid, sandbox.gid, &guest->secrets_fd));
     inherited[QEMU_FD_SECRETS] = guest->secrets_fd;
-    TRY(qemu_command_build(settings->qemu, settings->accelerator, &request->vm, &request->shape,
-                           &command));
+    TRY(qemu_command_build(settings->qemu, settings->accelerator, request, &command));
     return sandbox_start(&sandbox, &command, descriptors, &guest->process);
 }
 
@@ -75,7 +74,7 @@ enum status guest_start(const struct guest_settings *settings,
     for (int i = 0; i < QEMU_FD_END; i++) {
         descriptors.inherited[i] = -1;
     }
-    if (request->shape.has_kernel) {
+    if (request->machine.has_kernel) {
         if (sealed_file_check(kernel_fd) != STATUS_OK ||
             sealed_file_check(initrd_fd) != STATUS_OK) {
             return refuse(ret_refusal, REFUSAL_MALFORMED,
@@ -91,7 +90,7 @@ enum status guest_start(const struct guest_settings *settings,
     guest->process = (struct qemu_process){.pidfd = -1, .output = -1};
     guest->qmp_fd = guest->memory_fd = guest->secrets_fd = guest->witness_fd = -1;
     guest->uid_slot = uid_slot;
-    guest->memory_mib = request->shape.memory_mib;
+    guest->memory_mib = request->machine.memory_mib;
     fence_start(&guest->fence, &request->vm, request->generation, now_ms + request->prepare_ms,
                 settings->fence_ms);
     status = spawn(guest, settings, request, &descriptors);

@@ -35,7 +35,7 @@ struct guest_settings {
 };
 
 /*
- * Makes the memory, starts QEMU. kernel_fd and initrd_fd (-1 where the shape has none) stay the
+ * Makes the memory, starts QEMU. kernel_fd and initrd_fd (-1 where the machine has none) stay the
  * caller's; refused unless sealed.
  */
 WARN_UNUSED enum status guest_start(const struct guest_settings *settings,

@@ -198,7 +198,7 @@ static enum status check_start(struct launcher *launcher, const struct launcher_
     if (launcher->guest_count >= settings->guest_count_max) {
         return refuse(refusal, REFUSAL_LIMIT, "%u VMs are here already", launcher->guest_count);
     }
-    if (launcher->memory_mib + request->shape.memory_mib > settings->memory_mib_max) {
+    if (launcher->memory_mib + request->machine.memory_mib > settings->memory_mib_max) {
         return refuse(refusal, REFUSAL_LIMIT, "%" PRIu64 " MiB of %" PRIu64 " are in use",
                       launcher->memory_mib, settings->memory_mib_max);
     }
@@ -221,8 +221,8 @@ static enum status do_start(struct launcher *launcher, const struct launcher_req
         slot++;
     }
     TRY(guest_start(&launcher->settings->guests, request, slot,
-                    request->shape.has_kernel ? fds[0] : -1,
-                    request->shape.has_kernel ? fds[1] : -1, now_ms(), &guest, refusal));
+                    request->machine.has_kernel ? fds[0] : -1,
+                    request->machine.has_kernel ? fds[1] : -1, now_ms(), &guest, refusal));
     TRY(watch(launcher, guest->process.pidfd));
     TRY(watch(launcher, guest->process.output));
     TRY(watch(launcher, guest->witness_fd));

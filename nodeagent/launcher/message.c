@@ -17,7 +17,7 @@ const char *vm_state_name(enum vm_state state)
 
 unsigned launcher_request_fd_count(const struct launcher_request *request)
 {
-    return request->kind == LAUNCHER_START && request->shape.has_kernel ? 2 : 0;
+    return request->kind == LAUNCHER_START && request->machine.has_kernel ? 2 : 0;
 }
 
 unsigned launcher_notice_fd_count(const struct launcher_notice *notice)
@@ -38,27 +38,25 @@ static struct digest read_digest(struct reader *reader)
 
 static void parse_start(struct reader *reader, struct launcher_request *request)
 {
-    struct vm_shape *shape = &request->shape;
+    struct guest_machine *machine = &request->machine;
     uint8_t flags;
 
     request->vm = read_digest(reader);
     request->generation = reader_u64(reader);
     request->prepare_ms = reader_u32(reader);
-    shape->memory_mib = reader_u32(reader);
-    shape->vcpus = reader_u16(reader);
+    machine->memory_mib = reader_u32(reader);
+    machine->vcpus = reader_u16(reader);
     flags = reader_u8(reader);
-    shape->command_line = reader_sized16(reader, GUEST_COMMAND_LINE_SIZE_MAX);
-    shape->is_incoming = flags & FLAG_INCOMING;
-    shape->has_kernel = flags & FLAG_KERNEL;
+    machine->command_line = reader_sized16(reader, GUEST_COMMAND_LINE_SIZE_MAX);
+    request->is_incoming = flags & FLAG_INCOMING;
+    machine->has_kernel = flags & FLAG_KERNEL;
     reader_require(reader, !(flags & ~FLAGS_ALL));
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);
-    reader_require(reader, shape->memory_mib >= GUEST_MEMORY_MIB_MIN &&
-                               shape->memory_mib <= GUEST_MEMORY_MIB_MAX);
-    reader_require(reader, shape->vcpus >= 1 && shape->vcpus <= GUEST_VCPUS_MAX);
-    reader_require(reader, shape->has_kernel || shape->command_line.size == 0);
+    reader_require(reader, guest_machine_is_served(machine));
+    reader_require(reader, machine->has_kernel || machine->command_line.size == 0);
     /* It becomes an argument: no byte may end it early. */
-    reader_require(reader, !shape->command_line.size ||
-                               !memchr(shape->command_line.data, '\0', shape->command_line.size));
+    reader_require(reader, !machine->command_line.size || !memchr(machine->command_line.data, '\0',
+                                                                  machine->command_line.size));
 }
 
 enum status launcher_request_parse(struct view message, struct launcher_request *ret_request)
@@ -107,7 +105,7 @@ enum status launcher_request_encode(const struct launcher_request *request,
                                     struct bytes *ret_message)
 {
     OWN(writer) struct writer writer = writer_new(LAUNCHER_MESSAGE_SIZE_MAX);
-    const struct vm_shape *shape = &request->shape;
+    const struct guest_machine *machine = &request->machine;
 
     writer_u8(&writer, (uint8_t)request->kind);
     writer_u32(&writer, request->tag);
@@ -124,11 +122,11 @@ enum status launcher_request_encode(const struct launcher_request *request,
         writer_view(&writer, digest_view(&request->vm));
         writer_u64(&writer, request->generation);
         writer_u32(&writer, request->prepare_ms);
-        writer_u32(&writer, shape->memory_mib);
-        writer_u16(&writer, shape->vcpus);
-        writer_u8(&writer, (uint8_t)((shape->is_incoming ? FLAG_INCOMING : 0) |
-                                     (shape->has_kernel ? FLAG_KERNEL : 0)));
-        writer_sized16(&writer, shape->command_line);
+        writer_u32(&writer, machine->memory_mib);
+        writer_u16(&writer, machine->vcpus);
+        writer_u8(&writer, (uint8_t)((request->is_incoming ? FLAG_INCOMING : 0) |
+                                     (machine->has_kernel ? FLAG_KERNEL : 0)));
+        writer_sized16(&writer, machine->command_line);
         break;
     case LAUNCHER_SETTLE:
     case LAUNCHER_FREEZE:

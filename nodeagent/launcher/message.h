@@ -3,35 +3,23 @@
  * inherits: one message per datagram, integers big-endian, descriptors beside it (SCM_RIGHTS).
  * PURE.
  *
- * The launcher trusts nothing that the agent says: it may start a sandboxed QEMU of a bounded
- * shape, and stop it; that a guest runs takes a grant that the coordinator signed.
+ * The launcher trusts nothing that the agent says: it may start a sandboxed QEMU with a bounded
+ * machine, and stop it; that a guest runs takes a grant that the coordinator signed.
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_MESSAGE_H
 #define TCCP_NODEAGENT_LAUNCHER_MESSAGE_H
 
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
+#include "lib/protocol/guest_machine.h"
 
 enum {
     LAUNCHER_MESSAGE_SIZE_MAX = 64 * 1024, /* bytes */
     LAUNCHER_FDS_MAX = 3,                  /* descriptors beside one message */
     GUEST_COMMAND_LINE_SIZE_MAX = 2048,    /* bytes, of the guest kernel's command line */
-    GUEST_MEMORY_MIB_MIN = 16,
-    GUEST_MEMORY_MIB_MAX = 1024 * 1024,
-    GUEST_VCPUS_MAX = 64,
-    GRANT_SIZE_MAX = 4096,               /* bytes, of a signed run grant */
-    CA_CERTIFICATE_SIZE_MAX = 32 * 1024, /* bytes, DER */
-    EXIT_DETAIL_SIZE = 256,              /* characters, with the NUL */
-};
-
-/* How a VM is to be. */
-struct vm_shape {
-    uint32_t memory_mib;
-    uint16_t vcpus;
-    bool is_incoming; /* waits for a migration instead of booting */
-    /* A kernel and an initrd come beside the message, as memfds sealed against every change. */
-    bool has_kernel;
-    struct view command_line; /* of the kernel; empty where there is none */
+    GRANT_SIZE_MAX = 4096,                 /* bytes, of a signed run grant */
+    CA_CERTIFICATE_SIZE_MAX = 32 * 1024,   /* bytes, DER */
+    EXIT_DETAIL_SIZE = 256,                /* characters, with the NUL */
 };
 
 enum launcher_request_kind {
@@ -65,11 +53,13 @@ struct launcher_request {
     uint64_t renewed_ms;   /* LEASE: CLOCK_BOOTTIME at which the end of the evidence was sent on
                               which renewal or registration was accepted */
     uint32_t prepare_ms;   /* START: until when it must have a grant or be frozen */
-    struct vm_shape shape; /* START */
-    struct view payload;   /* TRUST: CA certificate; GRANT: signed grant */
+    bool is_incoming;      /* START: waits for a migration instead of booting */
+    struct guest_machine machine; /* START */
+    struct view payload;          /* TRUST: CA certificate; GRANT: signed grant */
 };
 
-/* Descriptors that belong to a request of this shape. */
+/* Descriptors that belong to a request: a machine's kernel and initrd, as memfds sealed against
+ * every change. */
 unsigned launcher_request_fd_count(const struct launcher_request *request);
 
 enum vm_state {

@@ -281,11 +281,11 @@ void node_vm_start(struct node_vm *vm, struct node *node, const struct guest_fil
         .vm = *id,
         .generation = generation,
         .prepare_ms = PREPARE_MS,
-        .shape = {.memory_mib = GUEST_MEMORY_MIB,
-                  .vcpus = 1,
-                  .is_incoming = is_incoming,
-                  .has_kernel = true,
-                  .command_line = bytes_view(&files->command_line)},
+        .is_incoming = is_incoming,
+        .machine = {.memory_mib = GUEST_MEMORY_MIB,
+                    .vcpus = 1,
+                    .has_kernel = true,
+                    .command_line = bytes_view(&files->command_line)},
     };
     const int fds[] = {files->kernel_fd, files->initrd_fd};
 

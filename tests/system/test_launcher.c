@@ -236,7 +236,7 @@ static void only_a_grant_that_the_endorsed_coordinator_signed_lets_a_vm_run(void
         .vm = vm_id,
         .generation = 2,
         .prepare_ms = 60000,
-        .shape = {.memory_mib = 64, .vcpus = 1},
+        .machine = {.memory_mib = 64, .vcpus = 1},
     };
 
     start(fixture);
@@ -288,7 +288,7 @@ static void a_coordinator_of_a_new_epoch_counts_registrations_anew(void **state)
         .vm = vm_id,
         .generation = 2,
         .prepare_ms = 60000,
-        .shape = {.memory_mib = 64, .vcpus = 1},
+        .machine = {.memory_mib = 64, .vcpus = 1},
     };
     uint64_t deadline_ms;
 

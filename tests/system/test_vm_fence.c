@@ -139,7 +139,7 @@ static void start_bare(struct node *node, const struct digest *vm)
                                        .vm = *vm,
                                        .generation = 1,
                                        .prepare_ms = 60000,
-                                       .shape = {.memory_mib = 64, .vcpus = 1}};
+                                       .machine = {.memory_mib = 64, .vcpus = 1}};
 
     assert_ok(node_request(node, &request, NULL));
 }

@@ -51,7 +51,7 @@ static void a_kernel_that_can_still_change_is_refused(void **state)
         .vm = world->vm_id,
         .generation = 1,
         .prepare_ms = 1000,
-        .shape = {.memory_mib = 64, .vcpus = 1, .has_kernel = true},
+        .machine = {.memory_mib = 64, .vcpus = 1, .has_kernel = true},
     };
     int fds[] = {open("/dev/null", O_RDONLY | O_CLOEXEC), files.initrd_fd};
 
@@ -68,7 +68,7 @@ static void a_second_copy_and_too_much_memory_are_refused(void **state)
         .vm = world->vm_id,
         .generation = 1,
         .prepare_ms = 1000,
-        .shape = {.memory_mib = 64, .vcpus = 1},
+        .machine = {.memory_mib = 64, .vcpus = 1},
     };
 
     world_start(world, 1);
@@ -78,9 +78,9 @@ static void a_second_copy_and_too_much_memory_are_refused(void **state)
     assert_refused(node_request(&world->node, &request, NULL), world->node.refusal,
                    REFUSAL_ALREADY_EXISTS);
     request.vm.bytes[0] ^= 1;
-    request.shape.memory_mib = 1000000;
+    request.machine.memory_mib = 1000000;
     assert_refused(node_request(&world->node, &request, NULL), world->node.refusal, REFUSAL_LIMIT);
-    request.shape.memory_mib = 64;
+    request.machine.memory_mib = 64;
     request.prepare_ms = 1000000;
     assert_refused(node_request(&world->node, &request, NULL), world->node.refusal, REFUSAL_LIMIT);
 }
@@ -93,7 +93,7 @@ static void a_vm_that_ran_does_not_start_again_at_its_generation(void **state)
         .vm = world->vm_id,
         .generation = 1,
         .prepare_ms = 30000,
-        .shape = {.memory_mib = 64, .vcpus = 1},
+        .machine = {.memory_mib = 64, .vcpus = 1},
     };
 
     world_start_and_run(world);
@@ -124,8 +124,8 @@ static void an_agent_that_talks_nonsense_is_started_again(void **state)
         request.vm = world->vm_id;
         request.generation = 9;
         request.prepare_ms = 1;
-        request.shape = (struct vm_shape){.memory_mib = 4, .vcpus = 1, .has_kernel = true};
-        /* A shape below its limits does not parse. */
+        request.machine = (struct guest_machine){.memory_mib = 4, .vcpus = 1, .has_kernel = true};
+        /* A machine below its limits does not parse. */
         (void)node_request(&world->node, &request, fds);
     }
     loop_wait(&world->loop, &world->node.closed, NODE_PATIENCE_MS);

@@ -6,12 +6,12 @@
 #include "nodeagent/launcher/sealed_file.h"
 #include "nodeagent/launcher/witness.h"
 
+#include "lib/base/text.h"
+
 #include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
-
-static const struct digest vm = {{0xab, 0xcd}};
 
 static bool has(const struct qemu_command *command, const char *first, const char *second)
 {
@@ -27,25 +27,28 @@ static bool has(const struct qemu_command *command, const char *first, const cha
 
 static void every_command_confines_qemu_and_stops_its_cpus(void **state)
 {
-    const struct vm_shape shapes[] = {
-        {.memory_mib = 64, .vcpus = 1},
-        {.memory_mib = 64, .vcpus = 1, .is_incoming = true},
-        {.memory_mib = 64, .vcpus = 1, .has_kernel = true, .command_line = view_string("quiet")},
+    const struct launcher_request starts[] = {
+        {.machine = {.memory_mib = 64, .vcpus = 1}},
+        {.machine = {.memory_mib = 64, .vcpus = 1}, .is_incoming = true},
+        {.machine = {.memory_mib = 64,
+                     .vcpus = 1,
+                     .has_kernel = true,
+                     .command_line = view_string("quiet")}},
     };
 
     (void)state;
-    for (unsigned i = 0; i < ARRAY_SIZE(shapes); i++) {
+    for (unsigned i = 0; i < ARRAY_SIZE(starts); i++) {
         OWN(qemu_command) struct qemu_command command = {0};
 
-        assert_ok(qemu_command_build("/usr/bin/qemu", ACCELERATOR_TCG, &vm, &shapes[i], &command));
+        assert_ok(qemu_command_build("/usr/bin/qemu", ACCELERATOR_TCG, &starts[i], &command));
         assert_true(has(&command, "-sandbox",
                         "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny"));
         assert_true(has(&command, "-S", NULL));
         assert_true(has(&command, "-nodefaults", NULL));
         assert_true(has(&command, "-no-user-config", NULL));
         assert_true(has(&command, "-no-reboot", NULL));
-        assert_int_equal(has(&command, "-incoming", "defer"), shapes[i].is_incoming);
-        assert_int_equal(has(&command, "-kernel", "/proc/self/fd/7"), shapes[i].has_kernel);
+        assert_int_equal(has(&command, "-incoming", "defer"), starts[i].is_incoming);
+        assert_int_equal(has(&command, "-kernel", "/proc/self/fd/7"), starts[i].machine.has_kernel);
         assert_null(command.arguments[command.count]);
     }
 }
@@ -61,10 +64,11 @@ static void a_single_emulated_cpu_hands_its_requests_over_itself(void **state)
 
     (void)state;
     for (unsigned i = 0; i < ARRAY_SIZE(cases); i++) {
-        const struct vm_shape shape = {.memory_mib = 64, .vcpus = cases[i].vcpus};
+        const struct launcher_request start = {
+            .machine = {.memory_mib = 64, .vcpus = cases[i].vcpus}};
         OWN(qemu_command) struct qemu_command command = {0};
 
-        assert_ok(qemu_command_build("/usr/bin/qemu", cases[i].accelerator, &vm, &shape, &command));
+        assert_ok(qemu_command_build("/usr/bin/qemu", cases[i].accelerator, &start, &command));
         assert_int_equal(has(&command, "-global", "virtio-blk-pci.ioeventfd=off"),
                          cases[i].expected);
     }
@@ -72,41 +76,134 @@ static void a_single_emulated_cpu_hands_its_requests_over_itself(void **state)
 
 static void a_guest_command_line_is_one_argument_whatever_it_says(void **state)
 {
-    const struct vm_shape shape = {.memory_mib = 64,
-                                   .vcpus = 1,
-                                   .has_kernel = true,
-                                   .command_line = view_string("a b -sandbox off,\"x\" -mon y")};
+    const struct launcher_request start = {
+        .machine = {.memory_mib = 64,
+                    .vcpus = 1,
+                    .has_kernel = true,
+                    .command_line = view_string("a b -sandbox off,\"x\" -mon y")}};
     OWN(qemu_command) struct qemu_command command = {0};
 
     (void)state;
-    assert_ok(qemu_command_build("/usr/bin/qemu", ACCELERATOR_TCG, &vm, &shape, &command));
+    assert_ok(qemu_command_build("/usr/bin/qemu", ACCELERATOR_TCG, &start, &command));
     assert_true(has(&command, "-append", "a b -sandbox off,\"x\" -mon y"));
 }
 
-static void every_difference_that_a_guest_sees_shows_in_the_digest_of_its_shape(void **state)
+static const struct image_manifest manifest = {
+    .kernel = {{{1}}, 100},
+    .initrd = {{{2}}, 200},
+    .command_line = "quiet",
+    .vcpu_count = 2,
+    .memory_size = 8192 * IMAGE_MEMORY_UNIT,
+};
+static const struct digest perimeter_id = {{3}};
+
+static void assert_command(enum accelerator accelerator, const struct launcher_request *start,
+                           const char *expected)
 {
-    const struct vm_shape shape = {
-        .memory_mib = 64, .vcpus = 2, .has_kernel = true, .command_line = view_string("quiet")};
-    const struct digest digest = vm_shape_digest(&shape);
-    struct vm_shape other = shape;
-    struct digest seen;
+    OWN(qemu_command) struct qemu_command command = {0};
+    OWN(writer) struct writer line = writer_new(4096);
+
+    assert_ok(qemu_command_build("/usr/bin/qemu", accelerator, start, &command));
+    for (unsigned i = 0; i < command.count; i++) {
+        assert_null(strchr(command.arguments[i], ' '));
+        writer_view(&line, view_string(command.arguments[i]));
+        writer_u8(&line, ' ');
+    }
+    writer_u8(&line, 0);
+    assert_ok(line.status);
+    assert_string_equal((const char *)line.data, expected);
+}
+
+/* As 995389f made them, but for `-L`, which came later and which no guest sees. */
+static void the_machine_of_the_first_release_keeps_its_command_line(void **state)
+{
+    struct launcher_request start = {
+        .vm = {{0xab, 0xcd}}, .is_incoming = true, .machine = guest_machine_of(&manifest)};
 
     (void)state;
-    /* Not on which side of a migration it is. */
-    other.is_incoming = true;
-    seen = vm_shape_digest(&other);
-    assert_true(digest_equal(&seen, &digest));
-    other.memory_mib = 65;
-    seen = vm_shape_digest(&other);
-    assert_false(digest_equal(&seen, &digest));
-    other = shape;
-    other.vcpus = 1;
-    seen = vm_shape_digest(&other);
-    assert_false(digest_equal(&seen, &digest));
-    other = shape;
-    other.command_line = view_string("quiet ");
-    seen = vm_shape_digest(&other);
-    assert_false(digest_equal(&seen, &digest));
+    assert_command(
+        ACCELERATOR_KVM, &start,
+        "/usr/bin/qemu -name tccp-abcd0000 -nodefaults -no-user-config -L /firmware -display none "
+        "-sandbox on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny "
+        "-no-reboot -S -accel kvm -cpu host,migratable=on "
+        "-machine pc-i440fx-7.2,memory-backend=ram,usb=off,vmport=off,dump-guest-core=off "
+        "-m 8192M -object memory-backend-file,id=ram,size=8192M,mem-path=/proc/self/fd/5,share=on "
+        "-smp 2,sockets=1,cores=2,threads=1 -chardev socket,id=qmp,fd=3 "
+        "-mon chardev=qmp,mode=control -chardev socket,id=witness,fd=4 "
+        "-mon chardev=witness,mode=control -chardev ringbuf,id=console,size=65536 "
+        "-serial chardev:console -object rng-builtin,id=entropy "
+        "-device virtio-rng-pci,rng=entropy,addr=0x4 -kernel /proc/self/fd/7 "
+        "-initrd /proc/self/fd/8 -append quiet -incoming defer ");
+    start.is_incoming = start.machine.has_kernel = false;
+    assert_command(
+        ACCELERATOR_TCG, &start,
+        "/usr/bin/qemu -name tccp-abcd0000 -nodefaults -no-user-config -L /firmware -display none "
+        "-sandbox on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny "
+        "-no-reboot -S -accel tcg -cpu max "
+        "-machine pc-i440fx-7.2,memory-backend=ram,usb=off,vmport=off,dump-guest-core=off "
+        "-m 8192M -object memory-backend-file,id=ram,size=8192M,mem-path=/proc/self/fd/5,share=on "
+        "-smp 2,sockets=1,cores=2,threads=1 -chardev socket,id=qmp,fd=3 "
+        "-mon chardev=qmp,mode=control -chardev socket,id=witness,fd=4 "
+        "-mon chardev=witness,mode=control -chardev ringbuf,id=console,size=65536 "
+        "-serial chardev:console -object rng-builtin,id=entropy "
+        "-device virtio-rng-pci,rng=entropy,addr=0x4 ");
+}
+
+/* As 995389f computed it: with another digest no VM migrates to or from its nodes. */
+static bool has_first_digest(const struct guest_board *board, const struct image_manifest *image)
+{
+    const struct digest digest = guest_machine_digest(board, image, &perimeter_id);
+    char hex[HEX_SIZE(SHA256_SIZE)];
+
+    hex_encode(digest_view(&digest), hex);
+    return strcmp(hex, "08edcdfdeb2992c18b6f8518c3625b83135bc8d43e1d1aa86fe93fffdfe74ac3") == 0;
+}
+
+static void the_machine_of_the_first_release_keeps_its_digest(void **state)
+{
+    (void)state;
+    assert_true(has_first_digest(&guest_board, &manifest));
+}
+
+static void every_difference_of_a_machine_shows_in_its_digest(void **state)
+{
+    struct image_manifest others[] = {manifest, manifest, manifest, manifest, manifest};
+
+    (void)state;
+    others[0].memory_size += IMAGE_MEMORY_UNIT;
+    others[1].vcpu_count++;
+    others[2].command_line[5] = ' ';
+    others[3].kernel.digest.bytes[31]++;
+    others[4].initrd.digest.bytes[31]++;
+    for (unsigned i = 0; i < ARRAY_SIZE(others); i++) {
+        assert_false(has_first_digest(&guest_board, &others[i]));
+    }
+}
+
+static void what_a_guest_sees_of_its_board_shows_in_the_digest_and_no_more(void **state)
+{
+    struct guest_board board = guest_board;
+    struct guest_device devices[] = {
+        board.devices[0], board.devices[1], {.option = "-device", .value = "pvpanic"}};
+    const char *firmware[] = {board.firmware[0], board.firmware[1], board.firmware[2]};
+    const char **seen[] = {&board.type,         &board.options,     &board.cpu_with_kvm,
+                           &board.cpu_emulated, &board.disk_driver, &board.disk_address,
+                           &devices[0].option,  &devices[1].value,  &firmware[2]};
+
+    (void)state;
+    board.devices = devices;
+    board.firmware = firmware;
+    for (unsigned i = 0; i < ARRAY_SIZE(seen); i++) {
+        const char *before = *seen[i];
+
+        *seen[i] = "other";
+        assert_false(has_first_digest(&board, &manifest));
+        *seen[i] = before;
+    }
+    devices[0].backend = "other";
+    for (board.device_count = 0; board.device_count <= ARRAY_SIZE(devices); board.device_count++) {
+        assert_int_equal(has_first_digest(&board, &manifest), board.device_count == 2);
+    }
 }
 
 static void kvm_is_chosen_only_where_everything_speaks_for_it(void **state)
@@ -188,7 +285,10 @@ int main(void)
         cmocka_unit_test(every_command_confines_qemu_and_stops_its_cpus),
         cmocka_unit_test(a_single_emulated_cpu_hands_its_requests_over_itself),
         cmocka_unit_test(a_guest_command_line_is_one_argument_whatever_it_says),
-        cmocka_unit_test(every_difference_that_a_guest_sees_shows_in_the_digest_of_its_shape),
+        cmocka_unit_test(the_machine_of_the_first_release_keeps_its_command_line),
+        cmocka_unit_test(the_machine_of_the_first_release_keeps_its_digest),
+        cmocka_unit_test(every_difference_of_a_machine_shows_in_its_digest),
+        cmocka_unit_test(what_a_guest_sees_of_its_board_shows_in_the_digest_and_no_more),
         cmocka_unit_test(kvm_is_chosen_only_where_everything_speaks_for_it),
         cmocka_unit_test(a_guest_seen_to_run_is_seen_however_the_line_is_cut),
         cmocka_unit_test(other_events_and_text_from_a_guest_are_not_a_guest_that_runs),

@@ -14,10 +14,10 @@ static struct launcher_request start_request(void)
         .vm = vm,
         .generation = 4,
         .prepare_ms = 1000,
-        .shape = {.memory_mib = 128,
-                  .vcpus = 2,
-                  .has_kernel = true,
-                  .command_line = view_string("console=ttyS0")},
+        .machine = {.memory_mib = 128,
+                    .vcpus = 2,
+                    .has_kernel = true,
+                    .command_line = view_string("console=ttyS0")},
     };
 }
 
@@ -72,21 +72,21 @@ static void a_kind_that_does_not_exist_is_malformed(void **state)
     assert_status(launcher_request_parse(VIEW_OF_ARRAY(next), &parsed), STATUS_MALFORMED);
 }
 
-static void a_shape_outside_its_limits_is_malformed(void **state)
+static void a_machine_outside_its_limits_is_malformed(void **state)
 {
     struct launcher_request request = start_request();
 
     (void)state;
     assert_ok(parse_again(&request));
-    request.shape.memory_mib = GUEST_MEMORY_MIB_MIN - 1;
+    request.machine.memory_mib = GUEST_MEMORY_MIB_MIN - 1;
     assert_status(parse_again(&request), STATUS_MALFORMED);
     request = start_request();
-    request.shape.memory_mib = GUEST_MEMORY_MIB_MAX + 1;
+    request.machine.memory_mib = GUEST_MEMORY_MIB_MAX + 1;
     assert_status(parse_again(&request), STATUS_MALFORMED);
     request = start_request();
-    request.shape.vcpus = 0;
+    request.machine.vcpus = 0;
     assert_status(parse_again(&request), STATUS_MALFORMED);
-    request.shape.vcpus = GUEST_VCPUS_MAX + 1;
+    request.machine.vcpus = GUEST_VCPUS_MAX + 1;
     assert_status(parse_again(&request), STATUS_MALFORMED);
     request = start_request();
     request.generation = 0;
@@ -95,7 +95,7 @@ static void a_shape_outside_its_limits_is_malformed(void **state)
     request.prepare_ms = 0;
     assert_status(parse_again(&request), STATUS_MALFORMED);
     request = start_request();
-    request.shape.has_kernel = false;
+    request.machine.has_kernel = false;
     assert_status(parse_again(&request), STATUS_MALFORMED);
 }
 
@@ -106,9 +106,9 @@ static void a_command_line_that_would_be_cut_short_is_malformed(void **state)
     struct launcher_request request = start_request();
 
     (void)state;
-    request.shape.command_line = VIEW_OF_ARRAY(line);
+    request.machine.command_line = VIEW_OF_ARRAY(line);
     assert_status(parse_again(&request), STATUS_MALFORMED);
-    request.shape.command_line = VIEW_OF_ARRAY(longer);
+    request.machine.command_line = VIEW_OF_ARRAY(longer);
     assert_status(parse_again(&request), STATUS_MALFORMED);
 }
 
@@ -125,11 +125,11 @@ static void a_request_comes_through_as_it_was(void **state)
     assert_int_equal(parsed.tag, 9);
     assert_true(digest_equal(&parsed.vm, &vm));
     assert_int_equal(parsed.generation, 4);
-    assert_int_equal(parsed.shape.memory_mib, 128);
-    assert_int_equal(parsed.shape.vcpus, 2);
-    assert_true(parsed.shape.has_kernel);
-    assert_false(parsed.shape.is_incoming);
-    assert_true(view_equal(parsed.shape.command_line, view_string("console=ttyS0")));
+    assert_int_equal(parsed.machine.memory_mib, 128);
+    assert_int_equal(parsed.machine.vcpus, 2);
+    assert_true(parsed.machine.has_kernel);
+    assert_false(parsed.is_incoming);
+    assert_true(view_equal(parsed.machine.command_line, view_string("console=ttyS0")));
     assert_int_equal(launcher_request_fd_count(&parsed), 2);
 }
 
@@ -156,7 +156,7 @@ int main(void)
         cmocka_unit_test(every_cut_of_a_message_is_malformed),
         cmocka_unit_test(what_follows_a_message_makes_it_malformed),
         cmocka_unit_test(a_kind_that_does_not_exist_is_malformed),
-        cmocka_unit_test(a_shape_outside_its_limits_is_malformed),
+        cmocka_unit_test(a_machine_outside_its_limits_is_malformed),
         cmocka_unit_test(a_command_line_that_would_be_cut_short_is_malformed),
         cmocka_unit_test(a_request_comes_through_as_it_was),
         cmocka_unit_test(a_refusal_comes_through_with_its_reason),
