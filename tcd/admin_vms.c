@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
 #include "lib/net/timer.h"
+#include "lib/protocol/guest_machine.h"
 #include "lib/protocol/launch_request.h"
 #include "tcd/admin_list.h"
 #include "tcd/core/level.h"
@@ -197,6 +198,7 @@ static enum status words_check(const struct registry *registry, const char *name
 static enum status authorize_launch(struct launch *launch, const struct ticket *ticket,
                                     struct refusal *ret_refusal)
 {
+    const struct guest_machine machine = guest_machine_of(&launch->request.manifest);
     struct admin_call *call = launch->call;
     const struct tcd *tcd = call->session->tcd;
     const Tccp__RequestId *id = call->request->id;
@@ -234,8 +236,8 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     command->launch_authorized.policy = policy_for_core(&ticket->policy);
     entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
-    command->launch_authorized.vcpu_count = launch->request.manifest.vcpu_count;
-    command->launch_authorized.memory_size = launch->request.manifest.memory_size;
+    command->launch_authorized.vcpu_count = machine.vcpus;
+    command->launch_authorized.memory_size = machine.memory_mib * IMAGE_MEMORY_UNIT;
     return launch_place(launch, ret_refusal);
 }
 
