@@ -86,7 +86,7 @@ static void check(const char *what, enum status status)
 /* One QEMU. */
 struct machine {
     struct guest *guest;
-    struct vm *vm;
+    struct vm_handle *vm;
     bool is_ready, is_closed, is_completed, is_done;
     double stopped_ms;
 };

@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    OWN(config) struct config config = {0};
+    OWN(nodeagent_config) struct nodeagent_config config = {0};
     char error[CONFIG_ERROR_SIZE] = "";
     struct address address;
     const char *why;
@@ -43,7 +43,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     try_numbers((struct view){data, size});
-    if (config_parse("the-file", (struct view){data, size}, &config, error) != STATUS_OK) {
+    if (nodeagent_config_parse("the-file", (struct view){data, size}, &config, error) !=
+        STATUS_OK) {
         ASSERT(strncmp(error, "the-file:", 9) == 0);
         ASSERT(!strchr(error, '\n'));
         return 0;

@@ -25,12 +25,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct launcher_notice notice;
 
         if (launcher_notice_parse(rest, &notice) == STATUS_OK) {
-            (void)vm_state_name(notice.state);
+            (void)guest_state_name(notice.state);
         }
     } else {
-        struct witness witness = {0};
+        struct guest_witness witness = {0};
 
-        (void)witness_read(&witness, rest);
+        (void)guest_witness_read(&witness, rest);
     }
     return 0;
 }

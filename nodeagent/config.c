@@ -27,7 +27,7 @@ static bool is_host_and_port(const char *text)
     return address_parse(text, &address) == STATUS_OK && !address.is_unix && address.port != 0;
 }
 
-static enum status coordinators_read(struct config *config, char *ret_error)
+static enum status coordinators_read(struct nodeagent_config *config, char *ret_error)
 {
     size_t count = config_list_size(config->file, "coordinators");
 
@@ -47,14 +47,14 @@ static enum status coordinators_read(struct config *config, char *ret_error)
 }
 
 /* NULL where the file does not say it, or says nothing. */
-static const char *optional_string(const struct config *config, const char *name)
+static const char *optional_string(const struct nodeagent_config *config, const char *name)
 {
     const char *value = config_string(config->file, name);
 
     return *value ? value : NULL;
 }
 
-static enum status migration_read(struct config *config, char *ret_error)
+static enum status migration_read(struct nodeagent_config *config, char *ret_error)
 {
     config->shared_directory = optional_string(config, "shared-directory");
     config->migration_address = optional_string(config, "migration-address");
@@ -69,7 +69,7 @@ static enum status migration_read(struct config *config, char *ret_error)
     return STATUS_OK;
 }
 
-static enum status tcti_read(struct config *config, char *ret_error)
+static enum status tcti_read(struct nodeagent_config *config, char *ret_error)
 {
     const char *why;
 
@@ -80,9 +80,10 @@ static enum status tcti_read(struct config *config, char *ret_error)
 }
 
 /* Takes the file, whatever comes of it. */
-static enum status config_take(struct config_file *file, struct config *ret_config, char *ret_error)
+static enum status config_take(struct config_file *file, struct nodeagent_config *ret_config,
+                               char *ret_error)
 {
-    OWN(config) struct config config = {.file = file};
+    OWN(nodeagent_config) struct nodeagent_config config = {.file = file};
 
     config.state_directory = config_string(file, "state-directory");
     config.ek_certificate_path = config_string(file, "ek-certificate");
@@ -103,8 +104,8 @@ static enum status config_take(struct config_file *file, struct config *ret_conf
     return STATUS_OK;
 }
 
-enum status config_parse(const char *name, struct view text, struct config *ret_config,
-                         char *ret_error)
+enum status nodeagent_config_parse(const char *name, struct view text,
+                                   struct nodeagent_config *ret_config, char *ret_error)
 {
     struct config_file *file;
 
@@ -112,7 +113,8 @@ enum status config_parse(const char *name, struct view text, struct config *ret_
     return config_take(file, ret_config, ret_error);
 }
 
-enum status config_read(const char *path, struct config *ret_config, char *ret_error)
+enum status nodeagent_config_read(const char *path, struct nodeagent_config *ret_config,
+                                  char *ret_error)
 {
     struct config_file *file;
 
@@ -120,10 +122,10 @@ enum status config_read(const char *path, struct config *ret_config, char *ret_e
     return config_take(file, ret_config, ret_error);
 }
 
-void config_free(struct config *config)
+void nodeagent_config_free(struct nodeagent_config *config)
 {
     if (config->file) {
         config_file_free(config->file);
     }
-    *config = (struct config){0};
+    *config = (struct nodeagent_config){0};
 }

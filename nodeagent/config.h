@@ -8,7 +8,7 @@
 
 enum { COORDINATOR_COUNT_MAX = 16 };
 
-struct config {
+struct nodeagent_config {
     struct config_file *file; /* owns the strings */
     struct digest perimeter_id;
     const char *coordinators[COORDINATOR_COUNT_MAX]; /* host:port */
@@ -25,11 +25,13 @@ struct config {
 };
 
 /* ret_error (CONFIG_ERROR_SIZE characters): one line, "path:line: what is wrong". */
-WARN_UNUSED enum status config_read(const char *path, struct config *ret_config, char *ret_error);
+WARN_UNUSED enum status nodeagent_config_read(const char *path, struct nodeagent_config *ret_config,
+                                              char *ret_error);
 /* The same of bytes that were read already; errors call them `name`. */
-WARN_UNUSED enum status config_parse(const char *name, struct view text, struct config *ret_config,
-                                     char *ret_error);
-void config_free(struct config *config);
-DEFINE_OWN_VALUE(config, config_free)
+WARN_UNUSED enum status nodeagent_config_parse(const char *name, struct view text,
+                                               struct nodeagent_config *ret_config,
+                                               char *ret_error);
+void nodeagent_config_free(struct nodeagent_config *config);
+DEFINE_OWN_VALUE(nodeagent_config, nodeagent_config_free)
 
 #endif

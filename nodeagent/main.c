@@ -143,7 +143,7 @@ static enum exit_code inspect(const struct options *options, const struct inspec
 
 struct program {
     const struct options *options;
-    const struct config *config;
+    const struct nodeagent_config *config;
     uv_loop_t *loop;
     struct host *host;
     struct registrant *registrant;
@@ -320,7 +320,7 @@ static enum status timers_start(struct program *program)
 
 static enum status registrant_begin(struct program *program)
 {
-    const struct config *config = program->config;
+    const struct nodeagent_config *config = program->config;
     char memory_path[PATH_MAX];
 
     (void)snprintf(memory_path, sizeof memory_path, "%s/" MEMORY_NAME, config->state_directory);
@@ -344,7 +344,7 @@ static enum status registrant_begin(struct program *program)
 
 static enum status vms_begin(struct program *program, char *ret_error)
 {
-    const struct config *config = program->config;
+    const struct nodeagent_config *config = program->config;
     char folder[PATH_MAX];
 
     ret_error[0] = '\0';
@@ -368,7 +368,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
 
 static enum exit_code program_start(struct program *program)
 {
-    const struct config *config = program->config;
+    const struct nodeagent_config *config = program->config;
     char error[LISTENER_ERROR_SIZE] = "", tpm_error[HOST_ERROR_SIZE];
     enum status status;
 
@@ -403,8 +403,9 @@ static enum exit_code program_start(struct program *program)
     return status == STATUS_OK ? EXIT_DONE : complain(status_text(status));
 }
 
-static enum exit_code program_run(const struct options *options, const struct config *config,
-                                  int launcher_fd, bool memory_is_locked)
+static enum exit_code program_run(const struct options *options,
+                                  const struct nodeagent_config *config, int launcher_fd,
+                                  bool memory_is_locked)
 {
     struct program program = {.options = options,
                               .config = config,
@@ -429,7 +430,7 @@ static enum exit_code program_run(const struct options *options, const struct co
 }
 
 /* Exactly the bytes that the launcher read. */
-static enum status config_of_launcher(struct config *ret_config, char *ret_error)
+static enum status config_of_launcher(struct nodeagent_config *ret_config, char *ret_error)
 {
     OWN(bytes) struct bytes text = {0};
     const char *name;
@@ -440,7 +441,7 @@ static enum status config_of_launcher(struct config *ret_config, char *ret_error
                        status_text(status));
         return status;
     }
-    return config_parse(name, bytes_view(&text), ret_config, ret_error);
+    return nodeagent_config_parse(name, bytes_view(&text), ret_config, ret_error);
 }
 
 int main(int argc, char **argv)
@@ -452,7 +453,7 @@ int main(int argc, char **argv)
                "lease.\vSee nodeagent(8) and nodeagent.conf(5).",
     };
     struct options options = {0};
-    OWN(config) struct config config = {0};
+    OWN(nodeagent_config) struct nodeagent_config config = {0};
     char error[CONFIG_ERROR_SIZE] = "", harden_error[DAEMON_ERROR_SIZE] = "";
     int launcher_fd = -1;
     bool is_locked, inspects;
@@ -476,9 +477,10 @@ int main(int argc, char **argv)
                        "--config");
         return EXIT_USAGE;
     }
-    if ((launcher_fd >= 0 ? config_of_launcher(&config, error)
-                          : config_read(options.config_path ? options.config_path : CONFIG_PATH,
-                                        &config, error)) != STATUS_OK) {
+    if ((launcher_fd >= 0
+             ? config_of_launcher(&config, error)
+             : nodeagent_config_read(options.config_path ? options.config_path : CONFIG_PATH,
+                                     &config, error)) != STATUS_OK) {
         return complain(error);
     }
     if (inspects) {

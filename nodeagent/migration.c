@@ -197,7 +197,7 @@ static bool was_abandoned(struct migration *migration, uint64_t now)
 {
     struct pollfd poll_fd = {.fd = migration->socket_fd, .events = POLLRDHUP};
 
-    if (migration->request.role != MIGRATION_DESTINATION || poll(&poll_fd, 1, 0) != 1) {
+    if (migration->request.side != SIDE_DESTINATION || poll(&poll_fd, 1, 0) != 1) {
         return false;
     }
     if (migration->hung_up_ms == 0) {
@@ -235,7 +235,7 @@ static void add_command(struct qmp_script *script, const char *command, const ch
 
 static struct qmp_script *script_prepare(const struct migration *migration)
 {
-    const bool is_source = migration->request.role == MIGRATION_SOURCE;
+    const bool is_source = migration->request.side == SIDE_SOURCE;
     struct qmp_script *script = qmp_script_new(COMMAND_TIMEOUT_MS);
     struct qmp_arguments *arguments;
 
@@ -367,7 +367,7 @@ static void migration_do(struct migration *migration, enum migration_action acti
     if (action != MIGRATION_NOTHING && action != MIGRATION_ASK) {
         log_event(LOG_DEBUG, "migration-step", "vm=%s side=%s action=%s",
                   hex_short(digest_view(&migration->request.vm_id)).text,
-                  migration->request.role == MIGRATION_SOURCE ? "source" : "destination",
+                  migration->request.side == SIDE_SOURCE ? "source" : "destination",
                   migration_action_name(action));
     }
     switch (action) {
@@ -485,7 +485,7 @@ enum status migration_start(struct uv_loop_s *loop, const struct migration_reque
     migration->argument = argument;
     ASSERT(uv_timer_init(loop, &migration->timer) == 0);
     migration->timer.data = migration;
-    migration_do(migration, migration_steps_start(&migration->steps, request->role,
+    migration_do(migration, migration_steps_start(&migration->steps, request->side,
                                                   !vm_tracks_memory(request->vm),
                                                   request->lifetime_ms, time_boot_ms()));
     *ret_migration = migration;

@@ -19,8 +19,8 @@ struct migration;
 enum { MIGRATION_KEY_SIZE = 32 };
 
 struct migration_request {
-    enum migration_role role;
-    struct vm *vm; /* a destination's was started as incoming, and has its disk */
+    enum migration_side side;
+    struct vm_handle *vm; /* a destination's was started as incoming, and has its disk */
     struct launcher_client *launcher;
     struct digest vm_id;
     int socket_fd;   /* connected stream socket; duplicated */

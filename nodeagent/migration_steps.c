@@ -79,7 +79,7 @@ static enum migration_action phase_action(const struct migration_steps *steps)
     case PHASE_PREPARE:
         return MIGRATION_PREPARE;
     case PHASE_BEGIN:
-        return steps->role == MIGRATION_SOURCE ? MIGRATION_MIGRATE : MIGRATION_LISTEN;
+        return steps->side == SIDE_SOURCE ? MIGRATION_MIGRATE : MIGRATION_LISTEN;
     case PHASE_STOP:
         return MIGRATION_STOP;
     case PHASE_SETTLE:
@@ -123,7 +123,7 @@ static enum migration_action finish(struct migration_steps *steps, enum migratio
 /* Nothing more will come of it. What is left to do depends on how far it came. */
 static enum migration_action fail(struct migration_steps *steps, uint64_t now_ms)
 {
-    if (steps->role == MIGRATION_DESTINATION) {
+    if (steps->side == SIDE_DESTINATION) {
         return enter(steps, PHASE_DESTROY, now_ms);
     }
     if (!steps->is_failing) {
@@ -153,7 +153,7 @@ static enum migration_action advance(struct migration_steps *steps, uint64_t now
         }
         return steps->stops_first ? enter(steps, PHASE_STOP, now_ms) : begin(steps, now_ms);
     case PHASE_BEGIN:
-        if (steps->role == MIGRATION_DESTINATION) {
+        if (steps->side == SIDE_DESTINATION) {
             return enter(steps, PHASE_LOAD, now_ms);
         }
         return enter(steps, steps->is_settled ? PHASE_SWITCH : PHASE_PRECOPY, now_ms);
@@ -170,12 +170,12 @@ static enum migration_action advance(struct migration_steps *steps, uint64_t now
     case PHASE_CANCEL:
         return enter(steps, PHASE_CANCELLED, now_ms);
     case PHASE_CLEAN_UP:
-        if (steps->role == MIGRATION_SOURCE && !steps->is_settled) {
+        if (steps->side == SIDE_SOURCE && !steps->is_settled) {
             return finish(steps, MIGRATION_RUNS_ON, now_ms);
         }
         return enter(steps, PHASE_FREEZE, now_ms);
     case PHASE_FREEZE:
-        return finish(steps, steps->role == MIGRATION_SOURCE ? MIGRATION_FROZEN : MIGRATION_LOADED,
+        return finish(steps, steps->side == SIDE_SOURCE ? MIGRATION_FROZEN : MIGRATION_LOADED,
                       now_ms);
     case PHASE_DESTROY:
         return finish(steps, MIGRATION_LOST, now_ms);
@@ -209,10 +209,10 @@ static enum migration_action stumble(struct migration_steps *steps, const char *
     case PHASE_CANCEL:
     case PHASE_CLEAN_UP:
         /* What cannot be tidied up goes with QEMU. */
-        return steps->role == MIGRATION_DESTINATION ? enter(steps, PHASE_DESTROY, now_ms)
-                                                    : advance(steps, now_ms);
+        return steps->side == SIDE_DESTINATION ? enter(steps, PHASE_DESTROY, now_ms)
+                                               : advance(steps, now_ms);
     case PHASE_FREEZE:
-        if (steps->role == MIGRATION_DESTINATION) {
+        if (steps->side == SIDE_DESTINATION) {
             return enter(steps, PHASE_DESTROY, now_ms);
         }
         return advance(steps, now_ms);
@@ -294,12 +294,12 @@ static enum migration_action look(struct migration_steps *steps, uint64_t now_ms
     return MIGRATION_NOTHING;
 }
 
-enum migration_action migration_steps_start(struct migration_steps *steps, enum migration_role role,
+enum migration_action migration_steps_start(struct migration_steps *steps, enum migration_side side,
                                             bool stops_first, uint64_t lifetime_ms, uint64_t now_ms)
 {
     *steps = (struct migration_steps){
-        .role = role,
-        .stops_first = stops_first && role == MIGRATION_SOURCE,
+        .side = side,
+        .stops_first = stops_first && side == SIDE_SOURCE,
         .deadline_ms = now_ms + lifetime_ms,
         .precopy_until_ms = now_ms + lifetime_ms / 2,
         .give_up_ms = UINT64_MAX,

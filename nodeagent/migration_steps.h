@@ -22,6 +22,7 @@
 #define TCCP_NODEAGENT_MIGRATION_STEPS_H
 
 #include "lib/base/status.h"
+#include "lib/protocol/migration_ticket.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -32,8 +33,6 @@ enum {
     MIGRATION_CANCEL_GRACE_MS = 10000, /* how long QEMU may take to give up */
     MIGRATION_REASON_SIZE = 256,
 };
-
-enum migration_role { MIGRATION_SOURCE, MIGRATION_DESTINATION };
 
 enum migration_action {
     MIGRATION_NOTHING, /* until the next input, or migration_steps_next_ms() */
@@ -89,7 +88,7 @@ enum migration_outcome {
 };
 
 struct migration_steps {
-    enum migration_role role;
+    enum migration_side side;
     unsigned phase;               /* private */
     enum migration_action action; /* under way; MIGRATION_NOTHING: none */
     uint64_t deadline_ms, precopy_until_ms, ask_at_ms, give_up_ms;
@@ -111,7 +110,7 @@ struct migration_steps {
  * still changes its memory, if what is left can be sent in time. Returns the first action.
  */
 WARN_UNUSED enum migration_action migration_steps_start(struct migration_steps *steps,
-                                                        enum migration_role role, bool stops_first,
+                                                        enum migration_side side, bool stops_first,
                                                         uint64_t lifetime_ms, uint64_t now_ms);
 /*
  * The next action. While one is under way, only MIGRATION_DONE, MIGRATION_FAILED_IT, the answer to

@@ -22,7 +22,7 @@ enum {
     SLOT_IMAGE_OVERLAY,
 };
 
-struct vm {
+struct vm_handle {
     struct qmp *qmp;
     struct vm_handlers handlers;
     void *argument;
@@ -39,7 +39,7 @@ struct vm {
 /* Who is told of the answer to a single command. */
 struct question {
     struct question *next;
-    struct vm *vm;
+    struct vm_handle *vm;
     enum status refusal; /* of a sequence that was refused at once */
     vm_on_done on_done;
     void (*on_status)(void *argument, enum status status, const char *state);
@@ -47,7 +47,7 @@ struct question {
     void *argument;
 };
 
-static struct question *question_new(struct vm *vm, void *argument)
+static struct question *question_new(struct vm_handle *vm, void *argument)
 {
     struct question *question = calloc(1, sizeof *question);
 
@@ -74,21 +74,21 @@ static struct question question_take(struct question *question)
 
 static void kvm_answer(void *argument, const struct qmp_reply *reply)
 {
-    struct vm *vm = argument;
+    struct vm_handle *vm = argument;
     bool enabled = false;
 
     vm->tracks_memory =
         reply->status == STATUS_OK && qmp_value_flag(reply->value, "enabled", &enabled) && enabled;
 }
 
-bool vm_tracks_memory(const struct vm *vm)
+bool vm_tracks_memory(const struct vm_handle *vm)
 {
     return vm->tracks_memory;
 }
 
 static void on_ready(void *argument)
 {
-    struct vm *vm = argument;
+    struct vm_handle *vm = argument;
 
     qmp_execute(vm->qmp, "query-kvm", NULL, -1, VM_COMMAND_TIMEOUT_MS, kvm_answer, vm);
     if (vm->handlers.on_ready) {
@@ -98,7 +98,7 @@ static void on_ready(void *argument)
 
 static void on_event(void *argument, const char *name, const struct qmp_value *data)
 {
-    struct vm *vm = argument;
+    struct vm_handle *vm = argument;
 
     if (vm->handlers.on_event) {
         vm->handlers.on_event(vm->argument, name, data);
@@ -107,7 +107,7 @@ static void on_event(void *argument, const char *name, const struct qmp_value *d
 
 static void on_closed(void *argument, enum status status)
 {
-    struct vm *vm = argument;
+    struct vm_handle *vm = argument;
 
     if (vm->handlers.on_closed) {
         vm->handlers.on_closed(vm->argument, status);
@@ -118,7 +118,7 @@ static void on_closed(void *argument, enum status status)
 
 enum { ABANDON_ASK_MS = 50 };
 
-static void abandoned(struct vm *vm, enum status status, const char *error)
+static void abandoned(struct vm_handle *vm, enum status status, const char *error)
 {
     const struct question question = question_take(TAKE(vm->abandon));
 
@@ -133,7 +133,7 @@ static bool is_over(const char *state)
 
 static void abandon_answer(void *argument, const struct qmp_reply *reply)
 {
-    struct vm *vm = argument;
+    struct vm_handle *vm = argument;
 
     if (reply->status != STATUS_OK) {
         abandoned(vm, reply->status, reply->error);
@@ -148,14 +148,14 @@ static void abandon_answer(void *argument, const struct qmp_reply *reply)
 
 static void ask_again(void *argument)
 {
-    struct vm *vm = argument;
+    struct vm_handle *vm = argument;
 
     qmp_execute(vm->qmp, "query-migrate", NULL, -1, VM_COMMAND_TIMEOUT_MS, abandon_answer, vm);
 }
 
 static void cancel_answer(void *argument, const struct qmp_reply *reply)
 {
-    struct vm *vm = argument;
+    struct vm_handle *vm = argument;
 
     if (reply->status == STATUS_OK || reply->status == STATUS_REFUSED) {
         ask_again(vm);
@@ -164,7 +164,7 @@ static void cancel_answer(void *argument, const struct qmp_reply *reply)
     }
 }
 
-void vm_abandon_migration(struct vm *vm, vm_on_done on_done, void *argument)
+void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument)
 {
     ASSERT(!vm->abandon);
     vm->abandon = question_new(vm, argument);
@@ -174,10 +174,10 @@ void vm_abandon_migration(struct vm *vm, vm_on_done on_done, void *argument)
 }
 
 enum status vm_open(struct uv_loop_s *loop, int qmp_fd, enum qmp_start start,
-                    const struct vm_handlers *handlers, void *argument, struct vm **ret_vm)
+                    const struct vm_handlers *handlers, void *argument, struct vm_handle **ret_vm)
 {
     static const struct qmp_handlers qmp_handlers = {on_ready, on_event, on_closed};
-    struct vm *vm = calloc(1, sizeof *vm);
+    struct vm_handle *vm = calloc(1, sizeof *vm);
     enum status status;
 
     if (!vm) {
@@ -200,7 +200,7 @@ enum status vm_open(struct uv_loop_s *loop, int qmp_fd, enum qmp_start start,
     return STATUS_OK;
 }
 
-void vm_close(struct vm *vm)
+void vm_close(struct vm_handle *vm)
 {
     if (vm) {
         qmp_script_cancel(vm->script);
@@ -213,7 +213,7 @@ void vm_close(struct vm *vm)
     }
 }
 
-struct qmp *vm_qmp(struct vm *vm)
+struct qmp *vm_qmp(struct vm_handle *vm)
 {
     return vm->qmp;
 }
@@ -222,7 +222,7 @@ struct qmp *vm_qmp(struct vm *vm)
 
 static void script_done(void *argument, enum status status, const char *error)
 {
-    struct vm *vm = argument;
+    struct vm_handle *vm = argument;
 
     vm->script = NULL;
     vm->on_done(vm->done_argument, status, error);
@@ -237,7 +237,7 @@ static void refused_answer(void *argument, const struct qmp_reply *reply)
     question.on_done(question.argument, question.refusal, status_text(question.refusal));
 }
 
-static void vm_refuse(struct vm *vm, enum status status, vm_on_done on_done, void *argument)
+static void vm_refuse(struct vm_handle *vm, enum status status, vm_on_done on_done, void *argument)
 {
     struct question *question = question_new(vm, argument);
 
@@ -246,7 +246,7 @@ static void vm_refuse(struct vm *vm, enum status status, vm_on_done on_done, voi
     qmp_execute(vm->qmp, "query-status", NULL, -1, VM_COMMAND_TIMEOUT_MS, refused_answer, question);
 }
 
-static void vm_run_script(struct vm *vm, struct qmp_script *script, vm_on_done on_done,
+static void vm_run_script(struct vm_handle *vm, struct qmp_script *script, vm_on_done on_done,
                           void *argument)
 {
     vm->script = script;
@@ -359,7 +359,7 @@ static void script_add_image(struct qmp_script *script, const char *name, int fd
     qmp_script_add(script, "blockdev-add", arguments);
 }
 
-void vm_attach_disk(struct vm *vm, int base_fd, int overlay_fd, const struct vm_keys *keys,
+void vm_attach_disk(struct vm_handle *vm, int base_fd, int overlay_fd, const struct vm_keys *keys,
                     vm_on_done on_done, void *argument)
 {
     OWN(qmp_script) struct qmp_script *script = NULL;
@@ -388,7 +388,7 @@ void vm_attach_disk(struct vm *vm, int base_fd, int overlay_fd, const struct vm_
     vm_run_script(vm, TAKE(script), on_done, argument);
 }
 
-void vm_run(struct vm *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument)
+void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument)
 {
     OWN(qmp_script) struct qmp_script *script = NULL;
 
@@ -408,7 +408,7 @@ void vm_run(struct vm *vm, const struct vm_keys *keys, vm_on_done on_done, void 
     vm_run_script(vm, TAKE(script), on_done, argument);
 }
 
-void vm_pause(struct vm *vm, vm_on_done on_done, void *argument)
+void vm_pause(struct vm_handle *vm, vm_on_done on_done, void *argument)
 {
     struct qmp_script *script;
 
@@ -432,7 +432,7 @@ static void status_answer(void *argument, const struct qmp_reply *reply)
     question.on_status(question.argument, status, status == STATUS_OK ? state : reply->error);
 }
 
-void vm_status(struct vm *vm,
+void vm_status(struct vm_handle *vm,
                void (*on_status)(void *argument, enum status status, const char *state),
                void *argument)
 {
@@ -456,7 +456,7 @@ static void console_answer(void *argument, const struct qmp_reply *reply)
     question.on_text(question.argument, status, bytes_view(&decoded));
 }
 
-void vm_console_read(struct vm *vm,
+void vm_console_read(struct vm_handle *vm,
                      void (*on_text)(void *argument, enum status status, struct view text),
                      void *argument)
 {

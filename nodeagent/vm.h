@@ -11,7 +11,7 @@
 
 #include "nodeagent/qmp_script.h"
 
-struct vm;
+struct vm_handle;
 
 enum {
     VM_COMMAND_TIMEOUT_MS = 20000,
@@ -30,10 +30,10 @@ struct vm_handlers {
 /* Takes `qmp_fd` when it succeeds. */
 WARN_UNUSED enum status vm_open(struct uv_loop_s *loop, int qmp_fd, enum qmp_start start,
                                 const struct vm_handlers *handlers, void *argument,
-                                struct vm **ret_vm);
+                                struct vm_handle **ret_vm);
 /* Ends the conversation, not the VM. No callback comes after it. NULL is fine. */
-void vm_close(struct vm *vm);
-struct qmp *vm_qmp(struct vm *vm);
+void vm_close(struct vm_handle *vm);
+struct qmp *vm_qmp(struct vm_handle *vm);
 
 typedef void (*vm_on_done)(void *argument, enum status status, const char *error);
 
@@ -52,7 +52,7 @@ bool vm_disk_is_direct(int fd);
  * layer only, as ciphers: not as text. An incoming VM (is_incoming) opens the overlay without
  * touching it; the source still has it.
  */
-void vm_attach_disk(struct vm *vm, int base_fd, int overlay_fd, const struct vm_keys *keys,
+void vm_attach_disk(struct vm_handle *vm, int base_fd, int overlay_fd, const struct vm_keys *keys,
                     vm_on_done on_done, void *argument);
 
 /*
@@ -60,25 +60,25 @@ void vm_attach_disk(struct vm *vm, int base_fd, int overlay_fd, const struct vm_
  * not been taken over yet, that is after a migration, at both ends, aborted or not: QEMU opens
  * them again then. Ends when the guest runs.
  */
-void vm_run(struct vm *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument);
+void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument);
 /* Ends a migration that an earlier agent may have left under way in QEMU; harmless where there is
  * none. Ends when QEMU says that it has given up, in VM_ABANDON_TIMEOUT_MS at the latest. */
-void vm_abandon_migration(struct vm *vm, vm_on_done on_done, void *argument);
+void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument);
 /* Stops the guest. */
-void vm_pause(struct vm *vm, vm_on_done on_done, void *argument);
+void vm_pause(struct vm_handle *vm, vm_on_done on_done, void *argument);
 
 /* Whether QEMU sees every write of the guest while it runs: with KVM, and not when it emulates the
  * CPU. False until QEMU has said so. */
-bool vm_tracks_memory(const struct vm *vm);
+bool vm_tracks_memory(const struct vm_handle *vm);
 
 /* "running", "paused", "inmigrate" ... (QEMU's RunState), or the reason why not in `error`. */
-void vm_status(struct vm *vm,
+void vm_status(struct vm_handle *vm,
                void (*on_status)(void *argument, enum status status, const char *state),
                void *argument);
 
 /* What the guest wrote to its console since the last call, at most VM_CONSOLE_READ_MAX bytes of
  * it; older output than QEMU's ring holds is lost. */
-void vm_console_read(struct vm *vm,
+void vm_console_read(struct vm_handle *vm,
                      void (*on_text)(void *argument, enum status status, struct view text),
                      void *argument);
 

@@ -406,16 +406,16 @@ static void descriptors_take(struct vm_entry *entry, const int fds[VM_FD_COUNT])
     entry->secrets_fd = fds[VM_FD_SECRETS];
 }
 
-void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum vm_state state)
+void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_state state)
 {
     entry->is_held = true;
     /* Frozen for a migration, at either end of it. */
-    entry->needs_keys = state == VM_FROZEN || state == VM_SETTLING;
+    entry->needs_keys = state == GUEST_FROZEN || state == GUEST_SETTLING;
     descriptors_take(entry, fds);
     migration_forget_key(entry->secrets_fd);
-    log_entry(entry, LOG_NOTICE, "vm-found", vm_state_name(state));
+    log_entry(entry, LOG_NOTICE, "vm-found", guest_state_name(state));
     /* A QEMU that is stopped would not answer before its grant. */
-    if (state == VM_RUNNING) {
+    if (state == GUEST_RUNNING) {
         monitor_open(entry, QMP_RESUMED);
     }
 }

@@ -227,7 +227,7 @@ static enum status transfer_start(struct vm_entry *entry, int channel_fd, struct
     const uint64_t now_ms = time_boot_ms();
     OWN(secret) struct secret key = {0};
     struct migration_request request = {
-        .role = move->side == SIDE_SOURCE ? MIGRATION_SOURCE : MIGRATION_DESTINATION,
+        .side = move->side,
         .vm = entry->vm,
         .launcher = entry->vms->launcher,
         .vm_id = entry->record.vm,

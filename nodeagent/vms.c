@@ -343,7 +343,7 @@ static void on_notice(void *argument, const struct launcher_notice *notice)
         entry_gone(entry, notice);
     } else if (notice->kind == LAUNCHER_STATE) {
         log_event(LOG_NOTICE, "vm-fenced", "vm=%s state=%s",
-                  hex_short(digest_view(&notice->vm)).text, vm_state_name(notice->state));
+                  hex_short(digest_view(&notice->vm)).text, guest_state_name(notice->state));
     }
 }
 
@@ -355,9 +355,9 @@ static void on_inventory(void *argument, const struct launcher_notice *notice,
     struct vm_entry *entry;
     struct vm_record record = record_adopted(&notice->vm, notice->generation);
     /* A migration's destination is frozen when all of the state is there. */
-    const bool is_whole = notice->has_run || notice->state == VM_FROZEN;
+    const bool is_whole = notice->has_run || notice->state == GUEST_FROZEN;
 
-    if (is_whole && notice->state != VM_KILLED && !table_find(&vms->table, &notice->vm)) {
+    if (is_whole && notice->state != GUEST_KILLED && !table_find(&vms->table, &notice->vm)) {
         entry = entry_new(vms, &record);
         entry->is_adopted = true;
         entry->grant_generation = notice->has_run ? notice->generation : 0;

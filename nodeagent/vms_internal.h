@@ -60,7 +60,7 @@ struct vm_entry {
     char gone_detail[EXIT_DETAIL_SIZE + 64];
     int qmp_fd; /* -1 once the monitor is open */
     int memory_fd, secrets_fd;
-    struct vm *vm;
+    struct vm_handle *vm;
     bool monitor_ready, monitor_closed;
 
     struct bytes grant;           /* the last that came, signed */
@@ -106,7 +106,7 @@ void vms_send_inventory(struct vms *vms);
 /* From an order: keys, manifest and location are set. */
 void entry_begin(struct vm_entry *entry);
 /* From the launcher's inventory; takes the descriptors. */
-void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum vm_state state);
+void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_state state);
 /* entry->grant goes to the launcher, then the guest runs. */
 void entry_apply_grant(struct vm_entry *entry);
 /* Lets a guest run that could not be when its grant came; nothing where there is none such. */

@@ -17,10 +17,10 @@
 
 struct fence {
     struct grant_record record;
-    enum vm_state state;
+    enum guest_state state;
     uint64_t fence_ms; /* from the deadline to SIGKILL, where that is to be done */
     uint64_t prepare_until_ms;
-    uint64_t kill_at_ms; /* in VM_STOPPED */
+    uint64_t kill_at_ms; /* in GUEST_STOPPED */
 };
 
 enum fence_signal { FENCE_NO_SIGNAL, FENCE_STOP, FENCE_CONTINUE, FENCE_KILL };
@@ -36,7 +36,7 @@ enum fence_signal fence_renew(struct fence *fence, const struct lease_mark *leas
 /* The guest is not to go on under this generation; QEMU may. STATUS_CONFLICT where there is nothing
  * to settle: it does not run. */
 WARN_UNUSED enum status fence_settle(struct fence *fence);
-/* QEMU is stopped until a newer grant. STATUS_CONFLICT in VM_STOPPED and VM_KILLED. */
+/* QEMU is stopped until a newer grant. STATUS_CONFLICT in GUEST_STOPPED and GUEST_KILLED. */
 WARN_UNUSED enum status fence_freeze(struct fence *fence, enum fence_signal *ret_signal);
 /* QEMU said that its guest runs. Without a grant for that, it is stopped at once. */
 enum fence_signal fence_resumed(struct fence *fence);

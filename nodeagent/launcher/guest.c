@@ -145,7 +145,7 @@ bool guest_watch(struct guest *guest)
         ssize_t size = read(guest->witness_fd, data, sizeof data);
 
         if (size > 0) {
-            runs |= witness_read(&guest->witness, (struct view){data, (size_t)size}) > 0;
+            runs |= guest_witness_read(&guest->witness, (struct view){data, (size_t)size}) > 0;
         } else if (size < 0 && errno == EAGAIN) {
             break;
         } else if (size == 0 || errno != EINTR) {

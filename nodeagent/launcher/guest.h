@@ -17,7 +17,7 @@ struct guest {
     int secrets_fd; /* see VM_FD_SECRETS */
     int memory_fd;  /* can only read */
     int witness_fd; /* -1 once QEMU closed it */
-    struct witness witness;
+    struct guest_witness witness;
     bool was_killed;
     bool owes_state;                  /* its fence acted, and nobody was told yet */
     char last_line[EXIT_DETAIL_SIZE]; /* of QEMU's output */

@@ -123,7 +123,7 @@ static void log_guest(const struct guest *guest, const char *event)
 {
     log_event(LOG_NOTICE, event, "vm=%s generation=%" PRIu64 " state=%s pid=%d",
               hex_short(digest_view(&guest->fence.record.vm)).text, guest->fence.record.generation,
-              vm_state_name(guest->fence.state), (int)guest->process.pid);
+              guest_state_name(guest->fence.state), (int)guest->process.pid);
 }
 
 static void guest_remove(struct launcher *launcher, struct guest *guest)
@@ -241,7 +241,7 @@ static enum status do_grant(struct launcher *launcher, const struct launcher_req
     struct run_grant grant;
     struct guest *guest;
     uint64_t now = now_ms();
-    enum vm_state before;
+    enum guest_state before;
 
     TRY(launcher->verifier->verify(launcher->verifier->context, request->payload,
                                    launcher->lease.registration, &grant, refusal));
@@ -251,7 +251,7 @@ static enum status do_grant(struct launcher *launcher, const struct launcher_req
     }
     TRY(grant_check(&guest->fence.record, &grant, &launcher->lease, now, refusal));
     before = guest->fence.state;
-    if (before == VM_KILLED) {
+    if (before == GUEST_KILLED) {
         return refuse(refusal, REFUSAL_WRONG_STATE, "the VM was killed");
     }
     guest_signal(guest, fence_grant(&guest->fence, &grant, &launcher->lease, now));
@@ -282,7 +282,7 @@ static enum status do_vm(struct launcher *launcher, const struct launcher_reques
     }
     if (status != STATUS_OK) {
         return refuse(refusal, REFUSAL_WRONG_STATE, "the VM is %s",
-                      vm_state_name(guest->fence.state));
+                      guest_state_name(guest->fence.state));
     }
     guest_signal(guest, signal);
     log_guest(guest, request->kind == LAUNCHER_SETTLE   ? "vm-settled"
@@ -339,7 +339,7 @@ static enum status do_lease(struct launcher *launcher, const struct launcher_req
     TRY(lease_mark_check(&launcher->lease, &lease, now, refusal));
     launcher->lease = lease;
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
-        enum vm_state before = guest->fence.state;
+        enum guest_state before = guest->fence.state;
 
         guest_signal(guest, fence_renew(&guest->fence, &lease, now));
         if (before != guest->fence.state) {

@@ -70,7 +70,7 @@ static enum accelerator accelerator_choose(enum accelerator_choice choice)
     return accelerator;
 }
 
-static int run(struct settings *settings)
+static int run(struct launcher_config *settings)
 {
     OWN(trust) struct trust trust;
     const struct grant_verifier verifier = {&trust, verifier_trust, verifier_verify};
@@ -103,7 +103,7 @@ int main(int argc, char **argv)
                                 .doc = "Starts, confines and fences VMs; supervises nodeagent."};
     const struct daemon_hardening hardening = {0};
     struct options options = {.config_path = CONFIG_PATH};
-    OWN(settings) struct settings settings = {0};
+    OWN(launcher_config) struct launcher_config settings = {0};
     char error[CONFIG_ERROR_SIZE];
     bool is_locked;
 
@@ -119,7 +119,7 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "tccp-launcher: it must be started as root\n");
         return EXIT_FAILED;
     }
-    if (settings_read(options.config_path, &settings, error) != STATUS_OK) {
+    if (launcher_config_read(options.config_path, &settings, error) != STATUS_OK) {
         (void)fprintf(stderr, "tccp-launcher: %s\n", error);
         return EXIT_FAILED;
     }

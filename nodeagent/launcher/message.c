@@ -5,14 +5,14 @@
 
 enum { FLAG_INCOMING = 1, FLAG_KERNEL = 2, FLAGS_ALL = 3 };
 
-static const char *const state_names[VM_STATE_COUNT] = {
-    [VM_PREPARING] = "preparing", [VM_RUNNING] = "running", [VM_SETTLING] = "settling",
-    [VM_FROZEN] = "frozen",       [VM_STOPPED] = "stopped", [VM_KILLED] = "killed",
+static const char *const state_names[GUEST_STATE_COUNT] = {
+    [GUEST_PREPARING] = "preparing", [GUEST_RUNNING] = "running", [GUEST_SETTLING] = "settling",
+    [GUEST_FROZEN] = "frozen",       [GUEST_STOPPED] = "stopped", [GUEST_KILLED] = "killed",
 };
 
-const char *vm_state_name(enum vm_state state)
+const char *guest_state_name(enum guest_state state)
 {
-    return state < VM_STATE_COUNT ? state_names[state] : "unknown";
+    return state < GUEST_STATE_COUNT ? state_names[state] : "unknown";
 }
 
 unsigned launcher_request_fd_count(const struct launcher_request *request)
@@ -165,12 +165,12 @@ static void parse_answer(struct reader *reader, struct launcher_notice *notice)
     notice->status = (enum status)status;
 }
 
-static void read_state(struct reader *reader, enum vm_state *ret_state)
+static void read_state(struct reader *reader, enum guest_state *ret_state)
 {
     uint8_t state = reader_u8(reader);
 
-    reader_require(reader, state < VM_STATE_COUNT);
-    *ret_state = (enum vm_state)state;
+    reader_require(reader, state < GUEST_STATE_COUNT);
+    *ret_state = (enum guest_state)state;
 }
 
 static bool read_bool(struct reader *reader)

@@ -62,16 +62,16 @@ struct launcher_request {
  * every change. */
 unsigned launcher_request_fd_count(const struct launcher_request *request);
 
-enum vm_state {
-    VM_PREPARING, /* QEMU runs, its guest does not; no grant yet */
-    VM_RUNNING,   /* under a grant */
-    VM_SETTLING,  /* past LAUNCHER_SETTLE */
-    VM_FROZEN,    /* QEMU stopped until a newer grant */
-    VM_STOPPED,   /* its grant expired: QEMU stopped; killed when the fence time has passed */
-    VM_KILLED,    /* SIGKILL was sent */
-    VM_STATE_COUNT
+enum guest_state {
+    GUEST_PREPARING, /* QEMU runs, its guest does not; no grant yet */
+    GUEST_RUNNING,   /* under a grant */
+    GUEST_SETTLING,  /* past LAUNCHER_SETTLE */
+    GUEST_FROZEN,    /* QEMU stopped until a newer grant */
+    GUEST_STOPPED,   /* its grant expired: QEMU stopped; killed when the fence time has passed */
+    GUEST_KILLED,    /* SIGKILL was sent */
+    GUEST_STATE_COUNT
 };
-const char *vm_state_name(enum vm_state state);
+const char *guest_state_name(enum guest_state state);
 
 enum launcher_notice_kind {
     LAUNCHER_ANSWER = 1, /* to a request; START's carries the VM's descriptors */
@@ -98,7 +98,7 @@ struct launcher_notice {
 
     struct digest vm;                  /* INVENTORY, STATE, GONE */
     uint64_t generation, registration; /* INVENTORY, STATE, GONE: the highest it saw */
-    enum vm_state state;               /* INVENTORY, STATE */
+    enum guest_state state;            /* INVENTORY, STATE */
     uint64_t deadline_ms;              /* INVENTORY: of its grant, CLOCK_BOOTTIME; 0: none */
     uint32_t memory_mib;               /* INVENTORY */
     bool has_run;                      /* INVENTORY: it ever had a grant */

@@ -46,7 +46,7 @@ static const struct config_key keys[] = {
     {.name = "log-level", .type = CONFIG_STRING, .default_string = "notice"},
 };
 
-static enum status agent_read(struct settings *settings, char *ret_error)
+static enum status agent_read(struct launcher_config *settings, char *ret_error)
 {
     struct agent_settings *agent = &settings->launcher.agent;
     size_t count = config_list_size(settings->file, "agent");
@@ -77,7 +77,7 @@ static enum status agent_read(struct settings *settings, char *ret_error)
     return STATUS_OK;
 }
 
-static enum status agent_user_read(struct settings *settings, char *ret_error)
+static enum status agent_user_read(struct launcher_config *settings, char *ret_error)
 {
     struct agent_settings *agent = &settings->launcher.agent;
     const char *name = config_string(settings->file, "agent-user");
@@ -100,7 +100,7 @@ static enum status agent_user_read(struct settings *settings, char *ret_error)
     return STATUS_OK;
 }
 
-static enum status numbers_read(struct settings *settings, char *ret_error)
+static enum status numbers_read(struct launcher_config *settings, char *ret_error)
 {
     struct launcher_settings *launcher = &settings->launcher;
 
@@ -118,9 +118,10 @@ static enum status numbers_read(struct settings *settings, char *ret_error)
     return STATUS_OK;
 }
 
-enum status settings_read(const char *path, struct settings *ret_settings, char *ret_error)
+enum status launcher_config_read(const char *path, struct launcher_config *ret_settings,
+                                 char *ret_error)
 {
-    OWN(settings) struct settings settings = {0};
+    OWN(launcher_config) struct launcher_config settings = {0};
 
     TRY(config_file_read(path, keys, ARRAY_SIZE(keys), &settings.file, ret_error));
     if (perimeter_id_parse(config_string(settings.file, "perimeter"), &settings.perimeter_id) !=
@@ -149,10 +150,10 @@ enum status settings_read(const char *path, struct settings *ret_settings, char 
     return STATUS_OK;
 }
 
-void settings_free(struct settings *settings)
+void launcher_config_free(struct launcher_config *settings)
 {
     if (settings->file) {
         config_file_free(settings->file);
     }
-    *settings = (struct settings){0};
+    *settings = (struct launcher_config){0};
 }

@@ -7,7 +7,7 @@
 #include "lib/base/log.h"
 #include "lib/daemon/config_file.h"
 
-struct settings {
+struct launcher_config {
     struct config_file *file; /* what the strings below point into */
     struct digest perimeter_id;
     enum log_level log_level;
@@ -16,9 +16,9 @@ struct settings {
 };
 
 /* Reads and checks the file. ret_error (CONFIG_ERROR_SIZE characters) is one line. */
-WARN_UNUSED enum status settings_read(const char *path, struct settings *ret_settings,
-                                      char *ret_error);
-void settings_free(struct settings *settings);
-DEFINE_OWN_VALUE(settings, settings_free)
+WARN_UNUSED enum status launcher_config_read(const char *path, struct launcher_config *ret_settings,
+                                             char *ret_error);
+void launcher_config_free(struct launcher_config *settings);
+DEFINE_OWN_VALUE(launcher_config, launcher_config_free)
 
 #endif

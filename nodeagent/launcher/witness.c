@@ -2,7 +2,7 @@
 
 #define RESUME_TEXT "\"event\": \"RESUME\""
 
-unsigned witness_read(struct witness *witness, struct view data)
+unsigned guest_witness_read(struct guest_witness *witness, struct view data)
 {
     static const char text[] = RESUME_TEXT;
     unsigned count = 0;

@@ -14,11 +14,11 @@
 #define WITNESS_HELLO "{\"execute\":\"qmp_capabilities\"}\n"
 
 /* The text that is looked for, and how much of it has been seen. All zeroes at the start. */
-struct witness {
+struct guest_witness {
     size_t matched;
 };
 
 /* Takes in what came; the number of RESUME events in it. */
-unsigned witness_read(struct witness *witness, struct view data);
+unsigned guest_witness_read(struct guest_witness *witness, struct view data);
 
 #endif

@@ -138,7 +138,7 @@ static void model_step(struct model *model, struct fence *fence, uint32_t *seed)
         break;
     case 5:
         if (next_random(seed) % 4 == 0) {
-            bool had_grant = fence->state == VM_RUNNING || fence->state == VM_SETTLING;
+            bool had_grant = fence->state == GUEST_RUNNING || fence->state == GUEST_SETTLING;
 
             if (fence_freeze(fence, &signal) == STATUS_OK) {
                 model_signal(model, signal);
@@ -180,7 +180,7 @@ static void run(uint32_t seed)
         }
         assert_true(fence.record.generation >= generation);
         generation = fence.record.generation;
-        if (fence.state == VM_RUNNING) {
+        if (fence.state == GUEST_RUNNING) {
             assert_true(may_run);
             assert_false(model.process_stopped);
         }

@@ -100,11 +100,11 @@ static void on_finished(void *argument, const struct migration_result *result)
     (void)snprintf(side->reason, sizeof side->reason, "%s", result->reason);
 }
 
-void pair_side_begin(struct pair *pair, struct side *side, enum migration_role role, int socket_fd,
+void pair_side_begin(struct pair *pair, struct side *side, enum migration_side side, int socket_fd,
                      const uint8_t key[MIGRATION_KEY_SIZE])
 {
     const struct migration_request request = {
-        .role = role,
+        .side = side,
         .vm = side->vm.vm,
         .launcher = side->node.client,
         .vm_id = pair_vm_id,
@@ -136,8 +136,8 @@ void pair_migrate(struct pair *pair, const uint8_t *source_key, const uint8_t *d
     int ends[2];
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
-    pair_side_begin(pair, &pair->destination, MIGRATION_DESTINATION, ends[1], destination_key);
-    pair_side_begin(pair, &pair->source, MIGRATION_SOURCE, ends[0], source_key);
+    pair_side_begin(pair, &pair->destination, SIDE_DESTINATION, ends[1], destination_key);
+    pair_side_begin(pair, &pair->source, SIDE_SOURCE, ends[0], source_key);
     (void)close(ends[0]);
     (void)close(ends[1]);
 }

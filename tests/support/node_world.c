@@ -194,7 +194,7 @@ enum status node_ask(struct node *node, enum launcher_request_kind kind, const s
     return node_request(node, &request, NULL);
 }
 
-void node_expect_state(struct node *node, enum vm_state state)
+void node_expect_state(struct node *node, enum guest_state state)
 {
     for (unsigned waited = 0; waited < NODE_PATIENCE_MS; waited += TICK_MS) {
         if (node->notices && node->last_notice.kind == LAUNCHER_STATE &&
@@ -203,7 +203,7 @@ void node_expect_state(struct node *node, enum vm_state state)
         }
         loop_run_for(node->loop, TICK_MS);
     }
-    fail_msg("the launcher never said %s", vm_state_name(state));
+    fail_msg("the launcher never said %s", guest_state_name(state));
 }
 
 void node_expect_gone(struct node *node)

@@ -58,14 +58,14 @@ enum status node_grant(struct node *node, const struct digest *vm, uint64_t gene
                        uint64_t registration, uint64_t duration_ms, enum on_lost_lease action);
 enum status node_ask(struct node *node, enum launcher_request_kind kind, const struct digest *vm);
 /* Waits until the launcher says so by itself. */
-void node_expect_state(struct node *node, enum vm_state state);
+void node_expect_state(struct node *node, enum guest_state state);
 void node_expect_gone(struct node *node);
 
 /* A VM on a node, with its console. */
 struct node_vm {
     struct node *node;
     struct digest id;
-    struct vm *vm;
+    struct vm_handle *vm;
     int fds[VM_FD_COUNT]; /* VM_FD_QMP is the vm's own */
     pid_t qemu;
     bool ready, closed;

@@ -253,7 +253,7 @@ static void only_a_grant_that_the_endorsed_coordinator_signed_lets_a_vm_run(void
     assert_ok(grant(fixture, perimeter->tc_sign, EPOCH, 2));
     assert_ok(node_ask(node, LAUNCHER_LIST, NULL));
     assert_int_equal(node->inventory_count, 1);
-    assert_int_equal(node->inventory[0].state, VM_RUNNING);
+    assert_int_equal(node->inventory[0].state, GUEST_RUNNING);
     assert_ok(node_vm_run(vm, NULL));
     assert_string_equal(node_vm_state(vm), "running");
     node_vm_close(vm);

@@ -20,7 +20,7 @@ static void a_vm_whose_grant_expires_is_stopped_and_then_killed(void **state)
     /* A newer generation shortens the time. */
     assert_ok(world_grant(world, 2, 500));
     process_wait_state(&world->loop, world->vm.qemu, "T", 3000);
-    node_expect_state(&world->node, VM_STOPPED);
+    node_expect_state(&world->node, GUEST_STOPPED);
     process_wait_state(&world->loop, world->vm.qemu, "-Z", 700 + 1500);
     node_expect_gone(&world->node);
     assert_true(world->node.last_notice.was_killed);
@@ -246,7 +246,7 @@ static void a_new_agent_finds_the_vm_running_and_speaks_to_it(void **state)
     assert_ok(node_lease(node, NODE_REGISTRATION + 1));
     assert_ok(node_ask(node, LAUNCHER_LIST, NULL));
     assert_int_equal(node->inventory_count, 1);
-    assert_int_equal(node->inventory[0].state, VM_RUNNING);
+    assert_int_equal(node->inventory[0].state, GUEST_RUNNING);
     assert_int_equal(node->inventory[0].generation, 1);
     assert_int_equal(node->inventory[0].registration, NODE_REGISTRATION);
     assert_true(node->inventory[0].has_run);

@@ -18,7 +18,7 @@ static void a_guest_that_is_let_run_without_a_grant_is_stopped_at_once(void **st
     world_start(world, 1);
     /* An agent that was taken over does not ask. */
     (void)node_vm_run(&world->vm, NULL);
-    node_expect_state(&world->node, VM_FROZEN);
+    node_expect_state(&world->node, GUEST_FROZEN);
     process_wait_state(&world->loop, world->vm.qemu, "T", 1000);
     loop_run_for(&world->loop, 300);
     assert_int_equal(process_state(world->vm.qemu), 'T');

@@ -88,7 +88,7 @@ static void a_peer_that_neither_speaks_nor_hangs_up_does_not_hold_up_the_guest(v
 
     pair->lifetime_ms = PAIR_SHORT_MS;
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
-    pair_side_begin(pair, &pair->source, MIGRATION_SOURCE, ends[0], pair_key);
+    pair_side_begin(pair, &pair->source, SIDE_SOURCE, ends[0], pair_key);
     pair_wait(pair, &pair->source);
     source_goes_on(pair, 2);
     /* One with another key that keeps the line open after its failure. */
@@ -96,8 +96,8 @@ static void a_peer_that_neither_speaks_nor_hangs_up_does_not_hold_up_the_guest(v
     (void)close(ends[1]);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
     pair_destination_start(pair, 2);
-    pair_side_begin(pair, &pair->destination, MIGRATION_DESTINATION, ends[1], pair_other_key);
-    pair_side_begin(pair, &pair->source, MIGRATION_SOURCE, ends[0], pair_key);
+    pair_side_begin(pair, &pair->destination, SIDE_DESTINATION, ends[1], pair_other_key);
+    pair_side_begin(pair, &pair->source, SIDE_SOURCE, ends[0], pair_key);
     pair_wait(pair, &pair->source);
     source_goes_on(pair, 3);
     (void)close(ends[0]);

@@ -26,8 +26,8 @@ static int tear_down(void **state)
 }
 
 /* A configuration that is whole, and another line, the third. */
-static enum status read_with(const char *path, const char *line, struct config *ret_config,
-                             char *ret_error)
+static enum status read_with(const char *path, const char *line,
+                             struct nodeagent_config *ret_config, char *ret_error)
 {
     const struct digest perimeter = {{0}};
     char id[PERIMETER_ID_TEXT_SIZE];
@@ -39,7 +39,7 @@ static enum status read_with(const char *path, const char *line, struct config *
                 0);
     assert_int_equal(fclose(file), 0);
     ret_error[0] = '\0';
-    return config_read(path, ret_config, ret_error);
+    return nodeagent_config_read(path, ret_config, ret_error);
 }
 
 static void a_wrong_value_is_told_in_one_line(void **state)
@@ -61,7 +61,7 @@ static void a_wrong_value_is_told_in_one_line(void **state)
 
     for (size_t i = 0; i < ARRAY_SIZE(mistakes); i++) {
         char error[CONFIG_ERROR_SIZE], expected[64];
-        struct config config = {0};
+        struct nodeagent_config config = {0};
 
         assert_status(read_with(*state, mistakes[i].line, &config, error), STATUS_MALFORMED);
         (void)snprintf(expected, sizeof expected, "%s:3: ", (const char *)*state);
@@ -78,7 +78,7 @@ static void without_a_word_of_it_nothing_is_shared_and_no_migration_taken(void *
 
     for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
         char error[CONFIG_ERROR_SIZE];
-        OWN(config) struct config config = {0};
+        OWN(nodeagent_config) struct nodeagent_config config = {0};
 
         assert_ok(read_with(*state, lines[i], &config, error));
         assert_null(config.shared_directory);
@@ -88,7 +88,7 @@ static void without_a_word_of_it_nothing_is_shared_and_no_migration_taken(void *
 
 static void what_is_said_is_read(void **state)
 {
-    OWN(config) struct config config = {0};
+    OWN(nodeagent_config) struct nodeagent_config config = {0};
     char error[CONFIG_ERROR_SIZE];
 
     assert_ok(read_with(*state,

@@ -46,7 +46,7 @@ static enum migration_action simple(struct migration_steps *steps, enum migratio
 /* A source that copies. */
 static void start_source(struct migration_steps *steps)
 {
-    assert_int_equal(migration_steps_start(steps, MIGRATION_SOURCE, false, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(steps, SIDE_SOURCE, false, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(done(steps, NOW), MIGRATION_MIGRATE);
     assert_int_equal(done(steps, NOW), MIGRATION_NOTHING);
@@ -79,7 +79,7 @@ static void a_migration_that_works_goes_in_this_order(void **state)
     assert_true(steps.is_complete);
     assert_string_equal(steps.reason, "");
 
-    assert_int_equal(migration_steps_start(&steps, MIGRATION_DESTINATION, false, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_DESTINATION, false, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_LISTEN);
     assert_int_equal(done(&steps, NOW), MIGRATION_NOTHING);
@@ -96,7 +96,7 @@ static void a_guest_that_is_stopped_first_is_settled_before_anything_is_sent(voi
     struct migration_steps steps;
 
     (void)state;
-    assert_int_equal(migration_steps_start(&steps, MIGRATION_SOURCE, true, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_STOP);
     assert_int_equal(done(&steps, NOW), MIGRATION_SETTLE);
@@ -117,14 +117,14 @@ static void one_that_is_called_off_while_it_prepares_stops_no_guest(void **state
     struct migration_steps steps;
 
     (void)state;
-    assert_int_equal(migration_steps_start(&steps, MIGRATION_SOURCE, true, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(simple(&steps, MIGRATION_STOP_IT, NOW), MIGRATION_NOTHING);
     assert_int_equal(done(&steps, NOW), MIGRATION_CLEAN_UP);
     assert_int_equal(done(&steps, NOW), MIGRATION_FINISHED);
     assert_int_equal(steps.outcome, MIGRATION_RUNS_ON);
 
-    assert_int_equal(migration_steps_start(&steps, MIGRATION_DESTINATION, false, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_DESTINATION, false, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(simple(&steps, MIGRATION_STOP_IT, NOW), MIGRATION_NOTHING);
     assert_int_equal(done(&steps, NOW), MIGRATION_DESTROY);
@@ -137,7 +137,7 @@ static void a_guest_that_was_stopped_first_stays_frozen_when_it_fails(void **sta
 
     (void)state;
     for (unsigned step = 0; step < 4; step++) {
-        assert_int_equal(migration_steps_start(&steps, MIGRATION_SOURCE, true, LIFETIME, NOW),
+        assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, LIFETIME, NOW),
                          MIGRATION_PREPARE);
         (void)done(&steps, NOW);
         for (unsigned i = 0; i < step; i++) {
@@ -191,7 +191,7 @@ static void a_source_that_fails_before_it_was_stopped_runs_on(void **state)
     assert_false(steps.is_complete);
     assert_string_not_equal(steps.reason, "");
 
-    assert_int_equal(migration_steps_start(&steps, MIGRATION_SOURCE, false, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, false, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(failed(&steps, NOW), MIGRATION_CLEAN_UP);
     assert_int_equal(done(&steps, NOW), MIGRATION_FINISHED);
@@ -304,14 +304,14 @@ static void a_destination_that_fails_is_destroyed(void **state)
     struct migration_steps steps;
 
     (void)state;
-    assert_int_equal(migration_steps_start(&steps, MIGRATION_DESTINATION, false, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_DESTINATION, false, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_LISTEN);
     assert_int_equal(failed(&steps, NOW), MIGRATION_DESTROY);
     assert_int_equal(done(&steps, NOW), MIGRATION_FINISHED);
     assert_int_equal(steps.outcome, MIGRATION_LOST);
     /* One that cannot be frozen is worth as little. */
-    assert_int_equal(migration_steps_start(&steps, MIGRATION_DESTINATION, false, LIFETIME, NOW),
+    assert_int_equal(migration_steps_start(&steps, SIDE_DESTINATION, false, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_LISTEN);
     assert_int_equal(done(&steps, NOW), MIGRATION_NOTHING);
@@ -460,7 +460,7 @@ static void run(uint32_t seed)
                           .fault_rate = seed % 4 == 0 ? 0 : 5 + seed % 60};
     struct migration_steps steps;
     enum migration_action action =
-        migration_steps_start(&steps, MIGRATION_SOURCE, seed % 3 == 0, LIFETIME, world.now);
+        migration_steps_start(&steps, SIDE_SOURCE, seed % 3 == 0, LIFETIME, world.now);
     unsigned turns = 0;
 
     while (action != MIGRATION_FINISHED) {

@@ -84,7 +84,7 @@ static void the_last_ends_are_told_on_every_connection_and_older_ones_once(void 
         struct launcher_notice notice = {.kind = LAUNCHER_INVENTORY,
                                          .vm = vm_id(i),
                                          .generation = 1,
-                                         .state = VM_STOPPED,
+                                         .state = GUEST_STOPPED,
                                          .memory_mib = 64,
                                          .has_run = true};
 

@@ -226,27 +226,27 @@ static void a_guest_seen_to_run_is_seen_however_the_line_is_cut(void **state)
 
     (void)state;
     for (size_t cut = 0; cut < sizeof line - 1; cut++) {
-        struct witness witness = {0};
-        unsigned seen = witness_read(&witness, (struct view){(const uint8_t *)line, cut});
+        struct guest_witness witness = {0};
+        unsigned seen = guest_witness_read(&witness, (struct view){(const uint8_t *)line, cut});
 
-        seen += witness_read(&witness,
-                             (struct view){(const uint8_t *)line + cut, sizeof line - 1 - cut});
+        seen += guest_witness_read(
+            &witness, (struct view){(const uint8_t *)line + cut, sizeof line - 1 - cut});
         assert_int_equal(seen, 1);
     }
 }
 
 static void other_events_and_text_from_a_guest_are_not_a_guest_that_runs(void **state)
 {
-    struct witness witness = {0};
+    struct guest_witness witness = {0};
 
     (void)state;
-    assert_int_equal(witness_read(&witness, view_string("{\"event\": \"STOP\"}\r\n")), 0);
+    assert_int_equal(guest_witness_read(&witness, view_string("{\"event\": \"STOP\"}\r\n")), 0);
     assert_int_equal(
-        witness_read(&witness, view_string("{\"event\": \"X\", \"data\": \"\\\"event\\\": "
-                                           "\\\"RESUME\\\"\"}\r\n")),
+        guest_witness_read(&witness, view_string("{\"event\": \"X\", \"data\": \"\\\"event\\\": "
+                                                 "\\\"RESUME\\\"\"}\r\n")),
         0);
-    assert_int_equal(witness_read(&witness, view_string("{\"event\": \"RESUMED\"}\r\n")), 0);
-    assert_int_equal(witness_read(&witness, view_string("{\"event\": \"RESUME\"}\r\n")), 1);
+    assert_int_equal(guest_witness_read(&witness, view_string("{\"event\": \"RESUMED\"}\r\n")), 0);
+    assert_int_equal(guest_witness_read(&witness, view_string("{\"event\": \"RESUME\"}\r\n")), 1);
 }
 
 static void guest_memory_keeps_its_size_and_is_read_only_to_the_agent(void **state)

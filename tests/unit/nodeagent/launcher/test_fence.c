@@ -42,7 +42,7 @@ static void a_vm_without_a_grant_is_killed_when_its_time_to_prepare_is_over(void
     assert_int_equal(fence_next_ms(&fence), NOW + PREPARE);
     assert_int_equal(fence_tick(&fence, NOW + PREPARE - 1), FENCE_NO_SIGNAL);
     assert_int_equal(fence_tick(&fence, NOW + PREPARE), FENCE_KILL);
-    assert_int_equal(fence.state, VM_KILLED);
+    assert_int_equal(fence.state, GUEST_KILLED);
 }
 
 static void a_guest_that_runs_without_a_grant_is_stopped(void **state)
@@ -51,7 +51,7 @@ static void a_guest_that_runs_without_a_grant_is_stopped(void **state)
 
     (void)state;
     assert_int_equal(fence_resumed(&fence), FENCE_STOP);
-    assert_int_equal(fence.state, VM_FROZEN);
+    assert_int_equal(fence.state, GUEST_FROZEN);
     assert_int_equal(fence_next_ms(&fence), UINT64_MAX);
 }
 
@@ -64,7 +64,7 @@ static void a_guest_that_resumes_after_it_was_settled_is_stopped(void **state)
     assert_int_equal(fence_resumed(&fence), FENCE_NO_SIGNAL);
     assert_ok(fence_settle(&fence));
     assert_int_equal(fence_resumed(&fence), FENCE_STOP);
-    assert_int_equal(fence.state, VM_FROZEN);
+    assert_int_equal(fence.state, GUEST_FROZEN);
     assert_true(fence.record.is_used_up);
 }
 
@@ -77,7 +77,7 @@ static void a_deadline_stops_and_the_fence_time_kills(void **state)
     assert_int_equal(fence_next_ms(&fence), NOW + LEASE);
     assert_int_equal(fence_tick(&fence, NOW + LEASE - 1), FENCE_NO_SIGNAL);
     assert_int_equal(fence_tick(&fence, NOW + LEASE), FENCE_STOP);
-    assert_int_equal(fence.state, VM_STOPPED);
+    assert_int_equal(fence.state, GUEST_STOPPED);
     assert_int_equal(fence_next_ms(&fence), NOW + LEASE + FENCE);
     assert_int_equal(fence_tick(&fence, NOW + LEASE + FENCE - 1), FENCE_NO_SIGNAL);
     assert_int_equal(fence_tick(&fence, NOW + LEASE + FENCE), FENCE_KILL);
@@ -117,9 +117,9 @@ static void a_renewed_lease_moves_the_deadline_and_lets_a_stopped_vm_go_on(void 
     (void)grant(&fence, 1, NOW + LEASE, NOW);
     assert_int_equal(fence_tick(&fence, NOW + LEASE), FENCE_STOP);
     assert_int_equal(fence_renew(&fence, &other, NOW + LEASE), FENCE_NO_SIGNAL);
-    assert_int_equal(fence.state, VM_STOPPED);
+    assert_int_equal(fence.state, GUEST_STOPPED);
     assert_int_equal(fence_renew(&fence, &renewed, NOW + LEASE), FENCE_CONTINUE);
-    assert_int_equal(fence.state, VM_RUNNING);
+    assert_int_equal(fence.state, GUEST_RUNNING);
     assert_int_equal(fence_next_ms(&fence), NOW + 4 * LEASE);
 }
 
@@ -131,17 +131,17 @@ static void a_renewed_lease_lets_nothing_go_on_that_waits_for_a_grant(void **sta
 
     (void)state;
     assert_int_equal(fence_renew(&fence, &renewed, NOW), FENCE_NO_SIGNAL);
-    assert_int_equal(fence.state, VM_PREPARING);
+    assert_int_equal(fence.state, GUEST_PREPARING);
     (void)grant(&fence, 1, NOW + LEASE, NOW);
     assert_ok(fence_settle(&fence));
     assert_int_equal(fence_renew(&fence, &renewed, NOW), FENCE_NO_SIGNAL);
-    assert_int_equal(fence.state, VM_SETTLING);
+    assert_int_equal(fence.state, GUEST_SETTLING);
     assert_ok(fence_freeze(&fence, &signal));
     assert_int_equal(fence_renew(&fence, &renewed, NOW), FENCE_NO_SIGNAL);
-    assert_int_equal(fence.state, VM_FROZEN);
+    assert_int_equal(fence.state, GUEST_FROZEN);
     (void)fence_destroy(&fence);
     assert_int_equal(fence_renew(&fence, &renewed, NOW), FENCE_NO_SIGNAL);
-    assert_int_equal(fence.state, VM_KILLED);
+    assert_int_equal(fence.state, GUEST_KILLED);
 }
 
 static void a_later_deadline_lets_a_stopped_vm_go_on(void **state)
@@ -152,7 +152,7 @@ static void a_later_deadline_lets_a_stopped_vm_go_on(void **state)
     (void)grant(&fence, 1, NOW + LEASE, NOW);
     (void)fence_tick(&fence, NOW + LEASE);
     assert_int_equal(grant(&fence, 1, NOW + 3 * LEASE, NOW + LEASE + 1), FENCE_CONTINUE);
-    assert_int_equal(fence.state, VM_RUNNING);
+    assert_int_equal(fence.state, GUEST_RUNNING);
     assert_int_equal(fence_next_ms(&fence), NOW + 3 * LEASE);
 }
 
@@ -164,7 +164,7 @@ static void a_grant_that_has_expired_when_it_is_taken_does_not_let_it_run(void *
     (void)grant(&fence, 1, NOW + LEASE, NOW);
     (void)fence_tick(&fence, NOW + LEASE);
     assert_int_equal(grant(&fence, 1, NOW + LEASE + 1, NOW + LEASE + 1), FENCE_NO_SIGNAL);
-    assert_int_equal(fence.state, VM_STOPPED);
+    assert_int_equal(fence.state, GUEST_STOPPED);
 }
 
 static void a_settled_vm_is_frozen_at_the_deadline_and_never_killed(void **state)
@@ -175,7 +175,7 @@ static void a_settled_vm_is_frozen_at_the_deadline_and_never_killed(void **state
     (void)grant(&fence, 1, NOW + LEASE, NOW);
     assert_ok(fence_settle(&fence));
     assert_int_equal(fence_tick(&fence, NOW + LEASE), FENCE_STOP);
-    assert_int_equal(fence.state, VM_FROZEN);
+    assert_int_equal(fence.state, GUEST_FROZEN);
     assert_int_equal(fence_next_ms(&fence), UINT64_MAX);
 }
 
@@ -217,7 +217,7 @@ static void a_killed_vm_is_beyond_every_grant(void **state)
     (void)state;
     assert_int_equal(fence_destroy(&fence), FENCE_KILL);
     assert_int_equal(grant(&fence, 9, NOW + LEASE, NOW), FENCE_NO_SIGNAL);
-    assert_int_equal(fence.state, VM_KILLED);
+    assert_int_equal(fence.state, GUEST_KILLED);
     assert_status(fence_freeze(&fence, &signal), STATUS_CONFLICT);
     assert_int_equal(fence_tick(&fence, UINT64_MAX - 1), FENCE_NO_SIGNAL);
 }
