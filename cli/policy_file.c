@@ -31,22 +31,6 @@ static enum exit_code text_parse(const struct cli *cli, const char *path, struct
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, "read the policy", status);
 }
 
-enum exit_code policy_file_parse(const struct cli *cli, const char *path,
-                                 struct policy **ret_policy)
-{
-    OWN(bytes) struct bytes content = {0};
-    enum exit_code exit_code = file_load(cli, path, POLICY_TEXT_SIZE_MAX, &content);
-
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    if (!is_text(bytes_view(&content))) {
-        return report(cli, EXIT_FAILED, "a compiled set keeps no names of files; use its text",
-                      "%s is not the text of a policy", path);
-    }
-    return text_parse(cli, path, bytes_view(&content), ret_policy);
-}
-
 /* *policy: NULL where the file is a set, of which *bytes are the bytes either way. */
 static enum exit_code file_open(const struct cli *cli, const char *path, struct policy **policy,
                                 struct bytes *bytes, struct reference_set **ret_set)

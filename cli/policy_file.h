@@ -8,9 +8,6 @@
 #include "lib/attest/reference_set.h"
 #include "lib/policy/policy.h"
 
-/* A text; what is wrong in it is reported with line and column. */
-enum exit_code policy_file_parse(const struct cli *cli, const char *path,
-                                 struct policy **ret_policy);
 /* Either: a text is compiled. ret_bytes, which may be NULL, are the set's. */
 enum exit_code reference_file_open(const struct cli *cli, const char *path,
                                    struct reference_set **ret_set, struct bytes *ret_bytes);

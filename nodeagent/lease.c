@@ -11,11 +11,6 @@ void lease_extend(struct lease *lease, uint64_t sent_ms, uint64_t lease_ms, uint
     }
 }
 
-void lease_end(struct lease *lease)
-{
-    *lease = (struct lease){0};
-}
-
 bool lease_is_live(const struct lease *lease, uint64_t now_ms)
 {
     return now_ms < lease->deadline_ms;

@@ -19,7 +19,6 @@ struct lease {
  * what the manifest says, is taken. A lease that is running is never made shorter by an answer that
  * was overtaken by another. */
 void lease_extend(struct lease *lease, uint64_t sent_ms, uint64_t lease_ms, uint64_t length_max_ms);
-void lease_end(struct lease *lease);
 bool lease_is_live(const struct lease *lease, uint64_t now_ms);
 /* Milliseconds until it ends; 0 when it is over or there is none. */
 uint64_t lease_left_ms(const struct lease *lease, uint64_t now_ms);

@@ -240,11 +240,6 @@ bool host_is_well(const struct host *host)
     return !host->is_ill;
 }
 
-uint64_t host_trouble_ms(const struct host *host)
-{
-    return host->is_ill ? time_boot_ms() - host->ill_since_ms : 0;
-}
-
 void host_watch(struct host *host, void (*on_health)(void *argument, bool is_well), void *argument)
 {
     host->on_health = on_health;

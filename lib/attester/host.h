@@ -48,8 +48,6 @@ struct tpm *host_tpm(struct host *host);
 
 /* False from the report of a trouble to that of its end. */
 bool host_is_well(const struct host *host);
-/* For how long it has not been; 0 while it is. */
-uint64_t host_trouble_ms(const struct host *host);
 /* on_health (NULL: none) runs on the loop when host_is_well() changed, before any task's done(). */
 void host_watch(struct host *host, void (*on_health)(void *argument, bool is_well), void *argument);
 

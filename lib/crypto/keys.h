@@ -58,7 +58,6 @@ enum key_algorithm public_key_algorithm(const struct public_key *key);
 struct view public_key_spki(const struct public_key *key);
 /* SHA-256 of the SubjectPublicKeyInfo: how keys are named. */
 struct digest public_key_id(const struct public_key *key);
-bool public_key_equal(const struct public_key *left, const struct public_key *right);
 
 /*
  * Key files. PEM of PKCS#8 (RFC 5958): "ENCRYPTED PRIVATE KEY" with PBES2, scrypt (RFC 7914; N =

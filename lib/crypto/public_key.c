@@ -192,11 +192,6 @@ struct digest public_key_id(const struct public_key *key)
     return key->id;
 }
 
-bool public_key_equal(const struct public_key *left, const struct public_key *right)
-{
-    return view_equal(public_key_spki(left), public_key_spki(right));
-}
-
 struct evp_pkey_st *public_key_handle(const struct public_key *key)
 {
     return key->pkey;

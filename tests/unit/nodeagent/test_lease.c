@@ -41,16 +41,6 @@ static void an_answer_that_was_overtaken_shortens_nothing(void **state)
     assert_true(lease_is_live(&lease, 31500));
 }
 
-static void an_ended_lease_is_over_at_once(void **state)
-{
-    struct lease lease = {0};
-
-    (void)state;
-    lease_extend(&lease, 1000, 30000, 30000);
-    lease_end(&lease);
-    assert_false(lease_is_live(&lease, 1000));
-}
-
 /* A member that froze at any moment is noticed, and so are others that are asked after it: each of
  * so many in a row leaves time for one more, which answers at once. */
 static void a_lease_outlives_members_that_sleep(void **state)
@@ -95,7 +85,6 @@ int main(void)
         cmocka_unit_test(no_more_than_the_manifest_says_is_taken),
         cmocka_unit_test(it_counts_from_the_evidence),
         cmocka_unit_test(an_answer_that_was_overtaken_shortens_nothing),
-        cmocka_unit_test(an_ended_lease_is_over_at_once),
         cmocka_unit_test(a_lease_outlives_members_that_sleep),
         cmocka_unit_test(whom_it_waits_for_has_at_least_a_tenth_of_the_lease),
     };

@@ -632,7 +632,6 @@ static void a_boot_that_is_not_accepted_quotes_nothing(void **state)
     wait_for(fixture, &fixture->is_done);
     assert_status(fixture->status, STATUS_TIMEOUT);
     assert_false(host_is_well(fixture->host));
-    assert_true(host_trouble_ms(fixture->host) > 0);
     assert_non_null(strstr(lines.last_unavailable, "it was reset"));
     assert_int_equal(lines.unavailable, 1);
     assert_int_equal(judge.resets, 2); /* A verdict stands, however often it is looked at. */

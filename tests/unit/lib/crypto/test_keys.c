@@ -114,7 +114,7 @@ static void a_good_key_keeps_its_bytes(void **state)
     assert_ok(public_key_parse_point(bytes_view(&point), &key));
     assert_ok(public_key_parse(bytes_view(&spki), &same));
     assert_int_equal(public_key_algorithm(key), KEY_ECDSA_P256);
-    assert_true(public_key_equal(key, same));
+    assert_true(view_equal(public_key_spki(key), public_key_spki(same)));
 }
 
 static void a_point_of_another_size_or_form_is_malformed(void **state)
