@@ -1,14 +1,12 @@
 #include "lib/attest/certificate_list.h"
 
 #include "lib/attest/ek_x509.h"
-#include "lib/base/text.h"
+#include "lib/base/pem.h"
 
 #include <stdlib.h>
-#include <string.h>
 
-/* Without their blanks. */
+/* Without its blank. */
 #define PEM_BEGIN "-----BEGINCERTIFICATE-----"
-#define PEM_END "-----ENDCERTIFICATE-----"
 
 enum { DER_SEQUENCE = 0x30, DER_LONG_LENGTH = 0x80 };
 
@@ -71,31 +69,18 @@ static enum status der_add(struct certificate_list *list, struct view input, str
     return status;
 }
 
-/* Goes behind the next `mark`, and yields what stood before it. False: there is none. */
-static bool read_past(struct reader *reader, const char *mark, struct view *ret_before)
-{
-    const uint8_t *at = reader->left ? memmem(reader->at, reader->left, mark, strlen(mark)) : NULL;
-
-    if (at) {
-        *ret_before = reader_view(reader, (size_t)(at - reader->at));
-        (void)reader_view(reader, strlen(mark));
-    }
-    return at != NULL;
-}
-
+/* Blocks of other kinds are not looked at, and may be damaged. */
 static enum status pem_add(struct certificate_list *list, struct view text)
 {
     enum status status = STATUS_NOT_FOUND;
-    struct reader reader = reader_of(text);
-    struct view part;
 
-    while (read_past(&reader, PEM_BEGIN, &part)) {
+    for (size_t at = 0; (at = pem_find(text, at, PEM_BEGIN)) < text.size;) {
         OWN(bytes) struct bytes der = {0};
+        struct text_error error;
+        struct pem_block block;
 
-        if (!read_past(&reader, PEM_END, &part)) {
-            return STATUS_MALFORMED;
-        }
-        TRY(base64_decode(part, EK_CERTIFICATE_SIZE_MAX, &der));
+        TRY(pem_block_parse(text, &at, &block, &error));
+        TRY(pem_block_decode(&block, EK_CERTIFICATE_SIZE_MAX, &der));
         status = der_add(list, bytes_view(&der), NULL);
         TRY(status == STATUS_NOT_FOUND ? STATUS_MALFORMED : status);
     }

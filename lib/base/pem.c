@@ -17,8 +17,7 @@ static bool is_base64(uint32_t character)
            character == '=';
 }
 
-/* Where the mark stands from `at` on; the text's size where it does not. */
-static size_t find(struct view text, size_t at, const char *mark)
+size_t pem_find(struct view text, size_t at, const char *mark)
 {
     for (size_t size = strlen(mark); at + size <= text.size; at++) {
         if (memcmp(text.data + at, mark, size) == 0) {
@@ -58,18 +57,18 @@ static void label_read(struct view text, char label[PEM_LABEL_SIZE])
 enum status pem_block_parse(struct view text, size_t *at, struct pem_block *ret_block,
                             struct text_error *ret_error)
 {
-    size_t begin = find(text, *at, BEGIN), body = 0, end = text.size;
+    size_t begin = pem_find(text, *at, BEGIN), body = 0, end = text.size;
 
     *ret_block = (struct pem_block){.label = ""};
     if (begin < text.size) {
-        size_t label = begin + strlen(BEGIN), label_end = find(text, label, DASHES);
+        size_t label = begin + strlen(BEGIN), label_end = pem_find(text, label, DASHES);
 
-        if (label_end >= find(text, label, "\n")) {
+        if (label_end == text.size || memchr(text.data + label, '\n', label_end - label)) {
             return fail(text, begin, "this line", "does not end with " DASHES, ret_error);
         }
         label_read((struct view){text.data + label, label_end - label}, ret_block->label);
         body = label_end + strlen(DASHES);
-        end = find(text, body, END);
+        end = pem_find(text, body, END);
         if (end == text.size) {
             return fail(text, begin, "what begins here", "has no line " END ": copy all of it",
                         ret_error);

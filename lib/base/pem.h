@@ -12,6 +12,8 @@ struct pem_block {
     struct view body;           /* base64 and blanks, in the text */
 };
 
+/* Where the mark stands from `at` on; the text's size where it does not. */
+size_t pem_find(struct view text, size_t at, const char *mark);
 /* The next block from *at on, which begins at 0. STATUS_NOT_FOUND: there is no more.
  * STATUS_MALFORMED with *ret_error; the label is valid then too. */
 WARN_UNUSED enum status pem_block_parse(struct view text, size_t *at, struct pem_block *ret_block,
