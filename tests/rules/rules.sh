@@ -19,7 +19,6 @@ libsmartcols/ cli/
 archive.h     cli/
 archive_entry.h cli/
 seccomp.h     lib/daemon/ nodeagent/launcher/ tests/
-curl/         nodeagent/fetch/
 uv.h          lib/net/ lib/daemon/ tcd/ nodeagent/ cli/ tests/ bench/
 openssl/ssl.h lib/net/ tests/ fuzz/ bench/
 openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/net/ tests/ fuzz/ bench/
@@ -28,7 +27,7 @@ argp.h        tcd/main.c nodeagent/ cli/ bench/ tests/
 
 # Pure libraries may import nothing but what is named here, or defined by themselves, the schemas and libprotobuf-c's
 # message functions.
-PURE_LIBRARIES="lib/base/libbase.a tcd/core/libcore.a lib/health/libhealth.a"
+PURE_LIBRARIES="lib/base/libbase.a tcd/core/libcore.a"
 PURE_IMPORTS='
 abort calloc free malloc realloc reallocarray
 memchr memcmp memcpy memmem memmove memset strchr strcmp strcpy strdup strlen strncmp strndup strnlen strrchr strspn strcspn
@@ -47,7 +46,7 @@ libbase.a:log.o fprintf fputs fputc fwrite __fprintf_chk vfprintf __vfprintf_chk
 
 # Sans-I/O libraries get time and entropy as arguments, and touch neither files nor sockets nor threads.
 SANS_IO_LIBRARIES="lib/base/libbase.a lib/crypto/libcrypto.a lib/attest/libattest.a lib/predict/libpredict.a
-lib/policy/libpolicy.a lib/perimeter/libperimeter.a lib/health/libhealth.a lib/protocol/libprotocol.a tcd/core/libcore.a"
+lib/policy/libpolicy.a lib/perimeter/libperimeter.a lib/protocol/libprotocol.a tcd/core/libcore.a"
 SANS_IO_FORBIDDEN='
 socket connect bind listen accept accept4 send sendto sendmsg recv recvfrom recvmsg getaddrinfo poll ppoll select epoll_.*
 open open64 openat openat64 __open_2 __open64_2 creat fopen fopen64 fdopen freopen popen opendir read write pread.* pwrite.*
@@ -64,12 +63,20 @@ libcrypto.a:entropy.o RAND_.*
 '
 
 # The launcher is privileged: it stays small, and holds no key and no connection.
-LAUNCHER_LIBRARY=nodeagent/launcher/liblauncher.a
+LAUNCHER=nodeagent/launcher/tccp-launcher
+LAUNCHER_LINES_MAX=10500
+# Nowhere in the linked program.
 LAUNCHER_FORBIDDEN='
 connect bind listen accept accept4 getaddrinfo SSL_.* BIO_.* uv_.* tls_.* connection_.*
-secret_.* private_key_.* hpke_.* sign_message aead_.* tpm_.* Esys_.* EVP_.* RAND_.* entropy_fill
+private_key_.* hpke_.* hkdf_.* sign_message aead_.* gcm_.* tpm_.* Esys_.* RAND_.* entropy_fill
+EVP_.*(Sign|_sign|crypt|Cipher|derive|keygen|private).*
 system popen
 '
+# Nor in its own code. Libraries have them to check signatures, and for other programs' texts and heaps.
+LAUNCHER_OWN_FORBIDDEN='secret_.* EVP_.*'
+
+# What each program has to define for the C library.
+DEFINED_BY_EVERY_PROGRAM='main argp_program_version'
 
 # Writable data that outlives a call: nowhere but in the log's sink.
 GLOBAL_EXCEPTIONS='libbase.a:log.o'
@@ -78,7 +85,7 @@ GLOBAL_EXCEPTIONS='libbase.a:log.o'
 sources()
 {
     find "$top" \( -path "$top/build*" -o -path '*/.*' -o -path "$top/tccp-dev" \) -prune -o \
-        -type f \( -name '*.c' -o -name '*.h' \) -printf '%P\n' | grep -E "^(lib|tcd|nodeagent|cli|web|tests|fuzz|bench)/" |
+        -type f \( -name '*.c' -o -name '*.h' \) -printf '%P\n' | grep -E "^(lib|tcd|nodeagent|cli|tests|fuzz|bench)/" |
         LC_ALL=C sort
 }
 
@@ -246,15 +253,88 @@ rule_sans_io_libraries_have_no_io()
     done
 }
 
+# "SOURCE KIND SYMBOL" of the external symbols of programs and libraries; the kind is nm's, U for an import.
+# Objects whose source is gone are left out.
+symbols()
+{
+    {
+        sources | grep -E '^(lib|tcd|nodeagent|cli)/' | sed 's/^/SOURCE /'
+        (cd "$built" && find lib tcd nodeagent cli -name '*.o' -exec nm -A -g {} + 2>/dev/null)
+    } | awk '
+        $1 == "SOURCE" { exists[$2] = 1; next }
+        { source = $1; sub(/\.o:.*/, ".c", source); sub(/[^\/]*-/, "", source) }
+        source in exists && $NF !~ /^_/ { print source, $(NF - 1), $NF }' | sort -u
+}
+
+# One expression for any of these words.
+any_of()
+{
+    printf '(%s)' "$(xargs <<<"$1" | tr ' ' '|')"
+}
+
+launcher_symbols()
+{
+    nm -g "$built/$LAUNCHER" | awk '{ sub(/@.*/, ""); print $NF }'
+}
+
 rule_the_launcher_has_no_keys_and_no_network()
 {
-    [ -f "$built/$LAUNCHER_LIBRARY" ] || return 0
+    launcher_symbols | grep -xE "$(any_of "$LAUNCHER_FORBIDDEN")" | sed "s|^|$LAUNCHER: links |"
+    symbols | grep -xE "${LAUNCHER%/*}/.* U $(any_of "$LAUNCHER_FORBIDDEN $LAUNCHER_OWN_FORBIDDEN")" |
+        sed 's/ U /: imports /'
+}
+
+# The sources that are linked into the launcher and all headers that they reach, without what is generated.
+launcher_files()
+{
     {
-        printf '%s\n' "$LAUNCHER_FORBIDDEN" | tr ' ' '\n' | sed '/^$/d; s/^/FORBID /'
-        archive_imports "$LAUNCHER_LIBRARY"
-    } | awk '
-        $1 == "FORBID" { forbidden = forbidden (forbidden == "" ? "" : "|") $2; next }
-        $2 ~ ("^(" forbidden ")$") { print $1 ": imports " $2 }'
+        launcher_symbols | grep -vxE "$(any_of "$DEFINED_BY_EVERY_PROGRAM")" | sed 's/^/LINKED /'
+        includes | sed 's/^/INCLUDE /'
+        symbols
+    } | awk -v own="${LAUNCHER%/*}/" '
+        function reach(file,    headers, i) {
+            if (reached[file]++) return
+            print file
+            for (i = split(included[file], headers); i > 0; i--) reach(headers[i])
+        }
+        $1 == "LINKED" { linked[$2] = 1; next }
+        $1 == "INCLUDE" { if ($4 == "quote") included[$2] = included[$2] " " $5; next }
+        index($1, own) == 1 || ($2 != "U" && $3 in linked) { reach($1) }' | grep -xFf <(sources)
+}
+
+rule_the_launcher_is_small()
+{
+    local lines
+
+    lines=$(launcher_files | (cd "$top" && xargs -r cat) | wc -l)
+    [ "$lines" -le $LAUNCHER_LINES_MAX ] ||
+        printf '%s: links %d lines, more than %d; move what it does not call into other files\n' \
+            "$LAUNCHER" "$lines" $LAUNCHER_LINES_MAX
+}
+
+# Of lines "NAME FILE", the names that have several files.
+defined_twice()
+{
+    LC_ALL=C sort -u | awk '$1 == name { print $2 ": defines " name ", as " file " does" } { name = $1; file = $2 }'
+}
+
+# One word, one meaning: also between programs, where no linker would mind.
+rule_no_function_is_defined_twice()
+{
+    symbols | awk '$2 != "U" { print $3, $1 }' | grep -vE "^$(any_of "$DEFINED_BY_EVERY_PROGRAM") " | defined_twice
+}
+
+# Types that a header defines, or declares for a source of its folder to define.
+rule_no_type_is_defined_twice()
+{
+    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|cli)/' | xargs -r -d '\n' awk '
+        FNR == 1 { folder = FILENAME; sub(/[^\/]*$/, "", folder); is_header = FILENAME ~ /\.h$/ }
+        /^(struct|union|enum) [a-z0-9_]+ \{/ { if (is_header) print $2, FILENAME; else hidden[$2 " " FILENAME] = folder $2 ";" }
+        is_header && /^(struct|union) [a-z0-9_]+;/ { declared[folder $2] = 1 }
+        is_header && /^typedef / && match($0, /\(\*[a-z0-9_]+\)| [a-z0-9_]+[;(]/) {
+            name = substr($0, RSTART, RLENGTH); gsub(/[^a-z0-9_]/, "", name); print name, FILENAME
+        }
+        END { for (type in hidden) if (hidden[type] in declared) print type }') | defined_twice
 }
 
 rule_no_globals()

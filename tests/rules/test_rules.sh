@@ -7,6 +7,19 @@ built=${TOP_BUILDDIR:?}
 # shellcheck source=tests/rules/rules.sh
 . "$top/tests/rules/rules.sh"
 
+# A rule about what is not there holds for ever.
+rule_the_rules_name_what_exists()
+{
+    local path
+
+    for path in $(awk '{ $1 = ""; print }' <<<"$DOORS"); do
+        compgen -G "$top/$path*" >/dev/null || printf '%s: a door that is not there\n' "$path"
+    done
+    for path in $PURE_LIBRARIES $SANS_IO_LIBRARIES $LAUNCHER; do
+        [ -f "$built/$path" ] || printf '%s: not built\n' "$path"
+    done
+}
+
 count=0
 for rule in $(declare -F | awk '{print $3}' | grep '^rule_'); do
     count=$((count + 1))

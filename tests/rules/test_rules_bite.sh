@@ -29,6 +29,8 @@ fresh_tree()
     printf '#!/bin/sh\nexit 0\n' >"$top/tests/test_listed.sh"
     export TCCP_CPPFLAGS="-I$top"
     archive lib/base/good.c
+    mkdir -p "$built/${LAUNCHER%/*}"
+    cp "$built"/lib/base/*good.o "$built/$LAUNCHER"
 }
 
 # Compiles one source into the library of lib/base.
@@ -38,6 +40,14 @@ archive()
     gcc -w -std=gnu11 -D_GNU_SOURCE -I"$top" -c "$top/$1" -o "$built/lib/base/lib_base_libbase_a-${1##*/}.o" &&
         mv "$built/lib/base/lib_base_libbase_a-${1##*/}.o" "$built/lib/base/lib_base_libbase_a-$(basename "$1" .c).o" &&
         ar cr "$built/lib/base/libbase.a" "$built"/lib/base/*.o
+}
+
+# Compiles one source, and links the launcher of it and of what it needs of lib/base.
+launcher()
+{
+    put "${LAUNCHER%/*}/main.c" "$1"
+    gcc -w -c "$top/${LAUNCHER%/*}/main.c" -o "$built/${LAUNCHER%/*}/main.o" &&
+        gcc "$built/${LAUNCHER%/*}/main.o" "$built/lib/base/libbase.a" -o "$built/$LAUNCHER"
 }
 
 put()
@@ -119,14 +129,32 @@ archive lib/base/bad.c
 bites sans_io_libraries_have_no_io a_sans_io_library_may_not_draw_randomness 'libbase.a:bad.o: imports rand'
 put lib/base/bad.c '#include <sys/socket.h>\nint bad(int s) { return connect(s, 0, 0); }\n'
 archive lib/base/bad.c
-mkdir -p "$built/nodeagent/launcher"
-mv "$built/lib/base/libbase.a" "$built/nodeagent/launcher/liblauncher.a"
-bites the_launcher_has_no_keys_and_no_network the_launcher_may_not_connect 'liblauncher.a:bad.o: imports connect'
-put lib/base/bad.c 'void secret_new(void);\nvoid bad(void) { secret_new(); }\n'
+launcher 'int bad(int);\nint main(void) { return bad(0); }\n'
+bites the_launcher_has_no_keys_and_no_network the_launcher_may_not_connect 'launcher: links connect'
+put lib/base/bad.c 'void bad(void) {}\nvoid private_key_free(void) {}\n'
 archive lib/base/bad.c
-mkdir -p "$built/nodeagent/launcher"
-mv "$built/lib/base/libbase.a" "$built/nodeagent/launcher/liblauncher.a"
-bites the_launcher_has_no_keys_and_no_network the_launcher_may_not_hold_secrets 'liblauncher.a:bad.o: imports secret_new'
+launcher 'void bad(void);\nint main(void) { bad(); }\n'
+bites the_launcher_has_no_keys_and_no_network no_library_may_bring_keys_along 'launcher: links private_key_free'
+put lib/base/bad.c 'void secret_new(void) {}\n'
+archive lib/base/bad.c
+launcher 'void secret_new(void);\nint main(void) { secret_new(); }\n'
+bites the_launcher_has_no_keys_and_no_network the_launcher_may_not_hold_secrets 'main.c: imports secret_new'
+seq -f '/* %g */' $LAUNCHER_LINES_MAX >"$top/lib/base/bad.h"
+put lib/base/bad.c '#include "lib/base/bad.h"\nvoid bad(void) {}\n'
+archive lib/base/bad.c
+launcher 'void bad(void);\nint main(void) { bad(); }\n'
+bites the_launcher_is_small what_the_launcher_links_counts_and_no_more "links $((LAUNCHER_LINES_MAX + 4)) lines"
+
+launcher 'void good_parse(void) {}\nint main(void) {}\n'
+bites no_function_is_defined_twice a_function_has_one_meaning 'main.c: defines good_parse, as lib/base/good.c'
+put tcd/bad.h 'enum vm { VM };\n'
+put nodeagent/bad.h 'struct vm {\n};\n'
+bites no_type_is_defined_twice a_type_has_one_meaning 'tcd/bad.h: defines vm, as nodeagent/bad.h'
+put tcd/bad.h 'typedef void (*vm)(void);\n'
+put nodeagent/bad.h 'struct vm;\n'
+put nodeagent/bad.c 'struct vm {\n};\n'
+bites no_type_is_defined_twice an_opaque_type_has_one_meaning 'tcd/bad.h: defines vm, as nodeagent/bad.c'
+
 put lib/base/bad.c 'int bad_count;\nint bad(void) { return ++bad_count; }\n'
 archive lib/base/bad.c
 bites no_globals a_library_keeps_no_global 'libbase.a:bad.o: writable data bad_count'
