@@ -100,11 +100,11 @@ static void on_finished(void *argument, const struct migration_result *result)
     (void)snprintf(side->reason, sizeof side->reason, "%s", result->reason);
 }
 
-void pair_side_begin(struct pair *pair, struct side *side, enum migration_side side, int socket_fd,
+void pair_side_begin(struct pair *pair, struct side *side, enum migration_side which, int socket_fd,
                      const uint8_t key[MIGRATION_KEY_SIZE])
 {
     const struct migration_request request = {
-        .side = side,
+        .side = which,
         .vm = side->vm.vm,
         .launcher = side->node.client,
         .vm_id = pair_vm_id,

@@ -44,7 +44,7 @@ void pair_destination_end(struct pair *pair);
 /* Both sides begin, each with its key; neither is waited for. */
 void pair_migrate(struct pair *pair, const uint8_t *source_key, const uint8_t *destination_key);
 /* One side, over a socket of the test's own. */
-void pair_side_begin(struct pair *pair, struct side *side, enum migration_side side, int socket_fd,
+void pair_side_begin(struct pair *pair, struct side *side, enum migration_side which, int socket_fd,
                      const uint8_t key[MIGRATION_KEY_SIZE]);
 /* Until that side's migration has ended. */
 void pair_wait(struct pair *pair, struct side *side);
