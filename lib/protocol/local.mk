@@ -2,6 +2,7 @@
 noinst_LIBRARIES += lib/protocol/libprotocol.a
 lib_protocol_libprotocol_a_SOURCES = \
 	%D%/evidence_transfer.c %D%/evidence_transfer.h \
+	%D%/guest_machine.c %D%/guest_machine.h \
 	%D%/inputs.c %D%/inputs.h \
 	%D%/node_message.c %D%/node_message.h \
 	%D%/registration.h \
@@ -22,7 +23,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/migration_ticket.c %D%/migration_ticket.h \
 	%D%/problems.c %D%/problems.h \
 	%D%/run_grant.c %D%/run_grant.h \
-	%D%/signed_message.c %D%/signed_message.h \
+	%D%/signed_message.c %D%/signed_message.h %D%/signer.c \
 	%D%/ticket.c %D%/ticket.h \
 	%D%/vm_keys.c %D%/vm_keys.h \
 	%D%/vm_secret.c %D%/vm_secret.h

@@ -5,19 +5,19 @@
 
 enum { FLAG_INCOMING = 1, FLAG_KERNEL = 2, FLAGS_ALL = 3 };
 
-static const char *const state_names[VM_STATE_COUNT] = {
-    [VM_PREPARING] = "preparing", [VM_RUNNING] = "running", [VM_SETTLING] = "settling",
-    [VM_FROZEN] = "frozen",       [VM_STOPPED] = "stopped", [VM_KILLED] = "killed",
+static const char *const state_names[GUEST_STATE_COUNT] = {
+    [GUEST_PREPARING] = "preparing", [GUEST_RUNNING] = "running", [GUEST_SETTLING] = "settling",
+    [GUEST_FROZEN] = "frozen",       [GUEST_STOPPED] = "stopped", [GUEST_KILLED] = "killed",
 };
 
-const char *vm_state_name(enum vm_state state)
+const char *guest_state_name(enum guest_state state)
 {
-    return state < VM_STATE_COUNT ? state_names[state] : "unknown";
+    return state < GUEST_STATE_COUNT ? state_names[state] : "unknown";
 }
 
 unsigned launcher_request_fd_count(const struct launcher_request *request)
 {
-    return request->kind == LAUNCHER_START && request->shape.has_kernel ? 2 : 0;
+    return request->kind == LAUNCHER_START && request->machine.has_kernel ? 2 : 0;
 }
 
 unsigned launcher_notice_fd_count(const struct launcher_notice *notice)
@@ -38,27 +38,25 @@ static struct digest read_digest(struct reader *reader)
 
 static void parse_start(struct reader *reader, struct launcher_request *request)
 {
-    struct vm_shape *shape = &request->shape;
+    struct guest_machine *machine = &request->machine;
     uint8_t flags;
 
     request->vm = read_digest(reader);
     request->generation = reader_u64(reader);
     request->prepare_ms = reader_u32(reader);
-    shape->memory_mib = reader_u32(reader);
-    shape->vcpus = reader_u16(reader);
+    machine->memory_mib = reader_u32(reader);
+    machine->vcpus = reader_u16(reader);
     flags = reader_u8(reader);
-    shape->command_line = reader_sized16(reader, GUEST_COMMAND_LINE_SIZE_MAX);
-    shape->is_incoming = flags & FLAG_INCOMING;
-    shape->has_kernel = flags & FLAG_KERNEL;
+    machine->command_line = reader_sized16(reader, GUEST_COMMAND_LINE_SIZE_MAX);
+    request->is_incoming = flags & FLAG_INCOMING;
+    machine->has_kernel = flags & FLAG_KERNEL;
     reader_require(reader, !(flags & ~FLAGS_ALL));
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);
-    reader_require(reader, shape->memory_mib >= GUEST_MEMORY_MIB_MIN &&
-                               shape->memory_mib <= GUEST_MEMORY_MIB_MAX);
-    reader_require(reader, shape->vcpus >= 1 && shape->vcpus <= GUEST_VCPUS_MAX);
-    reader_require(reader, shape->has_kernel || shape->command_line.size == 0);
+    reader_require(reader, guest_machine_is_served(machine));
+    reader_require(reader, machine->has_kernel || machine->command_line.size == 0);
     /* It becomes an argument: no byte may end it early. */
-    reader_require(reader, !shape->command_line.size ||
-                               !memchr(shape->command_line.data, '\0', shape->command_line.size));
+    reader_require(reader, !machine->command_line.size || !memchr(machine->command_line.data, '\0',
+                                                                  machine->command_line.size));
 }
 
 enum status launcher_request_parse(struct view message, struct launcher_request *ret_request)
@@ -107,7 +105,7 @@ enum status launcher_request_encode(const struct launcher_request *request,
                                     struct bytes *ret_message)
 {
     OWN(writer) struct writer writer = writer_new(LAUNCHER_MESSAGE_SIZE_MAX);
-    const struct vm_shape *shape = &request->shape;
+    const struct guest_machine *machine = &request->machine;
 
     writer_u8(&writer, (uint8_t)request->kind);
     writer_u32(&writer, request->tag);
@@ -124,11 +122,11 @@ enum status launcher_request_encode(const struct launcher_request *request,
         writer_view(&writer, digest_view(&request->vm));
         writer_u64(&writer, request->generation);
         writer_u32(&writer, request->prepare_ms);
-        writer_u32(&writer, shape->memory_mib);
-        writer_u16(&writer, shape->vcpus);
-        writer_u8(&writer, (uint8_t)((shape->is_incoming ? FLAG_INCOMING : 0) |
-                                     (shape->has_kernel ? FLAG_KERNEL : 0)));
-        writer_sized16(&writer, shape->command_line);
+        writer_u32(&writer, machine->memory_mib);
+        writer_u16(&writer, machine->vcpus);
+        writer_u8(&writer, (uint8_t)((request->is_incoming ? FLAG_INCOMING : 0) |
+                                     (machine->has_kernel ? FLAG_KERNEL : 0)));
+        writer_sized16(&writer, machine->command_line);
         break;
     case LAUNCHER_SETTLE:
     case LAUNCHER_FREEZE:
@@ -167,12 +165,12 @@ static void parse_answer(struct reader *reader, struct launcher_notice *notice)
     notice->status = (enum status)status;
 }
 
-static void read_state(struct reader *reader, enum vm_state *ret_state)
+static void read_state(struct reader *reader, enum guest_state *ret_state)
 {
     uint8_t state = reader_u8(reader);
 
-    reader_require(reader, state < VM_STATE_COUNT);
-    *ret_state = (enum vm_state)state;
+    reader_require(reader, state < GUEST_STATE_COUNT);
+    *ret_state = (enum guest_state)state;
 }
 
 static bool read_bool(struct reader *reader)
