@@ -371,8 +371,8 @@ rule_no_unfinished_work()
 {
     (cd "$top" && texts | grep -v '^tests/rules/' |
         xargs -r -d '\n' grep -nIHE '\b(TODO|FIXME|XXX|HACK)\b' | sed 's/:\([0-9]*\):.*/:\1: a note of unfinished work/')
-    # What tests pretend to be is their business.
-    (cd "$top" && sources | grep -v '^tests/' |
+    # What tests pretend to be is their business, and the stub of lib/predict is systemd's.
+    (cd "$top" && sources | grep -vE '^(tests|lib/predict)/' |
         xargs -r -d '\n' grep -nIHiE '\bstub\b' | grep -viE 'systemd-stub|EFI stub|\bnot a stub\b' |
         sed 's/:\([0-9]*\):.*/:\1: a stub/')
 }
