@@ -174,12 +174,6 @@ void registrant_fail(struct registrant *registrant, enum status reason, const ch
     }
 }
 
-/* Refusals that say nothing about the registration itself: it goes on with another attempt. */
-static bool registration_outlives(enum refusal_code code)
-{
-    return code == REFUSAL_RATE || code == REFUSAL_NOT_READY || code == REFUSAL_LIMIT;
-}
-
 void registrant_refused(struct registrant *registrant, const struct refusal *refusal, bool is_ours)
 {
     const char *hint = refusal_hint(refusal->code);
@@ -190,7 +184,7 @@ void registrant_refused(struct registrant *registrant, const struct refusal *ref
               refusal_sentence(refusal->code), refusal->detail, hint[0] ? " hint=\"" : "", hint,
               hint[0] ? "\"" : "");
     /* What we refuse ourselves is no word of the coordinator's about our registration. */
-    if (!is_ours && !registration_outlives(refusal->code)) {
+    if (!is_ours && refusal_cause(refusal->code) != REFUSAL_CAUSE_BUSY) {
         registrant_forget_registration(registrant, refusal_sentence(refusal->code));
     }
     registrant_fail(registrant, STATUS_REFUSED, "%s", refusal_sentence(refusal->code));

@@ -209,13 +209,6 @@ static void end_with(struct node_session *session, struct bytes *frame)
     bytes_free(frame);
 }
 
-/* Our own trouble, or too much of it: says nothing about the host. */
-static bool says_nothing(enum refusal_code code)
-{
-    return code == REFUSAL_RATE || code == REFUSAL_NOT_READY || code == REFUSAL_LIMIT ||
-           code == REFUSAL_STALE_VERSION;
-}
-
 void node_session_refuse(struct node_session *session, const struct refusal *refusal)
 {
     /* Whoever speaks out of turn may do so while a worker has the verifier. */
@@ -229,7 +222,7 @@ void node_session_refuse(struct node_session *session, const struct refusal *ref
                                   : NULL;
     struct bytes frame = {0};
 
-    if (node && !says_nothing(refusal->code)) {
+    if (node && refusal_cause(refusal->code) == REFUSAL_CAUSE_ASKER) {
         refusals_note(tcd->refusals, node, refusal, sight.is_proven, node_session_address(session),
                       time_wall_s());
     }

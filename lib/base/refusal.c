@@ -6,9 +6,10 @@
 
 static const struct {
     const char *name, *sentence, *hint;
+    enum refusal_cause cause;
 } refusals[REFUSAL_CODE_COUNT] = {
-#define X(code, name_text, sentence_text, hint_text)                                               \
-    [REFUSAL_##code] = {name_text, sentence_text, hint_text},
+#define X(code, name, exit_code, cause, sentence, hint)                                            \
+    [REFUSAL_##code] = {name, sentence, hint, REFUSAL_CAUSE_##cause},
     REFUSAL_LIST(X)
 #undef X
 };
@@ -27,6 +28,11 @@ const char *refusal_sentence(enum refusal_code code)
 const char *refusal_hint(enum refusal_code code)
 {
     return (unsigned)code < REFUSAL_CODE_COUNT ? refusals[code].hint : "";
+}
+
+enum refusal_cause refusal_cause(enum refusal_code code)
+{
+    return (unsigned)code < REFUSAL_CODE_COUNT ? refusals[code].cause : REFUSAL_CAUSE_ASKER;
 }
 
 enum refusal_code refusal_of_name(const char *name)

@@ -11,196 +11,230 @@
 
 #include <stdint.h>
 
-/* code, stable name, sentence, what to do next ("" where the sentence says it all) */
+/* Only the first says something about the host, or the person, that is refused. */
+enum refusal_cause {
+    REFUSAL_CAUSE_ASKER, /* who asks, what for, or with which proof */
+    REFUSAL_CAUSE_BUSY,  /* the coordinator cannot now; a node keeps its registration */
+    REFUSAL_CAUSE_RACE,  /* the state moved meanwhile; a node registers anew */
+};
+
+/* code, stable name, what tccpctl ends with (EXIT_...), cause (REFUSAL_CAUSE_...), sentence, what
+ * to do next ("" where the sentence says it all). A new one goes to the end: the launcher tells its
+ * agent, which may be of another release, the number. */
 #define REFUSAL_LIST(X)                                                                            \
-    X(NONE, "none", "accepted", "")                                                                \
+    X(NONE, "none", FAILED, ASKER, "accepted", "")                                                 \
     /* messages */                                                                                 \
-    X(MALFORMED, "malformed", "the message or file is malformed", "")                              \
-    X(TOO_LARGE, "too-large", "the message or file is larger than its limit", "")                  \
-    X(OUT_OF_ORDER, "out-of-order", "the message does not belong at this point of the protocol",   \
-      "")                                                                                          \
-    X(VERSION, "version", "the other side speaks another version of the protocol",                 \
+    X(MALFORMED, "malformed", FAILED, ASKER, "the message or file is malformed", "")               \
+    X(TOO_LARGE, "too-large", FAILED, ASKER, "the message or file is larger than its limit", "")   \
+    X(OUT_OF_ORDER, "out-of-order", FAILED, ASKER,                                                 \
+      "the message does not belong at this point of the protocol", "")                             \
+    X(VERSION, "version", FAILED, ASKER, "the other side speaks another version of the protocol",  \
       "upgrade the older side")                                                                    \
-    X(RATE, "rate", "too many attempts", "wait and try again")                                     \
+    X(RATE, "rate", FAILED, BUSY, "too many attempts", "wait and try again")                       \
     /* perimeter documents */                                                                      \
-    X(WRONG_PERIMETER, "wrong-perimeter", "the document or proof belongs to another perimeter",    \
-      "")                                                                                          \
-    X(BAD_SIGNATURE, "bad-signature", "the signature does not hold", "")                           \
-    X(TOO_FEW_SIGNATURES, "too-few-signatures",                                                    \
+    X(WRONG_PERIMETER, "wrong-perimeter", UNTRUSTED, ASKER,                                        \
+      "the document or proof belongs to another perimeter", "")                                    \
+    X(BAD_SIGNATURE, "bad-signature", UNTRUSTED, ASKER, "the signature does not hold", "")         \
+    X(TOO_FEW_SIGNATURES, "too-few-signatures", UNTRUSTED, ASKER,                                  \
       "fewer keys signed than the perimeter's threshold",                                          \
       "have more key holders run `tccpctl ete sign`")                                              \
-    X(DUPLICATE_SIGNER, "duplicate-signer", "one key signed twice; each counts once",              \
-      "have another key holder run `tccpctl ete sign`")                                            \
-    X(UNKNOWN_SIGNER, "unknown-signer", "the signing key is not a key of this perimeter", "")      \
-    X(UNDECLARED_REPLACEMENT, "undeclared-replacement",                                            \
+    X(DUPLICATE_SIGNER, "duplicate-signer", UNTRUSTED, ASKER,                                      \
+      "one key signed twice; each counts once", "have another key holder run `tccpctl ete sign`")  \
+    X(UNKNOWN_SIGNER, "unknown-signer", UNTRUSTED, ASKER,                                          \
+      "the signing key is not a key of this perimeter", "")                                        \
+    X(UNDECLARED_REPLACEMENT, "undeclared-replacement", FAILED, ASKER,                             \
       "a name stands for another TPM than in the manifest in force, and `replaces` does not say "  \
       "so",                                                                                        \
       "`tccpctl node replace` writes it into the manifest, where its signers see it")              \
-    X(OLD_VERSION, "old-version", "the manifest is not newer than the one in force",               \
+    X(OLD_VERSION, "old-version", UNTRUSTED, ASKER,                                                \
+      "the manifest is not newer than the one in force",                                           \
       "take over what others changed (`tccpctl perimeter diff` shows it), then raise `version`")   \
-    X(OLD_EPOCH, "old-epoch", "the epoch is older than one seen before", "")                       \
-    X(OLD_SUCCESSION, "old-succession", "the perimeter's keys are older than those seen before",   \
-      "")                                                                                          \
-    X(EPOCH_MISMATCH, "epoch-mismatch", "the documents are of different epochs",                   \
+    X(OLD_EPOCH, "old-epoch", UNTRUSTED, ASKER, "the epoch is older than one seen before", "")     \
+    X(OLD_SUCCESSION, "old-succession", UNTRUSTED, ASKER,                                          \
+      "the perimeter's keys are older than those seen before", "")                                 \
+    X(EPOCH_MISMATCH, "epoch-mismatch", UNTRUSTED, ASKER, "the documents are of different epochs", \
       "apply a manifest and an endorsement of one epoch together")                                 \
-    X(MANIFEST_EXPIRED, "manifest-expired", "the manifest has expired",                            \
+    X(MANIFEST_EXPIRED, "manifest-expired", UNTRUSTED, ASKER, "the manifest has expired",          \
       "sign and apply a new manifest")                                                             \
-    X(NOT_YET_VALID, "not-yet-valid", "the document is not valid yet",                             \
+    X(NOT_YET_VALID, "not-yet-valid", UNTRUSTED, ASKER, "the document is not valid yet",           \
       "check this machine's clock")                                                                \
-    X(ENDORSEMENT_EXPIRED, "endorsement-expired", "the cluster's endorsement has expired",         \
+    X(ENDORSEMENT_EXPIRED, "endorsement-expired", UNTRUSTED, ASKER,                                \
+      "the cluster's endorsement has expired",                                                     \
       "on a member's machine `tccpctl cluster request --addr unix:/run/tccp/tcd.sock`, then the "  \
       "key holders (`tccpctl ete endorse`)")                                                       \
-    X(ENDORSEMENT_MISSING, "endorsement-missing", "the coordinator shows no endorsement", "")      \
-    X(VERSION_SIGNED, "version-signed",                                                            \
+    X(ENDORSEMENT_MISSING, "endorsement-missing", UNTRUSTED, ASKER,                                \
+      "the coordinator shows no endorsement", "")                                                  \
+    X(VERSION_SIGNED, "version-signed", UNTRUSTED, ASKER,                                          \
       "this key signed another manifest of the same version already",                              \
       "raise `version` in the manifest")                                                           \
-    X(EPOCH_ENDORSED, "epoch-endorsed", "another seed was endorsed for this epoch already",        \
+    X(EPOCH_ENDORSED, "epoch-endorsed", UNTRUSTED, ASKER,                                          \
+      "another seed was endorsed for this epoch already",                                          \
       "endorse what the coordinator that runs asks for: `tccpctl cluster request`")                \
-    X(ERA_BEGUN, "era-begun", "this key has ordered another recovery into this era",               \
+    X(ERA_BEGUN, "era-begun", UNTRUSTED, ASKER,                                                    \
+      "this key has ordered another recovery into this era",                                       \
       "only if that one was not carried out, or its members are lost too: --era, one higher")      \
-    X(RECOVERY_VOID, "recovery-void", "this recovery cannot be carried out any more",              \
+    X(RECOVERY_VOID, "recovery-void", FAILED, ASKER,                                               \
+      "this recovery cannot be carried out any more",                                              \
       "if the majority is still lost, ask anew: `tccpctl cluster recover`")                        \
     /* certificates and connections */                                                             \
-    X(CERTIFICATE_CHAIN, "certificate-chain",                                                      \
+    X(CERTIFICATE_CHAIN, "certificate-chain", UNTRUSTED, ASKER,                                    \
       "the certificate does not chain to the endorsed coordinator", "")                            \
-    X(CERTIFICATE_ROLE, "certificate-role", "the certificate is for another role", "")             \
-    X(CERTIFICATE_EXPIRED, "certificate-expired", "the certificate has expired", "")               \
-    X(NOT_AUTHORIZED, "not-authorized", "this identity may not do that", "")                       \
+    X(CERTIFICATE_ROLE, "certificate-role", UNTRUSTED, ASKER,                                      \
+      "the certificate is for another role", "")                                                   \
+    X(CERTIFICATE_EXPIRED, "certificate-expired", UNTRUSTED, ASKER, "the certificate has expired", \
+      "")                                                                                          \
+    X(NOT_AUTHORIZED, "not-authorized", DENIED, ASKER, "this identity may not do that", "")        \
     /* TPM identity */                                                                             \
-    X(EK_NOT_IN_MANIFEST, "ek-not-in-manifest",                                                    \
+    X(EK_NOT_IN_MANIFEST, "ek-not-in-manifest", UNTRUSTED, ASKER,                                  \
       "the TPM's endorsement key is not in the manifest",                                          \
       "add the host to the manifest, have it signed, and apply it")                                \
-    X(EK_CERTIFICATE, "ek-certificate", "the endorsement key certificate is not acceptable", "")   \
-    X(EK_CHAIN, "ek-chain",                                                                        \
+    X(EK_CERTIFICATE, "ek-certificate", UNTRUSTED, ASKER,                                          \
+      "the endorsement key certificate is not acceptable", "")                                     \
+    X(EK_CHAIN, "ek-chain", UNTRUSTED, ASKER,                                                      \
       "the endorsement key certificate comes from a manufacturer CA that the manifest does not "   \
       "name",                                                                                      \
       "if that CA is to be trusted, add `manufacturer_ca = <base64 of its DER form>` to the "      \
       "manifest's text, have it signed, and apply it")                                             \
-    X(EK_MISMATCH, "ek-mismatch",                                                                  \
+    X(EK_MISMATCH, "ek-mismatch", UNTRUSTED, ASKER,                                                \
       "the endorsement key is not the one in its certificate, or not of a known template", "")     \
-    X(AK_ATTRIBUTES, "ak-attributes",                                                              \
+    X(AK_ATTRIBUTES, "ak-attributes", UNTRUSTED, ASKER,                                            \
       "the attestation key is not a restricted, TPM-bound signing key", "")                        \
-    X(AK_NAME, "ak-name", "the attestation key is not the one that was named", "")                 \
-    X(CREDENTIAL, "credential",                                                                    \
+    X(AK_NAME, "ak-name", UNTRUSTED, ASKER, "the attestation key is not the one that was named",   \
+      "")                                                                                          \
+    X(CREDENTIAL, "credential", UNTRUSTED, ASKER,                                                  \
       "the activated credential is wrong: attestation key and endorsement key are of different "   \
       "TPMs",                                                                                      \
       "")                                                                                          \
-    X(KEY_POSSESSION, "key-possession", "the trusted key's owner did not prove that it holds it",  \
-      "")                                                                                          \
-    X(KEY_REUSED, "key-reused", "a nonce or trusted key was seen before", "")                      \
+    X(KEY_POSSESSION, "key-possession", UNTRUSTED, ASKER,                                          \
+      "the trusted key's owner did not prove that it holds it", "")                                \
+    X(KEY_REUSED, "key-reused", UNTRUSTED, ASKER, "a nonce or trusted key was seen before", "")    \
     /* quote */                                                                                    \
-    X(QUOTE_NOT_A_QUOTE, "quote-not-a-quote", "the signed structure is not a TPM quote", "")       \
-    X(QUOTE_SIGNATURE, "quote-signature",                                                          \
+    X(QUOTE_NOT_A_QUOTE, "quote-not-a-quote", UNTRUSTED, ASKER,                                    \
+      "the signed structure is not a TPM quote", "")                                               \
+    X(QUOTE_SIGNATURE, "quote-signature", UNTRUSTED, ASKER,                                        \
       "the quote's signature does not hold under the attestation key", "")                         \
-    X(QUOTE_SCHEME, "quote-scheme", "the signature scheme is not the one of the attestation key",  \
-      "")                                                                                          \
-    X(QUOTE_BINDING, "quote-binding",                                                              \
+    X(QUOTE_SCHEME, "quote-scheme", UNTRUSTED, ASKER,                                              \
+      "the signature scheme is not the one of the attestation key", "")                            \
+    X(QUOTE_BINDING, "quote-binding", UNTRUSTED, ASKER,                                            \
       "the quote was made for another nonce, key, perimeter or connection", "")                    \
-    X(QUOTE_BANK, "quote-bank", "the quote is not over the SHA-256 PCR bank",                      \
+    X(QUOTE_BANK, "quote-bank", UNTRUSTED, ASKER, "the quote is not over the SHA-256 PCR bank",    \
       "enable the SHA-256 bank in the firmware")                                                   \
-    X(QUOTE_SELECTION, "quote-selection", "the quote does not cover the PCRs that were asked for", \
-      "")                                                                                          \
-    X(QUOTE_DIGEST, "quote-digest", "the logs do not lead to the PCR values that were quoted",     \
+    X(QUOTE_SELECTION, "quote-selection", UNTRUSTED, ASKER,                                        \
+      "the quote does not cover the PCRs that were asked for", "")                                 \
+    X(QUOTE_DIGEST, "quote-digest", UNTRUSTED, ASKER,                                              \
+      "the logs do not lead to the PCR values that were quoted",                                   \
       "something extended a PCR and is in no log: find out what, and reboot the host. If it is "   \
       "so after every boot, the firmware's log is full or faulty: update the firmware, or judge "  \
       "values (`tccpctl policy learn --values`)")                                                  \
-    X(RESET, "reset", "the TPM was reset or restarted since the registration",                     \
+    X(RESET, "reset", UNTRUSTED, ASKER, "the TPM was reset or restarted since the registration",   \
       "the node must register again")                                                              \
-    X(CLOCK, "clock", "the TPM's clock did not advance", "")                                       \
-    X(FIRMWARE, "firmware", "the TPM's firmware is of a version that the policy does not allow",   \
+    X(CLOCK, "clock", UNTRUSTED, ASKER, "the TPM's clock did not advance", "")                     \
+    X(FIRMWARE, "firmware", UNTRUSTED, ASKER,                                                      \
+      "the TPM's firmware is of a version that the policy does not allow",                         \
       "if the version is wanted, add it to the policy")                                            \
     /* logs and policy */                                                                          \
-    X(EVENT_LOG, "event-log",                                                                      \
+    X(EVENT_LOG, "event-log", UNTRUSTED, ASKER,                                                    \
       "the firmware's event log is malformed or inconsistent, or of a kind that is not supported", \
       "")                                                                                          \
-    X(IMA_LOG, "ima-log",                                                                          \
+    X(IMA_LOG, "ima-log", UNTRUSTED, ASKER,                                                        \
       "the IMA log is malformed or inconsistent, or of a kind that is not supported", "")          \
-    X(EVENT_UNEXPECTED, "event-unexpected",                                                        \
+    X(EVENT_UNEXPECTED, "event-unexpected", UNTRUSTED, ASKER,                                      \
       "the boot has an event that the policy does not expect",                                     \
       "if the change is wanted, add the event's digest to the policy")                             \
-    X(EVENT_MISSING, "event-missing", "an event that the policy expects is missing from the boot", \
-      "")                                                                                          \
-    X(SECURE_BOOT, "secure-boot", "the Secure Boot state is not the one that the policy wants",    \
-      "")                                                                                          \
-    X(FILE_NOT_ALLOWED, "file-not-allowed",                                                        \
+    X(EVENT_MISSING, "event-missing", UNTRUSTED, ASKER,                                            \
+      "an event that the policy expects is missing from the boot", "")                             \
+    X(SECURE_BOOT, "secure-boot", UNTRUSTED, ASKER,                                                \
+      "the Secure Boot state is not the one that the policy wants", "")                            \
+    X(FILE_NOT_ALLOWED, "file-not-allowed", UNTRUSTED, ASKER,                                      \
       "a file was run or read that the policy does not allow",                                     \
       "if the change is wanted, add the file's digest or signer to the policy")                    \
-    X(IMA_VIOLATION, "ima-violation", "a file was written while it was measured",                  \
+    X(IMA_VIOLATION, "ima-violation", UNTRUSTED, ASKER,                                            \
+      "a file was written while it was measured",                                                  \
       "except its path in the policy if that is expected there")                                   \
-    X(PCR_NOT_ALLOWED, "pcr-not-allowed", "a PCR has a value that the policy does not allow",      \
+    X(PCR_NOT_ALLOWED, "pcr-not-allowed", UNTRUSTED, ASKER,                                        \
+      "a PCR has a value that the policy does not allow",                                          \
       "if the change is wanted, add the value where the PCR is listed: in the manifest's text, "   \
       "or in a reference set's")                                                                   \
-    X(POLICY_MISSING, "policy-missing", "there is no policy for this, or no host fits it",         \
+    X(POLICY_MISSING, "policy-missing", FAILED, ASKER,                                             \
+      "there is no policy for this, or no host fits it",                                           \
       "no host fits such a policy: `tccpctl policy lint` says what it lacks")                      \
-    X(NOT_PREDICTABLE, "not-predictable", "what a boot of this image measures cannot be foretold", \
-      "")                                                                                          \
-    X(UNREADABLE, "unreadable", "a file cannot be read", "")                                       \
-    X(REFERENCE_MISSING, "reference-missing",                                                      \
+    X(NOT_PREDICTABLE, "not-predictable", FAILED, ASKER,                                           \
+      "what a boot of this image measures cannot be foretold", "")                                 \
+    X(UNREADABLE, "unreadable", FAILED, ASKER, "a file cannot be read", "")                        \
+    X(REFERENCE_MISSING, "reference-missing", FAILED, ASKER,                                       \
       "the coordinator does not have a reference set that the manifest names",                     \
       "upload it: `tccpctl policy upload`, or `tccpctl perimeter apply --with FILE`")              \
-    X(REFERENCE_ENDED, "reference-ended",                                                          \
+    X(REFERENCE_ENDED, "reference-ended", FAILED, ASKER,                                           \
       "every reference set that the policy enforces has ended",                                    \
       "`tccpctl policy enable POLICY SET --manifest FILE` names one; have the manifest signed, "   \
       "and apply it")                                                                              \
-    X(REFERENCE_DIGEST, "reference-digest",                                                        \
+    X(REFERENCE_DIGEST, "reference-digest", UNTRUSTED, ASKER,                                      \
       "the bytes of the reference set are not those that its digest names",                        \
       "upload the whole file again: `tccpctl policy upload`")                                      \
     /* the replicated state */                                                                     \
-    X(STALE_VERSION, "stale-version", "the state that the request rests on has moved",             \
-      "try again")                                                                                 \
-    X(LEVEL, "level", "not all members of the coordinator understand this yet",                    \
+    X(STALE_VERSION, "stale-version", FAILED, RACE,                                                \
+      "the state that the request rests on has moved", "try again")                                \
+    X(LEVEL, "level", FAILED, ASKER, "not all members of the coordinator understand this yet",     \
       "upgrade the other members; `tccpctl cluster members` says which are older")                 \
-    X(UNKNOWN_REQUEST, "unknown-request", "the outcome of this request is not known any more",     \
+    X(UNKNOWN_REQUEST, "unknown-request", FAILED, ASKER,                                           \
+      "the outcome of this request is not known any more",                                         \
       "look at the state, then decide whether to ask again")                                       \
-    X(NOT_FOUND, "not-found", "there is no such thing", "")                                        \
-    X(ALREADY_EXISTS, "already-exists", "it exists already", "")                                   \
-    X(NO_LEASE, "no-lease", "the node has no live lease", "")                                      \
-    X(NODE_REVOKED, "node-revoked", "the node was revoked", "")                                    \
-    X(NODE_QUARANTINED, "node-quarantined", "the node is quarantined", "")                         \
-    X(WRONG_STATE, "wrong-state", "that is not possible in its present state", "")                 \
-    X(GENERATION, "generation", "the order or grant is of an older generation", "")                \
-    X(REGISTRATION, "registration", "the order or grant is for another registration", "")          \
-    X(TOMBSTONE, "tombstone", "this VM was deleted; its ticket cannot be used again",              \
-      "seal a new ticket")                                                                         \
-    X(NO_PLACEMENT, "no-placement", "no node takes the VM",                                        \
+    X(NOT_FOUND, "not-found", NOT_FOUND, ASKER, "there is no such thing", "")                      \
+    X(ALREADY_EXISTS, "already-exists", FAILED, ASKER, "it exists already", "")                    \
+    X(NO_LEASE, "no-lease", FAILED, ASKER, "the node has no live lease", "")                       \
+    X(NODE_REVOKED, "node-revoked", FAILED, ASKER, "the node was revoked", "")                     \
+    X(NODE_QUARANTINED, "node-quarantined", FAILED, ASKER, "the node is quarantined", "")          \
+    X(WRONG_STATE, "wrong-state", FAILED, ASKER, "that is not possible in its present state", "")  \
+    X(GENERATION, "generation", FAILED, ASKER, "the order or grant is of an older generation", "") \
+    X(REGISTRATION, "registration", FAILED, ASKER,                                                 \
+      "the order or grant is for another registration", "")                                        \
+    X(TOMBSTONE, "tombstone", FAILED, ASKER,                                                       \
+      "this VM was deleted; its ticket cannot be used again", "seal a new ticket")                 \
+    X(NO_PLACEMENT, "no-placement", FAILED, ASKER, "no node takes the VM",                         \
       "ask for less, or again when there is such a node")                                          \
-    X(LIMIT, "limit", "a limit of the coordinator is reached", "")                                 \
-    X(NOT_READY, "not-ready", "the coordinator is not ready", "")                                  \
+    X(LIMIT, "limit", FAILED, BUSY, "a limit of the coordinator is reached", "")                   \
+    X(NOT_READY, "not-ready", NOT_READY, BUSY, "the coordinator is not ready", "")                 \
     /* tickets, images, orders */                                                                  \
-    X(TICKET, "ticket",                                                                            \
+    X(TICKET, "ticket", UNTRUSTED, ASKER,                                                          \
       "the ticket cannot be opened: it is for another perimeter, epoch or manifest",               \
       "seal it again")                                                                             \
-    X(TICKET_EXPIRED, "ticket-expired", "the ticket has expired", "seal it again")                 \
-    X(NO_DISK_IMAGE, "no-disk-image", "the file is no disk image that can be sealed",              \
+    X(TICKET_EXPIRED, "ticket-expired", FAILED, ASKER, "the ticket has expired", "seal it again")  \
+    X(NO_DISK_IMAGE, "no-disk-image", FAILED, ASKER,                                               \
+      "the file is no disk image that can be sealed",                                              \
       "seal a disk of the form raw, qcow2, VMDK, VHD, VHDX or VDI")                                \
-    X(NO_ROOM, "no-room", "the disk that is written to is full", "make room, then try again")      \
-    X(IMAGE_DIGEST, "image-digest", "the image's bytes are not those of its manifest", "")         \
-    X(ORDER, "order", "the order is not for this node, or not from this coordinator", "")          \
-    X(PROOF, "proof", "the proof does not verify", "")                                             \
-    X(GRANT_EXPIRED, "grant-expired", "the run grant's time is not now", "")                       \
-    X(DEVELOPMENT, "development", "this host is set up for development, the perimeter is not",     \
+    X(NO_ROOM, "no-room", FAILED, ASKER, "the disk that is written to is full",                    \
+      "make room, then try again")                                                                 \
+    X(IMAGE_DIGEST, "image-digest", UNTRUSTED, ASKER,                                              \
+      "the image's bytes are not those of its manifest", "")                                       \
+    X(ORDER, "order", FAILED, ASKER,                                                               \
+      "the order is not for this node, or not from this coordinator", "")                          \
+    X(PROOF, "proof", UNTRUSTED, ASKER, "the proof does not verify", "")                           \
+    X(GRANT_EXPIRED, "grant-expired", FAILED, ASKER, "the run grant's time is not now", "")        \
+    X(DEVELOPMENT, "development", FAILED, ASKER,                                                   \
+      "this host is set up for development, the perimeter is not",                                 \
       "take `development` out of its configuration, and let it lock memory")                       \
-    X(NODE_ABSENT, "node-absent", "the node has no connection to the coordinator",                 \
+    X(NODE_ABSENT, "node-absent", NOT_READY, ASKER,                                                \
+      "the node has no connection to the coordinator",                                             \
       "start its agent, or look at its log; `tccpctl node get` says when it renewed last")         \
     /* documents that would end a coordinator that runs */                                         \
-    X(OTHER_SEED, "other-seed",                                                                    \
+    X(OTHER_SEED, "other-seed", FAILED, ASKER,                                                     \
       "the documents are not for the seed of the coordinator that runs, and would end it for "     \
       "good",                                                                                      \
       "keep `epoch` in the manifest; `tccpctl cluster request` asks for an endorsement of the "    \
       "seed that is in use")                                                                       \
-    X(MEMBERS_DROPPED, "members-dropped",                                                          \
+    X(MEMBERS_DROPPED, "members-dropped", FAILED, ASKER,                                           \
       "the manifest drops more than half of the members at once, and would end the coordinator",   \
       "drop or replace them one by one, each with a manifest of its own; `tccpctl cluster "        \
       "members` shows when the next may follow")                                                   \
-    X(MEMBER_UNFIT, "member-unfit",                                                                \
+    X(MEMBER_UNFIT, "member-unfit", FAILED, ASKER,                                                 \
       "the leader does not fit the manifest's new policy for members: no node would trust it",     \
       "allow its values too; or boot the members into what is allowed, one by one, and then "      \
       "`tccpctl cluster step-down`")                                                               \
-    X(NO_OPERATOR, "no-operator", "nobody could apply a manifest any more",                        \
+    X(NO_OPERATOR, "no-operator", FAILED, ASKER, "nobody could apply a manifest any more",         \
       "name an operator in the manifest, or let one in: `tccpctl user add`")
 
 enum refusal_code {
-#define X(code, name, sentence, hint) REFUSAL_##code,
+#define X(code, ...) REFUSAL_##code,
     REFUSAL_LIST(X)
 #undef X
         REFUSAL_CODE_COUNT
@@ -226,6 +260,7 @@ struct refusal {
 const char *refusal_name(enum refusal_code code);
 const char *refusal_sentence(enum refusal_code code);
 const char *refusal_hint(enum refusal_code code);
+enum refusal_cause refusal_cause(enum refusal_code code);
 /* The code of a stable name; REFUSAL_CODE_COUNT when there is none. */
 enum refusal_code refusal_of_name(const char *name);
 
