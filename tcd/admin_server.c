@@ -4,9 +4,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
 #include "tcd/admin_call.h"
-#include "tcd/bootstrap.h"
 #include "tcd/proposals.h"
-#include "tcd/survivor.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -190,55 +188,19 @@ void admin_propose(struct admin_call *call, struct command *command)
 /* --- sessions --- */
 
 static const struct {
-    Tccp__AdminRequest__KindCase kind;
+    enum admin_when when;
     void (*take)(struct admin_call *call);
-    bool reads_state; /* answered only after this member was confirmed as the leader */
 } handlers[] = {
-    {TCCP__ADMIN_REQUEST__KIND_STATUS, admin_status, false},
-    {TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET, admin_perimeter_get, false},
-    {TCCP__ADMIN_REQUEST__KIND_MEMBERS_LIST, admin_members_list, true},
-    {TCCP__ADMIN_REQUEST__KIND_NODES_LIST, admin_nodes_list, true},
-    {TCCP__ADMIN_REQUEST__KIND_NODE_GET, admin_node_get, true},
-    {TCCP__ADMIN_REQUEST__KIND_EVIDENCE_GET, admin_evidence_get, true},
-    {TCCP__ADMIN_REQUEST__KIND_EVIDENCE_PART, admin_evidence_part, false},
-    {TCCP__ADMIN_REQUEST__KIND_USERS_LIST, admin_users_list, true},
-    {TCCP__ADMIN_REQUEST__KIND_ENROLL, admin_enroll, true},
-    {TCCP__ADMIN_REQUEST__KIND_SESSION_OPEN, admin_session_open, false},
-    {TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE, admin_audit_note, false},
-    {TCCP__ADMIN_REQUEST__KIND_PERIMETER_APPLY, admin_perimeter_apply, false},
-    {TCCP__ADMIN_REQUEST__KIND_REFERENCE_ADD, admin_reference_add, false},
-    {TCCP__ADMIN_REQUEST__KIND_REFERENCES_LIST, admin_references_list, true},
-    {TCCP__ADMIN_REQUEST__KIND_REFERENCE_GET, admin_reference_get, true},
-    {TCCP__ADMIN_REQUEST__KIND_USER_ADD, admin_user_add, false},
-    {TCCP__ADMIN_REQUEST__KIND_USER_REMOVE, admin_user_remove, false},
-    {TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE, admin_node_revoke, false},
-    {TCCP__ADMIN_REQUEST__KIND_NODE_CORDON, admin_node_cordon, false},
-    {TCCP__ADMIN_REQUEST__KIND_STEP_DOWN, admin_step_down, false},
-    {TCCP__ADMIN_REQUEST__KIND_LEVEL_HOLD, admin_level_hold, false},
-    {TCCP__ADMIN_REQUEST__KIND_LEVEL_RAISE, admin_level_raise, false},
-    {TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH, admin_vm_launch, false},
-    {TCCP__ADMIN_REQUEST__KIND_VM_STOP, admin_vm_stop, false},
-    {TCCP__ADMIN_REQUEST__KIND_VM_DELETE, admin_vm_delete, false},
-    {TCCP__ADMIN_REQUEST__KIND_VM_MIGRATE, admin_vm_migrate, false},
-    {TCCP__ADMIN_REQUEST__KIND_VM_START, admin_vm_start, false},
-    {TCCP__ADMIN_REQUEST__KIND_VM_PROOF_GET, admin_vm_proof_get, true},
-    {TCCP__ADMIN_REQUEST__KIND_VMS_LIST, admin_vms_list, true},
-    {TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_BEGIN, admin_bootstrap_begin, false},
-    {TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_COMPLETE, admin_bootstrap_complete, false},
-    {TCCP__ADMIN_REQUEST__KIND_ENDORSEMENT_ASK, admin_endorsement_ask, false},
-    {TCCP__ADMIN_REQUEST__KIND_RECOVERY_ASK, admin_recovery_ask, false},
-    {TCCP__ADMIN_REQUEST__KIND_RECOVERY_ORDER, admin_recovery_order, false},
+#define X(request, callers, when, take)                                                            \
+    [TCCP__ADMIN_REQUEST__KIND_##request] = {ADMIN_##when, take},
+    ADMIN_REQUEST_LIST(X)
+#undef X
 };
 
+/* After authorize(), which passes only what has a row. */
 static void take_call(struct admin_call *call)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(handlers); i++) {
-        if (handlers[i].kind == call->request->kind_case) {
-            handlers[i].take(call);
-            return;
-        }
-    }
-    ASSERT(false); /* authorize() knows no other kinds. */
+    handlers[call->request->kind_case].take(call);
 }
 
 static void confirmed(void *argument, enum status status)
@@ -254,12 +216,7 @@ static void confirmed(void *argument, enum status status)
 
 static bool reads_state(Tccp__AdminRequest__KindCase kind)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(handlers); i++) {
-        if (handlers[i].kind == kind) {
-            return handlers[i].reads_state;
-        }
-    }
-    return false;
+    return (size_t)kind < ARRAY_SIZE(handlers) && handlers[kind].when == ADMIN_CONFIRMED;
 }
 
 static enum caller caller_of_user_role(enum user_role role)

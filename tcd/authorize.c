@@ -1,5 +1,7 @@
 #include "tcd/authorize.h"
 
+#include "tcd/admin_requests.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -12,56 +14,21 @@ enum {
     ENROLLED = CUSTOMER | OPERATOR | AUDITOR,
 };
 
-static const struct {
-    Tccp__AdminRequest__KindCase kind;
-    unsigned callers;
-} rules[] = {
-    {TCCP__ADMIN_REQUEST__KIND_STATUS, ENROLLED | LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET, ENROLLED | LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_MEMBERS_LIST, ENROLLED | LOCAL},
-    /* What the manifest names by digest: whoever may read the one may read the other. */
-    {TCCP__ADMIN_REQUEST__KIND_REFERENCES_LIST, ENROLLED | LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_REFERENCE_GET, ENROLLED | LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_NODES_LIST, OPERATOR | AUDITOR | LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_NODE_GET, OPERATOR | AUDITOR | LOCAL},
-    /* Logs name every program that ran on a host: who looks at them has a name. */
-    {TCCP__ADMIN_REQUEST__KIND_EVIDENCE_GET, OPERATOR | AUDITOR},
-    {TCCP__ADMIN_REQUEST__KIND_EVIDENCE_PART, OPERATOR | AUDITOR},
-    {TCCP__ADMIN_REQUEST__KIND_USERS_LIST, OPERATOR | AUDITOR | LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_ENROLL, UNKNOWN},
-    /* Every change has a user's name on it in the audit log: none can be asked for on the local
-       socket. */
-    {TCCP__ADMIN_REQUEST__KIND_SESSION_OPEN, ENROLLED},
-    {TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE, ENROLLED},
-    /* The documents carry the ETE's signatures, and name reference sets by their digests;
-       whoever brings them adds nothing. */
-    {TCCP__ADMIN_REQUEST__KIND_PERIMETER_APPLY, OPERATOR},
-    /* A quote takes the TPM's time. On the socket too: nobody trusts a member whose endorsement has
-       ended over the network. */
-    {TCCP__ADMIN_REQUEST__KIND_ENDORSEMENT_ASK, OPERATOR | LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_REFERENCE_ADD, OPERATOR},
-    {TCCP__ADMIN_REQUEST__KIND_USER_ADD, OPERATOR},
-    {TCCP__ADMIN_REQUEST__KIND_USER_REMOVE, OPERATOR},
-    {TCCP__ADMIN_REQUEST__KIND_STEP_DOWN, OPERATOR},
-    /* Changes no state, and is asked on a member's machine during an upgrade. */
-    {TCCP__ADMIN_REQUEST__KIND_LEVEL_HOLD, OPERATOR | LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_LEVEL_RAISE, OPERATOR},
-    {TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE, OPERATOR},
-    {TCCP__ADMIN_REQUEST__KIND_NODE_CORDON, OPERATOR},
-    /* Only who sealed the ticket launches with it; the state looks at whose VM it is besides. */
-    {TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH, CUSTOMER},
-    {TCCP__ADMIN_REQUEST__KIND_VM_STOP, CUSTOMER | OPERATOR},
-    {TCCP__ADMIN_REQUEST__KIND_VM_DELETE, CUSTOMER | OPERATOR},
-    {TCCP__ADMIN_REQUEST__KIND_VM_MIGRATE, CUSTOMER | OPERATOR},
-    {TCCP__ADMIN_REQUEST__KIND_VM_START, CUSTOMER | OPERATOR},
-    {TCCP__ADMIN_REQUEST__KIND_VM_PROOF_GET, CUSTOMER},
-    {TCCP__ADMIN_REQUEST__KIND_VMS_LIST, ENROLLED},
-    {TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_BEGIN, LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_COMPLETE, LOCAL},
-    /* Without a majority nobody can say who is an operator. */
-    {TCCP__ADMIN_REQUEST__KIND_RECOVERY_ASK, LOCAL},
-    {TCCP__ADMIN_REQUEST__KIND_RECOVERY_ORDER, LOCAL},
-};
+/* 0: no such request. A switch, so that the compiler names a request that has no row. */
+static unsigned callers_of(Tccp__AdminRequest__KindCase kind)
+{
+    switch (kind) {
+#define X(request, callers, ...)                                                                   \
+    case TCCP__ADMIN_REQUEST__KIND_##request:                                                      \
+        return callers;
+        ADMIN_REQUEST_LIST(X) /* NOLINT(bugprone-branch-clone) */
+#undef X
+    case TCCP__ADMIN_REQUEST__KIND__NOT_SET:
+    case _TCCP__ADMIN_REQUEST__KIND__CASE_IS_INT_SIZE:
+        break;
+    }
+    return 0;
+}
 
 static const char *const names[CALLER_COUNT] = {
     [CALLER_UNKNOWN] = "a key that is not enrolled",
@@ -112,12 +79,12 @@ static enum status deny(enum caller caller, unsigned callers, struct refusal *re
 enum status authorize(enum caller caller, Tccp__AdminRequest__KindCase kind,
                       struct refusal *ret_refusal)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
-        if (rules[i].kind == kind) {
-            return (unsigned)caller < CALLER_COUNT && (rules[i].callers & 1u << caller)
-                       ? STATUS_OK
-                       : deny(caller, rules[i].callers, ret_refusal);
-        }
+    const unsigned callers = callers_of(kind);
+
+    if (callers == 0) {
+        return refuse(ret_refusal, REFUSAL_VERSION, "this member does not know this request yet");
     }
-    return refuse(ret_refusal, REFUSAL_VERSION, "this member does not know this request yet");
+    return (unsigned)caller < CALLER_COUNT && (callers & 1u << caller)
+               ? STATUS_OK
+               : deny(caller, callers, ret_refusal);
 }

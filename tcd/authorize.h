@@ -1,5 +1,6 @@
 /*
- * Who may ask for what. A table, and nothing else decides: a request that is not in it is refused.
+ * Who may ask for what. The table of admin_requests.h decides, and nothing else: a request that is
+ * not in it is refused.
  *
  * An operator runs the cloud and is not trusted with any VM's content: it may drain, migrate and
  * restart, but it can neither add a host nor change a policy (only the ETE's signatures can), and
@@ -28,7 +29,7 @@ enum caller {
 enum caller caller_of_role(enum certificate_role role);
 const char *caller_name(enum caller caller);
 
-/* REFUSAL_NOT_AUTHORIZED with who may, REFUSAL_MALFORMED for a request without a kind. */
+/* REFUSAL_NOT_AUTHORIZED with who may, REFUSAL_VERSION for a request of no known kind. */
 WARN_UNUSED enum status authorize(enum caller caller, Tccp__AdminRequest__KindCase kind,
                                   struct refusal *ret_refusal);
 

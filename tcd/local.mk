@@ -21,6 +21,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin_perimeter.c \
 	%D%/admin_reads.c \
 	%D%/admin_references.c \
+	%D%/admin_requests.h \
 	%D%/admin_server.c %D%/admin_server.h \
 	%D%/admin_vms.c \
 	%D%/api_server.c %D%/api_server.h \

@@ -3,9 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
 #include "tcd/admin_call.h"
-#include "tcd/bootstrap.h"
 #include "tcd/proposals.h"
-#include "tcd/survivor.h"
 
 #include "tests/support/test.h"
 
@@ -181,51 +179,15 @@ void propose(struct replica *replica, struct command *command, proposal_done don
     fail();
 }
 
-void admin_audit_note(struct admin_call *call)
-{
-    call_keep(call);
-}
-
-/* Not asked for. */
-#define NOT_REACHED(name)                                                                          \
-    void name(struct admin_call *call)                                                             \
+/* No handler is reached but that of notes. */
+#define X(request, callers, when, take)                                                            \
+    void take(struct admin_call *call)                                                             \
     {                                                                                              \
-        (void)call;                                                                                \
-        fail();                                                                                    \
+        assert_string_equal(#take, "admin_audit_note");                                            \
+        call_keep(call);                                                                           \
     }
-NOT_REACHED(admin_bootstrap_begin)
-NOT_REACHED(admin_bootstrap_complete)
-NOT_REACHED(admin_endorsement_ask)
-NOT_REACHED(admin_recovery_ask)
-NOT_REACHED(admin_recovery_order)
-NOT_REACHED(admin_enroll)
-NOT_REACHED(admin_evidence_get)
-NOT_REACHED(admin_evidence_part)
-NOT_REACHED(admin_members_list)
-NOT_REACHED(admin_node_cordon)
-NOT_REACHED(admin_node_get)
-NOT_REACHED(admin_node_revoke)
-NOT_REACHED(admin_nodes_list)
-NOT_REACHED(admin_perimeter_apply)
-NOT_REACHED(admin_perimeter_get)
-NOT_REACHED(admin_reference_add)
-NOT_REACHED(admin_reference_get)
-NOT_REACHED(admin_references_list)
-NOT_REACHED(admin_session_open)
-NOT_REACHED(admin_status)
-NOT_REACHED(admin_step_down)
-NOT_REACHED(admin_level_hold)
-NOT_REACHED(admin_level_raise)
-NOT_REACHED(admin_user_add)
-NOT_REACHED(admin_user_remove)
-NOT_REACHED(admin_users_list)
-NOT_REACHED(admin_vm_delete)
-NOT_REACHED(admin_vm_launch)
-NOT_REACHED(admin_vm_migrate)
-NOT_REACHED(admin_vm_start)
-NOT_REACHED(admin_vm_proof_get)
-NOT_REACHED(admin_vm_stop)
-NOT_REACHED(admin_vms_list)
+ADMIN_REQUEST_LIST(X)
+#undef X
 
 /* --- the world --- */
 

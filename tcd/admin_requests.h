@@ -1,0 +1,66 @@
+/* The requests of proto/admin.proto: who may ask for each, and what answers it. */
+#ifndef TCCP_TCD_ADMIN_REQUESTS_H
+#define TCCP_TCD_ADMIN_REQUESTS_H
+
+/* When a handler is called. */
+enum admin_when {
+    ADMIN_AT_ONCE,
+    ADMIN_CONFIRMED, /* it reads the state: after this member was confirmed as the leader */
+};
+
+/* kind, who may ask (CALLER_...; ENROLLED: customer, operator and auditor), when, handler */
+#define ADMIN_REQUEST_LIST(X)                                                                      \
+    X(STATUS, ENROLLED | LOCAL, AT_ONCE, admin_status)                                             \
+    X(PERIMETER_GET, ENROLLED | LOCAL, AT_ONCE, admin_perimeter_get)                               \
+    X(MEMBERS_LIST, ENROLLED | LOCAL, CONFIRMED, admin_members_list)                               \
+    /* What the manifest names by digest: whoever may read the one may read the other. */          \
+    X(REFERENCES_LIST, ENROLLED | LOCAL, CONFIRMED, admin_references_list)                         \
+    X(REFERENCE_GET, ENROLLED | LOCAL, CONFIRMED, admin_reference_get)                             \
+    X(NODES_LIST, OPERATOR | AUDITOR | LOCAL, CONFIRMED, admin_nodes_list)                         \
+    X(NODE_GET, OPERATOR | AUDITOR | LOCAL, CONFIRMED, admin_node_get)                             \
+    /* Logs name every program that ran on a host: who looks at them has a name. */                \
+    X(EVIDENCE_GET, OPERATOR | AUDITOR, CONFIRMED, admin_evidence_get)                             \
+    X(EVIDENCE_PART, OPERATOR | AUDITOR, AT_ONCE, admin_evidence_part)                             \
+    X(USERS_LIST, OPERATOR | AUDITOR | LOCAL, CONFIRMED, admin_users_list)                         \
+    X(ENROLL, UNKNOWN, CONFIRMED, admin_enroll)                                                    \
+    /* Every change has a user's name on it in the audit log: none can be asked for on the local   \
+       socket. */                                                                                  \
+    X(SESSION_OPEN, ENROLLED, AT_ONCE, admin_session_open)                                         \
+    X(AUDIT_NOTE, ENROLLED, AT_ONCE, admin_audit_note)                                             \
+    /* The documents carry the ETE's signatures, and name reference sets by their digests;         \
+       whoever brings them adds nothing. */                                                        \
+    X(PERIMETER_APPLY, OPERATOR, AT_ONCE, admin_perimeter_apply)                                   \
+    /* A quote takes the TPM's time. On the socket too: nobody trusts a member whose endorsement   \
+       has ended over the network. */                                                              \
+    X(ENDORSEMENT_ASK, OPERATOR | LOCAL, AT_ONCE, admin_endorsement_ask)                           \
+    X(REFERENCE_ADD, OPERATOR, AT_ONCE, admin_reference_add)                                       \
+    X(USER_ADD, OPERATOR, AT_ONCE, admin_user_add)                                                 \
+    X(USER_REMOVE, OPERATOR, AT_ONCE, admin_user_remove)                                           \
+    X(STEP_DOWN, OPERATOR, AT_ONCE, admin_step_down)                                               \
+    /* Changes no state, and is asked on a member's machine during an upgrade. */                  \
+    X(LEVEL_HOLD, OPERATOR | LOCAL, AT_ONCE, admin_level_hold)                                     \
+    X(LEVEL_RAISE, OPERATOR, AT_ONCE, admin_level_raise)                                           \
+    X(NODE_REVOKE, OPERATOR, AT_ONCE, admin_node_revoke)                                           \
+    X(NODE_CORDON, OPERATOR, AT_ONCE, admin_node_cordon)                                           \
+    /* Only who sealed the ticket launches with it; the state looks at whose VM it is besides.     \
+     */                                                                                            \
+    X(VM_LAUNCH, CUSTOMER, AT_ONCE, admin_vm_launch)                                               \
+    X(VM_STOP, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_stop)                                        \
+    X(VM_DELETE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_delete)                                    \
+    X(VM_MIGRATE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_migrate)                                  \
+    X(VM_START, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_start)                                      \
+    X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
+    X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \
+    X(BOOTSTRAP_BEGIN, LOCAL, AT_ONCE, admin_bootstrap_begin)                                      \
+    X(BOOTSTRAP_COMPLETE, LOCAL, AT_ONCE, admin_bootstrap_complete)                                \
+    /* Without a majority nobody can say who is an operator. */                                    \
+    X(RECOVERY_ASK, LOCAL, AT_ONCE, admin_recovery_ask)                                            \
+    X(RECOVERY_ORDER, LOCAL, AT_ONCE, admin_recovery_order)
+
+/* Each handler ends the call, now or later. */
+struct admin_call;
+#define X(request, callers, when, take) void take(struct admin_call *call);
+ADMIN_REQUEST_LIST(X)
+#undef X
+
+#endif
