@@ -316,20 +316,47 @@ static void out_of_order(struct node_session *session, Tccp__NodeMessageKind kin
     node_session_refuse(session, &session->refusal);
 }
 
-/* Messages about VMs come at any time while the registration is live. False: it is none, or out of
- * place. */
-static bool take_vm_message(struct node_session *session, const Tccp__NodeMessage *message)
+#define STATE(state) (1U << NODE_SESSION_##state)
+
+/* All that a node may send, and what takes it. */
+static const struct step {
+    Tccp__NodeMessageKind kind;
+    unsigned states;
+    void (*take)(struct node_session *session, struct bytes *payload);
+    /* Overlooked in these: a challenge may have reached a node before it was found bad. */
+    unsigned late_states;
+    /* In place of all that: it is about VMs, and comes whenever the registration is live. */
+    void (*take_vm)(struct vm_orders *orders, const struct node *node, struct view message);
+} steps[] = {
+    {TCCP__NODE_MESSAGE_KIND__REGISTER_HELLO, STATE(NEW), .take = node_registration_hello},
+    {TCCP__NODE_MESSAGE_KIND__REGISTER_EVIDENCE, STATE(CHALLENGED), .take = node_transfer_direct},
+    {TCCP__NODE_MESSAGE_KIND__RESUME, STATE(NEW), .take = node_renewal_resume},
+    {TCCP__NODE_MESSAGE_KIND__RENEW_EVIDENCE, STATE(RENEWING), .take = node_transfer_direct,
+     .late_states = STATE(HELD)},
+    {TCCP__NODE_MESSAGE_KIND__EVIDENCE_ANNOUNCE, STATE(CHALLENGED) | STATE(RENEWING),
+     .take = node_transfer_announce, .late_states = STATE(HELD)},
+    {TCCP__NODE_MESSAGE_KIND__EVIDENCE_PART, STATE(RECEIVING), .take = node_transfer_part,
+     .late_states = STATE(HELD)},
+    {TCCP__NODE_MESSAGE_KIND__LAUNCHED, .take_vm = vm_orders_launched},
+    {TCCP__NODE_MESSAGE_KIND__VM_REPORT, .take_vm = vm_orders_report},
+    {TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, .take_vm = vm_orders_inventory},
+    {TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, .take_vm = vm_orders_migration_report},
+    {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, .take_vm = vm_orders_migration_ready},
+};
+
+static const struct step *step_find(Tccp__NodeMessageKind kind)
 {
-    static const struct {
-        Tccp__NodeMessageKind kind;
-        void (*take)(struct vm_orders *orders, const struct node *node, struct view message);
-    } takers[] = {
-        {TCCP__NODE_MESSAGE_KIND__LAUNCHED, vm_orders_launched},
-        {TCCP__NODE_MESSAGE_KIND__VM_REPORT, vm_orders_report},
-        {TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, vm_orders_inventory},
-        {TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, vm_orders_migration_report},
-        {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vm_orders_migration_ready},
-    };
+    for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+        if (steps[i].kind == kind) {
+            return &steps[i];
+        }
+    }
+    return NULL;
+}
+
+static bool take_vm_message(const struct node_session *session, const struct step *step,
+                            struct view payload)
+{
     const struct tcd *tcd = session->server->tcd;
     const struct node *node =
         session->registration_id == 0
@@ -339,40 +366,36 @@ static bool take_vm_message(struct node_session *session, const Tccp__NodeMessag
     if (!node || !node->registration.live) {
         return false;
     }
-    for (size_t i = 0; i < ARRAY_SIZE(takers); i++) {
-        if (takers[i].kind == message->kind) {
-            takers[i].take(tcd->vm_orders, node, protobuf_view(message->payload));
-            return true;
-        }
-    }
-    return false;
+    step->take_vm(tcd->vm_orders, node, payload);
+    return true;
 }
 
-/* What a node may still send whom the challenge reached before it was found bad. */
-static bool is_renewal(Tccp__NodeMessageKind kind)
+/* False: it is out of place. */
+static bool take_message(struct node_session *session, Tccp__NodeMessage *message)
 {
-    return kind == TCCP__NODE_MESSAGE_KIND__RENEW_EVIDENCE ||
-           kind == TCCP__NODE_MESSAGE_KIND__EVIDENCE_ANNOUNCE ||
-           kind == TCCP__NODE_MESSAGE_KIND__EVIDENCE_PART;
+    const struct step *step = step_find(message->kind);
+    const unsigned state = 1U << session->state;
+    OWN(bytes) struct bytes payload = protobuf_take(&message->payload);
+
+    if (!step) {
+        return false;
+    }
+    if (step->take_vm) {
+        return take_vm_message(session, step, bytes_view(&payload));
+    }
+    if (!(step->states & state)) {
+        return (step->late_states & state) != 0;
+    }
+    if (tcd_leads(session->server->tcd)) {
+        step->take(session, &payload);
+    } else {
+        node_session_redirect(session);
+    }
+    return true;
 }
 
 static void on_frame(struct api_session *api, struct view frame)
 {
-    /* Which message belongs to which state, and what takes it. */
-    static const struct {
-        Tccp__NodeMessageKind kind;
-        enum node_session_state state;
-        void (*take)(struct node_session *session, struct bytes *payload);
-    } steps[] = {
-        {TCCP__NODE_MESSAGE_KIND__REGISTER_HELLO, NODE_SESSION_NEW, node_registration_hello},
-        {TCCP__NODE_MESSAGE_KIND__REGISTER_EVIDENCE, NODE_SESSION_CHALLENGED, node_transfer_direct},
-        {TCCP__NODE_MESSAGE_KIND__EVIDENCE_ANNOUNCE, NODE_SESSION_CHALLENGED,
-         node_transfer_announce},
-        {TCCP__NODE_MESSAGE_KIND__EVIDENCE_ANNOUNCE, NODE_SESSION_RENEWING, node_transfer_announce},
-        {TCCP__NODE_MESSAGE_KIND__EVIDENCE_PART, NODE_SESSION_RECEIVING, node_transfer_part},
-        {TCCP__NODE_MESSAGE_KIND__RESUME, NODE_SESSION_NEW, node_renewal_resume},
-        {TCCP__NODE_MESSAGE_KIND__RENEW_EVIDENCE, NODE_SESSION_RENEWING, node_transfer_direct},
-    };
     struct node_session *session = (struct node_session *)api;
     Tccp__NodeMessage *message;
 
@@ -385,21 +408,7 @@ static void on_frame(struct api_session *api, struct view frame)
         node_session_refuse(session, &session->refusal);
         return;
     }
-    for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
-        if (steps[i].kind == message->kind && steps[i].state == session->state) {
-            if (tcd_leads(session->server->tcd)) {
-                OWN(bytes) struct bytes payload = protobuf_take(&message->payload);
-
-                steps[i].take(session, &payload);
-            } else {
-                node_session_redirect(session);
-            }
-            node_message_free(message);
-            return;
-        }
-    }
-    if (!take_vm_message(session, message) &&
-        !(session->state == NODE_SESSION_HELD && is_renewal(message->kind))) {
+    if (!take_message(session, message)) {
         out_of_order(session, message->kind);
     }
     node_message_free(message);
