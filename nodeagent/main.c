@@ -262,13 +262,11 @@ static void on_tpm(void *argument, bool is_well)
     }
 }
 
-static void on_vm_message(void *argument, Tccp__NodeMessageKind kind, struct view payload)
+static bool on_vm_message(void *argument, Tccp__NodeMessageKind kind, struct view payload)
 {
     struct program *program = argument;
 
-    if (program->vms) {
-        vms_message(program->vms, kind, payload);
-    }
+    return vms_message(program->vms, kind, payload);
 }
 
 /* --- what VMs need of the registrant --- */

@@ -316,26 +316,12 @@ static const struct {
 /* Messages about VMs come at any time while the registration is live. */
 static bool take_vm_message(const struct registrant *registrant, const Tccp__NodeMessage *message)
 {
-    static const Tccp__NodeMessageKind kinds[] = {
-        TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER,     TCCP__NODE_MESSAGE_KIND__RUN_GRANT,
-        TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET, TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION,
-        TCCP__NODE_MESSAGE_KIND__VM_COMMAND,       TCCP__NODE_MESSAGE_KIND__MIGRATION_READY,
-    };
     const struct registrant_config *config = &registrant->config;
 
-    if (!(REGISTERED & STATE(registrant->state)) || registrant->own.id == 0) {
-        return false;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-        if (kinds[i] == message->kind) {
-            if (config->callbacks.on_vm_message) {
-                config->callbacks.on_vm_message(config->argument, message->kind,
-                                                protobuf_view(message->payload));
-            }
-            return true;
-        }
-    }
-    return false;
+    return REGISTERED & STATE(registrant->state) && registrant->own.id != 0 &&
+           config->callbacks.on_vm_message &&
+           config->callbacks.on_vm_message(config->argument, message->kind,
+                                           protobuf_view(message->payload));
 }
 
 static void on_frame(struct client *client, void *argument, struct view frame)

@@ -55,8 +55,9 @@ struct registrant_callbacks {
      * is_new_connection: for the first time on this connection; what was sent over the one before
      * may be lost. */
     void (*on_renewed)(void *argument, uint64_t renewed_ms, bool is_new_connection);
-    /* The coordinator says something about VMs (proto/node.proto, kinds from 20 on). */
-    void (*on_vm_message)(void *argument, Tccp__NodeMessageKind kind, struct view payload);
+    /* The coordinator says something that is not about the registration. False: it is not about VMs
+     * either, and the connection ends. */
+    bool (*on_vm_message)(void *argument, Tccp__NodeMessageKind kind, struct view payload);
     /* The TPM is in trouble, which the log has explained, or works again. */
     void (*on_tpm)(void *argument, bool is_well);
 };

@@ -481,7 +481,7 @@ static struct vm_entry *find_move(struct vms *vms, uint64_t migration)
 }
 
 void vms_take_ready(struct vms *vms, struct view payload,
-                    const struct registrant_identity *identity)
+                    const struct registrant_identity *identity, const struct public_key *tc_sign)
 {
     Tccp__MigrationReady *ready = (Tccp__MigrationReady *)protobuf_unpack(
         &tccp__migration_ready__descriptor, payload, READY_SIZE_MAX);
@@ -489,6 +489,7 @@ void vms_take_ready(struct vms *vms, struct view payload,
     struct migration_link_config config;
     enum status status;
 
+    (void)tc_sign;
     if (entry && entry->move->side == SIDE_SOURCE && !entry->move->is_over && !entry->move->link &&
         !entry->move->is_complete && entry->record.state == RECORD_RUNNING) {
         config = link_config(entry, identity);

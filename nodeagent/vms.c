@@ -166,12 +166,15 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     }
 }
 
-static void take_command(struct vms *vms, struct view payload)
+static void take_command(struct vms *vms, struct view payload,
+                         const struct registrant_identity *identity,
+                         const struct public_key *tc_sign)
 {
     Tccp__VmCommand *command = (Tccp__VmCommand *)protobuf_unpack(&tccp__vm_command__descriptor,
                                                                   payload, COMMAND_SIZE_MAX);
     struct digest vm;
 
+    (void)identity, (void)tc_sign;
     if (!command) {
         log_event(LOG_WARNING, "command-malformed", "size=%zu", payload.size);
         return;
@@ -183,30 +186,36 @@ static void take_command(struct vms *vms, struct view payload)
     tccp__vm_command__free_unpacked(command, NULL);
 }
 
-void vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
+/* All that the coordinator may say about VMs, and what takes it. */
+static const struct {
+    Tccp__NodeMessageKind kind;
+    void (*take)(struct vms *vms, struct view payload, const struct registrant_identity *identity,
+                 const struct public_key *tc_sign);
+} takers[] = {
+    {TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER, vms_take_order},
+    {TCCP__NODE_MESSAGE_KIND__RUN_GRANT, take_grant},
+    {TCCP__NODE_MESSAGE_KIND__VM_COMMAND, take_command},
+    {TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET, vms_take_ticket},
+    {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vms_take_ready},
+    {TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, vms_take_decision},
+};
+
+bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
 {
     struct registrant_identity identity;
     OWN(public_key) struct public_key *tc_sign = NULL;
 
-    if (vms->config.callbacks.identity(vms->config.argument, &identity) != STATUS_OK ||
-        public_key_parse(identity.tc_sign, &tc_sign) != STATUS_OK) {
-        return;
+    for (size_t i = 0; i < ARRAY_SIZE(takers); i++) {
+        if (takers[i].kind != kind) {
+            continue;
+        }
+        if (vms && vms->config.callbacks.identity(vms->config.argument, &identity) == STATUS_OK &&
+            public_key_parse(identity.tc_sign, &tc_sign) == STATUS_OK) {
+            takers[i].take(vms, payload, &identity, tc_sign);
+        }
+        return true;
     }
-    if (kind == TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER) {
-        vms_take_order(vms, payload, &identity, tc_sign);
-    } else if (kind == TCCP__NODE_MESSAGE_KIND__RUN_GRANT) {
-        take_grant(vms, payload, &identity, tc_sign);
-    } else if (kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND) {
-        take_command(vms, payload);
-    } else if (kind == TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET) {
-        vms_take_ticket(vms, payload, &identity, tc_sign);
-    } else if (kind == TCCP__NODE_MESSAGE_KIND__MIGRATION_READY) {
-        vms_take_ready(vms, payload, &identity);
-    } else if (kind == TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION) {
-        vms_take_decision(vms, payload, &identity, tc_sign);
-    } else {
-        log_event(LOG_NOTICE, "vm-message-unsupported", "kind=%d", (int)kind);
-    }
+    return false;
 }
 
 /* --- registrations --- */

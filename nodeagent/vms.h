@@ -48,7 +48,8 @@ void vms_registered(struct vms *vms);
 void vms_registration_lost(struct vms *vms);
 /* As registrant_callbacks' on_renewed. */
 void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection);
-void vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload);
+/* As on_vm_message. With vms NULL, what is about VMs is overlooked. */
+bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload);
 /* The VMs go on without this agent. No callback runs afterwards; NULL is fine. */
 void vms_close(struct vms *vms);
 

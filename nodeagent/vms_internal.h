@@ -137,7 +137,7 @@ void entry_pause(struct vm_entry *entry, uint64_t generation);
 void vms_take_ticket(struct vms *vms, struct view payload,
                      const struct registrant_identity *identity, const struct public_key *tc_sign);
 void vms_take_ready(struct vms *vms, struct view payload,
-                    const struct registrant_identity *identity);
+                    const struct registrant_identity *identity, const struct public_key *tc_sign);
 void vms_take_decision(struct vms *vms, struct view payload,
                        const struct registrant_identity *identity,
                        const struct public_key *tc_sign);
