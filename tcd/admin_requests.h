@@ -42,8 +42,7 @@ enum admin_when {
     X(LEVEL_RAISE, OPERATOR, AT_ONCE, admin_level_raise)                                           \
     X(NODE_REVOKE, OPERATOR, AT_ONCE, admin_node_revoke)                                           \
     X(NODE_CORDON, OPERATOR, AT_ONCE, admin_node_cordon)                                           \
-    /* Only who sealed the ticket launches with it; the state looks at whose VM it is besides.     \
-     */                                                                                            \
+    /* Only who sealed the ticket launches with it; the state checks whose VM it is too. */        \
     X(VM_LAUNCH, CUSTOMER, AT_ONCE, admin_vm_launch)                                               \
     X(VM_STOP, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_stop)                                        \
     X(VM_DELETE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_delete)                                    \

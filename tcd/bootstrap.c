@@ -1,10 +1,15 @@
-#include "tcd/bootstrap.h"
-
+/*
+ * How the first member of a cluster comes to be (docs/PROTOCOL.md, section 2): it makes the seed in
+ * locked memory, seals it to its TPM, and quotes the seed's public keys for the ETE; when the ETE
+ * has endorsed them it starts the cluster. On the local socket only. Both steps can be repeated:
+ * the first yields a request for the same seed, the second says that the cluster runs.
+ */
 #include "lib/attest/evidence_message.h"
 #include "lib/base/log.h"
 #include "lib/crypto/entropy.h"
 #include "lib/net/timer.h"
 #include "lib/perimeter/endorsement.h"
+#include "tcd/admin_call.h"
 #include "tcd/custody.h"
 #include "tcd/ek_ends.h"
 #include "tcd/joining.h"
@@ -253,6 +258,8 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
     answer_request(call, evidence);
 }
 
+/* Later, of any member that runs: a request for the next endorsement of the same seed, quoting what
+ * the member has booted now. */
 void admin_endorsement_ask(struct admin_call *call)
 {
     const struct tcd *tcd = call->session->tcd;

@@ -26,7 +26,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin_vms.c \
 	%D%/api_server.c %D%/api_server.h \
 	%D%/authorize.c %D%/authorize.h \
-	%D%/bootstrap.c %D%/bootstrap.h \
+	%D%/bootstrap.c \
 	%D%/change_check.c %D%/change_check.h \
 	%D%/chores.c %D%/chores.h \
 	%D%/conditions.c %D%/conditions.h \

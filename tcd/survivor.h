@@ -2,16 +2,12 @@
  * A member's part in a recovery (docs/PROTOCOL.md, section 12). It asks the key holders for an
  * order; takes it by writing down the first raft id of the new era as its own; and at its next
  * start becomes the only voter and commits RECOVERED, before it serves anybody. Wherever that is
- * cut off, the next start goes on with it.
+ * cut off, the next start goes on with it. Both requests can be repeated.
  */
 #ifndef TCCP_TCD_SURVIVOR_H
 #define TCCP_TCD_SURVIVOR_H
 
 #include "tcd/admin_call.h"
-
-/* On the local socket. Both can be repeated. */
-void admin_recovery_ask(struct admin_call *call);
-void admin_recovery_order(struct admin_call *call);
 
 /* Between replica_open() and replica_start(): leaves the lost members out, where that was ordered
  * and is not done yet. ret_error holds REPLICA_ERROR_SIZE characters. */
