@@ -37,11 +37,11 @@ static enum exit_code status_ask(const struct cli *cli, Tccp__AdminResponse **re
 static enum exit_code request_store(const struct cli *cli, const Tccp__EndorsementRequest *made,
                                     struct view bytes, const char *next)
 {
-    static const struct column columns[] = {{"FILE", "file", false},
-                                            {"PERIMETER", "perimeter", false},
-                                            {"EPOCH", "epoch", false},
-                                            {"MEMBER", "member", false},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {{"FILE", "file", 0},
+                                            {"PERIMETER", "perimeter", 0},
+                                            {"EPOCH", "epoch", 0},
+                                            {"MEMBER", "member", 0},
+                                            {NULL, NULL, 0}};
     OWN(value) struct value *object = value_object();
     const char *out = option_value(cli, "out");
     struct digest perimeter_id;
@@ -248,21 +248,22 @@ static void condition_set(struct value *object, const Tccp__MemberStatus *member
 
 enum exit_code cluster_members(struct cli *cli)
 {
-    static const struct column columns[] = {{"NAME", "name", false},
-                                            {"ROLE", "role", false},
-                                            {"LEADER", "leader", false},
-                                            {"ANSWERS", "answers", false},
-                                            {"SILENT SINCE", "silent_since", false},
-                                            {"ADDRESS", "address", false},
-                                            {"RAFT ID", "raft_id", false},
-                                            {"VERSION", "version", true},
-                                            {"LEVEL", "level", true},
-                                            {"HOLDS", "level_held", true},
-                                            {"DISK FREE", "disk_free", true},
-                                            {"TPM", "tpm_well", true},
-                                            {"CLOCK AHEAD", "clock_ahead", true},
-                                            {"AK", "ak_name", true},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {
+        {"NAME", "name", 0},
+        {"ROLE", "role", 0},
+        {"LEADER", "leader", 0},
+        {"ANSWERS", "answers", 0},
+        {"SILENT SINCE", "silent_since", 0},
+        {"ADDRESS", "address", 0},
+        {"RAFT ID", "raft_id", 0},
+        {"VERSION", "version", COLUMN_WIDE},
+        {"LEVEL", "level", COLUMN_WIDE},
+        {"HOLDS", "level_held", COLUMN_WIDE},
+        {"DISK FREE", "disk_free", COLUMN_WIDE | COLUMN_BYTES},
+        {"TPM", "tpm_well", COLUMN_WIDE},
+        {"CLOCK AHEAD", "clock_ahead", COLUMN_WIDE | COLUMN_SECONDS},
+        {"AK", "ak_name", COLUMN_WIDE},
+        {NULL, NULL, 0}};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
     enum exit_code exit_code = members_ask(cli, &response);
@@ -367,38 +368,38 @@ static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__Me
 }
 
 static const struct column status_columns[] = {
-    {"PERIMETER", "perimeter", false},
-    {"NAME", "name", false},
-    {"EPOCH", "epoch", false},
-    {"ERA", "era", true},
-    {"MANIFEST", "manifest_version", false},
-    {"VALID UNTIL", "manifest_not_after", false},
-    {"ENDORSED UNTIL", "endorsement_not_after", false},
-    {"DEVELOPMENT", "development", false},
-    {"PHASE", "phase", false},
-    {"MEMBER", "member", false},
-    {"LEADER", "leader", false},
-    {"TERM", "term", true},
-    {"REVISION", "revision", false},
-    {"LEVEL", "level", false},
-    {"APPLIED", "applied_index", true},
-    {"STATE DIGEST", "state_digest", true},
-    {"AUDIT LEAVES", "audit_size", false},
-    {"AUDIT ROOT", "audit_root", true},
-    {"MEMBERS", "members", false},
-    {"MEMBERS ANSWERING", "members_answering", false},
-    {"FAILURES TOLERATED", "failures_tolerated", false},
-    {"NODES LIVE", "nodes_live", false},
-    {"NODES UNTRUSTED", "nodes_untrusted", false},
-    {"NODES OTHER", "nodes_other", false},
-    {"VMS RUNNING", "vms_running", false},
-    {"VMS CHANGING", "vms_changing", false},
-    {"VMS STOPPED", "vms_stopped", false},
-    {"VMS LOST", "vms_lost", false},
-    {"VMS UNKNOWN", "vms_unknown", true},
-    {"VERSION", "version", true},
-    {"ATTENTION", "attention", false},
-    {NULL, NULL, false},
+    {"PERIMETER", "perimeter", 0},
+    {"NAME", "name", 0},
+    {"EPOCH", "epoch", 0},
+    {"ERA", "era", COLUMN_WIDE},
+    {"MANIFEST", "manifest_version", 0},
+    {"VALID UNTIL", "manifest_not_after", 0},
+    {"ENDORSED UNTIL", "endorsement_not_after", 0},
+    {"DEVELOPMENT", "development", 0},
+    {"PHASE", "phase", 0},
+    {"MEMBER", "member", 0},
+    {"LEADER", "leader", 0},
+    {"TERM", "term", COLUMN_WIDE},
+    {"REVISION", "revision", 0},
+    {"LEVEL", "level", 0},
+    {"APPLIED", "applied_index", COLUMN_WIDE},
+    {"STATE DIGEST", "state_digest", COLUMN_WIDE},
+    {"AUDIT LEAVES", "audit_size", 0},
+    {"AUDIT ROOT", "audit_root", COLUMN_WIDE},
+    {"MEMBERS", "members", 0},
+    {"MEMBERS ANSWERING", "members_answering", 0},
+    {"FAILURES TOLERATED", "failures_tolerated", 0},
+    {"NODES LIVE", "nodes_live", 0},
+    {"NODES UNTRUSTED", "nodes_untrusted", 0},
+    {"NODES OTHER", "nodes_other", 0},
+    {"VMS RUNNING", "vms_running", 0},
+    {"VMS CHANGING", "vms_changing", 0},
+    {"VMS STOPPED", "vms_stopped", 0},
+    {"VMS LOST", "vms_lost", 0},
+    {"VMS UNKNOWN", "vms_unknown", COLUMN_WIDE},
+    {"VERSION", "version", COLUMN_WIDE},
+    {"ATTENTION", "attention", 0},
+    {NULL, NULL, 0},
 };
 
 /* Of one member, whoever leads. */

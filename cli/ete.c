@@ -14,13 +14,13 @@
 #include <unistd.h>
 
 static const struct column root_columns[] = {
-    {"PERIMETER", "perimeter", false},
-    {"NAME", "name", false},
-    {"SUCCESSION", "succession", false},
-    {"THRESHOLD", "threshold", false},
-    {"KEYS", "keys", false},
-    {"FILE", "file", false},
-    {NULL, NULL, false},
+    {"PERIMETER", "perimeter", 0},
+    {"NAME", "name", 0},
+    {"SUCCESSION", "succession", 0},
+    {"THRESHOLD", "threshold", 0},
+    {"KEYS", "keys", 0},
+    {"FILE", "file", 0},
+    {NULL, NULL, 0},
 };
 
 #define KEY_PATH "%s/key-%u.pem"
@@ -163,7 +163,7 @@ enum exit_code ete_show(struct cli *cli)
 enum exit_code ete_new_key(struct cli *cli)
 {
     static const struct column columns[] = {
-        {"FILE", "file", false}, {"KEY", "key_id", false}, {NULL, NULL, false}};
+        {"FILE", "file", 0}, {"KEY", "key_id", 0}, {NULL, NULL, 0}};
     OWN(private_key) struct private_key *key = NULL;
     OWN(value) struct value *object = value_object();
     struct digest key_id;

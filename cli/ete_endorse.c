@@ -14,15 +14,9 @@
 #include <string.h>
 
 static const struct column columns[] = {
-    {"FILE", "file", false},
-    {"SIGNATURES", "signatures", false},
-    {"THRESHOLD", "threshold", false},
-    {"COMPLETE", "complete", false},
-    {"PERIMETER", "perimeter", false},
-    {"EPOCH", "epoch", false},
-    {"MEMBER", "member", false},
-    {"ENDORSEMENT", "endorsement", false},
-    {NULL, NULL, false},
+    {"FILE", "file", 0},         {"SIGNATURES", "signatures", 0},   {"THRESHOLD", "threshold", 0},
+    {"COMPLETE", "complete", 0}, {"PERIMETER", "perimeter", 0},     {"EPOCH", "epoch", 0},
+    {"MEMBER", "member", 0},     {"ENDORSEMENT", "endorsement", 0}, {NULL, NULL, 0},
 };
 
 /* Clocks of members may be a little behind this one. */

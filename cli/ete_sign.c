@@ -16,14 +16,14 @@
 #include <string.h>
 
 static const struct column columns[] = {
-    {"FILE", "file", false},           {"SIGNATURES", "signatures", false},
-    {"THRESHOLD", "threshold", false}, {"COMPLETE", "complete", false},
-    {"PERIMETER", "perimeter", false}, {"VERSION", "version", false},
-    {"EPOCH", "epoch", false},         {"NOT BEFORE", "not_before", false},
-    {"NOT AFTER", "not_after", false}, {"MEMBERS", "members", false},
-    {"NODES", "nodes", false},         {"OPERATORS", "operators", false},
-    {"POLICIES", "policies", false},   {"DEVELOPMENT", "development", false},
-    {"DIGEST", "digest", false},       {NULL, NULL, false},
+    {"FILE", "file", 0},           {"SIGNATURES", "signatures", 0},
+    {"THRESHOLD", "threshold", 0}, {"COMPLETE", "complete", 0},
+    {"PERIMETER", "perimeter", 0}, {"VERSION", "version", 0},
+    {"EPOCH", "epoch", 0},         {"NOT BEFORE", "not_before", 0},
+    {"NOT AFTER", "not_after", 0}, {"MEMBERS", "members", 0},
+    {"NODES", "nodes", 0},         {"OPERATORS", "operators", 0},
+    {"POLICIES", "policies", 0},   {"DEVELOPMENT", "development", 0},
+    {"DIGEST", "digest", 0},       {NULL, NULL, 0},
 };
 
 /* FILE.txt and FILE.manifest become FILE.signed; what is signed already stays where it is. */

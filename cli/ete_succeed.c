@@ -14,15 +14,15 @@
 #include <strings.h>
 
 static const struct column columns[] = {
-    {"FILE", "file", false},
-    {"SIGNATURES", "signatures", false},
-    {"THRESHOLD", "threshold", false},
-    {"COMPLETE", "complete", false},
-    {"PERIMETER", "perimeter", false},
-    {"SUCCESSION", "succession", false},
-    {"NEW KEYS", "keys", false},
-    {"NEW THRESHOLD", "new_threshold", false},
-    {NULL, NULL, false},
+    {"FILE", "file", 0},
+    {"SIGNATURES", "signatures", 0},
+    {"THRESHOLD", "threshold", 0},
+    {"COMPLETE", "complete", 0},
+    {"PERIMETER", "perimeter", 0},
+    {"SUCCESSION", "succession", 0},
+    {"NEW KEYS", "keys", 0},
+    {"NEW THRESHOLD", "new_threshold", 0},
+    {NULL, NULL, 0},
 };
 
 /* The keys to be, as they are put together. */

@@ -216,7 +216,7 @@ enum exit_code help_run(struct cli *cli)
 
 enum exit_code version_run(struct cli *cli)
 {
-    static const struct column columns[] = {{"VERSION", "version", false}, {NULL, NULL, false}};
+    static const struct column columns[] = {{"VERSION", "version", 0}, {NULL, NULL, 0}};
     OWN(value) struct value *object = value_object();
 
     value_set_string(object, "version", PACKAGE_VERSION);

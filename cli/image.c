@@ -32,17 +32,17 @@ enum { KERNEL_SIZE_MAX = 512 << 20, FOLDER_MODE = 0755, BLOB_MODE = 0644 };
 #define RAW_FILE "raw"
 
 static const struct column columns[] = {
-    {"IMAGE", "image", false},
-    {"DISK", "disk", false},
-    {"DISK SIZE", "disk_size", true},
-    {"KERNEL", "kernel", false},
-    {"INITRD", "initrd", false},
-    {"COMMAND LINE", "command_line", false},
-    {"VCPU", "vcpu_count", false},
-    {"MEMORY", "memory_size", false},
-    {"KEY", "key_file", false},
-    {"VERIFIED", "verified", false},
-    {NULL, NULL, false},
+    {"IMAGE", "image", 0},
+    {"DISK", "disk", 0},
+    {"DISK SIZE", "disk_size", COLUMN_WIDE | COLUMN_BYTES},
+    {"KERNEL", "kernel", 0},
+    {"INITRD", "initrd", 0},
+    {"COMMAND LINE", "command_line", 0},
+    {"VCPU", "vcpu_count", 0},
+    {"MEMORY", "memory_size", COLUMN_BYTES},
+    {"KEY", "key_file", 0},
+    {"VERIFIED", "verified", 0},
+    {NULL, NULL, 0},
 };
 
 static void set_blob(struct value *object, const char *name, const struct image_blob *blob)

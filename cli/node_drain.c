@@ -260,8 +260,8 @@ static enum exit_code drain_run(struct drain *drain)
 static enum exit_code drain_show(const struct drain *drain)
 {
     static const struct column columns[] = {
-        {"NODE", "node", false},   {"VMS", "vms", false},   {"MOVED", "moved", false},
-        {"ENDED", "ended", false}, {"LEFT", "left", false}, {NULL, NULL, false},
+        {"NODE", "node", 0},   {"VMS", "vms", 0},   {"MOVED", "moved", 0},
+        {"ENDED", "ended", 0}, {"LEFT", "left", 0}, {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
     struct value *left = value_list();

@@ -11,9 +11,9 @@
 #include <string.h>
 
 static const struct column columns[] = {
-    {"NODE", "node", false},  {"FILE", "file", false},         {"VERSION", "version", false},
-    {"EK", "ek_name", false}, {"REPLACES", "replaces", false}, {"NEXT", "next", false},
-    {NULL, NULL, false},
+    {"NODE", "node", 0},  {"FILE", "file", 0},         {"VERSION", "version", 0},
+    {"EK", "ek_name", 0}, {"REPLACES", "replaces", 0}, {"NEXT", "next", 0},
+    {NULL, NULL, 0},
 };
 
 static enum exit_code ek_read(const struct cli *cli, struct tpm_name *ret_name)

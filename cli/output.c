@@ -31,16 +31,19 @@ static bool print_structured(const struct cli *cli, const struct value *value)
 /* The caller frees. */
 static char *cell(const struct value *object, const struct column *column)
 {
-    char *text = value_text(value_get(object, column->key));
+    char *text = value_text(value_get(object, column->key)), *with_unit;
     uint64_t size;
 
-    if (strncmp(column->key, "memory_", strlen("memory_")) == 0 &&
-        number_parse(text, &size) == STATUS_OK) {
-        free(text);
-        text = strdup(size_show(size).text);
-        ASSERT(text);
+    if (column->flags & COLUMN_BYTES && number_parse(text, &size) == STATUS_OK) {
+        with_unit = strdup(size_show_rounded(size).text);
+        ASSERT(with_unit);
+    } else if (column->flags & COLUMN_SECONDS && *text) {
+        ASSERT(asprintf(&with_unit, "%ss", text) >= 0);
+    } else {
+        return text;
     }
-    return text;
+    free(text);
+    return with_unit;
 }
 
 static void print_name(const struct value *object, const struct column *columns)
@@ -53,7 +56,7 @@ static void print_name(const struct value *object, const struct column *columns)
 
 static bool is_shown(const struct cli *cli, const struct column *column)
 {
-    return !column->wide_only || cli->format == FORMAT_WIDE;
+    return !(column->flags & COLUMN_WIDE) || cli->format == FORMAT_WIDE;
 }
 
 enum exit_code output_list(const struct cli *cli, const struct value *list,

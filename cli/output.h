@@ -5,11 +5,18 @@
 #include "cli/cli.h"
 #include "cli/value.h"
 
+enum {
+    COLUMN_WIDE = 1 << 0, /* with -o wide only */
+    /* What a number counts. People see the unit (512M, 20s); JSON and YAML have the number. */
+    COLUMN_BYTES = 1 << 1,
+    COLUMN_SECONDS = 1 << 2,
+};
+
 /* What a table shows of each object; ends a list with a NULL title. */
 struct column {
     const char *title;
-    const char *key; /* a number under "memory_..." is bytes, and shown as people type it: 512M */
-    bool wide_only;
+    const char *key;
+    unsigned flags; /* COLUMN_... */
 };
 
 /* Many things: a list of objects, one row each. `-o name` prints the first column. EXIT_FAILED when

@@ -313,9 +313,8 @@ static enum exit_code draft_write(struct draft *draft, const struct digest *peri
 static enum exit_code answer(const struct draft *draft, struct view text)
 {
     static const struct column columns[] = {
-        {"FILE", "file", false},           {"MEMBERS", "members", false},
-        {"NODES", "nodes", false},         {"OPERATORS", "operators", false},
-        {"NOT AFTER", "not_after", false}, {NULL, NULL, false},
+        {"FILE", "file", 0},           {"MEMBERS", "members", 0},     {"NODES", "nodes", 0},
+        {"OPERATORS", "operators", 0}, {"NOT AFTER", "not_after", 0}, {NULL, NULL, 0},
     };
     const struct cli *cli = draft->cli;
     const char *out = option_value(cli, "out");

@@ -129,10 +129,10 @@ static enum exit_code references_upload(const struct cli *cli)
 }
 
 static const struct column done_columns[] = {
-    {"REVISION", "revision", false},
-    {"AUDIT LEAF", "audit_leaf", false},
-    {"NAME", "name", false},
-    {NULL, NULL, false},
+    {"REVISION", "revision", 0},
+    {"AUDIT LEAF", "audit_leaf", 0},
+    {"NAME", "name", 0},
+    {NULL, NULL, 0},
 };
 
 enum exit_code done_show(const struct cli *cli, const Tccp__Done *done)

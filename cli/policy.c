@@ -10,17 +10,10 @@
 #include <stdio.h>
 
 static const struct column columns[] = {
-    {"POLICY", "policy", false},
-    {"DIGEST", "digest", false},
-    {"SIZE", "size", false},
-    {"PCRS", "pcrs", false},
-    {"EVENTS", "events", false},
-    {"SECURE BOOT", "secure_boot", false},
-    {"FILES", "files", false},
-    {"SIGNERS", "signers", false},
-    {"FIRMWARE", "firmware", false},
-    {"FILE", "file", false},
-    {NULL, NULL, false},
+    {"POLICY", "policy", 0}, {"DIGEST", "digest", 0},   {"SIZE", "size", COLUMN_BYTES},
+    {"PCRS", "pcrs", 0},     {"EVENTS", "events", 0},   {"SECURE BOOT", "secure_boot", 0},
+    {"FILES", "files", 0},   {"SIGNERS", "signers", 0}, {"FIRMWARE", "firmware", 0},
+    {"FILE", "file", 0},     {NULL, NULL, 0},
 };
 
 static void describe(struct value *object, const struct reference_set *set)
@@ -92,7 +85,7 @@ enum exit_code policy_compile_run(struct cli *cli)
 enum exit_code policy_lint_run(struct cli *cli)
 {
     static const struct column lint_columns[] = {
-        {"CODE", "code", false}, {"OPEN", "text", false}, {NULL, NULL, false}};
+        {"CODE", "code", 0}, {"OPEN", "text", 0}, {NULL, NULL, 0}};
     OWN(reference_set) struct reference_set *set = NULL;
     OWN(value) struct value *findings = NULL;
     enum exit_code exit_code = reference_file_open(cli, argument_at(cli, 0), &set, NULL);

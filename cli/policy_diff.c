@@ -12,15 +12,20 @@
 #include <string.h>
 
 static const struct column part_columns[] = {
-    {"PART", "part", false},       {"ADDED", "added", false}, {"REMOVED", "removed", false},
-    {"CHANGED", "changed", false}, {NULL, NULL, false},
+    {"PART", "part", 0},       {"ADDED", "added", 0}, {"REMOVED", "removed", 0},
+    {"CHANGED", "changed", 0}, {NULL, NULL, 0},
 };
 static const struct column host_columns[] = {
-    {"EVIDENCE", "evidence", false}, {"CHANGE", "change", false},
-    {"OLD", "old", false},           {"NEW", "new", false},
-    {"REASON", "reason", false},     {"SUBJECT", "subject", false},
-    {"EXPECTED", "expected", true},  {"SEEN", "seen", true},
-    {"DETAIL", "detail", true},      {NULL, NULL, false},
+    {"EVIDENCE", "evidence", 0},
+    {"CHANGE", "change", 0},
+    {"OLD", "old", 0},
+    {"NEW", "new", 0},
+    {"REASON", "reason", 0},
+    {"SUBJECT", "subject", 0},
+    {"EXPECTED", "expected", COLUMN_WIDE},
+    {"SEEN", "seen", COLUMN_WIDE},
+    {"DETAIL", "detail", COLUMN_WIDE},
+    {NULL, NULL, 0},
 };
 
 /* Both policies, and what was found. */
@@ -237,7 +242,7 @@ static enum exit_code answer_tables(const struct comparison *comparison)
 
 static enum exit_code answer(struct comparison *comparison)
 {
-    static const struct column columns[] = {{NULL, NULL, false}};
+    static const struct column columns[] = {{NULL, NULL, 0}};
     const struct cli *cli = comparison->cli;
     OWN(value) struct value *object = NULL;
 

@@ -184,13 +184,9 @@ enum exit_code policy_write(const struct cli *cli, const struct policy *policy)
 {
     /* The words of `policy compile`. */
     static const struct column columns[] = {
-        {"POLICY", "policy", false},
-        {"EVENTS", "events", false},
-        {"SECURE BOOT", "secure_boot", false},
-        {"FILES", "files", false},
-        {"SIZE", "size", false},
-        {"FILE", "file", false},
-        {NULL, NULL, false},
+        {"POLICY", "policy", 0}, {"EVENTS", "events", 0},        {"SECURE BOOT", "secure_boot", 0},
+        {"FILES", "files", 0},   {"SIZE", "size", COLUMN_BYTES}, {"FILE", "file", 0},
+        {NULL, NULL, 0},
     };
     const char *out = option_value(cli, "out");
     OWN(value) struct value *object = value_object();

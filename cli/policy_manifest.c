@@ -15,9 +15,8 @@
 #include <string.h>
 
 static const struct column columns[] = {
-    {"POLICY", "policy", false}, {"SET", "set", false},         {"NOW", "now", false},
-    {"FILE", "file", false},     {"VERSION", "version", false}, {"NEXT", "next", false},
-    {NULL, NULL, false},
+    {"POLICY", "policy", 0},   {"SET", "set", 0},   {"NOW", "now", 0}, {"FILE", "file", 0},
+    {"VERSION", "version", 0}, {"NEXT", "next", 0}, {NULL, NULL, 0},
 };
 
 /* A file with a set or the text of a policy; or the digest itself. */

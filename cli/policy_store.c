@@ -58,8 +58,8 @@ static void progress(const struct cli *cli, const char *path, uint64_t done, uin
 /* --- policy upload --- */
 
 static const struct column upload_columns[] = {
-    {"DIGEST", "digest", false}, {"POLICY", "policy", false}, {"SIZE", "size", false},
-    {"FILE", "file", false},     {"RESULT", "result", false}, {NULL, NULL, false},
+    {"DIGEST", "digest", 0}, {"POLICY", "policy", 0}, {"SIZE", "size", COLUMN_BYTES},
+    {"FILE", "file", 0},     {"RESULT", "result", 0}, {NULL, NULL, 0},
 };
 
 struct upload {
@@ -167,15 +167,15 @@ enum exit_code policy_upload(struct cli *cli)
 /* --- policy list --- */
 
 static const struct column list_columns[] = {
-    {"DIGEST", "digest", false},
-    {"SIZE", "size", false},
-    {"STATE", "state", false},
-    {"RECEIVED", "received", true},
-    {"POLICIES", "policies", false},
-    {"ACCEPTS", "staged_accepts", false},
-    {"REFUSES", "staged_refuses", false},
-    {"ATTENTION", "attention", false},
-    {NULL, NULL, false},
+    {"DIGEST", "digest", 0},
+    {"SIZE", "size", COLUMN_BYTES},
+    {"STATE", "state", 0},
+    {"RECEIVED", "received", COLUMN_WIDE | COLUMN_BYTES},
+    {"POLICIES", "policies", 0},
+    {"ACCEPTS", "staged_accepts", 0},
+    {"REFUSES", "staged_refuses", 0},
+    {"ATTENTION", "attention", 0},
+    {NULL, NULL, 0},
 };
 
 /* The words of the manifest's text. */
@@ -236,10 +236,10 @@ enum exit_code policy_list(struct cli *cli)
 /* --- policy download --- */
 
 static const struct column download_columns[] = {
-    {"DIGEST", "digest", false},
-    {"SIZE", "size", false},
-    {"FILE", "file", false},
-    {NULL, NULL, false},
+    {"DIGEST", "digest", 0},
+    {"SIZE", "size", COLUMN_BYTES},
+    {"FILE", "file", 0},
+    {NULL, NULL, 0},
 };
 
 /* The next piece, behind what is there. */

@@ -15,19 +15,15 @@
 
 /* Of what a boot shows. */
 static const struct column columns[] = {
-    {"REASON", "reason", false},
-    {"SUBJECT", "subject", false},
-    {"EXPECTED", "expected", false},
-    {"SEEN", "seen", false},
-    {"WOULD ACCEPT", "would_accept", false},
-    {"DETAIL", "detail", true},
-    {NULL, NULL, false},
+    {"REASON", "reason", 0}, {"SUBJECT", "subject", 0},           {"EXPECTED", "expected", 0},
+    {"SEEN", "seen", 0},     {"WOULD ACCEPT", "would_accept", 0}, {"DETAIL", "detail", COLUMN_WIDE},
+    {NULL, NULL, 0},
 };
 /* Of a quote, a key or a log that does not hold, which is about no single thing. */
 static const struct column plain_columns[] = {
-    {"REASON", "reason", false},
-    {"DETAIL", "detail", false},
-    {NULL, NULL, false},
+    {"REASON", "reason", 0},
+    {"DETAIL", "detail", 0},
+    {NULL, NULL, 0},
 };
 
 static void add_reason(void *context, const struct refusal *refusal)

@@ -23,17 +23,17 @@ static enum exit_code recovery_show(const struct cli *cli, struct value *object,
                                     const struct recovery *recovery)
 {
     static const struct column columns[] = {
-        {"FILE", "file", false},
-        {"SIGNATURES", "signatures", false},
-        {"THRESHOLD", "threshold", false},
-        {"COMPLETE", "complete", false},
-        {"PERIMETER", "perimeter", false},
-        {"MEMBER", "member", false},
-        {"ERA", "era", false},
-        {"STATE AS OF", "state_time", false},
-        {"LAST ENTRY", "last_index", false},
-        {"MANIFEST", "manifest_version", false},
-        {NULL, NULL, false},
+        {"FILE", "file", 0},
+        {"SIGNATURES", "signatures", 0},
+        {"THRESHOLD", "threshold", 0},
+        {"COMPLETE", "complete", 0},
+        {"PERIMETER", "perimeter", 0},
+        {"MEMBER", "member", 0},
+        {"ERA", "era", 0},
+        {"STATE AS OF", "state_time", 0},
+        {"LAST ENTRY", "last_index", 0},
+        {"MANIFEST", "manifest_version", 0},
+        {NULL, NULL, 0},
     };
 
     value_set_perimeter(object, "perimeter", &recovery->scope.perimeter_id);

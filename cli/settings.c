@@ -265,9 +265,8 @@ void settings_free(struct cli *cli)
 enum exit_code config_run(struct cli *cli)
 {
     static const struct column columns[] = {
-        {"FORMAT", "format", false},       {"ADDRESSES", "addresses", false},
-        {"PERIMETER", "perimeter", false}, {"IDENTITY", "identity", false},
-        {"TIMEOUT", "timeout", false},     {NULL, NULL, false},
+        {"FORMAT", "format", 0},     {"ADDRESSES", "addresses", 0}, {"PERIMETER", "perimeter", 0},
+        {"IDENTITY", "identity", 0}, {"TIMEOUT", "timeout", 0},     {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
     struct address_list addresses;

@@ -75,3 +75,19 @@ struct size_shown size_show(uint64_t size)
     (void)snprintf(shown.text, sizeof shown.text, "%" PRIu64 "%s", size, unit);
     return shown;
 }
+
+struct size_shown size_show_rounded(uint64_t size)
+{
+    struct size_shown shown;
+    const char *unit = units;
+    double number = (double)size / 1024;
+
+    if (size < 1024 || size % (1 << 20) == 0) {
+        return size_show(size);
+    }
+    for (; unit[1] && number >= 1024; unit++) {
+        number /= 1024;
+    }
+    (void)snprintf(shown.text, sizeof shown.text, "%.1f%c", number, *unit);
+    return shown;
+}

@@ -17,5 +17,7 @@ struct size_shown {
     char text[24];
 };
 struct size_shown size_show(uint64_t size);
+/* The same for whole MiB and below 1K; any other size with one decimal: 11.5G. */
+struct size_shown size_show_rounded(uint64_t size);
 
 #endif

@@ -17,10 +17,10 @@
 
 enum exit_code user_new(struct cli *cli)
 {
-    static const struct column columns[] = {{"FILE", "file", false},
-                                            {"KEY ID", "key_id", false},
-                                            {"PUBLIC KEY", "public_key", false},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {{"FILE", "file", 0},
+                                            {"KEY ID", "key_id", 0},
+                                            {"PUBLIC KEY", "public_key", 0},
+                                            {NULL, NULL, 0}};
     OWN(private_key) struct private_key *key = NULL;
     OWN(value) struct value *object = value_object();
     const char *name = argument_at(cli, 0), *out = option_value(cli, "out");
@@ -86,10 +86,8 @@ static enum exit_code certificate_verify(const struct cli *cli, const struct ses
 
 enum exit_code user_enroll(struct cli *cli)
 {
-    static const struct column columns[] = {{"NAME", "name", false},
-                                            {"ROLE", "role", false},
-                                            {"VALID UNTIL", "not_after", false},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {
+        {"NAME", "name", 0}, {"ROLE", "role", 0}, {"VALID UNTIL", "not_after", 0}, {NULL, NULL, 0}};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__Enroll enroll = TCCP__ENROLL__INIT;
     OWN(session) struct session *session = NULL;
@@ -165,11 +163,11 @@ enum exit_code user_add(struct cli *cli)
 
 enum exit_code user_list(struct cli *cli)
 {
-    static const struct column columns[] = {{"NAME", "name", false},
-                                            {"ROLE", "role", false},
-                                            {"FROM MANIFEST", "from_manifest", false},
-                                            {"KEY ID", "key_id", true},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {{"NAME", "name", 0},
+                                            {"ROLE", "role", 0},
+                                            {"FROM MANIFEST", "from_manifest", 0},
+                                            {"KEY ID", "key_id", COLUMN_WIDE},
+                                            {NULL, NULL, 0}};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UsersList users = TCCP__USERS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;

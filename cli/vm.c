@@ -15,21 +15,21 @@
 enum { ID_PREFIX_LENGTH_MIN = 8 };
 
 static const struct column columns[] = {
-    {"NAME", "name", false},
-    {"STATE", "state", false},
-    {"GENERATION", "generation", false},
-    {"VCPU", "vcpu_count", false},
-    {"MEMORY", "memory_size", false},
-    {"SINCE", "changed_at", false},
-    {"DETAIL", "detail", false},
-    {"NODE", "node", true},
-    {"PSEUDONYM", "pseudonym", true},
-    {"CUSTOMER", "customer", true},
-    {"VM", "vm", true},
-    {"MIGRATION", "migration", true},
-    {"LAST MIGRATION", "last_migration", true},
-    {"MOVED", "last_migration_done", true},
-    {NULL, NULL, false},
+    {"NAME", "name", 0},
+    {"STATE", "state", 0},
+    {"GENERATION", "generation", 0},
+    {"VCPU", "vcpu_count", 0},
+    {"MEMORY", "memory_size", COLUMN_BYTES},
+    {"SINCE", "changed_at", 0},
+    {"DETAIL", "detail", 0},
+    {"NODE", "node", COLUMN_WIDE},
+    {"PSEUDONYM", "pseudonym", COLUMN_WIDE},
+    {"CUSTOMER", "customer", COLUMN_WIDE},
+    {"VM", "vm", COLUMN_WIDE},
+    {"MIGRATION", "migration", COLUMN_WIDE},
+    {"LAST MIGRATION", "last_migration", COLUMN_WIDE},
+    {"MOVED", "last_migration_done", COLUMN_WIDE},
+    {NULL, NULL, 0},
 };
 
 /* 0: there is none. */

@@ -59,16 +59,16 @@ static enum exit_code look(void *argument, const Tccp__VmStatus *vm, bool *ret_i
 static enum exit_code migrate_show(const struct cli *cli, const struct vm_migrate *migrate)
 {
     static const struct column columns[] = {
-        {"NAME", "name", false},
-        {"VM", "vm", false},
-        {"MIGRATION", "migration", false},
-        {"OUTCOME", "outcome", false},
-        {"GENERATION", "generation", false},
-        {"NODE", "node", false},
-        {"SECONDS", "seconds", false},
-        {"AUDIT LEAF", "audit_leaf", true},
-        {"REVISION", "revision", true},
-        {NULL, NULL, false},
+        {"NAME", "name", 0},
+        {"VM", "vm", 0},
+        {"MIGRATION", "migration", 0},
+        {"OUTCOME", "outcome", 0},
+        {"GENERATION", "generation", 0},
+        {"NODE", "node", 0},
+        {"SECONDS", "seconds", 0},
+        {"AUDIT LEAF", "audit_leaf", COLUMN_WIDE},
+        {"REVISION", "revision", COLUMN_WIDE},
+        {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
     bool is_moved = migrate->outcome == OUTCOME_MOVED;

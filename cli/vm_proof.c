@@ -12,19 +12,19 @@
 #include <string.h>
 
 static const struct column columns[] = {
-    {"NAME", "name", false},
-    {"VM", "vm", false},
-    {"PSEUDONYM", "pseudonym", false},
-    {"GENERATION", "generation", false},
-    {"IMAGE", "image", false},
-    {"HOST PROFILE", "host_profile", false},
-    {"DEVELOPMENT", "development", false},
-    {"AUDIT LEAF", "audit_leaf", false},
-    {"TREE SIZE", "tree_size", false},
-    {"TREE HEAD", "tree_root", false},
-    {"CONFIGURATION", "configuration", true},
-    {"PROOF", "proof", true},
-    {NULL, NULL, false},
+    {"NAME", "name", 0},
+    {"VM", "vm", 0},
+    {"PSEUDONYM", "pseudonym", 0},
+    {"GENERATION", "generation", 0},
+    {"IMAGE", "image", 0},
+    {"HOST PROFILE", "host_profile", 0},
+    {"DEVELOPMENT", "development", 0},
+    {"AUDIT LEAF", "audit_leaf", 0},
+    {"TREE SIZE", "tree_size", 0},
+    {"TREE HEAD", "tree_root", 0},
+    {"CONFIGURATION", "configuration", COLUMN_WIDE},
+    {"PROOF", "proof", COLUMN_WIDE},
+    {NULL, NULL, 0},
 };
 
 static struct value *verdict_value(const struct launch_record *record, const char *path,

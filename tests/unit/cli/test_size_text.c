@@ -39,11 +39,23 @@ static void sizes_have_units_of_1024(void **state)
     }
 }
 
+static void odd_sizes_are_rounded_and_whole_mebibytes_are_not(void **state)
+{
+    (void)state;
+    assert_string_equal(size_show_rounded(0).text, "0");
+    assert_string_equal(size_show_rounded(1023).text, "1023");
+    assert_string_equal(size_show_rounded(1536).text, "1.5K");
+    assert_string_equal(size_show_rounded(1536 << 20).text, "1536M");
+    assert_string_equal(size_show_rounded(12345678901).text, "11.5G");
+    assert_string_equal(size_show_rounded(UINT64_MAX).text, "16777216.0T");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_no_size_is_refused),
         cmocka_unit_test(sizes_have_units_of_1024),
+        cmocka_unit_test(odd_sizes_are_rounded_and_whole_mebibytes_are_not),
     };
 
     return cmocka_run_group_tests_name("size_text", tests, NULL, NULL);
