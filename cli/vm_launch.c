@@ -299,14 +299,14 @@ static enum exit_code launched_show(const struct cli *cli, const struct vm_launc
                                     const Tccp__Done *done)
 {
     static const struct column columns[] = {
-        {"NAME", "name", false},
-        {"VM", "vm", false},
-        {"IMAGE", "image", true},
-        {"STATE", "state", false},
-        {"AUDIT LEAF", "audit_leaf", false},
-        {"REVISION", "revision", true},
-        {"RECORD", "record", true},
-        {NULL, NULL, false},
+        {"NAME", "name", 0},
+        {"VM", "vm", 0},
+        {"IMAGE", "image", COLUMN_WIDE},
+        {"STATE", "state", 0},
+        {"AUDIT LEAF", "audit_leaf", 0},
+        {"REVISION", "revision", COLUMN_WIDE},
+        {"RECORD", "record", COLUMN_WIDE},
+        {NULL, NULL, 0},
     };
     const struct digest image = image_manifest_digest(bytes_view(&launch->record.image_manifest));
     OWN(value) struct value *object = value_object();
