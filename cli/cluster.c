@@ -1,4 +1,5 @@
 /* `cluster`: the coordinator's members; `status`: everything at a glance. */
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/documents.h"
 #include "cli/files.h"
@@ -221,30 +222,21 @@ static enum exit_code members_ask(const struct cli *cli, Tccp__AdminResponse **r
 }
 
 /* null: not known. */
-static void condition_set(struct value *object, const Tccp__MemberStatus *member)
-{
-    static const char *const reported[] = {"version",     "disk_free",   "disk_low",  "tpm_well",
-                                           "clock_ahead", "clock_wrong", "last_index"};
-
-    if (*member->contact) {
-        value_set_bool(object, "answers", strcmp(member->contact, "answers") == 0);
-    } else {
-        value_set_string(object, "answers", NULL);
-    }
-    value_set_time(object, "silent_since", member->silent_since_s);
-    if (member->reported) {
-        value_set_string(object, "version", member->version);
-        value_set_number(object, "disk_free", member->disk_free);
-        value_set_bool(object, "disk_low", member->disk_low);
-        value_set_bool(object, "tpm_well", member->tpm_well);
-        value_set_signed(object, "clock_ahead", member->clock_ahead_s);
-        value_set_bool(object, "clock_wrong", member->clock_wrong);
-        value_set_number(object, "last_index", member->last_index);
-    }
-    for (size_t i = 0; !member->reported && i < ARRAY_SIZE(reported); i++) {
-        value_set_string(object, reported[i], NULL);
-    }
-}
+static const struct answer_rule member_rules[] = {
+    {"level", .show = SHOW_OR_NULL},
+    {"version", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"disk_free", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"disk_low", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"tpm_well", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"clock_ahead_s", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"clock_wrong", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"last_index", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"contact", .show = SHOW_NEVER},
+    {"reported", .show = SHOW_NEVER},
+    {"ek_not_after_s", .show = SHOW_NEVER},
+    {"ek_needs_decision", .show = SHOW_NEVER},
+    {0},
+};
 
 enum exit_code cluster_members(struct cli *cli)
 {
@@ -273,21 +265,11 @@ enum exit_code cluster_members(struct cli *cli)
     }
     for (size_t i = 0; i < response->members->n_members; i++) {
         const Tccp__MemberStatus *member = response->members->members[i];
-        struct value *object = value_object();
+        struct value *object = answer_value(&member->base, member_rules);
 
-        value_set_string(object, "name", member->name);
-        value_set_string(object, "role", member->role);
-        value_set_bool(object, "leader", member->leader);
-        value_set_string(object, "address", member->address);
-        value_set_number(object, "raft_id", member->raft_id);
-        if (member->level) {
-            value_set_number(object, "level", member->level);
-        } else {
-            value_set_string(object, "level", NULL);
-        }
-        value_set_bool(object, "level_held", member->level_held);
-        value_set_hex(object, "ak_name", protobuf_view(member->ak_name));
-        condition_set(object, member);
+        value_set(object, "answers",
+                  *member->contact ? value_bool(strcmp(member->contact, "answers") == 0)
+                                   : value_null());
         value_add(list, object);
     }
     return output_list(cli, list, columns);
@@ -316,6 +298,21 @@ static void problem_add(void *argument, const struct problem *problem)
     value_add(lists->problems, object);
 }
 
+static const struct answer_rule status_rules[] = {
+    {"perimeter_name", .key = "name"},
+    {"perimeter_id", .show = SHOW_NEVER},
+    {"level", .show = SHOW_NEVER},
+    {"members", .show = SHOW_NEVER},
+    /* These show as problems. */
+    {"manifest_version_min", .show = SHOW_NEVER},
+    {"vms_sought", .show = SHOW_NEVER},
+    {"nodes_expired", .show = SHOW_NEVER},
+    {"nodes_revoked", .show = SHOW_NEVER},
+    {"nodes_ek_ending", .show = SHOW_NEVER},
+    {"nodes_ek_first_end_s", .show = SHOW_NEVER},
+    {0},
+};
+
 /* members: NULL where nobody says anything about them. */
 static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__MembersReply *members,
                                   struct report_lists *lists)
@@ -327,34 +324,8 @@ static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__Me
     if (digest_of_view(protobuf_view(reply->perimeter_id), &perimeter_id) == STATUS_OK) {
         value_set_perimeter(object, "perimeter", &perimeter_id);
     }
-    value_set_string(object, "name", reply->perimeter_name);
-    value_set_number(object, "epoch", reply->epoch);
-    value_set_number(object, "era", reply->era);
-    value_set_number(object, "manifest_version", reply->manifest_version);
-    value_set_time(object, "manifest_not_after", reply->manifest_not_after_s);
-    value_set_bool(object, "manifest_expired", reply->manifest_expired);
-    value_set_time(object, "endorsement_not_after", reply->endorsement_not_after_s);
-    value_set_bool(object, "development", reply->development);
-    value_set_string(object, "phase", reply->phase);
-    value_set_string(object, "member", reply->member);
-    value_set_string(object, "leader", reply->leader);
-    value_set_number(object, "term", reply->term);
-    value_set_number(object, "revision", reply->revision);
+    answer_set(object, &reply->base, status_rules);
     value_set_number(object, "level", reply->level ? reply->level : 1);
-    value_set_number(object, "applied_index", reply->applied_index);
-    value_set_hex(object, "state_digest", protobuf_view(reply->state_digest));
-    value_set_number(object, "audit_size", reply->audit_size);
-    value_set_hex(object, "audit_root", protobuf_view(reply->audit_root));
-    value_set_number(object, "nodes_live", reply->nodes_live);
-    value_set_number(object, "nodes_untrusted", reply->nodes_untrusted);
-    value_set_number(object, "nodes_other", reply->nodes_other);
-    value_set_number(object, "vms_running", reply->vms_running);
-    value_set_number(object, "vms_changing", reply->vms_changing);
-    value_set_number(object, "vms_stopped", reply->vms_stopped);
-    value_set_number(object, "vms_lost", reply->vms_lost);
-    value_set_number(object, "vms_unknown", reply->vms_unknown);
-    value_set_string(object, "version", reply->version);
-    value_set_time(object, "now", reply->now_s);
     if (quorum.voters) {
         value_set_number(object, "members", quorum.voters);
         value_set_number(object, "members_answering", quorum.answering);

@@ -3,6 +3,7 @@ bin_PROGRAMS += cli/tccpctl
 LINK_CLI = cli/libcli.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(JANSSON_LIBS) $(SMARTCOLS_LIBS) $(ARCHIVE_LIBS)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
+	%D%/answer.c %D%/answer.h \
 	%D%/archived_files.c %D%/archived_files.h \
 	%D%/cli.h \
 	%D%/certificate_files.c %D%/certificate_files.h \

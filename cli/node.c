@@ -1,6 +1,7 @@
 /* `node`: compute nodes, as the coordinator sees them. */
 #include "cli/node.h"
 
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/node_evidence.h"
 #include "cli/output.h"
@@ -65,10 +66,42 @@ static const struct column detail_columns[] = {
     {NULL, NULL, 0},
 };
 
-static void set_text(struct value *object, const char *key, const char *text)
-{
-    value_set_string(object, key, *text ? text : NULL);
-}
+static const struct answer_rule node_rules[] = {
+    {"registration_id", .key = "registration"},
+    {"reason", .show = SHOW_OR_NULL},
+    {"memory_size", .show = SHOW_OR_NULL},
+    {"cpu_count", .show = SHOW_OR_NULL},
+    {"accelerator", .show = SHOW_OR_NULL},
+    {"cpu_model", .show = SHOW_OR_NULL},
+    {"appraised_policy", .show = SHOW_IF_SET},
+    {"attributes", .show = SHOW_NEVER},
+    {0},
+};
+static const struct answer_rule finding_rules[] = {
+    {"expected", .show = SHOW_OR_NULL},
+    {"seen", .show = SHOW_OR_NULL},
+    {0},
+};
+static const struct answer_rule refusal_rules[] = {
+    {"detail", .show = SHOW_OR_NULL},
+    {"finding", .show = SHOW_FLAT, .rules = finding_rules},
+    {0},
+};
+static const struct answer_rule staged_rules[] = {
+    {"reason", .show = SHOW_OR_NULL},
+    {"detail", .show = SHOW_OR_NULL},
+    {"finding", .show = SHOW_FLAT, .rules = finding_rules},
+    {0},
+};
+static const struct answer_rule detail_rules[] = {
+    {"status", .show = SHOW_NEVER},
+    {"staged", .show = SHOW_NEVER},
+    {"detail", .show = SHOW_OR_NULL},
+    {"finding", .show = SHOW_IF_SET, .rules = finding_rules},
+    {"last_refusal", .show = SHOW_IF_SET, .rules = refusal_rules},
+    {"vm_count", .key = "vms"},
+    {0},
+};
 
 const char *node_appraised_by(const Tccp__NodeStatus *node)
 {
@@ -80,74 +113,15 @@ const char *node_appraised_by(const Tccp__NodeStatus *node)
                : "older";
 }
 
-/* What VMs may have there; null where the node never said. */
-static void set_resources(struct value *object, const Tccp__NodeStatus *node)
-{
-    if (node->memory_size) {
-        value_set_number(object, "memory_size", node->memory_size);
-    } else {
-        value_set_string(object, "memory_size", NULL);
-    }
-    value_set_number(object, "memory_taken", node->memory_taken);
-    if (node->cpu_count) {
-        value_set_number(object, "cpu_count", node->cpu_count);
-    } else {
-        value_set_string(object, "cpu_count", NULL);
-    }
-    set_text(object, "accelerator", node->accelerator);
-    set_text(object, "cpu_model", node->cpu_model);
-}
-
 static struct value *node_value(const Tccp__NodeStatus *node)
 {
-    struct value *object = value_object(), *attributes = value_object();
+    struct value *object = answer_value(&node->base, node_rules), *attributes = value_object();
 
-    value_set_string(object, "name", node->name);
-    value_set_string(object, "verdict", node->verdict);
-    value_set_string(object, "state", node->state);
-    set_text(object, "reason", node->reason);
-    value_set_number(object, "lease_left", node->lease_left_ms / 1000);
-    value_set_bool(object, "cordoned", node->cordoned);
-    value_set_string(object, "policy", node->policy);
     value_set_string(object, "appraised_by", node_appraised_by(node));
-    value_set_hex(object, "policy_digest", protobuf_view(node->policy_digest));
-    if (node->appraised_policy.len > 0) {
-        value_set_hex(object, "appraised_policy", protobuf_view(node->appraised_policy));
-    }
-    value_set_number(object, "registration", node->registration_id);
-    value_set_number(object, "renewal", node->renewal);
-    value_set_time(object, "registered_at", node->registered_at_s);
-    value_set_hex(object, "ek_name", protobuf_view(node->ek_name));
-    value_set_time(object, "ek_not_after", node->ek_not_after_s);
-    value_set_bool(object, "ek_needs_decision", node->ek_needs_decision);
-    set_resources(object, node);
     for (size_t i = 0; i < node->n_attributes; i++) {
         value_set_string(attributes, node->attributes[i]->key, node->attributes[i]->value);
     }
     value_set(object, "attributes", attributes);
-    return object;
-}
-
-static void set_finding(struct value *object, const Tccp__NodeFinding *finding)
-{
-    value_set_string(object, "subject", finding->subject);
-    set_text(object, "expected", finding->expected);
-    set_text(object, "seen", finding->seen);
-}
-
-static struct value *refusal_value(const Tccp__NodeRefusal *refusal)
-{
-    struct value *object = value_object();
-
-    value_set_time(object, "at", refusal->at_s);
-    value_set_string(object, "reason", refusal->reason);
-    set_text(object, "detail", refusal->detail);
-    if (refusal->finding) {
-        set_finding(object, refusal->finding);
-    }
-    value_set_string(object, "address", refusal->address);
-    value_set_number(object, "count", refusal->count);
-    value_set_bool(object, "proven", refusal->proven);
     return object;
 }
 
@@ -158,16 +132,9 @@ static struct value *staged_value(const Tccp__NodeDetail *detail)
 
     for (size_t i = 0; i < detail->n_staged; i++) {
         const Tccp__StagedVerdict *verdict = detail->staged[i];
-        struct value *object = value_object();
+        struct value *object = answer_value(&verdict->base, staged_rules);
 
-        value_set_hex(object, "set", protobuf_view(verdict->set));
         value_set_string(object, "verdict", *verdict->reason ? "refused" : "accepted");
-        set_text(object, "reason", verdict->reason);
-        set_text(object, "detail", verdict->detail);
-        if (verdict->finding) {
-            set_finding(object, verdict->finding);
-        }
-        value_set_time(object, "at", verdict->at_s);
         value_add(list, object);
     }
     return list;
@@ -175,20 +142,9 @@ static struct value *staged_value(const Tccp__NodeDetail *detail)
 
 static struct value *detail_value(const Tccp__NodeDetail *detail)
 {
-    struct value *object = node_value(detail->status), *finding;
+    struct value *object = node_value(detail->status);
 
-    set_text(object, "detail", detail->detail);
-    value_set_time(object, "standing_since", detail->standing_since_s);
-    value_set_time(object, "renewed_at", detail->renewed_at_s);
-    value_set_number(object, "vms", detail->vm_count);
-    if (detail->finding) {
-        finding = value_object();
-        set_finding(finding, detail->finding);
-        value_set(object, "finding", finding);
-    }
-    if (detail->last_refusal) {
-        value_set(object, "last_refusal", refusal_value(detail->last_refusal));
-    }
+    answer_set(object, &detail->base, detail_rules);
     if (detail->n_staged > 0) {
         value_set(object, "staged", staged_value(detail));
     }
@@ -264,7 +220,7 @@ static enum exit_code evidence_show(const struct cli *cli, const char *path,
     value_set_string(object, "folder", path);
     value_set_string(object, "verdict", accepted ? "accepted" : "refused");
     value_set_string(object, "reason", accepted ? NULL : evidence->reason);
-    set_text(object, "detail", evidence->detail);
+    value_set_string(object, "detail", *evidence->detail ? evidence->detail : NULL);
     value_set_time(object, "at", evidence->at_s);
     value_set_number(object, "event_log", evidence->folder.event_log.size);
     value_set_number(object, "ima_log", evidence->folder.ima_log.size);

@@ -1,4 +1,5 @@
 /* `perimeter show` and `perimeter apply`: what is in force in a running cluster. */
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/files.h"
 #include "cli/perimeter.h"
@@ -135,15 +136,17 @@ static const struct column done_columns[] = {
     {NULL, NULL, 0},
 };
 
+static const struct answer_rule done_rules[] = {
+    {"leaf_index", .key = "audit_leaf"},
+    {"name", .show = SHOW_IF_SET},
+    {"id", .show = SHOW_NEVER},
+    {0},
+};
+
 enum exit_code done_show(const struct cli *cli, const Tccp__Done *done)
 {
-    OWN(value) struct value *object = value_object();
+    OWN(value) struct value *object = answer_value(&done->base, done_rules);
 
-    value_set_number(object, "revision", done->revision);
-    value_set_number(object, "audit_leaf", done->leaf_index);
-    if (*done->name) {
-        value_set_string(object, "name", done->name);
-    }
     return output_object(cli, object, done_columns);
 }
 

@@ -1,6 +1,7 @@
 /* `policy upload`, `list` and `download`: the reference sets that the coordinator has. */
 #include "cli/policy_store.h"
 
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/files.h"
 #include "cli/output.h"
@@ -189,14 +190,20 @@ static void use_set(struct value *policies, const Tccp__ReferenceUse *use)
     value_set_string(policies, use->policy, use->staged ? "staged" : *end ? end : "enforced");
 }
 
+static const struct answer_rule reference_rules[] = {
+    {"prefix", .show = SHOW_NEVER},
+    {"uses", .show = SHOW_NEVER},
+    {"staged_accepted", .show = SHOW_NEVER},
+    {"staged_refused", .show = SHOW_NEVER},
+    {0},
+};
+
 static struct value *reference_value(const Tccp__ReferencesReply *references,
                                      const Tccp__ReferenceStatus *status)
 {
-    struct value *object = value_object(), *policies = value_object(), *attention = value_list();
+    struct value *object = answer_value(&status->base, reference_rules);
+    struct value *policies = value_object(), *attention = value_list();
 
-    value_set_hex(object, "digest", protobuf_view(status->digest));
-    value_set_number(object, "size", status->size);
-    value_set_number(object, "received", status->received);
     value_set_string(object, "state",
                      status->size == 0                  ? "missing"
                      : status->received == status->size ? "complete"

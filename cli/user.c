@@ -1,4 +1,5 @@
 /* `user`: keys of people, and who they are to the coordinator. `audit note`. */
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/files.h"
 #include "cli/output.h"
@@ -182,14 +183,7 @@ enum exit_code user_list(struct cli *cli)
         return exit_code;
     }
     for (size_t i = 0; i < response->users->n_users; i++) {
-        const Tccp__UserStatus *user = response->users->users[i];
-        struct value *object = value_object();
-
-        value_set_string(object, "name", user->name);
-        value_set_string(object, "role", user->role);
-        value_set_bool(object, "from_manifest", user->from_manifest);
-        value_set_hex(object, "key_id", protobuf_view(user->key_id));
-        value_add(list, object);
+        value_add(list, answer_value(&response->users->users[i]->base, NULL));
     }
     return output_list(cli, list, columns);
 }

@@ -48,6 +48,45 @@ struct value *value_string(const char *string)
     return value_of(json);
 }
 
+struct value *value_null(void)
+{
+    return value_of(json_null());
+}
+
+struct value *value_number(uint64_t number)
+{
+    /* JSON's readers agree on nothing larger; neither do we have it. */
+    return value_signed(number > INT64_MAX ? INT64_MAX : (int64_t)number);
+}
+
+struct value *value_signed(int64_t number)
+{
+    return value_of(json_integer(number));
+}
+
+struct value *value_bool(bool truth)
+{
+    return value_of(json_boolean(truth));
+}
+
+struct value *value_time(uint64_t time_s)
+{
+    return time_s == 0 || time_s > TIME_TEXT_MAX_S ? value_null()
+                                                   : value_string(time_show(time_s).text);
+}
+
+struct value *value_hex(struct view bytes)
+{
+    char *text = malloc(HEX_SIZE(bytes.size));
+    struct value *value;
+
+    ASSERT(text);
+    hex_encode(bytes, text);
+    value = value_string(text);
+    free(text);
+    return value;
+}
+
 void value_free(struct value *value)
 {
     json_decref(json_of(value));
@@ -60,51 +99,41 @@ void value_set(struct value *object, const char *key, struct value *value)
 
 void value_set_string(struct value *object, const char *key, const char *string)
 {
-    value_set(object, key, string ? value_string(string) : value_of(json_null()));
+    value_set(object, key, string ? value_string(string) : value_null());
 }
 
 void value_set_number(struct value *object, const char *key, uint64_t number)
 {
-    /* JSON's readers agree on nothing larger; neither do we have it. */
-    value_set(object, key,
-              value_of(json_integer(number > INT64_MAX ? INT64_MAX : (json_int_t)number)));
-}
-
-void value_set_signed(struct value *object, const char *key, int64_t number)
-{
-    value_set(object, key, value_of(json_integer(number)));
+    value_set(object, key, value_number(number));
 }
 
 void value_set_bool(struct value *object, const char *key, bool truth)
 {
-    value_set(object, key, value_of(json_boolean(truth)));
+    value_set(object, key, value_bool(truth));
 }
 
 void value_set_time(struct value *object, const char *key, uint64_t time_s)
 {
-    char text[TIME_TEXT_SIZE];
-
-    if (time_s == 0 || time_s > TIME_TEXT_MAX_S) {
-        value_set_string(object, key, NULL);
-        return;
-    }
-    time_print(time_s, text);
-    value_set_string(object, key, text);
+    value_set(object, key, value_time(time_s));
 }
 
 void value_set_hex(struct value *object, const char *key, struct view bytes)
 {
-    char *text = malloc(HEX_SIZE(bytes.size));
-
-    ASSERT(text);
-    hex_encode(bytes, text);
-    value_set_string(object, key, text);
-    free(text);
+    value_set(object, key, value_hex(bytes));
 }
 
 void value_add(struct value *list, struct value *value)
 {
     ASSERT(json_array_append_new(json_of(list), json_of(value)) == 0);
+}
+
+bool value_is_blank(const struct value *value)
+{
+    const json_t *json = json_of(value);
+
+    /* Each of these is 0 for a value of another type. */
+    return !json_is_true(json) && !json_integer_value(json) && !json_string_length(json) &&
+           !json_array_size(json) && !json_object_size(json);
 }
 
 size_t value_count(const struct value *list)

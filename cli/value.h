@@ -15,6 +15,12 @@ struct value;
 struct value *value_object(void);
 struct value *value_list(void);
 struct value *value_string(const char *string);
+struct value *value_null(void);
+struct value *value_number(uint64_t number);
+struct value *value_signed(int64_t number);
+struct value *value_bool(bool truth);
+struct value *value_time(uint64_t time_s);
+struct value *value_hex(struct view bytes);
 void value_free(struct value *value);
 DEFINE_OWN_POINTER(value, value_free)
 
@@ -23,7 +29,6 @@ void value_set(struct value *object, const char *key, struct value *value);
 /* NULL: null. What is not UTF-8 is shown as '?'. */
 void value_set_string(struct value *object, const char *key, const char *string);
 void value_set_number(struct value *object, const char *key, uint64_t number);
-void value_set_signed(struct value *object, const char *key, int64_t number);
 void value_set_bool(struct value *object, const char *key, bool truth);
 /* Seconds since 1970; 0: null. */
 void value_set_time(struct value *object, const char *key, uint64_t time_s);
@@ -31,6 +36,8 @@ void value_set_hex(struct value *object, const char *key, struct view bytes);
 /* Into a list; `value` is handed over. */
 void value_add(struct value *list, struct value *value);
 
+/* null, false, 0, "" or an empty list or object. */
+bool value_is_blank(const struct value *value);
 /* 0 for what is no list. */
 size_t value_count(const struct value *list);
 /* Borrowed; NULL where there is none, of an object also for null. */

@@ -1,6 +1,7 @@
 /* `vm`: list, get, stop, start, delete. */
 #include "cli/vm.h"
 
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/perimeter.h"
@@ -32,40 +33,14 @@ static const struct column columns[] = {
     {NULL, NULL, 0},
 };
 
-/* 0: there is none. */
-static void set_migration(struct value *object, const char *key, uint64_t migration)
-{
-    if (migration) {
-        value_set_number(object, key, migration);
-    } else {
-        value_set_string(object, key, NULL);
-    }
-}
-
-static struct value *vm_value(const Tccp__VmStatus *vm)
-{
-    struct value *object = value_object();
-
-    value_set_hex(object, "vm", protobuf_view(vm->vm));
-    value_set_string(object, "name", vm->name);
-    value_set_string(object, "state", vm->state);
-    value_set_number(object, "generation", vm->generation);
-    value_set_number(object, "vcpu_count", vm->vcpu_count);
-    value_set_number(object, "memory_size", vm->memory_size);
-    value_set_time(object, "changed_at", vm->changed_at_s);
-    value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
-    value_set_string(object, "node", *vm->node ? vm->node : NULL);
-    value_set_hex(object, "pseudonym", protobuf_view(vm->pseudonym));
-    value_set_hex(object, "customer", protobuf_view(vm->customer));
-    set_migration(object, "migration", vm->migration);
-    set_migration(object, "last_migration", vm->last_migration);
-    if (vm->last_migration) {
-        value_set_bool(object, "last_migration_done", vm->last_migration_done);
-    } else {
-        value_set_string(object, "last_migration_done", NULL);
-    }
-    return object;
-}
+static const struct answer_rule vm_rules[] = {
+    {"node", .show = SHOW_OR_NULL},
+    {"detail", .show = SHOW_OR_NULL},
+    {"migration", .show = SHOW_OR_NULL},
+    {"last_migration", .show = SHOW_OR_NULL},
+    {"last_migration_done", .show = SHOW_OR_NULL, .set_with = "last_migration"},
+    {0},
+};
 
 static bool is_deleted(const Tccp__VmStatus *vm)
 {
@@ -199,7 +174,7 @@ enum exit_code vm_list(struct cli *cli)
     }
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         if (option_is_set(cli, "all") || !is_deleted(response->vms->vms[i])) {
-            value_add(list, vm_value(response->vms->vms[i]));
+            value_add(list, answer_value(&response->vms->vms[i]->base, vm_rules));
         }
     }
     return output_list(cli, list, columns);
@@ -222,7 +197,7 @@ enum exit_code vm_get(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    object = vm_value(vm);
+    object = answer_value(&vm->base, vm_rules);
     return output_object(cli, object, columns);
 }
 

@@ -1,5 +1,6 @@
 # tests of cli
 UNIT_CLI = \
+	tests/unit/cli/test_answer \
 	tests/unit/cli/test_file_measurements \
 	tests/unit/cli/test_node_drain \
 	tests/unit/cli/test_node_explain \
@@ -31,6 +32,8 @@ tests_unit_cli_test_policy_ends_SOURCES = %D%/test_policy_ends.c
 tests_unit_cli_test_policy_ends_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_make_SOURCES = %D%/test_policy_make.c
 tests_unit_cli_test_policy_make_LDADD = tests/support/libsofttpm.a $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_answer_SOURCES = %D%/test_answer.c
+tests_unit_cli_test_answer_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_value_SOURCES = %D%/test_value.c
 tests_unit_cli_test_value_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_size_text_SOURCES = %D%/test_size_text.c
