@@ -132,11 +132,20 @@ static void vms_get_what_the_host_can_spare(void **state)
     assert_int_not_equal(resources.cpu_model[0], '\0');
 }
 
+static void what_is_not_about_vms_is_left_to_the_registrant(void **state)
+{
+    (void)state;
+    assert_true(vms_message(NULL, TCCP__NODE_MESSAGE_KIND__RUN_GRANT, (struct view){0}));
+    assert_false(vms_message(NULL, TCCP__NODE_MESSAGE_KIND__VM_REPORT, (struct view){0}));
+    assert_false(vms_message(NULL, TCCP__NODE_MESSAGE_KIND__RENEW_ACCEPTED, (struct view){0}));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(vms_get_what_the_host_can_spare),
         cmocka_unit_test(the_last_ends_are_told_on_every_connection_and_older_ones_once),
+        cmocka_unit_test(what_is_not_about_vms_is_left_to_the_registrant),
     };
 
     return cmocka_run_group_tests_name("vms", tests, NULL, NULL);
