@@ -129,7 +129,7 @@ static enum exit_code request_try(const struct cli *cli, const Tccp__Endorsement
     return report_either(cli, "use this member's request", status, &refusal);
 }
 
-enum exit_code cluster_request(struct cli *cli)
+static enum exit_code cluster_request(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__EndorsementAsk ask = TCCP__ENDORSEMENT_ASK__INIT;
@@ -201,7 +201,7 @@ static enum exit_code bootstrap_complete(const struct cli *cli, const char *path
 }
 
 /* Both steps can be asked for again, see tcd: that is why they are asked like reads. */
-enum exit_code cluster_bootstrap(struct cli *cli)
+static enum exit_code cluster_bootstrap(struct cli *cli)
 {
     const char *endorsement = option_value(cli, "endorsement");
 
@@ -238,7 +238,7 @@ static const struct answer_rule member_rules[] = {
     {0},
 };
 
-enum exit_code cluster_members(struct cli *cli)
+static enum exit_code cluster_members(struct cli *cli)
 {
     static const struct column columns[] = {
         {"NAME", "name", 0},
@@ -374,7 +374,7 @@ static const struct column status_columns[] = {
 };
 
 /* Of one member, whoever leads. */
-enum exit_code cluster_status(struct cli *cli)
+static enum exit_code cluster_status(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
@@ -451,7 +451,7 @@ enum exit_code status_run(struct cli *cli)
     return output_object(cli, object, status_columns);
 }
 
-enum exit_code cluster_step_down(struct cli *cli)
+static enum exit_code cluster_step_down(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__StepDown step_down = TCCP__STEP_DOWN__INIT;
@@ -467,7 +467,7 @@ enum exit_code cluster_step_down(struct cli *cli)
 }
 
 /* Any member that is asked remembers it; one is enough. */
-enum exit_code cluster_hold_level(struct cli *cli)
+static enum exit_code cluster_hold_level(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__LevelHold hold = TCCP__LEVEL_HOLD__INIT;
@@ -481,7 +481,7 @@ enum exit_code cluster_hold_level(struct cli *cli)
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
 
-enum exit_code cluster_raise_level(struct cli *cli)
+static enum exit_code cluster_raise_level(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__LevelRaise raise = TCCP__LEVEL_RAISE__INIT;
@@ -494,3 +494,57 @@ enum exit_code cluster_raise_level(struct cli *cli)
                          TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
+
+/* --- the commands --- */
+
+OPTIONS(bootstrap_options) = {
+    {"out", 0, "FILE", "where the request goes (endorsement-request)"},
+    {"endorsement", 0, "FILE", "complete the bootstrap with this endorsement"},
+    OPTIONS_END,
+};
+OPTIONS(request_options) = {
+    {"out", 0, "FILE", "where the request goes (endorsement-request)"},
+    OPTIONS_END,
+};
+OPTIONS(recover_options) = {
+    {"out", 0, "FILE", "where the request goes (recovery-request)"},
+    {"order", 0, "FILE", "carry out this order of the key holders"},
+    OPTIONS_END,
+};
+
+const struct command cluster_commands[] = {
+    {"cluster", "bootstrap", "", 0, 0, "start a cluster in its first member",
+     "On that member's machine. Without --endorsement the member makes the seed and writes the\n"
+     "request for the ETE; with it the cluster starts.",
+     bootstrap_options, cluster_bootstrap},
+    {"cluster", "request", "", 0, 0, "ask a member for a request for the next endorsement",
+     "For the seed that is in use, with a quote of what that member has booted now: any member "
+     "that\n"
+     "runs, at any time. It is tried by the manifest in force first, as the key holders will do.",
+     request_options, cluster_request},
+    {"cluster", "recover", "", 0, 0, "go on from one member where a majority is lost for good",
+     "On that member's machine. Without --order it writes a request for `ete recover`, and\n"
+     "nothing changes. With it the member leads alone, nodes register anew, VMs go on where they\n"
+     "are found, and other members join as new ones do.",
+     recover_options, cluster_recover},
+    {"cluster", "status", "", 0, 0, "show how one member sees the cluster",
+     "The one that --addr names (on its own machine unix:/run/tccp/tcd.sock), also where nobody\n"
+     "leads.",
+     NULL, cluster_status},
+    {"cluster", "members", "", 0, 0, "list the members, and which of them answer",
+     "With -o wide also version, command level, room on the disk, TPM and clock of each.", NULL,
+     cluster_members},
+    {"cluster", "step-down", "", 0, 0, "make the leader hand over the leadership",
+     "To the member that can lead best. Refused where none could lead as well.", NULL,
+     cluster_step_down},
+    {"cluster", "hold-level", "", 0, 0, "keep a way back to the last release",
+     "After an upgrade of all members the command level rises by itself, and older programs "
+     "refuse\n"
+     "the state from then on. Ask one member that is upgraded already (--addr): the level stays\n"
+     "until `cluster raise-level`.",
+     NULL, cluster_hold_level},
+    {"cluster", "raise-level", "", 0, 0, "take the next command level into use, held or not",
+     "Refused while a member does not know it: `cluster members` shows what each one knows.", NULL,
+     cluster_raise_level},
+    {0},
+};

@@ -1,4 +1,4 @@
-/* The one table of commands: dispatch, help, man page and completion are made of it. */
+/* The commands, a table a noun: dispatch, help, man page and completion are made of them. */
 #ifndef TCCP_CLI_COMMANDS_H
 #define TCCP_CLI_COMMANDS_H
 
@@ -6,8 +6,18 @@
 
 #include <stdio.h>
 
-extern const struct command commands[];
-extern const size_t command_count;
+/* In the order of help; NULL behind the last. */
+const struct command *command_at(size_t index);
+
+#define OPTIONS(name) static const struct option_spec name[]
+#define OPTIONS_END                                                                                \
+    {                                                                                              \
+        NULL, 0, NULL, NULL                                                                        \
+    }
+#define NO_PASSPHRASE_OPTION                                                                       \
+    {                                                                                              \
+        "no-passphrase", 0, NULL, "leave the key unencrypted"                                      \
+    }
 
 /* Of every command. */
 extern const struct option_spec common_options[];
@@ -34,30 +44,23 @@ void help_man(FILE *file);
 /* bash, zsh or fish; false for another shell. */
 bool completion_print(const char *shell, FILE *file);
 
-/* --- what they run, one file a noun; what each does stands in the table --- */
+/* --- verbs that are used outside their files; what each does stands in its table --- */
 
 /* The ETE's folder, offline. */
-enum exit_code ete_init(struct cli *cli);
-enum exit_code ete_show(struct cli *cli);
 enum exit_code ete_sign(struct cli *cli);
 enum exit_code ete_endorse(struct cli *cli);
 enum exit_code ete_recover(struct cli *cli);
 enum exit_code ete_succeed(struct cli *cli);
-enum exit_code ete_new_key(struct cli *cli);
 
-/* Documents in force: the first four and `show FILE` offline, the others from a member. */
+/* Documents in force: the first two and `show FILE` offline, the others from a member. */
 enum exit_code perimeter_draft(struct cli *cli);
-enum exit_code perimeter_bundle(struct cli *cli);
 enum exit_code perimeter_verify(struct cli *cli);
-enum exit_code perimeter_diff(struct cli *cli);
 enum exit_code perimeter_show(struct cli *cli);
 enum exit_code perimeter_apply(struct cli *cli);
 
 /* Appraisal policies, offline. */
 enum exit_code policy_learn_run(struct cli *cli);
 enum exit_code policy_predict_run(struct cli *cli);
-enum exit_code policy_compile_run(struct cli *cli);
-enum exit_code policy_lint_run(struct cli *cli);
 enum exit_code policy_try_run(struct cli *cli);
 enum exit_code policy_diff_run(struct cli *cli);
 enum exit_code policy_stage(struct cli *cli);
@@ -70,38 +73,16 @@ enum exit_code policy_list(struct cli *cli);
 enum exit_code policy_download(struct cli *cli);
 
 /* The coordinator. */
-enum exit_code cluster_bootstrap(struct cli *cli);
-enum exit_code cluster_request(struct cli *cli);
 enum exit_code cluster_recover(struct cli *cli);
-enum exit_code cluster_members(struct cli *cli);
-enum exit_code cluster_status(struct cli *cli);
-enum exit_code cluster_step_down(struct cli *cli);
-enum exit_code cluster_hold_level(struct cli *cli);
-enum exit_code cluster_raise_level(struct cli *cli);
 enum exit_code status_run(struct cli *cli);
 
 /* Compute nodes. */
-enum exit_code node_list(struct cli *cli);
-enum exit_code node_get(struct cli *cli);
 enum exit_code node_explain(struct cli *cli);
-enum exit_code node_cordon(struct cli *cli);
-enum exit_code node_uncordon(struct cli *cli);
 enum exit_code node_drain(struct cli *cli);
 enum exit_code node_replace(struct cli *cli);
-enum exit_code node_revoke(struct cli *cli);
 
-/* People, and the audit log. */
-enum exit_code user_new(struct cli *cli);
+/* People. */
 enum exit_code user_enroll(struct cli *cli);
-enum exit_code user_add(struct cli *cli);
-enum exit_code user_list(struct cli *cli);
-enum exit_code user_remove(struct cli *cli);
-enum exit_code audit_note(struct cli *cli);
-
-/* A customer's images, offline. */
-enum exit_code image_seal(struct cli *cli);
-enum exit_code image_inspect(struct cli *cli);
-enum exit_code image_verify(struct cli *cli);
 
 /* A customer's VMs. */
 enum exit_code vm_launch(struct cli *cli);
@@ -109,9 +90,6 @@ enum exit_code vm_proof(struct cli *cli);
 enum exit_code vm_list(struct cli *cli);
 enum exit_code vm_get(struct cli *cli);
 enum exit_code vm_migrate(struct cli *cli);
-enum exit_code vm_stop(struct cli *cli);
-enum exit_code vm_start(struct cli *cli);
-enum exit_code vm_delete(struct cli *cli);
 
 /* The program itself. */
 enum exit_code help_run(struct cli *cli);

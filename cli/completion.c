@@ -1,4 +1,4 @@
-/* Scripts that complete commands in a shell, made of the table of commands. */
+/* Scripts that complete commands in a shell, made of the tables of commands. */
 #include "cli/commands.h"
 #include "cli/output.h"
 
@@ -7,7 +7,7 @@
 static bool is_first_of_noun(size_t index)
 {
     for (size_t i = 0; i < index; i++) {
-        if (strcmp(commands[i].noun, commands[index].noun) == 0) {
+        if (strcmp(command_at(i)->noun, command_at(index)->noun) == 0) {
             return false;
         }
     }
@@ -16,9 +16,9 @@ static bool is_first_of_noun(size_t index)
 
 static void nouns_print(FILE *file)
 {
-    for (size_t i = 0; i < command_count; i++) {
+    for (size_t i = 0; command_at(i); i++) {
         if (is_first_of_noun(i)) {
-            (void)fprintf(file, "%s%s", i ? " " : "", commands[i].noun);
+            (void)fprintf(file, "%s%s", i ? " " : "", command_at(i)->noun);
         }
     }
 }
@@ -27,9 +27,9 @@ static void verbs_print(const char *noun, FILE *file)
 {
     const char *blank = "";
 
-    for (size_t i = 0; i < command_count; i++) {
-        if (strcmp(commands[i].noun, noun) == 0 && commands[i].verb) {
-            (void)fprintf(file, "%s%s", blank, commands[i].verb);
+    for (size_t i = 0; command_at(i); i++) {
+        if (strcmp(command_at(i)->noun, noun) == 0 && command_at(i)->verb) {
+            (void)fprintf(file, "%s%s", blank, command_at(i)->verb);
             blank = " ";
         }
     }
@@ -50,11 +50,11 @@ static void bash_print(FILE *file)
                         "    case $word in\n    -*)\n        words=\"");
     options_print(common_options, file);
     (void)fprintf(file, "\"\n        case \"$noun $verb\" in\n");
-    for (size_t i = 0; i < command_count; i++) {
-        if (commands[i].options) {
-            (void)fprintf(file, "        \"%s %s\"*) words+=\"", commands[i].noun,
-                          commands[i].verb ? commands[i].verb : "");
-            options_print(commands[i].options, file);
+    for (size_t i = 0; command_at(i); i++) {
+        if (command_at(i)->options) {
+            (void)fprintf(file, "        \"%s %s\"*) words+=\"", command_at(i)->noun,
+                          command_at(i)->verb ? command_at(i)->verb : "");
+            options_print(command_at(i)->options, file);
             (void)fprintf(file, "\" ;;\n");
         }
     }
@@ -64,10 +64,10 @@ static void bash_print(FILE *file)
     nouns_print(file);
     (void)fprintf(file, "\"\n        elif [ \"$COMP_CWORD\" = 2 ]; then\n"
                         "            case $noun in\n");
-    for (size_t i = 0; i < command_count; i++) {
+    for (size_t i = 0; command_at(i); i++) {
         if (is_first_of_noun(i)) {
-            (void)fprintf(file, "            %s) words=\"", commands[i].noun);
-            verbs_print(commands[i].noun, file);
+            (void)fprintf(file, "            %s) words=\"", command_at(i)->noun);
+            verbs_print(command_at(i)->noun, file);
             (void)fprintf(file, "\" ;;\n");
         }
     }
@@ -106,8 +106,8 @@ static void fish_options(const struct option_spec *options, const struct command
 
 static void fish_print(FILE *file)
 {
-    for (size_t i = 0; i < command_count; i++) {
-        const struct command *command = &commands[i];
+    for (size_t i = 0; command_at(i); i++) {
+        const struct command *command = command_at(i);
 
         if (is_first_of_noun(i)) {
             (void)fprintf(file, "complete -c tccpctl -n __fish_use_subcommand -a %s",

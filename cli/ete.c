@@ -102,7 +102,7 @@ static enum exit_code root_make(const struct cli *cli, const char *folder,
     return root_show(cli, &root, path);
 }
 
-enum exit_code ete_init(struct cli *cli)
+static enum exit_code ete_init(struct cli *cli)
 {
     struct private_key *keys[PERIMETER_KEY_COUNT_MAX] = {NULL};
     const char *folder = argument_at(cli, 0);
@@ -148,7 +148,7 @@ enum exit_code ete_init(struct cli *cli)
     return exit_code;
 }
 
-enum exit_code ete_show(struct cli *cli)
+static enum exit_code ete_show(struct cli *cli)
 {
     OWN(root_files) struct root_files files = {.path = ""};
     const char *folder = argument_at(cli, 0);
@@ -160,7 +160,7 @@ enum exit_code ete_show(struct cli *cli)
     return exit_code == EXIT_DONE ? root_show(cli, &files.root, files.path) : exit_code;
 }
 
-enum exit_code ete_new_key(struct cli *cli)
+static enum exit_code ete_new_key(struct cli *cli)
 {
     static const struct column columns[] = {
         {"FILE", "file", 0}, {"KEY", "key_id", 0}, {NULL, NULL, 0}};
@@ -181,3 +181,88 @@ enum exit_code ete_new_key(struct cli *cli)
     value_set_hex(object, "key_id", digest_view(&key_id));
     return output_object(cli, object, columns);
 }
+
+/* --- the commands --- */
+
+#define ROOT_OPTION                                                                                \
+    {                                                                                              \
+        "root", 0, "FILE", "the perimeter's root; default: perimeter.root beside the key"          \
+    }
+#define KEY_OPTION                                                                                 \
+    {                                                                                              \
+        "key", 'k', "FILE", "the key that signs"                                                   \
+    }
+OPTIONS(ete_init_options) = {
+    {"name", 0, "NAME", "the perimeter's name, for people"},
+    {"keys", 0, "NUMBER", "how many keys (3)"},
+    {"threshold", 0, "NUMBER", "how many of them must sign (a majority)"},
+    {"algorithm", 0, "NAME", "p256 or ed25519 (p256)"},
+    NO_PASSPHRASE_OPTION,
+    OPTIONS_END,
+};
+OPTIONS(ete_sign_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"previous", 0, "FILE", "the manifest in force, for showing what changes"},
+    {"with", 0, "FILE", "a reference set that it names, or its text; may be repeated"},
+    {"out", 0, "FILE", "where the signed manifest goes (FILE.signed)"},
+    OPTIONS_END,
+};
+OPTIONS(ete_endorse_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"manifest", 0, "FILE", "the signed manifest of this epoch"},
+    {"validity", 0, "DURATION", "how long the endorsement holds (30d)"},
+    {"out", 0, "FILE", "where the endorsement goes (REQUEST.endorsement)"},
+    OPTIONS_END,
+};
+OPTIONS(ete_recover_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"manifest", 0, "FILE", "the last manifest that was signed"},
+    {"era", 0, "NUMBER", "the era that begins (the one after the member's)"},
+    {"out", 0, "FILE", "where the order goes (REQUEST.order)"},
+    OPTIONS_END,
+};
+OPTIONS(ete_succeed_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"add", 0, "FILE", "a public key that joins; may be repeated"},
+    {"remove", 0, "ID", "a key that leaves, by the beginning of its id; may be repeated"},
+    {"threshold", 0, "NUMBER", "how many of the new keys must sign"},
+    {"out", 0, "FILE", "where the succession goes (succession-N.signed beside the root)"},
+    OPTIONS_END,
+};
+OPTIONS(ete_show_options) = {ROOT_OPTION, OPTIONS_END};
+OPTIONS(new_key_options) = {NO_PASSPHRASE_OPTION, OPTIONS_END};
+
+const struct command ete_commands[] = {
+    {"ete", "init", "DIR", 1, 1, "make a new perimeter: its root and its keys",
+     "Writes DIR/perimeter.root and a file for each key (0600, encrypted), with the public half\n"
+     "beside it. Each key goes to another person and stays offline.",
+     ete_init_options, ete_init},
+    {"ete", "new-key", "FILE", 1, 1, "make a key for somebody who joins the ETE",
+     "Writes FILE and FILE.pub; `ete succeed --add FILE.pub` brings it in.", new_key_options,
+     ete_new_key},
+    {"ete", "show", "[DIR]", 0, 1, "show a perimeter's root and the keys in force", NULL,
+     ete_show_options, ete_show},
+    {"ete", "sign", "MANIFEST", 1, 1, "look at a manifest and sign it with one key",
+     "MANIFEST is the text, or the signed file of the key holder before. Shows what changes, "
+     "asks,\n"
+     "and adds one signature. A key never signs two manifests of one version (KEY.ledger).",
+     ete_sign_options, ete_sign},
+    {"ete", "endorse", "REQUEST", 1, 1, "appraise a cluster's new seed and endorse it with one key",
+     "REQUEST comes from `cluster bootstrap`, or from `cluster request` for the next endorsement.\n"
+     "The member's quote is appraised under the signed manifest. A key never endorses two seeds\n"
+     "for one epoch (KEY.ledger).",
+     ete_endorse_options, ete_endorse},
+    {"ete", "recover", "REQUEST", 1, 1, "let one member go on alone, signed by one key",
+     "REQUEST comes from `cluster recover`, and holds for 3 days. Your signature says that the\n"
+     "other members are off, and accepts the loss of what this one has not heard of.",
+     ete_recover_options, ete_recover},
+    {"ete", "succeed", "", 0, 0, "replace keys of the ETE, signed by one of those in force",
+     "The first key holder says what changes; the others sign the same file. The perimeter's id\n"
+     "stays.",
+     ete_succeed_options, ete_succeed},
+    {0},
+};

@@ -1,4 +1,4 @@
-/* Help and the man page, both made of the table of commands. */
+/* Help and the man page, both made of the tables of commands. */
 #include "cli/commands.h"
 #include "cli/output.h"
 
@@ -49,8 +49,8 @@ static void options_print(const struct option_spec *options, FILE *file)
 void help_overview(FILE *file)
 {
     (void)fprintf(file, "usage: tccpctl NOUN VERB [ARGUMENTS] [options]\n\n");
-    for (size_t i = 0; i < command_count; i++) {
-        summary_print(&commands[i], file);
+    for (size_t i = 0; command_at(i); i++) {
+        summary_print(command_at(i), file);
     }
     (void)fprintf(file, "\noptions of every command:\n");
     options_print(common_options, file);
@@ -59,9 +59,9 @@ void help_overview(FILE *file)
 void help_noun(const char *noun, FILE *file)
 {
     (void)fprintf(file, "usage: tccpctl %s VERB [ARGUMENTS] [options]\n\n", noun);
-    for (size_t i = 0; i < command_count; i++) {
-        if (strcmp(commands[i].noun, noun) == 0) {
-            summary_print(&commands[i], file);
+    for (size_t i = 0; command_at(i); i++) {
+        if (strcmp(command_at(i)->noun, noun) == 0) {
+            summary_print(command_at(i), file);
         }
     }
 }
@@ -169,8 +169,8 @@ void help_man(FILE *file)
                         "error. What fails says why, and what to do next; with\n.B \\-o json\n"
                         "also as JSON.\n");
     (void)fprintf(file, ".SH COMMANDS\n");
-    for (size_t i = 0; i < command_count; i++) {
-        man_command(&commands[i], file);
+    for (size_t i = 0; command_at(i); i++) {
+        man_command(command_at(i), file);
     }
     (void)fprintf(file, ".SH OPTIONS OF EVERY COMMAND\n");
     man_options(common_options, file);

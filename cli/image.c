@@ -435,7 +435,7 @@ static enum exit_code seal(const struct cli *cli, const struct image_manifest *s
 
 /* Who is interrupted removes first what was not finished, and ends by the signal then. What was
  * ignored before (nohup) still is. */
-enum exit_code image_seal(struct cli *cli)
+static enum exit_code image_seal(struct cli *cli)
 {
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
     struct sigaction action;
@@ -473,7 +473,7 @@ enum exit_code image_seal(struct cli *cli)
 
 /* --- image inspect, image verify --- */
 
-enum exit_code image_inspect(struct cli *cli)
+static enum exit_code image_inspect(struct cli *cli)
 {
     OWN(image_folder) struct image_folder folder = {.path = ""};
     OWN(value) struct value *object = NULL;
@@ -502,7 +502,7 @@ static enum exit_code signer_load(const struct cli *cli, struct public_key **ret
     return public_key_load(cli, path ? path : beside, ret_key);
 }
 
-enum exit_code image_verify(struct cli *cli)
+static enum exit_code image_verify(struct cli *cli)
 {
     OWN(image_folder) struct image_folder folder = {.path = ""};
     OWN(public_key) struct public_key *key = NULL;
@@ -529,3 +529,33 @@ enum exit_code image_verify(struct cli *cli)
     value_set_bool(object, "verified", true);
     return output_object(cli, object, columns);
 }
+
+/* --- the commands --- */
+
+OPTIONS(image_seal_options) = {
+    {"out", 0, "DIR", "the folder to make"},
+    {"kernel", 0, "FILE", "boot this kernel, instead of what the disk boots by itself"},
+    {"initrd", 0, "FILE", "with this initrd"},
+    {"append", 0, "TEXT", "and this command line"},
+    {"vcpu", 0, "NUMBER", "virtual processors of the VM"},
+    {"memory", 0, "SIZE", "its memory, in whole MiB (512M, 4G)"},
+    {"key-file", 0, "FILE", "where the VM's key goes (DIR/vm.key)"},
+    OPTIONS_END,
+};
+OPTIONS(image_verify_options) = {
+    {"public-key", 0, "FILE", "of the customer who signed it (the identity's own)"},
+    OPTIONS_END,
+};
+
+const struct command image_commands[] = {
+    {"image", "seal", "DISK", 1, 1, "encrypt a disk image under a fresh key, and sign it",
+     "DISK is raw, qcow2, VMDK, VHD, VHDX, VDI, QED or Parallels: its bytes say which.\n"
+     "Writes DIR: the encrypted disk, kernel and initrd, each named by its SHA-256; the manifest,\n"
+     "its signature by --identity, and the VM's key. All but the key may be published.",
+     image_seal_options, image_seal},
+    {"image", "inspect", "DIR", 1, 1, "show what a sealed image's manifest says", NULL, NULL,
+     image_inspect},
+    {"image", "verify", "DIR", 1, 1, "verify a sealed image's signature and files, offline",
+     "Ends with 3 where anything does not hold.", image_verify_options, image_verify},
+    {0},
+};

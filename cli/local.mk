@@ -1,4 +1,4 @@
-# tccpctl: one table of commands; what asks a member goes through lib/net.
+# tccpctl: a table of commands a noun; what asks a member goes through lib/net.
 bin_PROGRAMS += cli/tccpctl
 LINK_CLI = cli/libcli.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(JANSSON_LIBS) $(SMARTCOLS_LIBS) $(ARCHIVE_LIBS)
 noinst_LIBRARIES += cli/libcli.a

@@ -100,11 +100,11 @@ static enum exit_code report_verb(const struct cli *cli, const char *noun, const
 {
     char hint[256] = "there are:";
 
-    for (size_t i = 0; i < command_count; i++) {
+    for (size_t i = 0; command_at(i); i++) {
         size_t used = strlen(hint);
 
-        if (commands[i].verb && strcmp(commands[i].noun, noun) == 0) {
-            (void)snprintf(hint + used, sizeof hint - used, " %s", commands[i].verb);
+        if (command_at(i)->verb && strcmp(command_at(i)->noun, noun) == 0) {
+            (void)snprintf(hint + used, sizeof hint - used, " %s", command_at(i)->verb);
         }
     }
     return word ? report(cli, EXIT_USAGE, hint, "%s has no verb %s", noun, word)

@@ -162,7 +162,7 @@ enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_respon
                     ret_response);
 }
 
-enum exit_code node_list(struct cli *cli)
+static enum exit_code node_list(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
@@ -246,7 +246,7 @@ static enum exit_code evidence_save(const struct cli *cli, const char *path)
     return exit_code == EXIT_DONE ? evidence_show(cli, path, &evidence) : exit_code;
 }
 
-enum exit_code node_get(struct cli *cli)
+static enum exit_code node_get(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
@@ -297,17 +297,17 @@ static enum exit_code cordon(const struct cli *cli, bool cordoned)
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
 
-enum exit_code node_cordon(struct cli *cli)
+static enum exit_code node_cordon(struct cli *cli)
 {
     return cordon(cli, true);
 }
 
-enum exit_code node_uncordon(struct cli *cli)
+static enum exit_code node_uncordon(struct cli *cli)
 {
     return cordon(cli, false);
 }
 
-enum exit_code node_revoke(struct cli *cli)
+static enum exit_code node_revoke(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodeRevoke revoke;
@@ -331,3 +331,54 @@ enum exit_code node_revoke(struct cli *cli)
                          TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
+
+/* --- the commands --- */
+
+OPTIONS(node_get_options) = {
+    {"save-evidence", 0, "DIR", "ask the node for fresh evidence, and keep it in a new folder"},
+    OPTIONS_END,
+};
+OPTIONS(node_revoke_options) = {{"reason", 0, "TEXT", "for the record"}, OPTIONS_END};
+OPTIONS(node_replace_options) = {
+    {"ek", 0, "NAME", "TPM name of the new host's endorsement key"},
+    {"manifest", 0, "FILE", "the manifest's text"},
+    OPTIONS_END,
+};
+
+const struct command node_commands[] = {
+    {"node", "list", "", 0, 0, "list the nodes",
+     "With -o wide also what each has for VMs, and how much of its memory is taken.", NULL,
+     node_list},
+    {"node", "get", "NAME", 1, 1, "show one node, or keep what it shows",
+     "With --save-evidence for operators and auditors: quote, keys and whole logs, as far as the\n"
+     "node's policy needs them, for `policy try` and `policy learn`. A node whose registrations "
+     "are\n"
+     "refused shows them at its next attempt. Ends with 2 where the node has no connection, with "
+     "6\n"
+     "where it showed nothing within --timeout.",
+     node_get_options, node_get},
+    {"node", "explain", "NAME", 1, 1, "why a node is not trusted, and what would make it so",
+     "Which file, event or PCR it is about, what was expected and what was seen, by which check,\n"
+     "the line of the policy that would accept it, and the steps to that. Ends with 3 where it is\n"
+     "not trusted.",
+     NULL, node_explain},
+    {"node", "cordon", "NAME", 1, 1, "give the node no more VMs", NULL, NULL, node_cordon},
+    {"node", "uncordon", "NAME", 1, 1, "give the node VMs again", NULL, NULL, node_uncordon},
+    {"node", "drain", "NAME", 1, 1, "move all VMs of a node away, before it is worked on",
+     "Cordons it, and asks for migrations, a few at a time, until the node itself reports no VM, "
+     "or\n"
+     "for an hour, or --timeout. Ends with 1 where VMs are left that cannot be moved, and names\n"
+     "them; with 6 when the time is over. Run again, it goes on where it was. `node uncordon`\n"
+     "gives the node VMs again.",
+     NULL, node_drain},
+    {"node", "revoke", "NAME", 1, 1, "take a node out of the perimeter, now",
+     "No key goes to it any more; its VMs are paused, moved or stopped by their policies.",
+     node_revoke_options, node_revoke},
+    {"node", "replace", "NAME", 1, 1, "write new hardware under an old name into a manifest",
+     "Edits the manifest's text in place for the next version: the node's `ek`, and `replaces` "
+     "with\n"
+     "the one that it had. Nothing is replaced before enough keys have signed that and it is "
+     "applied.",
+     node_replace_options, node_replace},
+    {0},
+};

@@ -139,7 +139,7 @@ static enum exit_code bundle_write(const struct cli *cli, const struct root_file
     return exit_code == EXIT_DONE ? bundle_show(cli, bundle) : exit_code;
 }
 
-enum exit_code perimeter_bundle(struct cli *cli)
+static enum exit_code perimeter_bundle(struct cli *cli)
 {
     OWN(root_files) struct root_files files = {.path = ""};
     OWN(signed_document) Tccp__SignedDocument *manifest = NULL;
@@ -171,7 +171,7 @@ enum exit_code perimeter_bundle(struct cli *cli)
 
 /* --- perimeter diff --- */
 
-enum exit_code perimeter_diff(struct cli *cli)
+static enum exit_code perimeter_diff(struct cli *cli)
 {
     OWN(manifest_file) struct manifest_file before = {.manifest = NULL};
     OWN(manifest_file) struct manifest_file after = {.manifest = NULL};
@@ -189,3 +189,71 @@ enum exit_code perimeter_diff(struct cli *cli)
     return status == STATUS_OK ? output_text(cli, "changes", bytes_view(&changes))
                                : report_status(cli, "compare the manifests", status);
 }
+
+/* --- the commands --- */
+
+OPTIONS(perimeter_draft_options) = {
+    {"member-policy", 0, "FILE", "what good members booted"},
+    {"node-policy", 0, "FILE", "what good nodes booted"},
+    {"manufacturer-ca", 0, "FILE",
+     "certificates that the TPMs' manufacturer signs with, PEM or DER; may be repeated"},
+    {"operator", 0, "FILE", "an operator's public key, in a file NAME.key.pub; may be repeated"},
+    {"development", 0, NULL, "the TPMs are software, and protect nothing"},
+    {"out", 0, "FILE", "where the text goes (standard output)"},
+    OPTIONS_END,
+};
+OPTIONS(perimeter_bundle_options) = {
+    {"root", 0, "FILE", "the perimeter's root; default: perimeter.root beside the manifest"},
+    {"manifest", 0, "FILE", "the signed manifest"},
+    {"endorsement", 0, "FILE", "the cluster's endorsement, where there is one already"},
+    OPTIONS_END,
+};
+OPTIONS(perimeter_verify_options) = {
+    {"text", 0, NULL, "print the manifest's text"},
+    {"allow-expired", 0, NULL, "accept an expired manifest"},
+    {"allow-unendorsed", 0, NULL, "accept a bundle without a valid endorsement"},
+    OPTIONS_END,
+};
+OPTIONS(perimeter_show_options) = {
+    {"text", 0, NULL, "print the manifest's text"},
+    {"out", 0, "FILE", "keep the bundle in a file"},
+    {"allow-expired", 0, NULL, "accept an expired manifest"},
+    {"allow-unendorsed", 0, NULL, "accept a bundle without a valid endorsement"},
+    OPTIONS_END,
+};
+OPTIONS(perimeter_apply_options) = {
+    {"endorsement", 0, "FILE", "a new endorsement"},
+    {"succession", 0, "FILE", "a succession of the root; may be repeated, in order"},
+    {"with", 0, "FILE", "upload this reference set before; may be repeated"},
+    OPTIONS_END,
+};
+
+const struct command perimeter_commands[] = {
+    {"perimeter", "draft", "IDENTITY...", 1, ARGUMENT_COUNT_MAX,
+     "write the first manifest of what machines say of themselves",
+     "IDENTITY is what `tcd --show-identity` or `nodeagent --show-identity` printed, in a file "
+     "named\n"
+     "as its machine is reached: of tc1.example the name is tc1, and the address "
+     "tc1.example:7440.\n"
+     "A policy is a text of `policy learn --values`. Asks nobody. Read the text before you sign "
+     "it.",
+     perimeter_draft_options, perimeter_draft},
+    {"perimeter", "bundle", "FILE", 1, 1, "put root, manifest and endorsement into one file",
+     "The file is what members and nodes are given, and what others verify.",
+     perimeter_bundle_options, perimeter_bundle},
+    {"perimeter", "verify", "FILE", 1, 1, "verify a bundle against the pinned id, offline",
+     "Refuses what is older than what was seen before.", perimeter_verify_options,
+     perimeter_verify},
+    {"perimeter", "diff", "OLD NEW", 2, 2, "show what changes between two manifests",
+     "Each is a text, a signed manifest or a bundle. Signatures are not looked at.", NULL,
+     perimeter_diff},
+    {"perimeter", "show", "[FILE]", 0, 1, "show the perimeter in force, or the one in a bundle",
+     "What a member shows is verified against the pinned id like a stranger's file.",
+     perimeter_show_options, perimeter_show},
+    {"perimeter", "apply", "[MANIFEST]", 0, 1, "bring signed documents into force",
+     "A signed manifest, an endorsement, or both; with a succession all that the new keys signed.\n"
+     "A manifest takes effect only when the coordinator has all reference sets that it names.\n"
+     "What a running coordinator would not survive is refused, whoever signed it.",
+     perimeter_apply_options, perimeter_apply},
+    {0},
+};

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum exit_code user_new(struct cli *cli)
+static enum exit_code user_new(struct cli *cli)
 {
     static const struct column columns[] = {{"FILE", "file", 0},
                                             {"KEY ID", "key_id", 0},
@@ -132,7 +132,7 @@ static bool role_exists(const char *name)
            strcmp(name, certificate_role_name(ROLE_AUDITOR)) == 0;
 }
 
-enum exit_code user_add(struct cli *cli)
+static enum exit_code user_add(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UserAdd add;
@@ -162,7 +162,7 @@ enum exit_code user_add(struct cli *cli)
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
 
-enum exit_code user_list(struct cli *cli)
+static enum exit_code user_list(struct cli *cli)
 {
     static const struct column columns[] = {{"NAME", "name", 0},
                                             {"ROLE", "role", 0},
@@ -188,7 +188,7 @@ enum exit_code user_list(struct cli *cli)
     return output_list(cli, list, columns);
 }
 
-enum exit_code user_remove(struct cli *cli)
+static enum exit_code user_remove(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UserRemove remove_request;
@@ -204,7 +204,7 @@ enum exit_code user_remove(struct cli *cli)
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
 
-enum exit_code audit_note(struct cli *cli)
+static enum exit_code audit_note(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__AuditNote message;
@@ -219,3 +219,27 @@ enum exit_code audit_note(struct cli *cli)
                          TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
+
+/* --- the commands --- */
+
+OPTIONS(user_new_options) = {
+    {"out", 0, "FILE", "where the key goes (~/.config/tccp/NAME.key)"},
+    NO_PASSPHRASE_OPTION,
+    OPTIONS_END,
+};
+OPTIONS(user_add_options) = {
+    {"role", 0, "ROLE", "customer, operator or auditor"},
+    {"public-key", 0, "FILE", "the user's public key, as `user new` wrote it"},
+    OPTIONS_END,
+};
+
+const struct command user_commands[] = {
+    {"user", "new", "NAME", 1, 1, "make a key for a user", NULL, user_new_options, user_new},
+    {"user", "enroll", "", 0, 0, "get a certificate for the identity's key",
+     "The manifest or an operator must have named the key.", NULL, user_enroll},
+    {"user", "add", "NAME", 1, 1, "let a user in", NULL, user_add_options, user_add},
+    {"user", "list", "", 0, 0, "list the users", NULL, NULL, user_list},
+    {"user", "remove", "NAME", 1, 1, "shut a user out", NULL, NULL, user_remove},
+    {"audit", "note", "TEXT", 1, 1, "write a note into the audit log", NULL, NULL, audit_note},
+    {0},
+};

@@ -283,7 +283,7 @@ static enum exit_code stop_confirm(const struct cli *cli)
     return confirm(cli, question);
 }
 
-enum exit_code vm_stop(struct cli *cli)
+static enum exit_code vm_stop(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
@@ -302,7 +302,7 @@ enum exit_code vm_stop(struct cli *cli)
     return exit_code;
 }
 
-enum exit_code vm_start(struct cli *cli)
+static enum exit_code vm_start(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStart start = TCCP__VM_START__INIT;
@@ -320,7 +320,7 @@ enum exit_code vm_start(struct cli *cli)
     return exit_code;
 }
 
-enum exit_code vm_delete(struct cli *cli)
+static enum exit_code vm_delete(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDelete delete_request = TCCP__VM_DELETE__INIT;
@@ -337,3 +337,77 @@ enum exit_code vm_delete(struct cli *cli)
     request.vm_delete = &delete_request;
     return change(cli, "delete the VM", &request, &delete_request.vm);
 }
+
+/* --- the commands --- */
+
+#define KEY_FILE_OPTION                                                                            \
+    {                                                                                              \
+        "key-file", 0, "FILE", "the VM's key (vm.key beside the image)"                            \
+    }
+OPTIONS(vm_launch_options) = {
+    {"name", 0, "NAME", "the VM's name among the customer's own: letters, digits, - _ . @"},
+    {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
+    {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"},
+    {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; may be repeated"},
+    {"on-lost-lease", 0, "ACTION", "pause or stop, when the node lost its lease (pause)"},
+    {"on-quarantine", 0, "ACTION",
+     "fence, pause, stop or migrate, when the node is found bad (fence: on-lost-lease, then)"},
+    {"after", 0, "DURATION", "so long after it lost it, up to 7d (5m)"},
+    {"may-migrate", 0, NULL, "the VM may be moved to another node"},
+    {"may-restart", 0, NULL,
+     "it is started anew from its image, by itself, when it is lost with its node"},
+    {"may-revert", 0, NULL,
+     "a migration that got lost may go back to the copy that was left, above a disk that may be "
+     "newer"},
+    {"needs-host-profile", 0, NULL,
+     "nodes of the hardened host profile only; this version can tell of none"},
+    {"location", 0, "URL", "where the node finds the image's files (file://DIR)"},
+    {"validity", 0, "DURATION", "how long the ticket can be used (1d)"},
+    {"again", 0, NULL, "ask for the same launch again, as DIR/NAME.launch has it"},
+    KEY_FILE_OPTION,
+    OPTIONS_END,
+};
+OPTIONS(vm_proof_options) = {KEY_FILE_OPTION, OPTIONS_END};
+OPTIONS(vm_migrate_options) = {
+    {"node", 0, "NODE", "to this node; without it the coordinator picks one"},
+    OPTIONS_END,
+};
+OPTIONS(vm_start_options) = {
+    {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
+    OPTIONS_END,
+};
+OPTIONS(vm_list_options) = {{"all", 'a', NULL, "deleted ones too"}, OPTIONS_END};
+
+const struct command vm_commands[] = {
+    {"vm", "launch", "DIR", 1, 1, "launch a VM from a sealed image",
+     "Verifies the perimeter against the pinned id, seals the VM's key and policy to its endorsed\n"
+     "coordinator, and asks for the launch. With --wait until the VM runs and that was proved;\n"
+     "writes DIR/NAME.launch and DIR/NAME.proof.",
+     vm_launch_options, vm_launch},
+    {"vm", "proof", "get|verify FILE...", 2, ARGUMENT_COUNT_MAX,
+     "get the proof of the node where a VM runs, or verify offline",
+     "FILE is the NAME.launch or NAME.proof that `vm launch` wrote. `verify` asks nobody, and "
+     "ends\n"
+     "with 3 where anything does not hold.",
+     vm_proof_options, vm_proof},
+    {"vm", "list", "", 0, 0, "list the VMs; a customer sees its own", NULL, vm_list_options,
+     vm_list},
+    {"vm", "get", "NAME|ID", 1, 1, "show one VM", NULL, NULL, vm_get},
+    {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
+     "Its policy must allow it; its owner and operators may ask. With --wait until it runs there;\n"
+     "ends with 1 where it was not moved, with 6 where that is not decided within --timeout.",
+     vm_migrate_options, vm_migrate},
+    {"vm", "stop", "NAME|ID", 1, 1, "stop a VM, and lose what it wrote",
+     "Its disk ends with it: what it wrote since its start is lost. Asks at a terminal, unless "
+     "--yes.",
+     NULL, vm_stop},
+    {"vm", "start", "NAME|ID", 1, 1, "start a VM anew that is stopped or lost",
+     "From its image: its disk is as it was when it was sealed. Its owner may always ask, "
+     "operators\n"
+     "too, but for a VM that was lost only where its policy has --may-restart.",
+     vm_start_options, vm_start},
+    {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, for good",
+     "Operators may also have a VM destroyed that the coordinator does not know (`unknown`).", NULL,
+     vm_delete},
+    {0},
+};
