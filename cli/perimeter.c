@@ -27,7 +27,7 @@ static const struct column columns[] = {
     {"NOT BEFORE", "not_before", 0},
     {"NOT AFTER", "not_after", 0},
     {"EXPIRED", "expired", 0},
-    {"LEASE", "lease", COLUMN_WIDE},
+    {"LEASE", "lease", COLUMN_WIDE | COLUMN_SECONDS},
     {"MEMBERS", "members", 0},
     {"NODES", "nodes", 0},
     {"OPERATORS", "operators", 0},
