@@ -88,6 +88,7 @@ static const struct answer_rule refusal_rules[] = {
     {0},
 };
 static const struct answer_rule staged_rules[] = {
+    {"set", .show = SHOW_NEVER},
     {"reason", .show = SHOW_OR_NULL},
     {"detail", .show = SHOW_OR_NULL},
     {"finding", .show = SHOW_FLAT, .rules = finding_rules},
@@ -132,9 +133,12 @@ static struct value *staged_value(const Tccp__NodeDetail *detail)
 
     for (size_t i = 0; i < detail->n_staged; i++) {
         const Tccp__StagedVerdict *verdict = detail->staged[i];
-        struct value *object = answer_value(&verdict->base, staged_rules);
+        struct value *object = value_object();
 
+        /* First: for people it is one long line. */
+        value_set_hex(object, "set", protobuf_view(verdict->set));
         value_set_string(object, "verdict", *verdict->reason ? "refused" : "accepted");
+        answer_set(object, &verdict->base, staged_rules);
         value_add(list, object);
     }
     return list;
