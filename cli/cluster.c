@@ -1,4 +1,5 @@
 /* `cluster`: the coordinator's members; `status`: everything at a glance. */
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/documents.h"
 #include "cli/files.h"
@@ -37,11 +38,11 @@ static enum exit_code status_ask(const struct cli *cli, Tccp__AdminResponse **re
 static enum exit_code request_store(const struct cli *cli, const Tccp__EndorsementRequest *made,
                                     struct view bytes, const char *next)
 {
-    static const struct column columns[] = {{"FILE", "file", false},
-                                            {"PERIMETER", "perimeter", false},
-                                            {"EPOCH", "epoch", false},
-                                            {"MEMBER", "member", false},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {{"FILE", "file", 0},
+                                            {"PERIMETER", "perimeter", 0},
+                                            {"EPOCH", "epoch", 0},
+                                            {"MEMBER", "member", 0},
+                                            {NULL, NULL, 0}};
     OWN(value) struct value *object = value_object();
     const char *out = option_value(cli, "out");
     struct digest perimeter_id;
@@ -128,7 +129,7 @@ static enum exit_code request_try(const struct cli *cli, const Tccp__Endorsement
     return report_either(cli, "use this member's request", status, &refusal);
 }
 
-enum exit_code cluster_request(struct cli *cli)
+static enum exit_code cluster_request(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__EndorsementAsk ask = TCCP__ENDORSEMENT_ASK__INIT;
@@ -200,7 +201,7 @@ static enum exit_code bootstrap_complete(const struct cli *cli, const char *path
 }
 
 /* Both steps can be asked for again, see tcd: that is why they are asked like reads. */
-enum exit_code cluster_bootstrap(struct cli *cli)
+static enum exit_code cluster_bootstrap(struct cli *cli)
 {
     const char *endorsement = option_value(cli, "endorsement");
 
@@ -221,48 +222,40 @@ static enum exit_code members_ask(const struct cli *cli, Tccp__AdminResponse **r
 }
 
 /* null: not known. */
-static void condition_set(struct value *object, const Tccp__MemberStatus *member)
-{
-    static const char *const reported[] = {"version",     "disk_free",   "disk_low",  "tpm_well",
-                                           "clock_ahead", "clock_wrong", "last_index"};
+static const struct answer_rule member_rules[] = {
+    {"level", .show = SHOW_OR_NULL},
+    {"version", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"disk_free", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"disk_low", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"tpm_well", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"clock_ahead_s", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"clock_wrong", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"last_index", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"contact", .show = SHOW_NEVER},
+    {"reported", .show = SHOW_NEVER},
+    {"ek_not_after_s", .show = SHOW_NEVER},
+    {"ek_needs_decision", .show = SHOW_NEVER},
+    {0},
+};
 
-    if (*member->contact) {
-        value_set_bool(object, "answers", strcmp(member->contact, "answers") == 0);
-    } else {
-        value_set_string(object, "answers", NULL);
-    }
-    value_set_time(object, "silent_since", member->silent_since_s);
-    if (member->reported) {
-        value_set_string(object, "version", member->version);
-        value_set_number(object, "disk_free", member->disk_free);
-        value_set_bool(object, "disk_low", member->disk_low);
-        value_set_bool(object, "tpm_well", member->tpm_well);
-        value_set_signed(object, "clock_ahead", member->clock_ahead_s);
-        value_set_bool(object, "clock_wrong", member->clock_wrong);
-        value_set_number(object, "last_index", member->last_index);
-    }
-    for (size_t i = 0; !member->reported && i < ARRAY_SIZE(reported); i++) {
-        value_set_string(object, reported[i], NULL);
-    }
-}
-
-enum exit_code cluster_members(struct cli *cli)
+static enum exit_code cluster_members(struct cli *cli)
 {
-    static const struct column columns[] = {{"NAME", "name", false},
-                                            {"ROLE", "role", false},
-                                            {"LEADER", "leader", false},
-                                            {"ANSWERS", "answers", false},
-                                            {"SILENT SINCE", "silent_since", false},
-                                            {"ADDRESS", "address", false},
-                                            {"RAFT ID", "raft_id", false},
-                                            {"VERSION", "version", true},
-                                            {"LEVEL", "level", true},
-                                            {"HOLDS", "level_held", true},
-                                            {"DISK FREE", "disk_free", true},
-                                            {"TPM", "tpm_well", true},
-                                            {"CLOCK AHEAD", "clock_ahead", true},
-                                            {"AK", "ak_name", true},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {
+        {"NAME", "name", 0},
+        {"ROLE", "role", 0},
+        {"LEADER", "leader", 0},
+        {"ANSWERS", "answers", 0},
+        {"SILENT SINCE", "silent_since", 0},
+        {"ADDRESS", "address", 0},
+        {"RAFT ID", "raft_id", 0},
+        {"VERSION", "version", COLUMN_WIDE},
+        {"LEVEL", "level", COLUMN_WIDE},
+        {"HOLDS", "level_held", COLUMN_WIDE},
+        {"DISK FREE", "disk_free", COLUMN_WIDE | COLUMN_BYTES},
+        {"TPM", "tpm_well", COLUMN_WIDE},
+        {"CLOCK AHEAD", "clock_ahead", COLUMN_WIDE | COLUMN_SECONDS},
+        {"AK", "ak_name", COLUMN_WIDE},
+        {NULL, NULL, 0}};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
     enum exit_code exit_code = members_ask(cli, &response);
@@ -272,21 +265,11 @@ enum exit_code cluster_members(struct cli *cli)
     }
     for (size_t i = 0; i < response->members->n_members; i++) {
         const Tccp__MemberStatus *member = response->members->members[i];
-        struct value *object = value_object();
+        struct value *object = answer_value(&member->base, member_rules);
 
-        value_set_string(object, "name", member->name);
-        value_set_string(object, "role", member->role);
-        value_set_bool(object, "leader", member->leader);
-        value_set_string(object, "address", member->address);
-        value_set_number(object, "raft_id", member->raft_id);
-        if (member->level) {
-            value_set_number(object, "level", member->level);
-        } else {
-            value_set_string(object, "level", NULL);
-        }
-        value_set_bool(object, "level_held", member->level_held);
-        value_set_hex(object, "ak_name", protobuf_view(member->ak_name));
-        condition_set(object, member);
+        value_set(object, "answers",
+                  *member->contact ? value_bool(strcmp(member->contact, "answers") == 0)
+                                   : value_null());
         value_add(list, object);
     }
     return output_list(cli, list, columns);
@@ -315,6 +298,21 @@ static void problem_add(void *argument, const struct problem *problem)
     value_add(lists->problems, object);
 }
 
+static const struct answer_rule status_rules[] = {
+    {"perimeter_name", .key = "name"},
+    {"perimeter_id", .show = SHOW_NEVER},
+    {"level", .show = SHOW_NEVER},
+    {"members", .show = SHOW_NEVER},
+    /* These show as problems. */
+    {"manifest_version_min", .show = SHOW_NEVER},
+    {"vms_sought", .show = SHOW_NEVER},
+    {"nodes_expired", .show = SHOW_NEVER},
+    {"nodes_revoked", .show = SHOW_NEVER},
+    {"nodes_ek_ending", .show = SHOW_NEVER},
+    {"nodes_ek_first_end_s", .show = SHOW_NEVER},
+    {0},
+};
+
 /* members: NULL where nobody says anything about them. */
 static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__MembersReply *members,
                                   struct report_lists *lists)
@@ -326,34 +324,8 @@ static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__Me
     if (digest_of_view(protobuf_view(reply->perimeter_id), &perimeter_id) == STATUS_OK) {
         value_set_perimeter(object, "perimeter", &perimeter_id);
     }
-    value_set_string(object, "name", reply->perimeter_name);
-    value_set_number(object, "epoch", reply->epoch);
-    value_set_number(object, "era", reply->era);
-    value_set_number(object, "manifest_version", reply->manifest_version);
-    value_set_time(object, "manifest_not_after", reply->manifest_not_after_s);
-    value_set_bool(object, "manifest_expired", reply->manifest_expired);
-    value_set_time(object, "endorsement_not_after", reply->endorsement_not_after_s);
-    value_set_bool(object, "development", reply->development);
-    value_set_string(object, "phase", reply->phase);
-    value_set_string(object, "member", reply->member);
-    value_set_string(object, "leader", reply->leader);
-    value_set_number(object, "term", reply->term);
-    value_set_number(object, "revision", reply->revision);
+    answer_set(object, &reply->base, status_rules);
     value_set_number(object, "level", reply->level ? reply->level : 1);
-    value_set_number(object, "applied_index", reply->applied_index);
-    value_set_hex(object, "state_digest", protobuf_view(reply->state_digest));
-    value_set_number(object, "audit_size", reply->audit_size);
-    value_set_hex(object, "audit_root", protobuf_view(reply->audit_root));
-    value_set_number(object, "nodes_live", reply->nodes_live);
-    value_set_number(object, "nodes_untrusted", reply->nodes_untrusted);
-    value_set_number(object, "nodes_other", reply->nodes_other);
-    value_set_number(object, "vms_running", reply->vms_running);
-    value_set_number(object, "vms_changing", reply->vms_changing);
-    value_set_number(object, "vms_stopped", reply->vms_stopped);
-    value_set_number(object, "vms_lost", reply->vms_lost);
-    value_set_number(object, "vms_unknown", reply->vms_unknown);
-    value_set_string(object, "version", reply->version);
-    value_set_time(object, "now", reply->now_s);
     if (quorum.voters) {
         value_set_number(object, "members", quorum.voters);
         value_set_number(object, "members_answering", quorum.answering);
@@ -367,42 +339,42 @@ static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__Me
 }
 
 static const struct column status_columns[] = {
-    {"PERIMETER", "perimeter", false},
-    {"NAME", "name", false},
-    {"EPOCH", "epoch", false},
-    {"ERA", "era", true},
-    {"MANIFEST", "manifest_version", false},
-    {"VALID UNTIL", "manifest_not_after", false},
-    {"ENDORSED UNTIL", "endorsement_not_after", false},
-    {"DEVELOPMENT", "development", false},
-    {"PHASE", "phase", false},
-    {"MEMBER", "member", false},
-    {"LEADER", "leader", false},
-    {"TERM", "term", true},
-    {"REVISION", "revision", false},
-    {"LEVEL", "level", false},
-    {"APPLIED", "applied_index", true},
-    {"STATE DIGEST", "state_digest", true},
-    {"AUDIT LEAVES", "audit_size", false},
-    {"AUDIT ROOT", "audit_root", true},
-    {"MEMBERS", "members", false},
-    {"MEMBERS ANSWERING", "members_answering", false},
-    {"FAILURES TOLERATED", "failures_tolerated", false},
-    {"NODES LIVE", "nodes_live", false},
-    {"NODES UNTRUSTED", "nodes_untrusted", false},
-    {"NODES OTHER", "nodes_other", false},
-    {"VMS RUNNING", "vms_running", false},
-    {"VMS CHANGING", "vms_changing", false},
-    {"VMS STOPPED", "vms_stopped", false},
-    {"VMS LOST", "vms_lost", false},
-    {"VMS UNKNOWN", "vms_unknown", true},
-    {"VERSION", "version", true},
-    {"ATTENTION", "attention", false},
-    {NULL, NULL, false},
+    {"PERIMETER", "perimeter", 0},
+    {"NAME", "name", 0},
+    {"EPOCH", "epoch", 0},
+    {"ERA", "era", COLUMN_WIDE},
+    {"MANIFEST", "manifest_version", 0},
+    {"VALID UNTIL", "manifest_not_after", 0},
+    {"ENDORSED UNTIL", "endorsement_not_after", 0},
+    {"DEVELOPMENT", "development", 0},
+    {"PHASE", "phase", 0},
+    {"MEMBER", "member", 0},
+    {"LEADER", "leader", 0},
+    {"TERM", "term", COLUMN_WIDE},
+    {"REVISION", "revision", 0},
+    {"LEVEL", "level", 0},
+    {"APPLIED", "applied_index", COLUMN_WIDE},
+    {"STATE DIGEST", "state_digest", COLUMN_WIDE},
+    {"AUDIT LEAVES", "audit_size", 0},
+    {"AUDIT ROOT", "audit_root", COLUMN_WIDE},
+    {"MEMBERS", "members", 0},
+    {"MEMBERS ANSWERING", "members_answering", 0},
+    {"FAILURES TOLERATED", "failures_tolerated", 0},
+    {"NODES LIVE", "nodes_live", 0},
+    {"NODES UNTRUSTED", "nodes_untrusted", 0},
+    {"NODES OTHER", "nodes_other", 0},
+    {"VMS RUNNING", "vms_running", 0},
+    {"VMS CHANGING", "vms_changing", 0},
+    {"VMS STOPPED", "vms_stopped", 0},
+    {"VMS LOST", "vms_lost", 0},
+    {"VMS UNKNOWN", "vms_unknown", COLUMN_WIDE},
+    {"VERSION", "version", COLUMN_WIDE},
+    {"ATTENTION", "attention", 0},
+    {NULL, NULL, 0},
 };
 
 /* Of one member, whoever leads. */
-enum exit_code cluster_status(struct cli *cli)
+static enum exit_code cluster_status(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
@@ -479,7 +451,7 @@ enum exit_code status_run(struct cli *cli)
     return output_object(cli, object, status_columns);
 }
 
-enum exit_code cluster_step_down(struct cli *cli)
+static enum exit_code cluster_step_down(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__StepDown step_down = TCCP__STEP_DOWN__INIT;
@@ -495,7 +467,7 @@ enum exit_code cluster_step_down(struct cli *cli)
 }
 
 /* Any member that is asked remembers it; one is enough. */
-enum exit_code cluster_hold_level(struct cli *cli)
+static enum exit_code cluster_hold_level(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__LevelHold hold = TCCP__LEVEL_HOLD__INIT;
@@ -509,7 +481,7 @@ enum exit_code cluster_hold_level(struct cli *cli)
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
 
-enum exit_code cluster_raise_level(struct cli *cli)
+static enum exit_code cluster_raise_level(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__LevelRaise raise = TCCP__LEVEL_RAISE__INIT;
@@ -522,3 +494,57 @@ enum exit_code cluster_raise_level(struct cli *cli)
                          TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
+
+/* --- the commands --- */
+
+OPTIONS(bootstrap_options) = {
+    {"out", 0, "FILE", "where the request goes (endorsement-request)"},
+    {"endorsement", 0, "FILE", "complete the bootstrap with this endorsement"},
+    OPTIONS_END,
+};
+OPTIONS(request_options) = {
+    {"out", 0, "FILE", "where the request goes (endorsement-request)"},
+    OPTIONS_END,
+};
+OPTIONS(recover_options) = {
+    {"out", 0, "FILE", "where the request goes (recovery-request)"},
+    {"order", 0, "FILE", "carry out this order of the key holders"},
+    OPTIONS_END,
+};
+
+const struct command cluster_commands[] = {
+    {"cluster", "bootstrap", "", 0, 0, "start a cluster in its first member",
+     "On that member's machine. Without --endorsement the member makes the seed and writes the\n"
+     "request for the ETE; with it the cluster starts.",
+     bootstrap_options, cluster_bootstrap},
+    {"cluster", "request", "", 0, 0, "ask a member for a request for the next endorsement",
+     "For the seed that is in use, with a quote of what that member has booted now: any member "
+     "that\n"
+     "runs, at any time. It is tried by the manifest in force first, as the key holders will do.",
+     request_options, cluster_request},
+    {"cluster", "recover", "", 0, 0, "go on from one member where a majority is lost for good",
+     "On that member's machine. Without --order it writes a request for `ete recover`, and\n"
+     "nothing changes. With it the member leads alone, nodes register anew, VMs go on where they\n"
+     "are found, and other members join as new ones do.",
+     recover_options, cluster_recover},
+    {"cluster", "status", "", 0, 0, "show how one member sees the cluster",
+     "The one that --addr names (on its own machine unix:/run/tccp/tcd.sock), also where nobody\n"
+     "leads.",
+     NULL, cluster_status},
+    {"cluster", "members", "", 0, 0, "list the members, and which of them answer",
+     "With -o wide also version, command level, room on the disk, TPM and clock of each.", NULL,
+     cluster_members},
+    {"cluster", "step-down", "", 0, 0, "make the leader hand over the leadership",
+     "To the member that can lead best. Refused where none could lead as well.", NULL,
+     cluster_step_down},
+    {"cluster", "hold-level", "", 0, 0, "keep a way back to the last release",
+     "After an upgrade of all members the command level rises by itself, and older programs "
+     "refuse\n"
+     "the state from then on. Ask one member that is upgraded already (--addr): the level stays\n"
+     "until `cluster raise-level`.",
+     NULL, cluster_hold_level},
+    {"cluster", "raise-level", "", 0, 0, "take the next command level into use, held or not",
+     "Refused while a member does not know it: `cluster members` shows what each one knows.", NULL,
+     cluster_raise_level},
+    {0},
+};

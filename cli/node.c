@@ -1,6 +1,7 @@
 /* `node`: compute nodes, as the coordinator sees them. */
 #include "cli/node.h"
 
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/node_evidence.h"
 #include "cli/output.h"
@@ -12,63 +13,96 @@
 #include <string.h>
 
 static const struct column columns[] = {
-    {"NAME", "name", false},
-    {"VERDICT", "verdict", false},
-    {"REASON", "reason", false},
-    {"LEASE", "lease_left", false},
-    {"POLICY", "policy", false},
-    {"APPRAISED BY", "appraised_by", false},
-    {"RENEWAL", "renewal", false},
-    {"CORDONED", "cordoned", false},
-    {"REGISTRATION", "registration", false},
-    {"MEMORY", "memory_size", true},
-    {"TAKEN", "memory_taken", true},
-    {"CPUS", "cpu_count", true},
-    {"ACCELERATOR", "accelerator", true},
-    {"CPU", "cpu_model", true},
-    {"STATE", "state", true},
-    {"SINCE", "registered_at", true},
-    {"EK", "ek_name", true},
-    {"EK ENDS", "ek_not_after", true},
-    {"ATTRIBUTES", "attributes", true},
-    {NULL, NULL, false},
+    {"NAME", "name", 0},
+    {"VERDICT", "verdict", 0},
+    {"REASON", "reason", 0},
+    {"LEASE", "lease_left", COLUMN_SECONDS},
+    {"POLICY", "policy", 0},
+    {"APPRAISED BY", "appraised_by", 0},
+    {"RENEWAL", "renewal", 0},
+    {"CORDONED", "cordoned", 0},
+    {"REGISTRATION", "registration", 0},
+    {"MEMORY", "memory_size", COLUMN_WIDE | COLUMN_BYTES},
+    {"TAKEN", "memory_taken", COLUMN_WIDE | COLUMN_BYTES},
+    {"CPUS", "cpu_count", COLUMN_WIDE},
+    {"ACCELERATOR", "accelerator", COLUMN_WIDE},
+    {"CPU", "cpu_model", COLUMN_WIDE},
+    {"STATE", "state", COLUMN_WIDE},
+    {"SINCE", "registered_at", COLUMN_WIDE},
+    {"EK", "ek_name", COLUMN_WIDE},
+    {"EK ENDS", "ek_not_after", COLUMN_WIDE},
+    {"ATTRIBUTES", "attributes", COLUMN_WIDE},
+    {NULL, NULL, 0},
 };
 static const struct column detail_columns[] = {
-    {"NAME", "name", false},
-    {"VERDICT", "verdict", false},
-    {"REASON", "reason", false},
-    {"DETAIL", "detail", false},
-    {"SINCE", "standing_since", false},
-    {"STATE", "state", false},
-    {"LEASE", "lease_left", false},
-    {"POLICY", "policy", false},
-    {"APPRAISED BY", "appraised_by", false},
-    {"REGISTRATION", "registration", false},
-    {"REGISTERED", "registered_at", false},
-    {"RENEWAL", "renewal", false},
-    {"RENEWED", "renewed_at", false},
-    {"CORDONED", "cordoned", false},
-    {"VMS", "vms", false},
-    {"MEMORY", "memory_size", false},
-    {"TAKEN", "memory_taken", false},
-    {"CPUS", "cpu_count", false},
-    {"ACCELERATOR", "accelerator", false},
-    {"CPU", "cpu_model", false},
-    {"FINDING", "finding", false},
-    {"LAST REFUSAL", "last_refusal", false},
-    {"STAGED SETS", "staged", false},
-    {"EK", "ek_name", false},
-    {"EK ENDS", "ek_not_after", false},
-    {"POLICY DIGEST", "policy_digest", true},
-    {"APPRAISED POLICY", "appraised_policy", true},
-    {"ATTRIBUTES", "attributes", false},
-    {NULL, NULL, false},
+    {"NAME", "name", 0},
+    {"VERDICT", "verdict", 0},
+    {"REASON", "reason", 0},
+    {"DETAIL", "detail", 0},
+    {"SINCE", "standing_since", 0},
+    {"STATE", "state", 0},
+    {"LEASE", "lease_left", COLUMN_SECONDS},
+    {"POLICY", "policy", 0},
+    {"APPRAISED BY", "appraised_by", 0},
+    {"REGISTRATION", "registration", 0},
+    {"REGISTERED", "registered_at", 0},
+    {"RENEWAL", "renewal", 0},
+    {"RENEWED", "renewed_at", 0},
+    {"CORDONED", "cordoned", 0},
+    {"VMS", "vms", 0},
+    {"MEMORY", "memory_size", COLUMN_BYTES},
+    {"TAKEN", "memory_taken", COLUMN_BYTES},
+    {"CPUS", "cpu_count", 0},
+    {"ACCELERATOR", "accelerator", 0},
+    {"CPU", "cpu_model", 0},
+    {"FINDING", "finding", 0},
+    {"LAST REFUSAL", "last_refusal", 0},
+    {"STAGED SETS", "staged", 0},
+    {"EK", "ek_name", 0},
+    {"EK ENDS", "ek_not_after", 0},
+    {"POLICY DIGEST", "policy_digest", COLUMN_WIDE},
+    {"APPRAISED POLICY", "appraised_policy", COLUMN_WIDE},
+    {"ATTRIBUTES", "attributes", 0},
+    {NULL, NULL, 0},
 };
 
-static void set_text(struct value *object, const char *key, const char *text)
-{
-    value_set_string(object, key, *text ? text : NULL);
-}
+static const struct answer_rule node_rules[] = {
+    {"registration_id", .key = "registration"},
+    {"reason", .show = SHOW_OR_NULL},
+    {"memory_size", .show = SHOW_OR_NULL},
+    {"cpu_count", .show = SHOW_OR_NULL},
+    {"accelerator", .show = SHOW_OR_NULL},
+    {"cpu_model", .show = SHOW_OR_NULL},
+    {"appraised_policy", .show = SHOW_IF_SET},
+    {"attributes", .show = SHOW_NEVER},
+    {0},
+};
+static const struct answer_rule finding_rules[] = {
+    {"expected", .show = SHOW_OR_NULL},
+    {"seen", .show = SHOW_OR_NULL},
+    {0},
+};
+static const struct answer_rule refusal_rules[] = {
+    {"detail", .show = SHOW_OR_NULL},
+    {"finding", .show = SHOW_FLAT, .rules = finding_rules},
+    {0},
+};
+static const struct answer_rule staged_rules[] = {
+    {"set", .show = SHOW_NEVER},
+    {"reason", .show = SHOW_OR_NULL},
+    {"detail", .show = SHOW_OR_NULL},
+    {"finding", .show = SHOW_FLAT, .rules = finding_rules},
+    {0},
+};
+static const struct answer_rule detail_rules[] = {
+    {"status", .show = SHOW_NEVER},
+    {"staged", .show = SHOW_NEVER},
+    {"detail", .show = SHOW_OR_NULL},
+    {"finding", .show = SHOW_IF_SET, .rules = finding_rules},
+    {"last_refusal", .show = SHOW_IF_SET, .rules = refusal_rules},
+    {"vm_count", .key = "vms"},
+    {0},
+};
 
 const char *node_appraised_by(const Tccp__NodeStatus *node)
 {
@@ -80,74 +114,15 @@ const char *node_appraised_by(const Tccp__NodeStatus *node)
                : "older";
 }
 
-/* What VMs may have there; null where the node never said. */
-static void set_resources(struct value *object, const Tccp__NodeStatus *node)
-{
-    if (node->memory_size) {
-        value_set_number(object, "memory_size", node->memory_size);
-    } else {
-        value_set_string(object, "memory_size", NULL);
-    }
-    value_set_number(object, "memory_taken", node->memory_taken);
-    if (node->cpu_count) {
-        value_set_number(object, "cpu_count", node->cpu_count);
-    } else {
-        value_set_string(object, "cpu_count", NULL);
-    }
-    set_text(object, "accelerator", node->accelerator);
-    set_text(object, "cpu_model", node->cpu_model);
-}
-
 static struct value *node_value(const Tccp__NodeStatus *node)
 {
-    struct value *object = value_object(), *attributes = value_object();
+    struct value *object = answer_value(&node->base, node_rules), *attributes = value_object();
 
-    value_set_string(object, "name", node->name);
-    value_set_string(object, "verdict", node->verdict);
-    value_set_string(object, "state", node->state);
-    set_text(object, "reason", node->reason);
-    value_set_number(object, "lease_left", node->lease_left_ms / 1000);
-    value_set_bool(object, "cordoned", node->cordoned);
-    value_set_string(object, "policy", node->policy);
     value_set_string(object, "appraised_by", node_appraised_by(node));
-    value_set_hex(object, "policy_digest", protobuf_view(node->policy_digest));
-    if (node->appraised_policy.len > 0) {
-        value_set_hex(object, "appraised_policy", protobuf_view(node->appraised_policy));
-    }
-    value_set_number(object, "registration", node->registration_id);
-    value_set_number(object, "renewal", node->renewal);
-    value_set_time(object, "registered_at", node->registered_at_s);
-    value_set_hex(object, "ek_name", protobuf_view(node->ek_name));
-    value_set_time(object, "ek_not_after", node->ek_not_after_s);
-    value_set_bool(object, "ek_needs_decision", node->ek_needs_decision);
-    set_resources(object, node);
     for (size_t i = 0; i < node->n_attributes; i++) {
         value_set_string(attributes, node->attributes[i]->key, node->attributes[i]->value);
     }
     value_set(object, "attributes", attributes);
-    return object;
-}
-
-static void set_finding(struct value *object, const Tccp__NodeFinding *finding)
-{
-    value_set_string(object, "subject", finding->subject);
-    set_text(object, "expected", finding->expected);
-    set_text(object, "seen", finding->seen);
-}
-
-static struct value *refusal_value(const Tccp__NodeRefusal *refusal)
-{
-    struct value *object = value_object();
-
-    value_set_time(object, "at", refusal->at_s);
-    value_set_string(object, "reason", refusal->reason);
-    set_text(object, "detail", refusal->detail);
-    if (refusal->finding) {
-        set_finding(object, refusal->finding);
-    }
-    value_set_string(object, "address", refusal->address);
-    value_set_number(object, "count", refusal->count);
-    value_set_bool(object, "proven", refusal->proven);
     return object;
 }
 
@@ -160,14 +135,10 @@ static struct value *staged_value(const Tccp__NodeDetail *detail)
         const Tccp__StagedVerdict *verdict = detail->staged[i];
         struct value *object = value_object();
 
+        /* First: for people it is one long line. */
         value_set_hex(object, "set", protobuf_view(verdict->set));
         value_set_string(object, "verdict", *verdict->reason ? "refused" : "accepted");
-        set_text(object, "reason", verdict->reason);
-        set_text(object, "detail", verdict->detail);
-        if (verdict->finding) {
-            set_finding(object, verdict->finding);
-        }
-        value_set_time(object, "at", verdict->at_s);
+        answer_set(object, &verdict->base, staged_rules);
         value_add(list, object);
     }
     return list;
@@ -175,20 +146,9 @@ static struct value *staged_value(const Tccp__NodeDetail *detail)
 
 static struct value *detail_value(const Tccp__NodeDetail *detail)
 {
-    struct value *object = node_value(detail->status), *finding;
+    struct value *object = node_value(detail->status);
 
-    set_text(object, "detail", detail->detail);
-    value_set_time(object, "standing_since", detail->standing_since_s);
-    value_set_time(object, "renewed_at", detail->renewed_at_s);
-    value_set_number(object, "vms", detail->vm_count);
-    if (detail->finding) {
-        finding = value_object();
-        set_finding(finding, detail->finding);
-        value_set(object, "finding", finding);
-    }
-    if (detail->last_refusal) {
-        value_set(object, "last_refusal", refusal_value(detail->last_refusal));
-    }
+    answer_set(object, &detail->base, detail_rules);
     if (detail->n_staged > 0) {
         value_set(object, "staged", staged_value(detail));
     }
@@ -206,7 +166,7 @@ enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_respon
                     ret_response);
 }
 
-enum exit_code node_list(struct cli *cli)
+static enum exit_code node_list(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
@@ -243,9 +203,15 @@ enum exit_code node_ask(const struct cli *cli, Tccp__AdminResponse **ret_respons
 /* --- node get --save-evidence --- */
 
 static const struct column evidence_columns[] = {
-    {"NODE", "node", false},          {"FOLDER", "folder", false},  {"VERDICT", "verdict", false},
-    {"REASON", "reason", false},      {"DETAIL", "detail", false},  {"AT", "at", false},
-    {"EVENT LOG", "event_log", true}, {"IMA LOG", "ima_log", true}, {NULL, NULL, false},
+    {"NODE", "node", 0},
+    {"FOLDER", "folder", 0},
+    {"VERDICT", "verdict", 0},
+    {"REASON", "reason", 0},
+    {"DETAIL", "detail", 0},
+    {"AT", "at", 0},
+    {"EVENT LOG", "event_log", COLUMN_WIDE | COLUMN_BYTES},
+    {"IMA LOG", "ima_log", COLUMN_WIDE | COLUMN_BYTES},
+    {NULL, NULL, 0},
 };
 
 static enum exit_code evidence_show(const struct cli *cli, const char *path,
@@ -258,7 +224,7 @@ static enum exit_code evidence_show(const struct cli *cli, const char *path,
     value_set_string(object, "folder", path);
     value_set_string(object, "verdict", accepted ? "accepted" : "refused");
     value_set_string(object, "reason", accepted ? NULL : evidence->reason);
-    set_text(object, "detail", evidence->detail);
+    value_set_string(object, "detail", *evidence->detail ? evidence->detail : NULL);
     value_set_time(object, "at", evidence->at_s);
     value_set_number(object, "event_log", evidence->folder.event_log.size);
     value_set_number(object, "ima_log", evidence->folder.ima_log.size);
@@ -284,7 +250,7 @@ static enum exit_code evidence_save(const struct cli *cli, const char *path)
     return exit_code == EXIT_DONE ? evidence_show(cli, path, &evidence) : exit_code;
 }
 
-enum exit_code node_get(struct cli *cli)
+static enum exit_code node_get(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
@@ -335,17 +301,17 @@ static enum exit_code cordon(const struct cli *cli, bool cordoned)
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
 
-enum exit_code node_cordon(struct cli *cli)
+static enum exit_code node_cordon(struct cli *cli)
 {
     return cordon(cli, true);
 }
 
-enum exit_code node_uncordon(struct cli *cli)
+static enum exit_code node_uncordon(struct cli *cli)
 {
     return cordon(cli, false);
 }
 
-enum exit_code node_revoke(struct cli *cli)
+static enum exit_code node_revoke(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodeRevoke revoke;
@@ -369,3 +335,54 @@ enum exit_code node_revoke(struct cli *cli)
                          TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
+
+/* --- the commands --- */
+
+OPTIONS(node_get_options) = {
+    {"save-evidence", 0, "DIR", "ask the node for fresh evidence, and keep it in a new folder"},
+    OPTIONS_END,
+};
+OPTIONS(node_revoke_options) = {{"reason", 0, "TEXT", "for the record"}, OPTIONS_END};
+OPTIONS(node_replace_options) = {
+    {"ek", 0, "NAME", "TPM name of the new host's endorsement key"},
+    {"manifest", 0, "FILE", "the manifest's text"},
+    OPTIONS_END,
+};
+
+const struct command node_commands[] = {
+    {"node", "list", "", 0, 0, "list the nodes",
+     "With -o wide also what each has for VMs, and how much of its memory is taken.", NULL,
+     node_list},
+    {"node", "get", "NAME", 1, 1, "show one node, or keep what it shows",
+     "With --save-evidence for operators and auditors: quote, keys and whole logs, as far as the\n"
+     "node's policy needs them, for `policy try` and `policy learn`. A node whose registrations "
+     "are\n"
+     "refused shows them at its next attempt. Ends with 2 where the node has no connection, with "
+     "6\n"
+     "where it showed nothing within --timeout.",
+     node_get_options, node_get},
+    {"node", "explain", "NAME", 1, 1, "why a node is not trusted, and what would make it so",
+     "Which file, event or PCR it is about, what was expected and what was seen, by which check,\n"
+     "the line of the policy that would accept it, and the steps to that. Ends with 3 where it is\n"
+     "not trusted.",
+     NULL, node_explain},
+    {"node", "cordon", "NAME", 1, 1, "give the node no more VMs", NULL, NULL, node_cordon},
+    {"node", "uncordon", "NAME", 1, 1, "give the node VMs again", NULL, NULL, node_uncordon},
+    {"node", "drain", "NAME", 1, 1, "move all VMs of a node away, before it is worked on",
+     "Cordons it, and asks for migrations, a few at a time, until the node itself reports no VM, "
+     "or\n"
+     "for an hour, or --timeout. Ends with 1 where VMs are left that cannot be moved, and names\n"
+     "them; with 6 when the time is over. Run again, it goes on where it was. `node uncordon`\n"
+     "gives the node VMs again.",
+     NULL, node_drain},
+    {"node", "revoke", "NAME", 1, 1, "take a node out of the perimeter, now",
+     "No key goes to it any more; its VMs are paused, moved or stopped by their policies.",
+     node_revoke_options, node_revoke},
+    {"node", "replace", "NAME", 1, 1, "write new hardware under an old name into a manifest",
+     "Edits the manifest's text in place for the next version: the node's `ek`, and `replaces` "
+     "with\n"
+     "the one that it had. Nothing is replaced before enough keys have signed that and it is "
+     "applied.",
+     node_replace_options, node_replace},
+    {0},
+};

@@ -1,4 +1,5 @@
 /* `perimeter show` and `perimeter apply`: what is in force in a running cluster. */
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/files.h"
 #include "cli/perimeter.h"
@@ -129,21 +130,23 @@ static enum exit_code references_upload(const struct cli *cli)
 }
 
 static const struct column done_columns[] = {
-    {"REVISION", "revision", false},
-    {"AUDIT LEAF", "audit_leaf", false},
-    {"NAME", "name", false},
-    {NULL, NULL, false},
+    {"REVISION", "revision", 0},
+    {"AUDIT LEAF", "audit_leaf", 0},
+    {"NAME", "name", 0},
+    {NULL, NULL, 0},
+};
+
+static const struct answer_rule done_rules[] = {
+    {"leaf_index", .key = "audit_leaf"},
+    {"name", .show = SHOW_IF_SET},
+    {"id", .show = SHOW_NEVER},
+    {0},
 };
 
 enum exit_code done_show(const struct cli *cli, const Tccp__Done *done)
 {
-    OWN(value) struct value *object = value_object();
+    OWN(value) struct value *object = answer_value(&done->base, done_rules);
 
-    value_set_number(object, "revision", done->revision);
-    value_set_number(object, "audit_leaf", done->leaf_index);
-    if (*done->name) {
-        value_set_string(object, "name", done->name);
-    }
     return output_object(cli, object, done_columns);
 }
 

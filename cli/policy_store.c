@@ -1,6 +1,7 @@
 /* `policy upload`, `list` and `download`: the reference sets that the coordinator has. */
 #include "cli/policy_store.h"
 
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/files.h"
 #include "cli/output.h"
@@ -58,8 +59,8 @@ static void progress(const struct cli *cli, const char *path, uint64_t done, uin
 /* --- policy upload --- */
 
 static const struct column upload_columns[] = {
-    {"DIGEST", "digest", false}, {"POLICY", "policy", false}, {"SIZE", "size", false},
-    {"FILE", "file", false},     {"RESULT", "result", false}, {NULL, NULL, false},
+    {"DIGEST", "digest", 0}, {"POLICY", "policy", 0}, {"SIZE", "size", COLUMN_BYTES},
+    {"FILE", "file", 0},     {"RESULT", "result", 0}, {NULL, NULL, 0},
 };
 
 struct upload {
@@ -167,15 +168,15 @@ enum exit_code policy_upload(struct cli *cli)
 /* --- policy list --- */
 
 static const struct column list_columns[] = {
-    {"DIGEST", "digest", false},
-    {"SIZE", "size", false},
-    {"STATE", "state", false},
-    {"RECEIVED", "received", true},
-    {"POLICIES", "policies", false},
-    {"ACCEPTS", "staged_accepts", false},
-    {"REFUSES", "staged_refuses", false},
-    {"ATTENTION", "attention", false},
-    {NULL, NULL, false},
+    {"DIGEST", "digest", 0},
+    {"SIZE", "size", COLUMN_BYTES},
+    {"STATE", "state", 0},
+    {"RECEIVED", "received", COLUMN_WIDE | COLUMN_BYTES},
+    {"POLICIES", "policies", 0},
+    {"ACCEPTS", "staged_accepts", 0},
+    {"REFUSES", "staged_refuses", 0},
+    {"ATTENTION", "attention", 0},
+    {NULL, NULL, 0},
 };
 
 /* The words of the manifest's text. */
@@ -189,14 +190,20 @@ static void use_set(struct value *policies, const Tccp__ReferenceUse *use)
     value_set_string(policies, use->policy, use->staged ? "staged" : *end ? end : "enforced");
 }
 
+static const struct answer_rule reference_rules[] = {
+    {"prefix", .show = SHOW_NEVER},
+    {"uses", .show = SHOW_NEVER},
+    {"staged_accepted", .show = SHOW_NEVER},
+    {"staged_refused", .show = SHOW_NEVER},
+    {0},
+};
+
 static struct value *reference_value(const Tccp__ReferencesReply *references,
                                      const Tccp__ReferenceStatus *status)
 {
-    struct value *object = value_object(), *policies = value_object(), *attention = value_list();
+    struct value *object = answer_value(&status->base, reference_rules);
+    struct value *policies = value_object(), *attention = value_list();
 
-    value_set_hex(object, "digest", protobuf_view(status->digest));
-    value_set_number(object, "size", status->size);
-    value_set_number(object, "received", status->received);
     value_set_string(object, "state",
                      status->size == 0                  ? "missing"
                      : status->received == status->size ? "complete"
@@ -236,10 +243,10 @@ enum exit_code policy_list(struct cli *cli)
 /* --- policy download --- */
 
 static const struct column download_columns[] = {
-    {"DIGEST", "digest", false},
-    {"SIZE", "size", false},
-    {"FILE", "file", false},
-    {NULL, NULL, false},
+    {"DIGEST", "digest", 0},
+    {"SIZE", "size", COLUMN_BYTES},
+    {"FILE", "file", 0},
+    {NULL, NULL, 0},
 };
 
 /* The next piece, behind what is there. */

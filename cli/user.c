@@ -1,4 +1,5 @@
 /* `user`: keys of people, and who they are to the coordinator. `audit note`. */
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/files.h"
 #include "cli/output.h"
@@ -15,12 +16,12 @@
 #include <stdio.h>
 #include <string.h>
 
-enum exit_code user_new(struct cli *cli)
+static enum exit_code user_new(struct cli *cli)
 {
-    static const struct column columns[] = {{"FILE", "file", false},
-                                            {"KEY ID", "key_id", false},
-                                            {"PUBLIC KEY", "public_key", false},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {{"FILE", "file", 0},
+                                            {"KEY ID", "key_id", 0},
+                                            {"PUBLIC KEY", "public_key", 0},
+                                            {NULL, NULL, 0}};
     OWN(private_key) struct private_key *key = NULL;
     OWN(value) struct value *object = value_object();
     const char *name = argument_at(cli, 0), *out = option_value(cli, "out");
@@ -86,10 +87,8 @@ static enum exit_code certificate_verify(const struct cli *cli, const struct ses
 
 enum exit_code user_enroll(struct cli *cli)
 {
-    static const struct column columns[] = {{"NAME", "name", false},
-                                            {"ROLE", "role", false},
-                                            {"VALID UNTIL", "not_after", false},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {
+        {"NAME", "name", 0}, {"ROLE", "role", 0}, {"VALID UNTIL", "not_after", 0}, {NULL, NULL, 0}};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__Enroll enroll = TCCP__ENROLL__INIT;
     OWN(session) struct session *session = NULL;
@@ -133,7 +132,7 @@ static bool role_exists(const char *name)
            strcmp(name, certificate_role_name(ROLE_AUDITOR)) == 0;
 }
 
-enum exit_code user_add(struct cli *cli)
+static enum exit_code user_add(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UserAdd add;
@@ -163,13 +162,13 @@ enum exit_code user_add(struct cli *cli)
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
 
-enum exit_code user_list(struct cli *cli)
+static enum exit_code user_list(struct cli *cli)
 {
-    static const struct column columns[] = {{"NAME", "name", false},
-                                            {"ROLE", "role", false},
-                                            {"FROM MANIFEST", "from_manifest", false},
-                                            {"KEY ID", "key_id", true},
-                                            {NULL, NULL, false}};
+    static const struct column columns[] = {{"NAME", "name", 0},
+                                            {"ROLE", "role", 0},
+                                            {"FROM MANIFEST", "from_manifest", 0},
+                                            {"KEY ID", "key_id", COLUMN_WIDE},
+                                            {NULL, NULL, 0}};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UsersList users = TCCP__USERS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -184,19 +183,12 @@ enum exit_code user_list(struct cli *cli)
         return exit_code;
     }
     for (size_t i = 0; i < response->users->n_users; i++) {
-        const Tccp__UserStatus *user = response->users->users[i];
-        struct value *object = value_object();
-
-        value_set_string(object, "name", user->name);
-        value_set_string(object, "role", user->role);
-        value_set_bool(object, "from_manifest", user->from_manifest);
-        value_set_hex(object, "key_id", protobuf_view(user->key_id));
-        value_add(list, object);
+        value_add(list, answer_value(&response->users->users[i]->base, NULL));
     }
     return output_list(cli, list, columns);
 }
 
-enum exit_code user_remove(struct cli *cli)
+static enum exit_code user_remove(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UserRemove remove_request;
@@ -212,7 +204,7 @@ enum exit_code user_remove(struct cli *cli)
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
 
-enum exit_code audit_note(struct cli *cli)
+static enum exit_code audit_note(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__AuditNote message;
@@ -227,3 +219,27 @@ enum exit_code audit_note(struct cli *cli)
                          TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
     return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
+
+/* --- the commands --- */
+
+OPTIONS(user_new_options) = {
+    {"out", 0, "FILE", "where the key goes (~/.config/tccp/NAME.key)"},
+    NO_PASSPHRASE_OPTION,
+    OPTIONS_END,
+};
+OPTIONS(user_add_options) = {
+    {"role", 0, "ROLE", "customer, operator or auditor"},
+    {"public-key", 0, "FILE", "the user's public key, as `user new` wrote it"},
+    OPTIONS_END,
+};
+
+const struct command user_commands[] = {
+    {"user", "new", "NAME", 1, 1, "make a key for a user", NULL, user_new_options, user_new},
+    {"user", "enroll", "", 0, 0, "get a certificate for the identity's key",
+     "The manifest or an operator must have named the key.", NULL, user_enroll},
+    {"user", "add", "NAME", 1, 1, "let a user in", NULL, user_add_options, user_add},
+    {"user", "list", "", 0, 0, "list the users", NULL, NULL, user_list},
+    {"user", "remove", "NAME", 1, 1, "shut a user out", NULL, NULL, user_remove},
+    {"audit", "note", "TEXT", 1, 1, "write a note into the audit log", NULL, NULL, audit_note},
+    {0},
+};

@@ -1,6 +1,7 @@
 /* `vm`: list, get, stop, start, delete. */
 #include "cli/vm.h"
 
+#include "cli/answer.h"
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/perimeter.h"
@@ -15,57 +16,31 @@
 enum { ID_PREFIX_LENGTH_MIN = 8 };
 
 static const struct column columns[] = {
-    {"NAME", "name", false},
-    {"STATE", "state", false},
-    {"GENERATION", "generation", false},
-    {"VCPU", "vcpu_count", false},
-    {"MEMORY", "memory_size", false},
-    {"SINCE", "changed_at", false},
-    {"DETAIL", "detail", false},
-    {"NODE", "node", true},
-    {"PSEUDONYM", "pseudonym", true},
-    {"CUSTOMER", "customer", true},
-    {"VM", "vm", true},
-    {"MIGRATION", "migration", true},
-    {"LAST MIGRATION", "last_migration", true},
-    {"MOVED", "last_migration_done", true},
-    {NULL, NULL, false},
+    {"NAME", "name", 0},
+    {"STATE", "state", 0},
+    {"GENERATION", "generation", 0},
+    {"VCPU", "vcpu_count", 0},
+    {"MEMORY", "memory_size", COLUMN_BYTES},
+    {"SINCE", "changed_at", 0},
+    {"DETAIL", "detail", 0},
+    {"NODE", "node", COLUMN_WIDE},
+    {"PSEUDONYM", "pseudonym", COLUMN_WIDE},
+    {"CUSTOMER", "customer", COLUMN_WIDE},
+    {"VM", "vm", COLUMN_WIDE},
+    {"MIGRATION", "migration", COLUMN_WIDE},
+    {"LAST MIGRATION", "last_migration", COLUMN_WIDE},
+    {"MOVED", "last_migration_done", COLUMN_WIDE},
+    {NULL, NULL, 0},
 };
 
-/* 0: there is none. */
-static void set_migration(struct value *object, const char *key, uint64_t migration)
-{
-    if (migration) {
-        value_set_number(object, key, migration);
-    } else {
-        value_set_string(object, key, NULL);
-    }
-}
-
-static struct value *vm_value(const Tccp__VmStatus *vm)
-{
-    struct value *object = value_object();
-
-    value_set_hex(object, "vm", protobuf_view(vm->vm));
-    value_set_string(object, "name", vm->name);
-    value_set_string(object, "state", vm->state);
-    value_set_number(object, "generation", vm->generation);
-    value_set_number(object, "vcpu_count", vm->vcpu_count);
-    value_set_number(object, "memory_size", vm->memory_size);
-    value_set_time(object, "changed_at", vm->changed_at_s);
-    value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
-    value_set_string(object, "node", *vm->node ? vm->node : NULL);
-    value_set_hex(object, "pseudonym", protobuf_view(vm->pseudonym));
-    value_set_hex(object, "customer", protobuf_view(vm->customer));
-    set_migration(object, "migration", vm->migration);
-    set_migration(object, "last_migration", vm->last_migration);
-    if (vm->last_migration) {
-        value_set_bool(object, "last_migration_done", vm->last_migration_done);
-    } else {
-        value_set_string(object, "last_migration_done", NULL);
-    }
-    return object;
-}
+static const struct answer_rule vm_rules[] = {
+    {"node", .show = SHOW_OR_NULL},
+    {"detail", .show = SHOW_OR_NULL},
+    {"migration", .show = SHOW_OR_NULL},
+    {"last_migration", .show = SHOW_OR_NULL},
+    {"last_migration_done", .show = SHOW_OR_NULL, .set_with = "last_migration"},
+    {0},
+};
 
 static bool is_deleted(const Tccp__VmStatus *vm)
 {
@@ -199,7 +174,7 @@ enum exit_code vm_list(struct cli *cli)
     }
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         if (option_is_set(cli, "all") || !is_deleted(response->vms->vms[i])) {
-            value_add(list, vm_value(response->vms->vms[i]));
+            value_add(list, answer_value(&response->vms->vms[i]->base, vm_rules));
         }
     }
     return output_list(cli, list, columns);
@@ -222,7 +197,7 @@ enum exit_code vm_get(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    object = vm_value(vm);
+    object = answer_value(&vm->base, vm_rules);
     return output_object(cli, object, columns);
 }
 
@@ -308,7 +283,7 @@ static enum exit_code stop_confirm(const struct cli *cli)
     return confirm(cli, question);
 }
 
-enum exit_code vm_stop(struct cli *cli)
+static enum exit_code vm_stop(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
@@ -327,7 +302,7 @@ enum exit_code vm_stop(struct cli *cli)
     return exit_code;
 }
 
-enum exit_code vm_start(struct cli *cli)
+static enum exit_code vm_start(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStart start = TCCP__VM_START__INIT;
@@ -345,7 +320,7 @@ enum exit_code vm_start(struct cli *cli)
     return exit_code;
 }
 
-enum exit_code vm_delete(struct cli *cli)
+static enum exit_code vm_delete(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDelete delete_request = TCCP__VM_DELETE__INIT;
@@ -362,3 +337,77 @@ enum exit_code vm_delete(struct cli *cli)
     request.vm_delete = &delete_request;
     return change(cli, "delete the VM", &request, &delete_request.vm);
 }
+
+/* --- the commands --- */
+
+#define KEY_FILE_OPTION                                                                            \
+    {                                                                                              \
+        "key-file", 0, "FILE", "the VM's key (vm.key beside the image)"                            \
+    }
+OPTIONS(vm_launch_options) = {
+    {"name", 0, "NAME", "the VM's name among the customer's own: letters, digits, - _ . @"},
+    {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
+    {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"},
+    {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; may be repeated"},
+    {"on-lost-lease", 0, "ACTION", "pause or stop, when the node lost its lease (pause)"},
+    {"on-quarantine", 0, "ACTION",
+     "fence, pause, stop or migrate, when the node is found bad (fence: on-lost-lease, then)"},
+    {"after", 0, "DURATION", "so long after it lost it, up to 7d (5m)"},
+    {"may-migrate", 0, NULL, "the VM may be moved to another node"},
+    {"may-restart", 0, NULL,
+     "it is started anew from its image, by itself, when it is lost with its node"},
+    {"may-revert", 0, NULL,
+     "a migration that got lost may go back to the copy that was left, above a disk that may be "
+     "newer"},
+    {"needs-host-profile", 0, NULL,
+     "nodes of the hardened host profile only; this version can tell of none"},
+    {"location", 0, "URL", "where the node finds the image's files (file://DIR)"},
+    {"validity", 0, "DURATION", "how long the ticket can be used (1d)"},
+    {"again", 0, NULL, "ask for the same launch again, as DIR/NAME.launch has it"},
+    KEY_FILE_OPTION,
+    OPTIONS_END,
+};
+OPTIONS(vm_proof_options) = {KEY_FILE_OPTION, OPTIONS_END};
+OPTIONS(vm_migrate_options) = {
+    {"node", 0, "NODE", "to this node; without it the coordinator picks one"},
+    OPTIONS_END,
+};
+OPTIONS(vm_start_options) = {
+    {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
+    OPTIONS_END,
+};
+OPTIONS(vm_list_options) = {{"all", 'a', NULL, "deleted ones too"}, OPTIONS_END};
+
+const struct command vm_commands[] = {
+    {"vm", "launch", "DIR", 1, 1, "launch a VM from a sealed image",
+     "Verifies the perimeter against the pinned id, seals the VM's key and policy to its endorsed\n"
+     "coordinator, and asks for the launch. With --wait until the VM runs and that was proved;\n"
+     "writes DIR/NAME.launch and DIR/NAME.proof.",
+     vm_launch_options, vm_launch},
+    {"vm", "proof", "get|verify FILE...", 2, ARGUMENT_COUNT_MAX,
+     "get the proof of the node where a VM runs, or verify offline",
+     "FILE is the NAME.launch or NAME.proof that `vm launch` wrote. `verify` asks nobody, and "
+     "ends\n"
+     "with 3 where anything does not hold.",
+     vm_proof_options, vm_proof},
+    {"vm", "list", "", 0, 0, "list the VMs; a customer sees its own", NULL, vm_list_options,
+     vm_list},
+    {"vm", "get", "NAME|ID", 1, 1, "show one VM", NULL, NULL, vm_get},
+    {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
+     "Its policy must allow it; its owner and operators may ask. With --wait until it runs there;\n"
+     "ends with 1 where it was not moved, with 6 where that is not decided within --timeout.",
+     vm_migrate_options, vm_migrate},
+    {"vm", "stop", "NAME|ID", 1, 1, "stop a VM, and lose what it wrote",
+     "Its disk ends with it: what it wrote since its start is lost. Asks at a terminal, unless "
+     "--yes.",
+     NULL, vm_stop},
+    {"vm", "start", "NAME|ID", 1, 1, "start a VM anew that is stopped or lost",
+     "From its image: its disk is as it was when it was sealed. Its owner may always ask, "
+     "operators\n"
+     "too, but for a VM that was lost only where its policy has --may-restart.",
+     vm_start_options, vm_start},
+    {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, for good",
+     "Operators may also have a VM destroyed that the coordinator does not know (`unknown`).", NULL,
+     vm_delete},
+    {0},
+};

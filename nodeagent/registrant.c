@@ -174,12 +174,6 @@ void registrant_fail(struct registrant *registrant, enum status reason, const ch
     }
 }
 
-/* Refusals that say nothing about the registration itself: it goes on with another attempt. */
-static bool registration_outlives(enum refusal_code code)
-{
-    return code == REFUSAL_RATE || code == REFUSAL_NOT_READY || code == REFUSAL_LIMIT;
-}
-
 void registrant_refused(struct registrant *registrant, const struct refusal *refusal, bool is_ours)
 {
     const char *hint = refusal_hint(refusal->code);
@@ -190,7 +184,7 @@ void registrant_refused(struct registrant *registrant, const struct refusal *ref
               refusal_sentence(refusal->code), refusal->detail, hint[0] ? " hint=\"" : "", hint,
               hint[0] ? "\"" : "");
     /* What we refuse ourselves is no word of the coordinator's about our registration. */
-    if (!is_ours && !registration_outlives(refusal->code)) {
+    if (!is_ours && refusal_cause(refusal->code) != REFUSAL_CAUSE_BUSY) {
         registrant_forget_registration(registrant, refusal_sentence(refusal->code));
     }
     registrant_fail(registrant, STATUS_REFUSED, "%s", refusal_sentence(refusal->code));
@@ -322,26 +316,12 @@ static const struct {
 /* Messages about VMs come at any time while the registration is live. */
 static bool take_vm_message(const struct registrant *registrant, const Tccp__NodeMessage *message)
 {
-    static const Tccp__NodeMessageKind kinds[] = {
-        TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER,     TCCP__NODE_MESSAGE_KIND__RUN_GRANT,
-        TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET, TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION,
-        TCCP__NODE_MESSAGE_KIND__VM_COMMAND,       TCCP__NODE_MESSAGE_KIND__MIGRATION_READY,
-    };
     const struct registrant_config *config = &registrant->config;
 
-    if (!(REGISTERED & STATE(registrant->state)) || registrant->own.id == 0) {
-        return false;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-        if (kinds[i] == message->kind) {
-            if (config->callbacks.on_vm_message) {
-                config->callbacks.on_vm_message(config->argument, message->kind,
-                                                protobuf_view(message->payload));
-            }
-            return true;
-        }
-    }
-    return false;
+    return REGISTERED & STATE(registrant->state) && registrant->own.id != 0 &&
+           config->callbacks.on_vm_message &&
+           config->callbacks.on_vm_message(config->argument, message->kind,
+                                           protobuf_view(message->payload));
 }
 
 static void on_frame(struct client *client, void *argument, struct view frame)
