@@ -45,50 +45,6 @@ static void launch_refuse(struct launch *launch, enum status status, const struc
     launch_free(launch);
 }
 
-static enum quarantine_response response_for_core(enum on_quarantine response)
-{
-    switch (response) {
-    case ON_QUARANTINE_FENCE:
-        break;
-    case ON_QUARANTINE_PAUSE:
-        return QUARANTINE_PAUSE;
-    case ON_QUARANTINE_STOP:
-        return QUARANTINE_STOP;
-    case ON_QUARANTINE_MIGRATE:
-        return QUARANTINE_MIGRATE;
-    }
-    return QUARANTINE_FENCE;
-}
-
-/* What the coordinator needs of the customer's policy; the rest goes to the node as it is. */
-static struct vm_policy policy_for_core(const struct launch_policy *policy)
-{
-    struct vm_policy ret = {
-        .rule_count = policy->rule_count,
-        .on_lost_lease =
-            policy->on_lost_lease == ON_LOST_LEASE_STOP ? LOST_LEASE_STOP : LOST_LEASE_PAUSE,
-        .after_ms = policy->after_ms,
-        .on_quarantine = response_for_core(policy->on_quarantine),
-        .may_migrate = policy->may_migrate,
-        .may_revert = policy->may_revert,
-        .may_restart = policy->may_restart,
-        .needs_host_profile = policy->needs_host_profile,
-    };
-
-    _Static_assert((int)POLICY_RULE_COUNT_MAX <= (int)CORE_RULE_COUNT_MAX &&
-                       (int)POLICY_VALUE_COUNT_MAX <= (int)CORE_RULE_VALUE_COUNT_MAX,
-                   "a policy must fit into the state");
-    for (unsigned i = 0; i < policy->rule_count; i++) {
-        (void)snprintf(ret.rules[i].key, sizeof ret.rules[i].key, "%s", policy->rules[i].key);
-        ret.rules[i].value_count = policy->rules[i].value_count;
-        for (unsigned k = 0; k < policy->rules[i].value_count; k++) {
-            (void)snprintf(ret.rules[i].values[k], sizeof ret.rules[i].values[k], "%s",
-                           policy->rules[i].values[k]);
-        }
-    }
-    return ret;
-}
-
 /* The node that an outside scheduler asks for is appraised like any other. besides: where it is
  * (node id), or 0. */
 static const struct node *place(const struct admin_session *session, const char *wanted,
@@ -231,7 +187,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     command->launch_authorized.customer = call->session->key_id;
     command->launch_authorized.request = protobuf_view(call->request->vm_launch->request);
     command->launch_authorized.image = launch->request.image;
-    command->launch_authorized.policy = policy_for_core(&ticket->policy);
+    command->launch_authorized.policy = ticket->policy;
     entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
     command->launch_authorized.vcpu_count = launch->request.manifest.vcpu_count;

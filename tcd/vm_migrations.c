@@ -328,10 +328,10 @@ static enum status take_report(struct vm_orders *orders, const struct node *node
     expectation.generation = vm->generation;
     TRY(migration_report_check(message, &expectation, &report, ret_refusal));
     command.migration.migration = migration;
-    command.migration.role = report.side == SIDE_SOURCE ? MIGRATION_SOURCE : MIGRATION_DESTINATION;
+    command.migration.side = report.side;
     command.migration.session = report.session;
     command.migration.configuration = report.configuration;
-    if (!vm->reported[command.migration.role] &&
+    if (!vm->reported[command.migration.side] &&
         vm_orders_is_due(orders, &vm_orders_state(orders, &vm->id)->reported_ms[report.side],
                          DECIDE_AGAIN_MS)) {
         vm_orders_propose_on(orders, vm, node, &command);

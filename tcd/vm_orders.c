@@ -249,8 +249,7 @@ static void send_grant(struct vm_orders *orders, const struct vm *vm, const stru
         .deadline_ms =
             (lease_s < node->registration.lease_s ? lease_s : node->registration.lease_s) * 1000 +
             vm->policy.after_ms,
-        .action =
-            vm->policy.on_lost_lease == LOST_LEASE_STOP ? ON_LOST_LEASE_STOP : ON_LOST_LEASE_PAUSE,
+        .action = vm->policy.on_lost_lease,
     };
     OWN(bytes) struct bytes bytes = {0};
     enum status status = run_grant_make(&grant, authority_scope(tcd->authority), &signer, &bytes);

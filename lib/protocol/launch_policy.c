@@ -68,11 +68,9 @@ enum status launch_policy_build(const struct launch_policy *policy, struct bytes
                                 ? TCCP__ON_LOST_LEASE__ON_LOST_LEASE_STOP
                                 : TCCP__ON_LOST_LEASE__ON_LOST_LEASE_PAUSE;
     message.on_quarantine = quarantine_wire[policy->on_quarantine];
-    message.after_ms = policy->after_ms;
-    message.may_migrate = policy->may_migrate;
-    message.may_revert = policy->may_revert;
-    message.may_restart = policy->may_restart;
-    message.needs_host_profile = policy->needs_host_profile;
+#define X(type, name, max) message.name = (__typeof__(message.name))policy->name;
+    POLICY_SETTING_LIST(X)
+#undef X
     TRY(protobuf_pack(&message.base, POLICY_SIZE_MAX, &bytes));
     if (launch_policy_parse(bytes_view(&bytes), &again, NULL) != STATUS_OK) {
         return STATUS_MALFORMED;
@@ -98,11 +96,19 @@ static bool read_rule(const Tccp__AttributeRequirement *message, struct policy_r
     return true;
 }
 
+static enum status setting_check(const char *name, uint64_t value, uint64_t max,
+                                 struct refusal *refusal)
+{
+    return value <= max ? STATUS_OK
+                        : refuse(refusal, REFUSAL_MALFORMED, "policy: %s %" PRIu64, name, value);
+}
+
 enum status launch_policy_parse(struct view bytes, struct launch_policy *ret_policy,
                                 struct refusal *refusal)
 {
     OWN(message) Tccp__LaunchPolicy *message = NULL;
     struct launch_policy policy = {0};
+    const char *contradiction;
 
     if (bytes.size > POLICY_SIZE_MAX) {
         return refuse(refusal, REFUSAL_TOO_LARGE, "policy of %zu bytes", bytes.size);
@@ -129,20 +135,17 @@ enum status launch_policy_parse(struct view bytes, struct launch_policy *ret_pol
     policy.on_lost_lease = message->on_lost_lease == TCCP__ON_LOST_LEASE__ON_LOST_LEASE_STOP
                                ? ON_LOST_LEASE_STOP
                                : ON_LOST_LEASE_PAUSE;
-    if (message->after_ms > POLICY_AFTER_MS_MAX) {
-        return refuse(refusal, REFUSAL_MALFORMED, "policy: after_ms %" PRIu64, message->after_ms);
-    }
-    policy.after_ms = message->after_ms;
-    policy.may_migrate = message->may_migrate;
-    policy.may_revert = message->may_revert;
-    policy.may_restart = message->may_restart;
-    policy.needs_host_profile = message->needs_host_profile;
+#define X(type, name, max)                                                                         \
+    TRY(setting_check(#name, (uint64_t)message->name, max, refusal));                              \
+    policy.name = (type)message->name;
+    POLICY_SETTING_LIST(X)
+#undef X
     if (!read_quarantine(message->on_quarantine, &policy.on_quarantine)) {
         return refuse(refusal, REFUSAL_MALFORMED, "policy: on_quarantine");
     }
-    if (policy.on_quarantine == ON_QUARANTINE_MIGRATE && !policy.may_migrate) {
-        return refuse(refusal, REFUSAL_MALFORMED,
-                      "policy: on_quarantine migrate needs may_migrate");
+    contradiction = launch_policy_contradiction(&policy);
+    if (contradiction) {
+        return refuse(refusal, REFUSAL_MALFORMED, "policy: %s", contradiction);
     }
     *ret_policy = policy;
     return STATUS_OK;

@@ -1,5 +1,6 @@
 /* The customer's policy for a VM, which travels sealed (policy-sealed data; docs/PROTOCOL.md,
- * section 4). */
+ * section 4). The replicated state keeps it too: a field or a wider limit needs a command level
+ * (tcd/core/level.c). */
 #ifndef TCCP_PROTOCOL_LAUNCH_POLICY_H
 #define TCCP_PROTOCOL_LAUNCH_POLICY_H
 
@@ -33,14 +34,36 @@ enum on_quarantine {
     ON_QUARANTINE_MIGRATE, /* to another node that the policy allows; else as pause */
 };
 
+/*
+ * The flags, numbers and enums that are the same in the struct, in LaunchPolicy (proto/vm.proto)
+ * and in VmPolicy (proto/command.proto): type, name in all three, highest value. A row is all that
+ * it takes to build, parse, replicate and restore one.
+ */
+#define POLICY_SETTING_LIST(X)                                                                     \
+    X(uint64_t, after_ms, POLICY_AFTER_MS_MAX) /* D */                                             \
+    X(bool, may_migrate, true)                                                                     \
+    X(bool, may_revert, true)                                                                      \
+    X(bool, may_restart, true)                                                                     \
+    X(bool, needs_host_profile, true)
+
 struct launch_policy {
     unsigned rule_count; /* a node satisfies all of them */
     struct policy_rule rules[POLICY_RULE_COUNT_MAX];
     enum on_lost_lease on_lost_lease;
-    uint64_t after_ms;                /* D */
-    enum on_quarantine on_quarantine; /* ON_QUARANTINE_MIGRATE only with may_migrate */
-    bool may_migrate, may_revert, may_restart, needs_host_profile;
+    enum on_quarantine on_quarantine;
+#define X(type, name, max) type name;
+    POLICY_SETTING_LIST(X)
+#undef X
 };
+
+/* How its fields contradict each other; NULL where they do not. Inline: the pure core asks too. */
+static inline const char *launch_policy_contradiction(const struct launch_policy *policy)
+{
+    if (policy->on_quarantine == ON_QUARANTINE_MIGRATE && !policy->may_migrate) {
+        return "on_quarantine migrate needs may_migrate";
+    }
+    return NULL;
+}
 
 /* STATUS_MALFORMED where launch_policy_parse() would refuse it; STATUS_TOO_LARGE. */
 WARN_UNUSED enum status launch_policy_build(const struct launch_policy *policy,

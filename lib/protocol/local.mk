@@ -19,6 +19,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/migration_hello.c %D%/migration_hello.h \
 	%D%/migration_report.c %D%/migration_report.h \
 	%D%/migration_session.c %D%/migration_session.h \
+	%D%/migration_side.h \
 	%D%/migration_ticket.c %D%/migration_ticket.h \
 	%D%/problems.c %D%/problems.h \
 	%D%/run_grant.c %D%/run_grant.h \

@@ -4,10 +4,9 @@
 #define TCCP_PROTOCOL_MIGRATION_TICKET_H
 
 #include "lib/protocol/launch_order.h"
+#include "lib/protocol/migration_side.h"
 
 enum { MIGRATION_NONCE_SIZE = 32 };
-
-enum migration_side { SIDE_SOURCE, SIDE_DESTINATION, SIDE_COUNT };
 
 struct migration_party {
     uint8_t node[NODE_IDENTITY_SIZE_MAX]; /* TPM name of the EK */

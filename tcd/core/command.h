@@ -12,6 +12,8 @@
 
 #include "lib/attest/tpm_structures.h"
 #include "lib/base/refusal.h"
+#include "lib/protocol/launch_policy.h"
+#include "lib/protocol/migration_side.h"
 #include "tcd/core/limits.h"
 
 #include <stdbool.h>
@@ -154,37 +156,7 @@ struct host_resources {
     char cpu_model[CORE_VALUE_LENGTH_MAX + 1];
 };
 
-struct attribute_rule {
-    char key[CORE_NAME_LENGTH_MAX + 1];
-    unsigned value_count;
-    char values[CORE_RULE_VALUE_COUNT_MAX][CORE_VALUE_LENGTH_MAX + 1];
-};
-
-enum lost_lease_action { LOST_LEASE_PAUSE, LOST_LEASE_STOP };
-
-/* When its node is quarantined or revoked; see responses.h. */
-enum quarantine_response {
-    QUARANTINE_FENCE, /* nothing before its fence: on_lost_lease */
-    QUARANTINE_PAUSE,
-    QUARANTINE_STOP,
-    QUARANTINE_MIGRATE,
-};
-
-/* What the coordinator has to know of the policy inside a VM's ticket. */
-struct vm_policy {
-    unsigned rule_count; /* a node satisfies all of them */
-    struct attribute_rule rules[CORE_RULE_COUNT_MAX];
-    enum lost_lease_action on_lost_lease;
-    uint64_t after_ms;                      /* D */
-    enum quarantine_response on_quarantine; /* QUARANTINE_MIGRATE only with may_migrate */
-    bool may_migrate;
-    bool may_revert;
-    bool may_restart;
-    bool needs_host_profile;
-};
-
 enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };
-enum migration_role { MIGRATION_SOURCE, MIGRATION_DESTINATION };
 
 struct manifest_facts;
 struct endorsement_facts;
@@ -294,7 +266,7 @@ struct command {
             struct digest customer;
             struct view request;
             struct digest image;
-            struct vm_policy policy;
+            struct launch_policy policy;
             uint8_t pseudonym[PSEUDONYM_SIZE];
             uint64_t ticket_expiry_s;
             uint32_t vcpu_count;
@@ -315,7 +287,7 @@ struct command {
         } vm;
         struct {
             uint64_t migration;
-            enum migration_role role;                /* REPORTED */
+            enum migration_side side;                /* REPORTED */
             struct digest session, configuration;    /* REPORTED */
             char reason[CORE_DETAIL_LENGTH_MAX + 1]; /* ABORTED */
         } migration;

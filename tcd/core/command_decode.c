@@ -214,9 +214,9 @@ static bool decode_migration_reported(const Tccp__Log__MigrationReported *source
         source->role != TCCP__LOG__MIGRATION_ROLE__MIGRATION_ROLE_DESTINATION) {
         return false;
     }
-    command->migration.role = source->role == TCCP__LOG__MIGRATION_ROLE__MIGRATION_ROLE_SOURCE
-                                  ? MIGRATION_SOURCE
-                                  : MIGRATION_DESTINATION;
+    command->migration.side = source->role == TCCP__LOG__MIGRATION_ROLE__MIGRATION_ROLE_SOURCE
+                                  ? SIDE_SOURCE
+                                  : SIDE_DESTINATION;
     command->migration.migration = source->migration;
     return field_digest(source->session, &command->migration.session) &&
            field_digest(source->configuration, &command->migration.configuration);

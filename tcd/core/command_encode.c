@@ -222,7 +222,7 @@ static void encode_migration_reported(const struct command *command, struct enco
 
     tccp__log__migration_reported__init(message);
     message->migration = command->migration.migration;
-    message->role = command->migration.role == MIGRATION_SOURCE
+    message->role = command->migration.side == SIDE_SOURCE
                         ? TCCP__LOG__MIGRATION_ROLE__MIGRATION_ROLE_SOURCE
                         : TCCP__LOG__MIGRATION_ROLE__MIGRATION_ROLE_DESTINATION;
     message->session = data_of_digest(&command->migration.session);

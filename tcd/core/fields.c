@@ -101,10 +101,10 @@ bool field_role(Tccp__Log__UserRole source, enum user_role *ret_role)
     return false;
 }
 
-static bool field_rule(const Tccp__Log__AttributeRule *source, struct attribute_rule *ret_rule)
+static bool field_rule(const Tccp__Log__AttributeRule *source, struct policy_rule *ret_rule)
 {
     if (source->key[0] == '\0' || !field_text(source->key, ret_rule->key, CORE_NAME_LENGTH_MAX) ||
-        source->n_values == 0 || source->n_values > CORE_RULE_VALUE_COUNT_MAX) {
+        source->n_values == 0 || source->n_values > POLICY_VALUE_COUNT_MAX) {
         return false;
     }
     ret_rule->value_count = (unsigned)source->n_values;
@@ -116,21 +116,20 @@ static bool field_rule(const Tccp__Log__AttributeRule *source, struct attribute_
     return true;
 }
 
-static bool field_quarantine(Tccp__Log__QuarantineResponse source,
-                             enum quarantine_response *ret_response)
+static bool field_quarantine(Tccp__Log__QuarantineResponse source, enum on_quarantine *ret_response)
 {
     switch (source) {
     case TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_UNSPECIFIED:
-        *ret_response = QUARANTINE_FENCE;
+        *ret_response = ON_QUARANTINE_FENCE;
         return true;
     case TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_PAUSE:
-        *ret_response = QUARANTINE_PAUSE;
+        *ret_response = ON_QUARANTINE_PAUSE;
         return true;
     case TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_STOP:
-        *ret_response = QUARANTINE_STOP;
+        *ret_response = ON_QUARANTINE_STOP;
         return true;
     case TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_MIGRATE:
-        *ret_response = QUARANTINE_MIGRATE;
+        *ret_response = ON_QUARANTINE_MIGRATE;
         return true;
     case _TCCP__LOG__QUARANTINE_RESPONSE_IS_INT_SIZE:
         break;
@@ -159,12 +158,13 @@ bool field_host(const Tccp__Log__HostResources *source, struct host_resources *r
            field_text(source->cpu_model, ret_host->cpu_model, CORE_VALUE_LENGTH_MAX);
 }
 
-bool field_policy(const Tccp__Log__VmPolicy *source, struct vm_policy *ret_policy)
+bool field_policy(const Tccp__Log__VmPolicy *source, struct launch_policy *ret_policy)
 {
-    if (!source || source->n_attributes > CORE_RULE_COUNT_MAX || source->after_ms > AFTER_MS_MAX) {
+    if (!source || source->n_attributes > POLICY_RULE_COUNT_MAX ||
+        source->after_ms > AFTER_MS_MAX) {
         return false;
     }
-    *ret_policy = (struct vm_policy){
+    *ret_policy = (struct launch_policy){
         .rule_count = (unsigned)source->n_attributes,
         .after_ms = source->after_ms,
         .may_migrate = source->may_migrate,
@@ -178,15 +178,15 @@ bool field_policy(const Tccp__Log__VmPolicy *source, struct vm_policy *ret_polic
         }
     }
     if (!field_quarantine(source->on_quarantine, &ret_policy->on_quarantine) ||
-        (ret_policy->on_quarantine == QUARANTINE_MIGRATE && !ret_policy->may_migrate)) {
+        (ret_policy->on_quarantine == ON_QUARANTINE_MIGRATE && !ret_policy->may_migrate)) {
         return false;
     }
     switch (source->on_lost_lease) {
     case TCCP__LOG__LOST_LEASE_ACTION__LOST_LEASE_PAUSE:
-        ret_policy->on_lost_lease = LOST_LEASE_PAUSE;
+        ret_policy->on_lost_lease = ON_LOST_LEASE_PAUSE;
         return true;
     case TCCP__LOG__LOST_LEASE_ACTION__LOST_LEASE_STOP:
-        ret_policy->on_lost_lease = LOST_LEASE_STOP;
+        ret_policy->on_lost_lease = ON_LOST_LEASE_STOP;
         return true;
     case TCCP__LOG__LOST_LEASE_ACTION__LOST_LEASE_UNSPECIFIED:
     case _TCCP__LOG__LOST_LEASE_ACTION_IS_INT_SIZE:
@@ -250,20 +250,20 @@ Tccp__Log__UserRole role_to_wire(enum user_role role)
     return wire[role];
 }
 
-void policy_to_message(const struct vm_policy *policy, struct policy_message *ret_message)
+void policy_to_message(const struct launch_policy *policy, struct policy_message *ret_message)
 {
     static const Tccp__Log__QuarantineResponse quarantine[] = {
-        [QUARANTINE_FENCE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_UNSPECIFIED,
-        [QUARANTINE_PAUSE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_PAUSE,
-        [QUARANTINE_STOP] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_STOP,
-        [QUARANTINE_MIGRATE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_MIGRATE,
+        [ON_QUARANTINE_FENCE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_UNSPECIFIED,
+        [ON_QUARANTINE_PAUSE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_PAUSE,
+        [ON_QUARANTINE_STOP] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_STOP,
+        [ON_QUARANTINE_MIGRATE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_MIGRATE,
     };
 
     tccp__log__vm_policy__init(&ret_message->message);
     ret_message->message.n_attributes = policy->rule_count;
     ret_message->message.attributes = ret_message->rule_pointers;
     for (unsigned i = 0; i < policy->rule_count; i++) {
-        const struct attribute_rule *rule = &policy->rules[i];
+        const struct policy_rule *rule = &policy->rules[i];
         Tccp__Log__AttributeRule *message = &ret_message->rules[i];
 
         tccp__log__attribute_rule__init(message);
@@ -275,7 +275,7 @@ void policy_to_message(const struct vm_policy *policy, struct policy_message *re
         }
         ret_message->rule_pointers[i] = message;
     }
-    ret_message->message.on_lost_lease = policy->on_lost_lease == LOST_LEASE_STOP
+    ret_message->message.on_lost_lease = policy->on_lost_lease == ON_LOST_LEASE_STOP
                                              ? TCCP__LOG__LOST_LEASE_ACTION__LOST_LEASE_STOP
                                              : TCCP__LOG__LOST_LEASE_ACTION__LOST_LEASE_PAUSE;
     ret_message->message.on_quarantine = quarantine[policy->on_quarantine];

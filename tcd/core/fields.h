@@ -21,7 +21,7 @@ bool field_view(ProtobufCBinaryData source, size_t size_min, size_t size_max, st
 bool field_boot(const Tccp__Log__BootCounters *source, struct boot_counters *ret);
 bool field_progress(const Tccp__Log__AppraisalProgress *source, struct appraisal_progress *ret);
 bool field_role(Tccp__Log__UserRole source, enum user_role *ret_role);
-bool field_policy(const Tccp__Log__VmPolicy *source, struct vm_policy *ret_policy);
+bool field_policy(const Tccp__Log__VmPolicy *source, struct launch_policy *ret_policy);
 /* An absent one is empty. */
 bool field_host(const Tccp__Log__HostResources *source, struct host_resources *ret_host);
 /* NULL where there is nothing to write. */
@@ -44,11 +44,11 @@ Tccp__Log__UserRole role_to_wire(enum user_role role);
 /* A message of a policy with all that it points to. */
 struct policy_message {
     Tccp__Log__VmPolicy message;
-    Tccp__Log__AttributeRule rules[CORE_RULE_COUNT_MAX];
-    Tccp__Log__AttributeRule *rule_pointers[CORE_RULE_COUNT_MAX];
-    char *values[CORE_RULE_COUNT_MAX][CORE_RULE_VALUE_COUNT_MAX];
+    Tccp__Log__AttributeRule rules[POLICY_RULE_COUNT_MAX];
+    Tccp__Log__AttributeRule *rule_pointers[POLICY_RULE_COUNT_MAX];
+    char *values[POLICY_RULE_COUNT_MAX][POLICY_VALUE_COUNT_MAX];
 };
-void policy_to_message(const struct vm_policy *policy, struct policy_message *ret_message);
+void policy_to_message(const struct launch_policy *policy, struct policy_message *ret_message);
 void boot_to_message(const struct boot_counters *boot, Tccp__Log__BootCounters *ret_message);
 void progress_to_message(const struct appraisal_progress *progress,
                          Tccp__Log__AppraisalProgress *ret_message);

@@ -32,10 +32,8 @@ enum {
     CORE_REASON_LENGTH_MAX = 63,
     CORE_DETAIL_LENGTH_MAX = 255,
     CORE_ATTRIBUTE_COUNT_MAX = 16, /* of a node */
-    CORE_RULE_COUNT_MAX = 8,       /* attribute rules of a VM's policy */
-    CORE_RULE_VALUE_COUNT_MAX = 8,
-    CORE_KEY_SIZE_MAX = 512, /* bytes of a SubjectPublicKeyInfo */
-    CORE_KEM_KEY_SIZE = 65,  /* uncompressed P-256 point */
+    CORE_KEY_SIZE_MAX = 512,       /* bytes of a SubjectPublicKeyInfo */
+    CORE_KEM_KEY_SIZE = 65,        /* uncompressed P-256 point */
     CORE_ROOT_SIZE_MAX = 4096,
     CORE_DOCUMENT_SIZE_MAX = 968 * 1024, /* a signed document with its signatures */
     CORE_SIGNATURE_COUNT_MAX = 32,

@@ -88,8 +88,8 @@ enum refusal_code migration_authorize(struct registry *registry, const struct co
     memcpy(vm->peer_pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
     vm->migration = registry->next_migration++;
     table_insert(&registry->migrations, vm);
-    vm->reported[MIGRATION_SOURCE] = false;
-    vm->reported[MIGRATION_DESTINATION] = false;
+    vm->reported[SIDE_SOURCE] = false;
+    vm->reported[SIDE_DESTINATION] = false;
     vm->session = (struct digest){{0}};
     vm->configuration = (struct digest){{0}};
     vm->source_nonce = command->vm.source_nonce;
@@ -114,8 +114,8 @@ enum refusal_code migration_authorize(struct registry *registry, const struct co
 enum refusal_code migration_report(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
-    enum migration_role role = command->migration.role;
-    const struct vm_place *place = role == MIGRATION_SOURCE ? &vm->owner : &vm->peer;
+    enum migration_side side = command->migration.side;
+    const struct vm_place *place = side == SIDE_SOURCE ? &vm->owner : &vm->peer;
     const struct node *node = node_find_registration(registry, command->rests.registration);
 
     if (place->registration != command->rests.registration) {
@@ -124,11 +124,11 @@ enum refusal_code migration_report(struct registry *registry, const struct comma
     if (!node->registration.live) {
         return state_refuse(registry, REFUSAL_NO_LEASE, "node %s", node->name.text);
     }
-    if (vm->reported[role]) {
+    if (vm->reported[side]) {
         return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "reported before");
     }
     /* Both sides speak of one session and one configuration, or of nothing. */
-    if (vm->reported[MIGRATION_SOURCE] || vm->reported[MIGRATION_DESTINATION]) {
+    if (vm->reported[SIDE_SOURCE] || vm->reported[SIDE_DESTINATION]) {
         if (!digest_equal(&vm->session, &command->migration.session) ||
             !digest_equal(&vm->configuration, &command->migration.configuration)) {
             return state_refuse(registry, REFUSAL_WRONG_STATE,
@@ -137,10 +137,10 @@ enum refusal_code migration_report(struct registry *registry, const struct comma
     }
     vm->session = command->migration.session;
     vm->configuration = command->migration.configuration;
-    vm->reported[role] = true;
+    vm->reported[side] = true;
     vm_note(registry, vm, VM_MIGRATING);
     audit_number(registry, "migration", vm->migration);
-    audit_text(registry, "role", role == MIGRATION_SOURCE ? "source" : "destination");
+    audit_text(registry, "role", side == SIDE_SOURCE ? "source" : "destination");
     audit_digest(registry, "session", &vm->session);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
@@ -158,7 +158,7 @@ static enum refusal_code check_finish(struct registry *registry, const struct vm
     if (vm->peer.registration != command->rests.peer_registration) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "the destination is another");
     }
-    if (!vm->reported[MIGRATION_SOURCE] || !vm->reported[MIGRATION_DESTINATION]) {
+    if (!vm->reported[SIDE_SOURCE] || !vm->reported[SIDE_DESTINATION]) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "not both sides have reported");
     }
     if (verdict != REFUSAL_NONE) {
@@ -203,7 +203,7 @@ static void abort_now(struct registry *registry, struct vm *vm, const char *reas
 {
     migration_close(registry, vm, false);
     state_text(vm->detail, sizeof vm->detail, reason);
-    vm->peer_complete = vm->reported[MIGRATION_DESTINATION];
+    vm->peer_complete = vm->reported[SIDE_DESTINATION];
     vm->generation++;
     vm_set_state(registry, vm, VM_RESUMING);
     vm->changed_at_s = registry->time_s;

@@ -72,7 +72,7 @@ static void of_migration(const struct registry *registry, const struct node *own
 
     if (!is_open(registry, vm, owner, peer) || vm->stop_requested) {
         add(list, PENDING_ABORT, owner);
-    } else if (vm->reported[MIGRATION_SOURCE] && vm->reported[MIGRATION_DESTINATION]) {
+    } else if (vm->reported[SIDE_SOURCE] && vm->reported[SIDE_DESTINATION]) {
         add(list, PENDING_DONE, peer);
     } else {
         add(list, PENDING_TICKET_SOURCE, owner);
@@ -150,9 +150,9 @@ static bool waits_for_node(const struct vm *vm, const struct node *owner)
     case NODE_GOOD:
         break;
     case NODE_QUARANTINED:
-        return vm->policy.on_quarantine != QUARANTINE_FENCE;
+        return vm->policy.on_quarantine != ON_QUARANTINE_FENCE;
     case NODE_REVOKED:
-        return vm->policy.on_quarantine == QUARANTINE_STOP;
+        return vm->policy.on_quarantine == ON_QUARANTINE_STOP;
     }
     return false;
 }
@@ -178,7 +178,7 @@ bool pending_seeks_place(const struct registry *registry, const struct vm *vm)
 {
     const struct node *owner = registry_node(registry, vm->owner.node);
 
-    return (vm->state == VM_RUNNING && vm->policy.on_quarantine == QUARANTINE_MIGRATE && owner &&
+    return (vm->state == VM_RUNNING && vm->policy.on_quarantine == ON_QUARANTINE_MIGRATE && owner &&
             owner->standing == NODE_QUARANTINED) ||
            (owner && pending_is_to_restart(registry, vm));
 }

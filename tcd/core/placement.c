@@ -14,7 +14,7 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                      .runs_on = runs_on};
 }
 
-static bool rule_holds(const struct node *node, const struct attribute_rule *rule)
+static bool rule_holds(const struct node *node, const struct policy_rule *rule)
 {
     for (unsigned i = 0; i < node->attribute_count; i++) {
         if (strcmp(node->attributes[i].key, rule->key) != 0) {
@@ -29,7 +29,7 @@ static bool rule_holds(const struct node *node, const struct attribute_rule *rul
     return false;
 }
 
-enum refusal_code placement_allows(const struct node *node, const struct vm_policy *policy)
+enum refusal_code placement_allows(const struct node *node, const struct launch_policy *policy)
 {
     if (policy->needs_host_profile && !node->host_profile) {
         return REFUSAL_NO_PLACEMENT;

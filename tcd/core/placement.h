@@ -6,7 +6,7 @@
 
 /* What a VM asks of a node that does not hold it yet. */
 struct placement_demand {
-    const struct vm_policy *policy;
+    const struct launch_policy *policy;
     uint64_t memory_size;
     uint32_t vcpu_count;
     const struct node *runs_on; /* it moves from there with its memory; NULL: it starts */
@@ -14,7 +14,7 @@ struct placement_demand {
 struct placement_demand placement_demand_of(const struct vm *vm, const struct node *runs_on);
 
 /* Does the node satisfy the VM's own policy? REFUSAL_NONE or REFUSAL_NO_PLACEMENT. */
-enum refusal_code placement_allows(const struct node *node, const struct vm_policy *policy);
+enum refusal_code placement_allows(const struct node *node, const struct launch_policy *policy);
 
 /* Why a node does not take a VM, in the order in which it is looked at. What a node never reported
  * is no reason. */

@@ -167,7 +167,7 @@ struct vm {
     struct digest customer; /* key id */
     struct digest image;
     struct bytes request; /* as received; the ticket in it is sealed */
-    struct vm_policy policy;
+    struct launch_policy policy;
     uint8_t pseudonym[PSEUDONYM_SIZE]; /* of the owner, in what the customer sees */
     uint64_t ticket_expiry_s;
     uint32_t vcpu_count;
@@ -185,7 +185,7 @@ struct vm {
 
     /* the migration that is open in VM_MIGRATING; session and configuration stay afterwards */
     uint64_t migration;
-    bool reported[2]; /* by enum migration_role */
+    bool reported[SIDE_COUNT];
     struct digest session, configuration;
     struct digest source_nonce, destination_nonce;
     uint64_t lifetime_ms;

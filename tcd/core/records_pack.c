@@ -293,8 +293,8 @@ struct bytes record_of_vm(const struct vm *vm, bool with_request)
     message.changed_at_s = vm->changed_at_s;
     message.detail = text_of(vm->detail);
     message.migration = vm->migration;
-    message.reported = (vm->reported[MIGRATION_SOURCE] ? 1U : 0U) |
-                       (vm->reported[MIGRATION_DESTINATION] ? 2U : 0U);
+    message.reported =
+        (vm->reported[SIDE_SOURCE] ? 1U : 0U) | (vm->reported[SIDE_DESTINATION] ? 2U : 0U);
     message.session = data_of_digest_optional(&vm->session);
     message.configuration = data_of_digest_optional(&vm->configuration);
     message.source_nonce = data_of_digest_optional(&vm->source_nonce);

@@ -434,8 +434,8 @@ static bool vm_fields_from(const Tccp__Log__VmRecord *message, struct vm *vm)
     vm->release_count = message->release_count;
     vm->changed_at_s = message->changed_at_s;
     vm->migration = message->migration;
-    vm->reported[MIGRATION_SOURCE] = (message->reported & 1U) != 0;
-    vm->reported[MIGRATION_DESTINATION] = (message->reported & 2U) != 0;
+    vm->reported[SIDE_SOURCE] = (message->reported & 1U) != 0;
+    vm->reported[SIDE_DESTINATION] = (message->reported & 2U) != 0;
     vm->lifetime_ms = message->lifetime_ms;
     vm->start_generation = message->start_generation;
     vm->last_migration = message->last_migration;

@@ -17,8 +17,8 @@ enum refusal_code response_may_leave(const struct vm *vm, const struct node *own
     case NODE_REVOKED:
         return REFUSAL_NODE_REVOKED;
     case NODE_QUARANTINED:
-        if (vm->policy.on_quarantine == QUARANTINE_PAUSE ||
-            vm->policy.on_quarantine == QUARANTINE_STOP) {
+        if (vm->policy.on_quarantine == ON_QUARANTINE_PAUSE ||
+            vm->policy.on_quarantine == ON_QUARANTINE_STOP) {
             return REFUSAL_NODE_QUARANTINED;
         }
         break;
@@ -45,13 +45,13 @@ enum response response_of(const struct registry *registry, const struct vm *vm,
                           const struct node *owner, const struct node **ret_destination)
 {
     *ret_destination = NULL;
-    if (owner->standing == NODE_GOOD || vm->policy.on_quarantine == QUARANTINE_FENCE) {
+    if (owner->standing == NODE_GOOD || vm->policy.on_quarantine == ON_QUARANTINE_FENCE) {
         return RESPONSE_NONE;
     }
-    if (vm->policy.on_quarantine == QUARANTINE_STOP || vm->state == VM_LAUNCHING) {
+    if (vm->policy.on_quarantine == ON_QUARANTINE_STOP || vm->state == VM_LAUNCHING) {
         return RESPONSE_STOP;
     }
-    if (vm->policy.on_quarantine == QUARANTINE_MIGRATE) {
+    if (vm->policy.on_quarantine == ON_QUARANTINE_MIGRATE) {
         *ret_destination = refuge(registry, vm, owner);
     }
     return *ret_destination ? RESPONSE_MIGRATE : RESPONSE_PAUSE;
@@ -83,8 +83,8 @@ enum refusal_code vm_withdraw(struct registry *registry, const struct command *c
     if (node->standing == NODE_GOOD) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "node %s is good", node->name.text);
     }
-    if (vm->policy.on_quarantine != QUARANTINE_PAUSE &&
-        vm->policy.on_quarantine != QUARANTINE_MIGRATE) {
+    if (vm->policy.on_quarantine != ON_QUARANTINE_PAUSE &&
+        vm->policy.on_quarantine != ON_QUARANTINE_MIGRATE) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "its policy says otherwise");
     }
     cause = registry_response_cause(vm, node);

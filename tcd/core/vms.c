@@ -117,7 +117,7 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
 }
 
 enum refusal_code vm_check_release(struct registry *registry, const struct node *node,
-                                   const struct vm_policy *policy)
+                                   const struct launch_policy *policy)
 {
     enum refusal_code verdict = registry_node_admits(registry, node);
 

@@ -31,7 +31,7 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
                                 enum command_kind kind);
 /* May a key of this VM go to the node now (I1), which holds the VM already? */
 enum refusal_code vm_check_release(struct registry *registry, const struct node *node,
-                                   const struct vm_policy *policy);
+                                   const struct launch_policy *policy);
 /* ... and to one that does not hold it yet? STALE_VERSION where there is not enough memory left:
  * whoever asked is to place the VM anew. */
 enum refusal_code vm_check_placement(struct registry *registry, const struct node *node,

@@ -62,8 +62,8 @@ static bool may_leave(const struct model *model, const struct model_vm *vm)
 {
     const struct model_node *node = &model->nodes[vm->owner];
 
-    return !node->revoked && !(node->quarantined && (vm->on_quarantine == QUARANTINE_PAUSE ||
-                                                     vm->on_quarantine == QUARANTINE_STOP));
+    return !node->revoked && !(node->quarantined && (vm->on_quarantine == ON_QUARANTINE_PAUSE ||
+                                                     vm->on_quarantine == ON_QUARANTINE_STOP));
 }
 
 static void abort_migration(struct model_vm *vm)
@@ -71,7 +71,7 @@ static void abort_migration(struct model_vm *vm)
     vm->state = VM_RESUMING;
     vm->generation++;
     vm->migration = 0;
-    vm->other_complete = vm->reported[MIGRATION_DESTINATION];
+    vm->other_complete = vm->reported[SIDE_DESTINATION];
     vm->moved = false;
 }
 
@@ -244,18 +244,18 @@ static bool apply_migration(struct model *model, const struct model_command *com
                             struct model_vm *vm)
 {
     uint64_t reporter =
-        command->role == MIGRATION_SOURCE ? vm->owner_registration : vm->other_registration;
+        command->side == SIDE_SOURCE ? vm->owner_registration : vm->other_registration;
 
     if (command->kind == COMMAND_MIGRATION_ABORTED) {
         abort_migration(vm);
         return true;
     }
     if (command->kind == COMMAND_MIGRATION_REPORTED) {
-        if (reporter != command->registration || vm->reported[command->role] ||
+        if (reporter != command->registration || vm->reported[command->side] ||
             !has_lease(model, node_of(model, reporter))) {
             return false;
         }
-        vm->reported[command->role] = true;
+        vm->reported[command->side] = true;
         return true;
     }
     if (vm->other_registration != command->peer_registration || !vm->reported[0] ||
@@ -310,7 +310,8 @@ static bool apply_report(struct model *model, const struct model_command *comman
         if ((vm->state != VM_RUNNING && vm->state != VM_RESUMING) ||
             vm->owner_registration != command->registration ||
             (!model->nodes[vm->owner].revoked && !model->nodes[vm->owner].quarantined) ||
-            (vm->on_quarantine != QUARANTINE_PAUSE && vm->on_quarantine != QUARANTINE_MIGRATE)) {
+            (vm->on_quarantine != ON_QUARANTINE_PAUSE &&
+             vm->on_quarantine != ON_QUARANTINE_MIGRATE)) {
             return false;
         }
         raise(vm, VM_PAUSED);

@@ -29,7 +29,7 @@ struct model_vm {
     bool moved; /* its last migration was done, and not reverted */
     uint64_t migration;
     bool may_migrate, may_revert, may_restart, even_zone_only;
-    enum quarantine_response on_quarantine;
+    enum on_quarantine on_quarantine;
 };
 
 struct model {
@@ -51,7 +51,7 @@ struct model_command {
     uint64_t version, registration, renewal, generation, peer_registration, peer_renewal;
     unsigned policy, peer_policy;
     uint64_t migration;
-    enum migration_role role;
+    enum migration_side side;
     enum stop_cause cause;
     bool flag; /* cordoned; key to the destination */
     uint32_t listed;

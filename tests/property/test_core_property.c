@@ -133,7 +133,7 @@ static struct model_command choose(struct run *run)
         .version = perhaps_moved(run, model->version),
         .policy = model->policy + (draw(run, 40) == 0),
         .peer_policy = model->policy + (draw(run, 40) == 0),
-        .role = draw(run, 2) == 0 ? MIGRATION_SOURCE : MIGRATION_DESTINATION,
+        .side = draw(run, 2) == 0 ? SIDE_SOURCE : SIDE_DESTINATION,
         .cause = draw(run, 2) == 0 ? STOP_ENDED : STOP_LOST,
         .flag = draw(run, 2) == 0,
         .listed = 15U & ~(draw(run, 2) << draw(run, MODEL_NODES)),
@@ -154,7 +154,7 @@ static struct model_command choose(struct run *run)
         command.destination = vm->other;
         if (command.kind == COMMAND_COPY_DESTROYED ||
             (command.kind == COMMAND_KEY_REISSUED && command.flag) ||
-            (command.kind == COMMAND_MIGRATION_REPORTED && command.role == MIGRATION_DESTINATION)) {
+            (command.kind == COMMAND_MIGRATION_REPORTED && command.side == SIDE_DESTINATION)) {
             command.node = vm->other;
         }
     }
@@ -169,8 +169,8 @@ static struct model_command choose(struct run *run)
     command.generation = perhaps_moved(run, vm->generation);
     command.migration = perhaps_moved(run, vm->migration);
     command.wishes.may_migrate = draw(run, 8) != 0;
-    command.wishes.on_quarantine = (enum quarantine_response)draw(
-        run, command.wishes.may_migrate ? QUARANTINE_MIGRATE + 1 : QUARANTINE_MIGRATE);
+    command.wishes.on_quarantine = (enum on_quarantine)draw(
+        run, command.wishes.may_migrate ? ON_QUARANTINE_MIGRATE + 1 : ON_QUARANTINE_MIGRATE);
     command.wishes.may_revert = draw(run, 2) == 0;
     command.wishes.may_restart = draw(run, 4) != 0;
     command.wishes.even_zone_only = draw(run, 4) == 0;
@@ -254,7 +254,7 @@ static struct command translate(struct run *run, const struct model_command *sou
                source->kind == COMMAND_MIGRATION_DONE ||
                source->kind == COMMAND_MIGRATION_ABORTED) {
         command.migration.migration = source->migration;
-        command.migration.role = source->role;
+        command.migration.side = source->side;
         command.migration.session = fixture_digest("session", source->migration);
         command.migration.configuration = fixture_digest("configuration", 0);
     } else if (command_kind_rests(source->kind) & RESTS_GENERATION) {

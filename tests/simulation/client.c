@@ -158,11 +158,11 @@ static bool vm_request(struct world *world, struct replica *replica, const struc
 static bool launch_request(struct replica *replica, const struct request *request,
                            struct command *command)
 {
-    const struct vm_policy policy = {.after_ms = world_patience_ms(request->vm),
-                                     .may_migrate = true,
-                                     .may_revert = request->revert,
-                                     .may_restart = true,
-                                     .on_quarantine = request->vm % 4};
+    const struct launch_policy policy = {.after_ms = world_patience_ms(request->vm),
+                                         .may_migrate = true,
+                                         .may_revert = request->revert,
+                                         .may_restart = true,
+                                         .on_quarantine = request->vm % 4};
     const struct placement_demand demand = {.policy = &policy};
     const struct node *node = placement_pick(replica->registry, &demand, 0);
 

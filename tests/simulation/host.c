@@ -152,7 +152,7 @@ static void report_vm(struct world *world, unsigned index, unsigned vm)
     } else if (copy->state == COPY_FROZEN && copy->transferred) {
         message.kind = MESSAGE_REPORTED;
         message.migration = copy->migration;
-        message.role = copy->frozen_by_migration ? MIGRATION_SOURCE : MIGRATION_DESTINATION;
+        message.side = copy->frozen_by_migration ? SIDE_SOURCE : SIDE_DESTINATION;
     }
     if (message.kind != MESSAGE_NONE) {
         send(world, &message);

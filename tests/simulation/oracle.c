@@ -38,11 +38,11 @@ static void check_release(struct world *world, const struct command *command, ui
 static void check_departure(struct world *world, unsigned host, unsigned vm)
 {
     const struct oracle *oracle = &world->oracle;
-    enum quarantine_response response = (enum quarantine_response)(vm % 4);
+    enum on_quarantine response = (enum on_quarantine)(vm % 4);
 
-    if (host < HOST_COUNT &&
-        (oracle->revoked[host] || (oracle->quarantined[host] && (response == QUARANTINE_PAUSE ||
-                                                                 response == QUARANTINE_STOP)))) {
+    if (host < HOST_COUNT && (oracle->revoked[host] ||
+                              (oracle->quarantined[host] && (response == ON_QUARANTINE_PAUSE ||
+                                                             response == ON_QUARANTINE_STOP)))) {
         world_fail(world, "I7: VM %u leaves host %u, which it may not", vm, host);
     }
 }

@@ -113,11 +113,11 @@ static void receive_report(struct world *world, struct replica *replica,
     } else if (message->kind == MESSAGE_RUNNING && vm->state == VM_RESUMING) {
         command.kind = COMMAND_RESUMED;
     } else if (message->kind == MESSAGE_REPORTED && vm->migration != 0 &&
-               vm->migration == message->migration && !vm->reported[message->role]) {
+               vm->migration == message->migration && !vm->reported[message->side]) {
         command.kind = COMMAND_MIGRATION_REPORTED;
         memset(&command.migration, 0, sizeof command.migration);
         command.migration.migration = message->migration;
-        command.migration.role = message->role;
+        command.migration.side = message->side;
         command.migration.session = fixture_digest("session", message->migration);
     } else if (message->kind == MESSAGE_PAUSED) {
         oracle_copy_paused(world, message->from, message->vm, message->generation);

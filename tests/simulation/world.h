@@ -84,7 +84,7 @@ struct message {
     unsigned vm;
     uint64_t generation, registration, migration, number, time_ms;
     unsigned peer; /* host */
-    enum migration_role role;
+    enum migration_side side;
     enum stop_cause cause;
     uint64_t key; /* number of the trusted key */
     struct boot_counters boot;

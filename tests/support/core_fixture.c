@@ -510,7 +510,7 @@ struct command fixture_launch(const struct fixture *fixture, unsigned vm, unsign
     command.launch_authorized.customer = fixture_key_id(2000 + vm);
     command.launch_authorized.request = view_string("request");
     command.launch_authorized.image = fixture_digest("image", vm);
-    command.launch_authorized.policy = (struct vm_policy){
+    command.launch_authorized.policy = (struct launch_policy){
         .after_ms = 1000, .may_migrate = true, .may_revert = true, .may_restart = true};
     command.launch_authorized.ticket_expiry_s = 1700000000;
     command.launch_authorized.vcpu_count = 1;
@@ -585,17 +585,17 @@ struct command fixture_migration(const struct fixture *fixture, unsigned vm, uns
 }
 
 struct command fixture_migration_command(const struct fixture *fixture, enum command_kind kind,
-                                         unsigned vm, enum migration_role role)
+                                         unsigned vm, enum migration_side side)
 {
     struct command command = fixture_vm_command(fixture, kind, vm);
     const struct vm *known = fixture_vm(fixture, vm);
 
     memset(&command.migration, 0, sizeof command.migration);
     command.migration.migration = known->migration;
-    command.migration.role = role;
+    command.migration.side = side;
     command.migration.session = fixture_digest("session", vm);
     command.migration.configuration = fixture_digest("configuration", vm);
-    if (kind == COMMAND_MIGRATION_REPORTED && role == MIGRATION_DESTINATION) {
+    if (kind == COMMAND_MIGRATION_REPORTED && side == SIDE_DESTINATION) {
         command.rests.registration = command.rests.peer_registration;
     }
     return command;
@@ -606,10 +606,9 @@ void fixture_migrate(struct fixture *fixture, unsigned vm, unsigned node)
     struct command command = fixture_migration(fixture, vm, node);
 
     must(fixture, &command);
-    command = fixture_migration_command(fixture, COMMAND_MIGRATION_REPORTED, vm, MIGRATION_SOURCE);
+    command = fixture_migration_command(fixture, COMMAND_MIGRATION_REPORTED, vm, SIDE_SOURCE);
     must(fixture, &command);
-    command =
-        fixture_migration_command(fixture, COMMAND_MIGRATION_REPORTED, vm, MIGRATION_DESTINATION);
+    command = fixture_migration_command(fixture, COMMAND_MIGRATION_REPORTED, vm, SIDE_DESTINATION);
     must(fixture, &command);
 }
 

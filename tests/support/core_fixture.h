@@ -85,7 +85,7 @@ struct command fixture_vm_command_at(const struct fixture *fixture, enum command
 struct command fixture_migration(const struct fixture *fixture, unsigned vm, unsigned destination);
 /* REPORTED, DONE, ABORTED of the VM's open migration */
 struct command fixture_migration_command(const struct fixture *fixture, enum command_kind kind,
-                                         unsigned vm, enum migration_role role);
+                                         unsigned vm, enum migration_side side);
 
 /* Into the next era; raises the level for it, and has its member join. */
 struct command fixture_recovery(struct fixture *fixture);

@@ -32,9 +32,9 @@ static enum refusal_code do_at(struct fixture *fixture, enum command_kind kind, 
 }
 
 static enum refusal_code do_migration(struct fixture *fixture, enum command_kind kind,
-                                      enum migration_role role)
+                                      enum migration_side side)
 {
-    struct command command = fixture_migration_command(fixture, kind, 1, role);
+    struct command command = fixture_migration_command(fixture, kind, 1, side);
 
     return fixture_do(fixture, &command);
 }
@@ -132,7 +132,7 @@ static void a_node_that_does_not_hold_the_vm_neither_sends_nor_takes_it(void **s
     registry_rest_on_node(fixture_node(&fixture, 2), &command.rests);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_REGISTRATION);
     fixture_migrate(&fixture, 1, 1);
-    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_DONE, 1, MIGRATION_SOURCE);
+    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_DONE, 1, SIDE_SOURCE);
     registry_rest_on_peer(fixture_node(&fixture, 2), &command.rests);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_REGISTRATION);
     assert_owner(&fixture, 0);
@@ -152,7 +152,7 @@ static void without_its_lease_a_node_neither_sends_a_vm_nor_resumes_it(void **st
 
     start(&fixture);
     fixture_migrate(&fixture, 1, 1);
-    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, MIGRATION_SOURCE), REFUSAL_NONE);
+    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, SIDE_SOURCE), REFUSAL_NONE);
     fixture_grant(&fixture, 1);
     fixture_expire(&fixture, 1);
     assert_verdict(do_vm(&fixture, COMMAND_RESUMED), REFUSAL_NO_LEASE);
@@ -174,8 +174,7 @@ static void a_key_is_issued_again_only_to_whom_the_state_gives_it(void **state)
     command = fixture_vm_command_at(&fixture, COMMAND_KEY_REISSUED, 1, 1);
     command.vm.destination = true;
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
-    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_ABORTED, MIGRATION_SOURCE),
-                   REFUSAL_NONE);
+    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_ABORTED, SIDE_SOURCE), REFUSAL_NONE);
     command = fixture_vm_command_at(&fixture, COMMAND_KEY_REISSUED, 1, 1);
     command.vm.destination = true;
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_WRONG_STATE);
@@ -217,22 +216,21 @@ static void both_sides_must_report_the_same_session(void **state)
     assert_true(is_pending(&fixture, PENDING_TICKET_SOURCE));
     assert_true(is_pending(&fixture, PENDING_TICKET_DESTINATION));
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_WRONG_STATE);
-    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, MIGRATION_DESTINATION),
+    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, SIDE_DESTINATION),
                    REFUSAL_NONE);
-    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, MIGRATION_DESTINATION),
+    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, SIDE_DESTINATION),
                    REFUSAL_ALREADY_EXISTS);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_WRONG_STATE);
-    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, MIGRATION_SOURCE);
+    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, SIDE_SOURCE);
     command.migration.session.bytes[0] ^= 1;
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_WRONG_STATE);
-    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, MIGRATION_SOURCE);
+    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, SIDE_SOURCE);
     command.migration.configuration.bytes[0] ^= 1;
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_WRONG_STATE);
-    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, MIGRATION_SOURCE);
+    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, SIDE_SOURCE);
     command.rests.registration = fixture_node(&fixture, 2)->registration.id;
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_REGISTRATION);
-    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, MIGRATION_SOURCE),
-                   REFUSAL_NONE);
+    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, SIDE_SOURCE), REFUSAL_NONE);
     assert_true(is_pending(&fixture, PENDING_DONE));
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_NONE);
     assert_owner(&fixture, 1);
@@ -247,7 +245,7 @@ static void a_report_without_a_lease_is_refused(void **state)
     start(&fixture);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
     fixture_expire(&fixture, 1);
-    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, MIGRATION_DESTINATION),
+    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, SIDE_DESTINATION),
                    REFUSAL_NO_LEASE);
     fixture_stop(&fixture);
 }
@@ -260,7 +258,7 @@ static void a_migration_that_is_closed_takes_no_more_reports(void **state)
     (void)state;
     start(&fixture);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
-    late = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, MIGRATION_SOURCE);
+    late = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, SIDE_SOURCE);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_ABORTED, 0), REFUSAL_NONE);
     assert_verdict(fixture_do(&fixture, &late), REFUSAL_NOT_FOUND);
     fixture_stop(&fixture);
@@ -472,7 +470,7 @@ static void what_came_from_a_revoked_node_never_runs(void **state)
     (void)state;
     start(&fixture);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
-    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, MIGRATION_DESTINATION),
+    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, SIDE_DESTINATION),
                    REFUSAL_NONE);
     command = fixture_node_command(&fixture, COMMAND_NODE_REVOKED, 0);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);

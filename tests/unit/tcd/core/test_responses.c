@@ -9,7 +9,7 @@
 #define assert_verdict(call, expected)                                                             \
     assert_string_equal(refusal_name(call), refusal_name(expected))
 
-static enum refusal_code launch(struct fixture *fixture, enum quarantine_response response)
+static enum refusal_code launch(struct fixture *fixture, enum on_quarantine response)
 {
     struct command command = fixture_launch(fixture, 1, 0);
 
@@ -36,7 +36,7 @@ static enum refusal_code do_node(struct fixture *fixture, enum command_kind kind
 }
 
 /* Three nodes; VM 1 runs on node 0 under this policy. */
-static void start(struct fixture *fixture, enum quarantine_response response)
+static void start(struct fixture *fixture, enum on_quarantine response)
 {
     fixture_start(fixture, 3);
     for (unsigned i = 0; i < 3; i++) {
@@ -82,14 +82,14 @@ static void a_grant_is_not_withdrawn_from_a_good_node(void **state)
     struct fixture fixture;
 
     (void)state;
-    start(&fixture, QUARANTINE_PAUSE);
+    start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_WRONG_STATE);
     fixture_stop(&fixture);
 }
 
 static void a_grant_is_not_withdrawn_where_the_policy_says_otherwise(void **state)
 {
-    static const enum quarantine_response responses[] = {QUARANTINE_FENCE, QUARANTINE_STOP};
+    static const enum on_quarantine responses[] = {ON_QUARANTINE_FENCE, ON_QUARANTINE_STOP};
     struct fixture fixture;
 
     (void)state;
@@ -107,7 +107,7 @@ static void a_grant_is_withdrawn_from_its_owner_only(void **state)
     struct command command;
 
     (void)state;
-    start(&fixture, QUARANTINE_PAUSE);
+    start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 1), REFUSAL_NONE);
     command = fixture_vm_command_at(&fixture, COMMAND_GRANT_WITHDRAWN, 1, 1);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_REGISTRATION);
@@ -119,7 +119,7 @@ static void without_a_word_in_the_policy_it_goes_on_until_its_fence(void **state
     struct fixture fixture;
 
     (void)state;
-    start(&fixture, QUARANTINE_FENCE);
+    start(&fixture, ON_QUARANTINE_FENCE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_nothing_pending(&fixture);
     fixture_expire(&fixture, 0);
@@ -133,7 +133,7 @@ static void a_paused_vm_gets_no_key_no_grant_and_no_migration(void **state)
     struct command command;
 
     (void)state;
-    start(&fixture, QUARANTINE_PAUSE);
+    start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_ISSUED), REFUSAL_WRONG_STATE);
@@ -151,7 +151,7 @@ static void a_pause_withdraws_the_grant_and_is_told_until_the_node_is_good(void 
     uint64_t generation;
 
     (void)state;
-    start(&fixture, QUARANTINE_PAUSE);
+    start(&fixture, ON_QUARANTINE_PAUSE);
     generation = vm(&fixture)->generation;
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_pending(&fixture, PENDING_WITHDRAW, 0);
@@ -170,7 +170,7 @@ static void after_a_good_registration_a_paused_vm_goes_on(void **state)
     struct fixture fixture;
 
     (void)state;
-    start(&fixture, QUARANTINE_PAUSE);
+    start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_NONE);
     fixture_register(&fixture, 0);
@@ -190,7 +190,7 @@ static void a_paused_vm_is_fenced_when_its_node_does_not_come_back(void **state)
     struct fixture fixture;
 
     (void)state;
-    start(&fixture, QUARANTINE_PAUSE);
+    start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_NONE);
     fixture_expire(&fixture, 0);
@@ -205,7 +205,7 @@ static void a_paused_vm_may_be_stopped(void **state)
     struct fixture fixture;
 
     (void)state;
-    start(&fixture, QUARANTINE_PAUSE);
+    start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_VM_STOP_REQUESTED), REFUSAL_NONE);
@@ -219,7 +219,7 @@ static void a_stop_is_ordered_and_says_why(void **state)
     struct fixture fixture;
 
     (void)state;
-    start(&fixture, QUARANTINE_STOP);
+    start(&fixture, ON_QUARANTINE_STOP);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_pending(&fixture, PENDING_STOP, 0);
     assert_verdict(do_vm(&fixture, COMMAND_VM_STOPPED), REFUSAL_NONE);
@@ -235,7 +235,7 @@ static void what_has_not_begun_is_stopped(void **state)
     (void)state;
     fixture_start(&fixture, 3);
     fixture_register(&fixture, 0);
-    assert_verdict(launch(&fixture, QUARANTINE_PAUSE), REFUSAL_NONE);
+    assert_verdict(launch(&fixture, ON_QUARANTINE_PAUSE), REFUSAL_NONE);
     fixture_grant(&fixture, 1);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_WRONG_STATE);
@@ -249,7 +249,7 @@ static void a_vm_leaves_a_quarantined_node_where_its_policy_says_so(void **state
     struct command command;
 
     (void)state;
-    start(&fixture, QUARANTINE_MIGRATE);
+    start(&fixture, ON_QUARANTINE_MIGRATE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_pending(&fixture, PENDING_EVACUATE, 1);
     command = fixture_migration(&fixture, 1, 1);
@@ -259,13 +259,12 @@ static void a_vm_leaves_a_quarantined_node_where_its_policy_says_so(void **state
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
     assert_true(leaf_has(&fixture, "quarantine of node "));
     assert_non_null(strstr(vm(&fixture)->detail, ": pcr-not-allowed"));
-    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, MIGRATION_SOURCE);
+    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, SIDE_SOURCE);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
-    command =
-        fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, MIGRATION_DESTINATION);
+    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, SIDE_DESTINATION);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
     assert_pending(&fixture, PENDING_DONE, 1);
-    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_DONE, 1, MIGRATION_SOURCE);
+    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_DONE, 1, SIDE_SOURCE);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
     assert_pending(&fixture, PENDING_GRANT, 1);
     fixture_stop(&fixture);
@@ -277,11 +276,11 @@ static void a_migration_that_failed_comes_down_to_a_pause(void **state)
     struct command command;
 
     (void)state;
-    start(&fixture, QUARANTINE_MIGRATE);
+    start(&fixture, ON_QUARANTINE_MIGRATE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     command = fixture_migration(&fixture, 1, 1);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
-    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_ABORTED, 1, MIGRATION_SOURCE);
+    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_ABORTED, 1, SIDE_SOURCE);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
     {
         struct pending pending[PENDING_COUNT_MAX];
@@ -300,7 +299,7 @@ static void without_a_place_to_go_it_is_paused(void **state)
     struct command command;
 
     (void)state;
-    start(&fixture, QUARANTINE_MIGRATE);
+    start(&fixture, ON_QUARANTINE_MIGRATE);
     for (unsigned node = 1; node < 3; node++) {
         command = fixture_node_command(&fixture, COMMAND_NODE_CORDONED, node);
         command.node_cordoned.cordoned = true;
@@ -317,7 +316,7 @@ static void nothing_leaves_a_revoked_node(void **state)
     struct command command;
 
     (void)state;
-    start(&fixture, QUARANTINE_MIGRATE);
+    start(&fixture, ON_QUARANTINE_MIGRATE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_REVOKED, 0), REFUSAL_NONE);
     assert_pending(&fixture, PENDING_WITHDRAW, 0);
     command = fixture_migration(&fixture, 1, 1);
@@ -330,7 +329,7 @@ static void nothing_leaves_a_revoked_node(void **state)
 /* The customer wants nothing to go on that was in the hands of a bad node. */
 static void a_migration_under_way_is_aborted_where_the_policy_says_pause_or_stop(void **state)
 {
-    static const enum quarantine_response responses[] = {QUARANTINE_PAUSE, QUARANTINE_STOP};
+    static const enum on_quarantine responses[] = {ON_QUARANTINE_PAUSE, ON_QUARANTINE_STOP};
     struct fixture fixture;
     struct command command;
 
@@ -341,7 +340,7 @@ static void a_migration_under_way_is_aborted_where_the_policy_says_pause_or_stop
         assert_pending(&fixture, PENDING_DONE, 1);
         assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
         assert_pending(&fixture, PENDING_ABORT, 0);
-        command = fixture_migration_command(&fixture, COMMAND_MIGRATION_DONE, 1, MIGRATION_SOURCE);
+        command = fixture_migration_command(&fixture, COMMAND_MIGRATION_DONE, 1, SIDE_SOURCE);
         assert_verdict(fixture_do(&fixture, &command), REFUSAL_NODE_QUARANTINED);
         fixture_stop(&fixture);
     }
@@ -357,7 +356,7 @@ static void a_policy_that_moves_what_may_not_migrate_is_no_policy(void **state)
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     command = fixture_launch(&fixture, 1, 0);
-    command.launch_authorized.policy.on_quarantine = QUARANTINE_MIGRATE;
+    command.launch_authorized.policy.on_quarantine = ON_QUARANTINE_MIGRATE;
     command.launch_authorized.policy.may_migrate = false;
     assert_ok(command_encode(&command, &bytes));
     assert_int_equal(command_decode(bytes_view(&bytes), &decoded), STATUS_MALFORMED);

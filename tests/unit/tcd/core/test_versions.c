@@ -180,7 +180,7 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         break;
     case COMMAND_GRANT_WITHDRAWN:
         command = fixture_launch(fixture, 1, 0);
-        command.launch_authorized.policy.on_quarantine = QUARANTINE_PAUSE;
+        command.launch_authorized.policy.on_quarantine = ON_QUARANTINE_PAUSE;
         must(fixture, command);
         fixture_grant(fixture, 1);
         must(fixture, fixture_vm_command(fixture, COMMAND_LAUNCHED, 1));
@@ -216,13 +216,13 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_MIGRATION_REPORTED:
         fixture_run(fixture, 1, 0);
         must(fixture, fixture_migration(fixture, 1, 1));
-        command = fixture_migration_command(fixture, kind, 1, MIGRATION_SOURCE);
+        command = fixture_migration_command(fixture, kind, 1, SIDE_SOURCE);
         break;
     case COMMAND_MIGRATION_DONE:
     case COMMAND_MIGRATION_ABORTED:
         fixture_run(fixture, 1, 0);
         fixture_migrate(fixture, 1, 1);
-        command = fixture_migration_command(fixture, kind, 1, MIGRATION_SOURCE);
+        command = fixture_migration_command(fixture, kind, 1, SIDE_SOURCE);
         break;
     case COMMAND_OWNERSHIP_REVERTED:
         lose_in_resuming(fixture);

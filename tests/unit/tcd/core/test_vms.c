@@ -131,7 +131,7 @@ static void no_migration_goes_to_an_unfit_node(void **state)
         command = fixture_migration(&fixture, 1, 0);
         assert_verdict(fixture_do(&fixture, &command), unfit[i].refusal);
         /* Rule (f): nor is one that was on its way finished. */
-        command = fixture_migration_command(&fixture, COMMAND_MIGRATION_DONE, 2, MIGRATION_SOURCE);
+        command = fixture_migration_command(&fixture, COMMAND_MIGRATION_DONE, 2, SIDE_SOURCE);
         assert_verdict(fixture_do(&fixture, &command), unfit[i].refusal);
         if (unfit[i].unfitness != POLICY_MOVED) {
             assert_true(is_pending(&fixture, 2, PENDING_ABORT, 1));
@@ -520,8 +520,8 @@ static void a_stop_that_was_asked_for_is_pending_until_it_is_reported(void **sta
 static void placement_takes_the_emptiest_fit_node(void **state)
 {
     struct fixture fixture;
-    const struct vm_policy any_zone = {.rule_count = 0};
-    const struct vm_policy odd_zone = {
+    const struct launch_policy any_zone = {.rule_count = 0};
+    const struct launch_policy odd_zone = {
         .rule_count = 1, .rules = {{.key = "zone", .value_count = 1, .values = {"odd"}}}};
     const struct placement_demand anywhere = {.policy = &any_zone}, odd = {.policy = &odd_zone};
 
@@ -704,7 +704,7 @@ static void a_vm_does_not_start_anew_by_itself(void **state)
         add_customer(&fixture, 1);
         command = fixture_launch(&fixture, 1, 0);
         command.launch_authorized.policy.may_restart = i != POLICY_SAYS_NO;
-        command.launch_authorized.policy.on_quarantine = QUARANTINE_PAUSE;
+        command.launch_authorized.policy.on_quarantine = ON_QUARANTINE_PAUSE;
         assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
         assert_verdict(do_vm(&fixture, COMMAND_LAUNCHED, 1), REFUSAL_NONE);
         if (i == IT_FAILED) {
