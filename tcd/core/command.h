@@ -5,7 +5,7 @@
  * and the versions that it rests on. Applying it decides once more, from the state alone, whether
  * that still holds.
  *
- * Wire form: proto/command.proto, `Command`. Every field is bounded and checked here, once.
+ * Wire form: proto/command.proto, `Command`. Every field is bounded once, in schema.c.
  */
 #ifndef TCCP_CORE_COMMAND_H
 #define TCCP_CORE_COMMAND_H
@@ -251,7 +251,7 @@ struct command {
             struct digest evidence;
         } node_registered;
         struct {
-            size_t count;
+            unsigned count;
             struct renewal *items;
         } renewal_batch;
         struct {

@@ -3,12 +3,12 @@ noinst_LIBRARIES += tcd/core/libcore.a
 tcd_core_libcore_a_SOURCES = \
 	%D%/audit.c %D%/audit.h \
 	%D%/command.c %D%/command.h \
-	%D%/command_decode.c \
-	%D%/command_encode.c \
 	%D%/command_weight.c \
+	%D%/command_wire.c \
 	%D%/digest.c %D%/digest.h \
 	%D%/documents.c %D%/documents.h \
 	%D%/fields.c %D%/fields.h \
+	%D%/layout.c %D%/layout.h %D%/layout_rows.h \
 	%D%/leases.c \
 	%D%/level.c %D%/level.h \
 	%D%/limits.h \
@@ -26,6 +26,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/registry.c %D%/registry.h \
 	%D%/responses.c %D%/responses.h \
 	%D%/rests.c %D%/rests.h \
+	%D%/schema.c %D%/schema.h \
 	%D%/sessions.c %D%/sessions.h \
 	%D%/snapshot.c %D%/snapshot.h \
 	%D%/state.h \

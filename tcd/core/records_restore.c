@@ -7,6 +7,7 @@
 #include "tcd/core/members.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/references.h"
+#include "tcd/core/schema.h"
 #include "tcd/core/sessions.h"
 #include "tcd/core/users.h"
 #include "tcd/core/vms.h"
@@ -26,9 +27,8 @@ static enum status restore_header(struct registry *registry,
     if (message->format != SNAPSHOT_FORMAT) {
         return STATUS_UNSUPPORTED;
     }
-    registry->audit.size = message->audit_size;
-    if (!field_digest(message->digest, &registry->digest) ||
-        message->n_audit_peaks != merkle_peak_count(&registry->audit)) {
+    TRY(layout_read(snapshot_header_layout(), &message->base, registry));
+    if (message->n_audit_peaks != merkle_peak_count(&registry->audit)) {
         return STATUS_MALFORMED;
     }
     for (size_t i = 0; i < message->n_audit_peaks; i++) {
@@ -42,40 +42,20 @@ static enum status restore_header(struct registry *registry,
     if (message->level > 0) {
         registry->level = message->level;
     }
-    registry->revision = message->revision;
-    registry->time_s = message->time_s;
-    registry->next_raft_id = message->next_raft_id;
-    registry->next_session = message->next_session;
-    registry->next_node = message->next_node;
-    registry->next_registration = message->next_registration;
-    registry->next_migration = message->next_migration;
-    registry->tombstone_horizon_s = message->tombstone_horizon_s;
-    registry->counters = (struct registry_counters){
-        .stale = message->stale_count,
-        .renewals = message->renewal_count,
-        .refused_renewals = message->refused_renewal_count,
-    };
     registry->history_from = registry->revision;
     registry->history[registry->revision % REGISTRY_HISTORY_COUNT] = registry->digest;
     return STATUS_OK;
 }
 
-static enum status restore_successions(struct perimeter *perimeter,
-                                       const Tccp__Log__PerimeterRecord *message)
+static enum status successions_check(const struct perimeter *perimeter)
 {
-    if (message->n_successions > CORE_SUCCESSION_COUNT_MAX) {
-        return STATUS_MALFORMED;
-    }
-    for (size_t i = 0; i < message->n_successions; i++) {
-        struct view document = protobuf_view(message->successions[i]);
+    for (size_t i = 0; i < perimeter->succession_count; i++) {
         struct succession_facts facts;
 
-        TRY(succession_facts_parse(document, &facts));
+        TRY(succession_facts_parse(bytes_view(&perimeter->successions[i]), &facts));
         if (facts.number != i + 1 || !digest_equal(&facts.perimeter_id, &perimeter->id)) {
             return STATUS_MALFORMED;
         }
-        TRY(bytes_copy(document, &perimeter->successions[i]));
-        perimeter->succession_count++;
     }
     return STATUS_OK;
 }
@@ -84,15 +64,11 @@ static enum status restore_perimeter(struct registry *registry,
                                      const Tccp__Log__PerimeterRecord *message)
 {
     struct perimeter *perimeter = &registry->perimeter;
-    struct view root = protobuf_view(message->root);
 
-    if (root.size == 0 || root.size > CORE_ROOT_SIZE_MAX) {
-        return STATUS_MALFORMED;
-    }
-    TRY(bytes_copy(root, &perimeter->root));
+    TRY(layout_read(perimeter_record_layout(), &message->base, perimeter));
     perimeter->adopted = true;
-    perimeter->id = sha256(root);
-    TRY(restore_successions(perimeter, message));
+    perimeter->id = sha256(bytes_view(&perimeter->root));
+    TRY(successions_check(perimeter));
     if (message->manifest.len > 0) {
         OWN(manifest_facts) struct manifest_facts *facts = NULL;
 
@@ -113,9 +89,6 @@ static enum status restore_perimeter(struct registry *registry,
         }
         perimeter_put_endorsement(perimeter, protobuf_view(message->endorsement), &facts);
     }
-    perimeter->expired = message->expired;
-    perimeter->era = message->era;
-    perimeter->manifest_version_min = message->manifest_version_min;
     return perimeter->expired && perimeter->manifest_version == 0 ? STATUS_MALFORMED : STATUS_OK;
 }
 
@@ -126,37 +99,34 @@ static enum status restore_member(struct registry *registry, const Tccp__Log__Me
     if (!member) {
         return STATUS_NO_MEMORY;
     }
-    member->raft_id = message->raft_id;
-    member->joined_at_s = message->joined_at_s;
-    if (member->raft_id == 0 || member->raft_id >= registry->next_raft_id ||
-        table_find(&registry->members, &member->raft_id) ||
-        !field_name(message->name, &member->name) ||
-        !field_tpm_name(message->ek_name, &member->ek_name) ||
-        !field_tpm_name(message->ak_name, &member->ak_name) ||
-        !field_digest(message->key, &member->key) || !field_boot(message->boot, &member->boot)) {
+    TRY(layout_read(member_record_layout(), &message->base, member));
+    if (member->raft_id >= registry->next_raft_id ||
+        table_find(&registry->members, &member->raft_id)) {
         return STATUS_MALFORMED;
     }
     table_insert(&registry->members, TAKE(member));
     return STATUS_OK;
 }
 
+static enum status key_from(ProtobufCBinaryData source, uint8_t ret_key[CORE_KEY_SIZE_MAX],
+                            size_t *ret_size)
+{
+    TRY(malformed_unless(source.len > 0 && source.len <= CORE_KEY_SIZE_MAX));
+    memcpy(ret_key, source.data, source.len);
+    *ret_size = source.len;
+    return STATUS_OK;
+}
+
 static enum status restore_user(struct registry *registry, const Tccp__Log__UserRecord *message)
 {
     OWN(user) struct user *user = calloc(1, sizeof *user);
-    struct view key = protobuf_view(message->key);
 
     if (!user) {
         return STATUS_NO_MEMORY;
     }
-    if (!field_name(message->name, &user->name) || !field_role(message->role, &user->role) ||
-        key.size == 0 || key.size > sizeof user->key) {
-        return STATUS_MALFORMED;
-    }
-    user->key_size = key.size;
-    memcpy(user->key, key.data, key.size);
-    user->key_id = sha256(key);
-    user->from_manifest = message->from_manifest;
-    user->added_at_s = message->added_at_s;
+    TRY(layout_read(user_record_layout(), &message->base, user));
+    TRY(key_from(message->key, user->key, &user->key_size));
+    user->key_id = sha256(protobuf_view(message->key));
     if (table_find(&registry->users, &user->name) ||
         table_find(&registry->users_by_key, &user->key_id) ||
         registry->users.count >= CORE_USER_COUNT_MAX) {
@@ -166,78 +136,17 @@ static enum status restore_user(struct registry *registry, const Tccp__Log__User
     return STATUS_OK;
 }
 
-static bool field_standing(Tccp__Log__NodeStanding source, enum node_standing *ret_standing)
-{
-    switch (source) {
-    case TCCP__LOG__NODE_STANDING__NODE_STANDING_GOOD:
-        *ret_standing = NODE_GOOD;
-        return true;
-    case TCCP__LOG__NODE_STANDING__NODE_STANDING_QUARANTINED:
-        *ret_standing = NODE_QUARANTINED;
-        return true;
-    case TCCP__LOG__NODE_STANDING__NODE_STANDING_REVOKED:
-        *ret_standing = NODE_REVOKED;
-        return true;
-    case TCCP__LOG__NODE_STANDING__NODE_STANDING_UNSPECIFIED:
-    case _TCCP__LOG__NODE_STANDING_IS_INT_SIZE:
-        break;
-    }
-    return false;
-}
-
 /* A record of before leases were noted: as long as any manifest can give one. */
 enum { LEASE_UNKNOWN_S = 3600 };
 
-static bool registration_from(const Tccp__Log__NodeRecord *message,
-                              struct registration *registration)
+static enum status registration_from(const Tccp__Log__NodeRecord *message,
+                                     struct registration *registration)
 {
-    struct view tk_sign = protobuf_view(message->tk_sign);
-
-    registration->id = message->registration;
-    registration->live = message->lease_live;
-    registration->lease_s = message->lease_s ? message->lease_s : LEASE_UNKNOWN_S;
-    registration->renewal = message->renewal;
-    registration->epoch = message->registration_epoch;
-    registration->manifest_version = message->registration_manifest_version;
-    registration->firmware_version = message->firmware_version;
-    registration->ek_not_after_s = message->ek_not_after_s;
-    registration->registered_at_s = message->registered_at_s;
-    registration->renewed_at_s = message->renewed_at_s;
-    if (tk_sign.size == 0 || tk_sign.size > sizeof registration->tk_sign) {
-        return false;
+    TRY(layout_read(registration_layout(), &message->base, registration));
+    if (registration->lease_s == 0) {
+        registration->lease_s = LEASE_UNKNOWN_S;
     }
-    registration->tk_sign_size = tk_sign.size;
-    memcpy(registration->tk_sign, tk_sign.data, tk_sign.size);
-    return field_digest(message->appraised_policy, &registration->policy) &&
-           field_tpm_name(message->ak_name, &registration->ak_name) &&
-           field_fixed(message->tk_kem, registration->tk_kem, CORE_KEM_KEY_SIZE) &&
-           field_boot(message->boot, &registration->boot) &&
-           field_progress(message->progress, &registration->progress) &&
-           field_digest(message->evidence, &registration->evidence);
-}
-
-static enum status attributes_from(const Tccp__Log__NodeRecord *message, struct node *node)
-{
-    if (message->n_attributes > CORE_ATTRIBUTE_COUNT_MAX) {
-        return STATUS_MALFORMED;
-    }
-    if (message->n_attributes == 0) {
-        return STATUS_OK;
-    }
-    node->attributes = calloc(message->n_attributes, sizeof *node->attributes);
-    if (!node->attributes) {
-        return STATUS_NO_MEMORY;
-    }
-    node->attribute_count = (unsigned)message->n_attributes;
-    for (size_t i = 0; i < message->n_attributes; i++) {
-        if (!field_text(message->attributes[i]->key, node->attributes[i].key,
-                        CORE_NAME_LENGTH_MAX) ||
-            !field_text(message->attributes[i]->value, node->attributes[i].value,
-                        CORE_VALUE_LENGTH_MAX)) {
-            return STATUS_MALFORMED;
-        }
-    }
-    return STATUS_OK;
+    return key_from(message->tk_sign, registration->tk_sign, &registration->tk_sign_size);
 }
 
 static enum status restore_node(struct registry *registry, const Tccp__Log__NodeRecord *message)
@@ -247,30 +156,12 @@ static enum status restore_node(struct registry *registry, const Tccp__Log__Node
     if (!node) {
         return STATUS_NO_MEMORY;
     }
-    node->id = message->id;
-    node->in_manifest = message->in_manifest;
-    node->host_profile = message->host_profile;
-    node->cordoned = message->cordoned;
-    node->standing_since_s = message->standing_since_s;
-    node->policy_since_s = message->policy_since_s;
-    if (!field_name(message->name, &node->name) ||
-        !field_tpm_name(message->ek_name, &node->ek_name) ||
-        !field_name(message->policy_name, &node->policy_name) ||
-        !field_digest(message->policy, &node->policy) ||
-        !field_standing(message->standing, &node->standing) ||
-        !field_text(message->reason, node->reason, CORE_REASON_LENGTH_MAX) ||
-        !field_text(message->detail, node->detail, CORE_DETAIL_LENGTH_MAX) ||
-        !field_finding(message->finding, &node->finding) ||
-        !field_host(message->host, &node->host)) {
-        return STATUS_MALFORMED;
-    }
+    TRY(layout_read(node_record_layout(), &message->base, node));
     node->ek_id = sha256(tpm_name_view(&node->ek_name));
-    TRY(attributes_from(message, node));
-    if (message->registration != 0 && !registration_from(message, &node->registration)) {
-        return STATUS_MALFORMED;
+    if (message->registration != 0) {
+        TRY(registration_from(message, &node->registration));
     }
-    if (node->id == 0 || node->id >= registry->next_node ||
-        node->registration.id >= registry->next_registration ||
+    if (node->id >= registry->next_node || node->registration.id >= registry->next_registration ||
         registry->nodes.count >= CORE_NODE_RECORD_COUNT_MAX ||
         table_find(&registry->nodes, &node->id) ||
         table_find(&registry->nodes_by_ek, &node->ek_id) ||
@@ -295,16 +186,9 @@ static bool field_kind(const char *name, enum command_kind *ret_kind)
 
 static bool result_from(const Tccp__Log__ResultRecord *message, struct result *result)
 {
-    *result = (struct result){
-        .number = message->number,
-        .verdict = refusal_of_name(message->verdict),
-        .revision = message->revision,
-        .leaf_index = message->leaf_index,
-        .id = message->id,
-        .generation = message->generation,
-    };
-    return result->number != 0 && result->verdict != REFUSAL_CODE_COUNT &&
-           field_kind(message->kind, &result->kind);
+    *result = (struct result){.verdict = refusal_of_name(message->verdict)};
+    return layout_read(result_record_layout(), &message->base, result) == STATUS_OK &&
+           result->verdict != REFUSAL_CODE_COUNT && field_kind(message->kind, &result->kind);
 }
 
 static bool results_from(const Tccp__Log__SessionRecord *message, struct session *session)
@@ -337,12 +221,9 @@ static enum status restore_session(struct registry *registry,
     if (!session) {
         return STATUS_NO_MEMORY;
     }
-    session->id = message->id;
-    session->highest = message->highest;
-    if (session->id == 0 || session->id >= registry->next_session ||
-        table_find(&registry->sessions, &session->id) ||
+    TRY(layout_read(session_record_layout(), &message->base, session));
+    if (session->id >= registry->next_session || table_find(&registry->sessions, &session->id) ||
         registry->sessions.count >= SESSION_COUNT_MAX ||
-        !field_digest_optional(message->actor, &session->actor) ||
         !session_slot_count_is_possible(message->slot_count) ||
         registry->result_slots + message->slot_count > RESULT_SLOT_COUNT_MAX) {
         return STATUS_MALFORMED;
@@ -375,86 +256,11 @@ static enum status restore_seen(struct registry *registry, const Tccp__Log__Seen
     return STATUS_OK;
 }
 
-static bool field_vm_state(Tccp__Log__VmState source, enum vm_state *ret_state)
+/* Nowhere, or on a node that is known, under a registration that was given. */
+static bool place_is_known(const struct registry *registry, const struct vm_place *place)
 {
-    switch (source) {
-    case TCCP__LOG__VM_STATE__VM_STATE_LAUNCHING:
-        *ret_state = VM_LAUNCHING;
-        return true;
-    case TCCP__LOG__VM_STATE__VM_STATE_RUNNING:
-        *ret_state = VM_RUNNING;
-        return true;
-    case TCCP__LOG__VM_STATE__VM_STATE_MIGRATING:
-        *ret_state = VM_MIGRATING;
-        return true;
-    case TCCP__LOG__VM_STATE__VM_STATE_RESUMING:
-        *ret_state = VM_RESUMING;
-        return true;
-    case TCCP__LOG__VM_STATE__VM_STATE_PAUSED:
-        *ret_state = VM_PAUSED;
-        return true;
-    case TCCP__LOG__VM_STATE__VM_STATE_STOPPED:
-        *ret_state = VM_STOPPED;
-        return true;
-    case TCCP__LOG__VM_STATE__VM_STATE_LOST:
-        *ret_state = VM_LOST;
-        return true;
-    case TCCP__LOG__VM_STATE__VM_STATE_DELETED:
-        *ret_state = VM_DELETED;
-        return true;
-    case TCCP__LOG__VM_STATE__VM_STATE_UNSPECIFIED:
-    case _TCCP__LOG__VM_STATE_IS_INT_SIZE:
-        break;
-    }
-    return false;
-}
-
-/* A place is on a node that is known, under a registration that was given. */
-static bool place_from(const struct registry *registry, const Tccp__Log__VmPlace *message,
-                       struct vm_place *ret_place)
-{
-    if (!message) {
-        *ret_place = (struct vm_place){0};
-        return true;
-    }
-    *ret_place = (struct vm_place){message->node, message->registration};
-    return node_find(registry, message->node) && message->registration > 0 &&
-           message->registration < registry->next_registration;
-}
-
-static bool vm_fields_from(const Tccp__Log__VmRecord *message, struct vm *vm)
-{
-    vm->generation = message->generation;
-    vm->granted_generation = message->granted_generation;
-    vm->ticket_expiry_s = message->ticket_expiry_s;
-    vm->vcpu_count = message->vcpu_count;
-    vm->memory_size = message->memory_size;
-    vm->peer_complete = message->peer_complete;
-    vm->stop_requested = message->stop_requested;
-    vm->release_count = message->release_count;
-    vm->changed_at_s = message->changed_at_s;
-    vm->migration = message->migration;
-    vm->reported[SIDE_SOURCE] = (message->reported & 1U) != 0;
-    vm->reported[SIDE_DESTINATION] = (message->reported & 2U) != 0;
-    vm->lifetime_ms = message->lifetime_ms;
-    vm->start_generation = message->start_generation;
-    vm->last_migration = message->last_migration;
-    vm->last_migration_done = message->last_migration_done;
-    vm->lost_with_node = message->lost_with_node;
-    vm->missed_generation = message->missed_generation;
-    return message->reported <= 3 && field_digest(message->id, &vm->id) &&
-           field_vm_state(message->state, &vm->state) && field_name(message->name, &vm->name) &&
-           field_digest(message->customer, &vm->customer) &&
-           field_digest(message->image, &vm->image) && field_policy(message->policy, &vm->policy) &&
-           field_fixed(message->pseudonym, vm->pseudonym, PSEUDONYM_SIZE) &&
-           field_fixed(message->peer_pseudonym, vm->peer_pseudonym, PSEUDONYM_SIZE) &&
-           field_digest_optional(message->measurement, &vm->measurement) &&
-           field_digest_optional(message->proof, &vm->proof) &&
-           field_digest_optional(message->session, &vm->session) &&
-           field_digest_optional(message->configuration, &vm->configuration) &&
-           field_digest_optional(message->source_nonce, &vm->source_nonce) &&
-           field_digest_optional(message->destination_nonce, &vm->destination_nonce) &&
-           field_text(message->detail, vm->detail, CORE_DETAIL_LENGTH_MAX);
+    return place->node == 0 ||
+           (node_find(registry, place->node) && place->registration < registry->next_registration);
 }
 
 /* What the state of a VM says of the rest of it. */
@@ -483,14 +289,14 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
     if (!vm) {
         return STATUS_NO_MEMORY;
     }
-    if (message->request.len > LAUNCH_REQUEST_SIZE_MAX) {
-        return STATUS_MALFORMED;
-    }
-    if (message->request.len > 0) {
-        TRY(bytes_copy(protobuf_view(message->request), &vm->request));
-    }
-    if (!vm_fields_from(message, vm) || !place_from(registry, message->owner, &owner) ||
-        !place_from(registry, message->peer, &peer) ||
+    TRY(layout_read(vm_record_layout(), &message->base, vm));
+    vm->reported[SIDE_SOURCE] = (message->reported & 1U) != 0;
+    vm->reported[SIDE_DESTINATION] = (message->reported & 2U) != 0;
+    /* It lies nowhere until it is put there below, so that the nodes count it. */
+    owner = TAKE(vm->owner);
+    peer = TAKE(vm->peer);
+    if (message->reported > 3 || launch_policy_contradiction(&vm->policy) ||
+        !place_is_known(registry, &owner) || !place_is_known(registry, &peer) ||
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
         registry->vms.count >= CORE_VM_COUNT_MAX) {
         return STATUS_MALFORMED;

@@ -1,0 +1,153 @@
+/* Commands to and from their bytes, by the layouts of schema.c, and what holds between fields. */
+#include "tcd/core/command.h"
+
+#include "tcd/core/documents.h"
+#include "tcd/core/fields.h"
+#include "tcd/core/level.h"
+#include "tcd/core/schema.h"
+
+#include <stdlib.h>
+
+static enum status successions_read(struct perimeter_change *change, bool *ret_has_id)
+{
+    for (unsigned i = 0; i < change->succession_count; i++) {
+        struct succession_facts facts;
+
+        TRY(succession_facts_parse(change->successions[i], &facts));
+        if (i > 0 && (facts.number != change->succession_number + 1 ||
+                      !digest_equal(&facts.perimeter_id, &change->perimeter_id))) {
+            return STATUS_MALFORMED;
+        }
+        change->succession_number = facts.number;
+        change->perimeter_id = facts.perimeter_id;
+        *ret_has_id = true;
+    }
+    return STATUS_OK;
+}
+
+/* All documents of one change are of one perimeter. */
+static enum status same_perimeter(struct perimeter_change *change, const struct digest *id,
+                                  bool *has_id)
+{
+    if (*has_id && !digest_equal(&change->perimeter_id, id)) {
+        return STATUS_MALFORMED;
+    }
+    change->perimeter_id = *id;
+    *has_id = true;
+    return STATUS_OK;
+}
+
+static enum status documents_read(struct perimeter_change *change)
+{
+    bool has_id = false;
+
+    TRY(successions_read(change, &has_id));
+    if (change->manifest.size > 0) {
+        TRY(manifest_facts_parse(change->manifest, &change->manifest_facts));
+        TRY(same_perimeter(change, &change->manifest_facts->perimeter_id, &has_id));
+    }
+    if (change->endorsement.size > 0) {
+        change->endorsement_facts = calloc(1, sizeof *change->endorsement_facts);
+        if (!change->endorsement_facts) {
+            return STATUS_NO_MEMORY;
+        }
+        TRY(endorsement_facts_parse(change->endorsement, change->endorsement_facts));
+        TRY(same_perimeter(change, &change->endorsement_facts->perimeter_id, &has_id));
+    }
+    return STATUS_OK;
+}
+
+static bool chunk_lies_in_its_set(const struct command *command)
+{
+    uint64_t size = command->reference_chunk.size, offset = command->reference_chunk.offset;
+
+    return offset <= size && command->reference_chunk.data.size <= size - offset;
+}
+
+/* For the few kinds of which a layout cannot say all. */
+static enum status body_finish(struct command *command)
+{
+    struct perimeter_change *change = &command->manifest_applied;
+
+    switch ((int)command->kind) {
+    case COMMAND_MANIFEST_APPLIED:
+        TRY(malformed_unless(change->succession_count == 0 && change->manifest.size > 0));
+        return documents_read(change);
+    case COMMAND_ENDORSEMENT_APPLIED:
+        TRY(malformed_unless(change->succession_count == 0 && change->manifest.size == 0 &&
+                             change->endorsement.size > 0));
+        return documents_read(change);
+    case COMMAND_SUCCESSION_APPLIED:
+        TRY(malformed_unless(change->succession_count > 0));
+        return documents_read(change);
+    case COMMAND_REFERENCE_CHUNK:
+        return malformed_unless(chunk_lies_in_its_set(command));
+    case COMMAND_LEVEL_RAISED:
+        return command->level_raised.level <= LEVEL_LATEST ? STATUS_OK : STATUS_UNSUPPORTED;
+    case COMMAND_LAUNCH_AUTHORIZED:
+        return malformed_unless(!launch_policy_contradiction(&command->launch_authorized.policy));
+    }
+    return STATUS_OK;
+}
+
+/* The fields of a oneof are a union: any of them is the place of all. */
+static ProtobufCMessage **body_of(Tccp__Log__Command *message)
+{
+    return (ProtobufCMessage **)&message->perimeter_adopted;
+}
+
+static enum status body_read(Tccp__Log__Command *message, struct command *command)
+{
+    for (enum command_kind kind = 0; kind < COMMAND_KIND_COUNT; kind++) {
+        if (command_bodies[kind].field == message->kind_case) {
+            command->kind = kind;
+            TRY(layout_read(command_bodies[kind].layout(), *body_of(message), command));
+            return body_finish(command);
+        }
+    }
+    return STATUS_UNSUPPORTED;
+}
+
+enum status command_decode(struct view bytes, struct command **ret_command)
+{
+    OWN(command) struct command *command = NULL;
+    Tccp__Log__Command *message;
+
+    if (bytes.size > COMMAND_SIZE_MAX) {
+        return STATUS_TOO_LARGE;
+    }
+    command = calloc(1, sizeof *command);
+    if (!command) {
+        return STATUS_NO_MEMORY;
+    }
+    message = tccp__log__command__unpack(NULL, bytes.size, bytes.data);
+    if (!message) {
+        return STATUS_MALFORMED;
+    }
+    command->message = message;
+    command->digest = sha256(bytes);
+    command->kind = COMMAND_KIND_COUNT;
+    command->level = message_level(&message->base);
+    if (command->level == 0) {
+        return STATUS_UNSUPPORTED;
+    }
+    TRY(layout_read(command_layout(), &message->base, command));
+    TRY(malformed_unless((command->session == 0) == (command->number == 0)));
+    TRY(body_read(message, command));
+    *ret_command = TAKE(command);
+    return STATUS_OK;
+}
+
+enum status command_encode(const struct command *command, struct bytes *ret_bytes)
+{
+    Tccp__Log__Command message = TCCP__LOG__COMMAND__INIT;
+    OWN(draft) struct draft draft = {0};
+    const struct command_body *body;
+
+    ASSERT(command->kind < COMMAND_KIND_COUNT);
+    body = &command_bodies[command->kind];
+    message.kind_case = body->field;
+    TRY(layout_write(command_layout(), command, &draft, &message.base));
+    TRY(layout_write_new(body->layout(), command, &draft, body_of(&message)));
+    return protobuf_pack(&message.base, COMMAND_SIZE_MAX, ret_bytes);
+}

@@ -1,0 +1,432 @@
+/*
+ * Every field of a command or a record, with its member and its bounds: here, and nowhere else.
+ * What holds between fields is checked in command_wire.c and records_restore.c. What is new since a
+ * release has its level in level.c.
+ */
+#include "tcd/core/schema.h"
+
+#include "lib/perimeter/era.h"
+#include "tcd/core/layout_rows.h"
+#include "tcd/core/sessions.h"
+
+static const uint32_t user_roles[] = {
+    [USER_OPERATOR] = TCCP__LOG__USER_ROLE__USER_ROLE_OPERATOR,
+    [USER_CUSTOMER] = TCCP__LOG__USER_ROLE__USER_ROLE_CUSTOMER,
+    [USER_AUDITOR] = TCCP__LOG__USER_ROLE__USER_ROLE_AUDITOR,
+};
+static const uint32_t lost_lease_actions[] = {
+    [ON_LOST_LEASE_PAUSE] = TCCP__LOG__LOST_LEASE_ACTION__LOST_LEASE_PAUSE,
+    [ON_LOST_LEASE_STOP] = TCCP__LOG__LOST_LEASE_ACTION__LOST_LEASE_STOP,
+};
+static const uint32_t quarantine_responses[] = {
+    [ON_QUARANTINE_FENCE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_UNSPECIFIED,
+    [ON_QUARANTINE_PAUSE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_PAUSE,
+    [ON_QUARANTINE_STOP] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_STOP,
+    [ON_QUARANTINE_MIGRATE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_MIGRATE,
+};
+static const uint32_t stop_causes[] = {
+    [STOP_ENDED] = TCCP__LOG__STOP_CAUSE__STOP_CAUSE_ENDED,
+    [STOP_LOST] = TCCP__LOG__STOP_CAUSE__STOP_CAUSE_LOST,
+    [STOP_FAILED] = TCCP__LOG__STOP_CAUSE__STOP_CAUSE_FAILED,
+};
+static const uint32_t sides[] = {
+    [SIDE_SOURCE] = TCCP__LOG__MIGRATION_ROLE__MIGRATION_ROLE_SOURCE,
+    [SIDE_DESTINATION] = TCCP__LOG__MIGRATION_ROLE__MIGRATION_ROLE_DESTINATION,
+};
+static const uint32_t node_standings[] = {
+    [NODE_GOOD] = TCCP__LOG__NODE_STANDING__NODE_STANDING_GOOD,
+    [NODE_QUARANTINED] = TCCP__LOG__NODE_STANDING__NODE_STANDING_QUARANTINED,
+    [NODE_REVOKED] = TCCP__LOG__NODE_STANDING__NODE_STANDING_REVOKED,
+};
+static const uint32_t vm_states[] = {
+    [VM_LAUNCHING] = TCCP__LOG__VM_STATE__VM_STATE_LAUNCHING,
+    [VM_RUNNING] = TCCP__LOG__VM_STATE__VM_STATE_RUNNING,
+    [VM_MIGRATING] = TCCP__LOG__VM_STATE__VM_STATE_MIGRATING,
+    [VM_PAUSED] = TCCP__LOG__VM_STATE__VM_STATE_PAUSED,
+    [VM_RESUMING] = TCCP__LOG__VM_STATE__VM_STATE_RESUMING,
+    [VM_STOPPED] = TCCP__LOG__VM_STATE__VM_STATE_STOPPED,
+    [VM_LOST] = TCCP__LOG__VM_STATE__VM_STATE_LOST,
+    [VM_DELETED] = TCCP__LOG__VM_STATE__VM_STATE_DELETED,
+};
+
+static bool finding_is_empty(const void *finding)
+{
+    return ((const struct finding *)finding)->subject[0] == '\0';
+}
+
+static bool host_is_empty(const void *part)
+{
+    const struct host_resources *host = part;
+
+    return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0];
+}
+
+static bool place_is_empty(const void *place)
+{
+    return ((const struct vm_place *)place)->node == 0;
+}
+
+/* clang-format off */
+
+/* --- parts of commands and of records --- */
+
+static LAYOUT(boot_counters, struct boot_counters,
+    VALUE(reset_count, reset_count),
+    VALUE(restart_count, restart_count),
+    VALUE(clock_ms, clock_ms));
+
+static LAYOUT(appraisal_progress, struct appraisal_progress,
+    VALUE(ima_count, ima_count),
+    OPTIONAL_DIGEST(ima_aggregate, ima_aggregate),
+    OPTIONAL_DIGEST(boot_pcrs, boot_pcrs),
+    OPTIONAL_DIGEST(references, references),
+    VALUE(boot_pcr_mask, boot_pcr_mask));
+
+static LAYOUT(host_resources, struct host_resources,
+    VALUE(memory_size, memory_size),
+    VALUE(cpu_count, cpu_count),
+    TEXT(accelerator, accelerator),
+    TEXT(cpu_model, cpu_model));
+
+static LAYOUT(finding, struct finding,
+    TEXT(subject, subject),
+    TEXT(expected, expected),
+    TEXT(seen, seen));
+
+static LAYOUT(attribute_rule, struct policy_rule,
+    NONEMPTY_TEXT(key, key),
+    TEXT_LIST(values, values, value_count, 1));
+
+#define SETTING(type, name, most) VALUE_IN(name, name, 0, most),
+static LAYOUT(vm_policy, struct launch_policy,
+    PART_LIST(attributes, rules, rule_count, attribute_rule, 0, POLICY_RULE_COUNT_MAX),
+    ENUM(on_lost_lease, on_lost_lease, lost_lease_actions),
+    ENUM(on_quarantine, on_quarantine, quarantine_responses),
+    POLICY_SETTING_LIST(SETTING));
+
+/* --- commands --- */
+
+static LAYOUT(rests, struct rests,
+    VALUE(manifest_version, manifest_version),
+    VALUE(succession, succession),
+    VALUE(epoch, epoch),
+    VALUE(registration, registration),
+    VALUE(renewal, renewal),
+    OPTIONAL_DIGEST(policy, policy),
+    VALUE(generation, generation),
+    VALUE(peer_registration, peer_registration),
+    VALUE(peer_renewal, peer_renewal),
+    OPTIONAL_DIGEST(peer_policy, peer_policy));
+
+LAYOUT(command, struct command,
+    VALUE(time_s, time_s),
+    VALUE(session, session),
+    VALUE(number, number),
+    OPTIONAL_DIGEST(actor, actor),
+    OPTIONAL_PART(rests, rests, rests, NULL));
+
+static LAYOUT(renewal, struct renewal,
+    VALUE(registration, registration),
+    VALUE(renewal, number),
+    DIGEST(policy, policy),
+    PART(boot, boot, boot_counters),
+    OPTIONAL_PART(progress, progress, appraisal_progress, NULL));
+
+/* A kind of COMMAND_LIST, its message, the rows. */
+#define BODY(kind, message, ...)                                                                   \
+    static LAYOUT_OF(kind, tccp__log__##message, struct command, __VA_ARGS__)
+
+/* The parsers of the documents have narrower bounds. */
+#define CHANGE_ROWS                                                                                \
+    VIEW_LIST(successions, manifest_applied.successions, manifest_applied.succession_count,        \
+              COMMAND_SIZE_MAX),                                                                   \
+    VIEW(manifest, manifest_applied.manifest, 0, COMMAND_SIZE_MAX),                                \
+    VIEW(endorsement, manifest_applied.endorsement, 0, COMMAND_SIZE_MAX)
+
+BODY(PERIMETER_ADOPTED, perimeter_adopted,
+    VIEW(root, perimeter_adopted.root, 1, CORE_ROOT_SIZE_MAX));
+BODY(MANIFEST_APPLIED, perimeter_change, CHANGE_ROWS);
+BODY(ENDORSEMENT_APPLIED, perimeter_change, CHANGE_ROWS);
+BODY(SUCCESSION_APPLIED, perimeter_change, CHANGE_ROWS);
+BODY(MANIFEST_EXPIRED, manifest_expired);
+BODY(MEMBER_JOINED, member_joined,
+    NAME(name, member_joined.name),
+    TPM_NAME(ek_name, member_joined.ek_name),
+    TPM_NAME(ak_name, member_joined.ak_name),
+    DIGEST(key, member_joined.key),
+    OPTIONAL_DIGEST(nonce, member_joined.nonce),
+    PART(boot, member_joined.boot, boot_counters));
+BODY(MEMBER_REMOVED, member_removed,
+    VALUE(raft_id, member_removed.raft_id),
+    TEXT(reason, member_removed.reason));
+BODY(SESSION_OPENED, session_opened_command);
+BODY(AUDIT_NOTE, audit_note_command,
+    TEXT(text, audit_note.text));
+BODY(USER_ADDED, user_added,
+    NAME(name, user_added.name),
+    ENUM(role, user_added.role, user_roles),
+    VIEW(key, user_added.key, 1, CORE_KEY_SIZE_MAX));
+BODY(USER_REMOVED, user_removed,
+    NAME(name, user_removed.name));
+BODY(NODE_CORDONED, node_cordoned,
+    NAME(node, node_cordoned.node),
+    VALUE(cordoned, node_cordoned.cordoned));
+BODY(NODE_REVOKED, node_revoked,
+    NAME(node, node_revoked.node),
+    TEXT(reason, node_revoked.reason));
+BODY(REFERENCE_CHUNK, reference_chunk,
+    DIGEST(digest, reference_chunk.digest),
+    VALUE_IN(size, reference_chunk.size, 1, REFERENCE_SIZE_MAX),
+    VALUE(offset, reference_chunk.offset),
+    VIEW(data, reference_chunk.data, 1, REFERENCE_CHUNK_SIZE_MAX));
+BODY(LEVEL_RAISED, level_raised,
+    VALUE(level, level_raised.level));
+BODY(RECOVERED, recovered,
+    VALUE_IN(era, recovered.era, 0, ERA_MAX),
+    NAME(member, recovered.member),
+    VALUE(manifest_version, recovered.manifest_version),
+    DIGEST(order, recovered.order));
+
+BODY(NODE_REGISTERED, node_registered,
+    NAME(node, node_registered.node),
+    TPM_NAME(ek_name, node_registered.ek_name),
+    TPM_NAME(ak_name, node_registered.ak_name),
+    VIEW(tk_sign, node_registered.tk_sign, 1, CORE_KEY_SIZE_MAX),
+    VIEW(tk_kem, node_registered.tk_kem, CORE_KEM_KEY_SIZE, CORE_KEM_KEY_SIZE),
+    DIGEST(nonce, node_registered.nonce),
+    PART(boot, node_registered.boot, boot_counters),
+    VALUE(firmware_version, node_registered.firmware_version),
+    OPTIONAL_PART(progress, node_registered.progress, appraisal_progress, NULL),
+    DIGEST(evidence, node_registered.evidence),
+    VALUE(ek_not_after_s, node_registered.ek_not_after_s));
+BODY(RENEWAL_BATCH, renewal_batch,
+    PART_LIST(renewals, renewal_batch.items, renewal_batch.count, renewal, 1, RENEWAL_COUNT_MAX));
+BODY(LEASE_EXPIRED, lease_expired);
+BODY(NODE_QUARANTINED, node_quarantined,
+    TEXT(reason, node_quarantined.reason),
+    TEXT(detail, node_quarantined.detail),
+    OPTIONAL_PART(finding, node_quarantined.finding, finding, finding_is_empty));
+BODY(HOST_REPORTED, host_reported,
+    OPTIONAL_PART(host, host_reported, host_resources, host_is_empty));
+
+BODY(LAUNCH_AUTHORIZED, launch_authorized,
+    DIGEST(vm, launch_authorized.vm),
+    NAME(name, launch_authorized.name),
+    DIGEST(customer, launch_authorized.customer),
+    VIEW(request, launch_authorized.request, 1, LAUNCH_REQUEST_SIZE_MAX),
+    DIGEST(image, launch_authorized.image),
+    PART(policy, launch_authorized.policy, vm_policy),
+    FIXED(pseudonym, launch_authorized.pseudonym),
+    VALUE(ticket_expiry_s, launch_authorized.ticket_expiry_s),
+    VALUE(vcpu_count, launch_authorized.vcpu_count),
+    VALUE(memory_size, launch_authorized.memory_size));
+BODY(RESTART_AUTHORIZED, restart_authorized,
+    DIGEST(vm, vm.vm),
+    FIXED(pseudonym, vm.pseudonym));
+BODY(KEY_REISSUED, key_reissued,
+    DIGEST(vm, vm.vm),
+    VALUE(destination, vm.destination));
+BODY(LAUNCHED, launched,
+    DIGEST(vm, vm.vm),
+    DIGEST(measurement, vm.measurement),
+    DIGEST(proof, vm.proof));
+BODY(VM_STOP_REQUESTED, vm_stop_requested,
+    DIGEST(vm, vm.vm));
+BODY(VM_STOPPED, vm_stopped,
+    DIGEST(vm, vm.vm),
+    ENUM(cause, vm.cause, stop_causes),
+    TEXT(detail, vm.detail));
+BODY(VM_FENCED, vm_fenced,
+    DIGEST(vm, vm.vm));
+BODY(VM_DELETED, vm_deleted,
+    DIGEST(vm, vm.vm));
+BODY(VM_READOPTED, vm_readopted,
+    DIGEST(vm, vm.vm),
+    FIXED(pseudonym, vm.pseudonym));
+BODY(GRANT_ISSUED, grant_issued,
+    DIGEST(vm, vm.vm));
+BODY(GRANT_WITHDRAWN, grant_withdrawn,
+    DIGEST(vm, vm.vm));
+BODY(VM_LOCATED, vm_located,
+    DIGEST(vm, vm.vm),
+    VALUE(node, vm.node),
+    FIXED(pseudonym, vm.pseudonym),
+    VALUE(start_generation, vm.start_generation));
+BODY(COPY_DESTROYED, copy_destroyed,
+    DIGEST(vm, vm.vm));
+BODY(TOMBSTONES_PURGED, tombstones_purged,
+    VALUE(horizon_s, tombstones_purged.horizon_s));
+
+BODY(MIGRATION_AUTHORIZED, migration_authorized,
+    DIGEST(vm, vm.vm),
+    DIGEST(source_nonce, vm.source_nonce),
+    DIGEST(destination_nonce, vm.destination_nonce),
+    FIXED(pseudonym, vm.pseudonym),
+    VALUE(lifetime_ms, vm.lifetime_ms),
+    TEXT(cause, vm.detail));
+BODY(MIGRATION_REPORTED, migration_reported,
+    VALUE(migration, migration.migration),
+    ENUM(role, migration.side, sides),
+    DIGEST(session, migration.session),
+    DIGEST(configuration, migration.configuration));
+BODY(MIGRATION_DONE, migration_done,
+    VALUE(migration, migration.migration));
+BODY(MIGRATION_ABORTED, migration_aborted,
+    VALUE(migration, migration.migration),
+    TEXT(reason, migration.reason));
+BODY(RESUMED, resumed,
+    DIGEST(vm, vm.vm));
+BODY(OWNERSHIP_REVERTED, ownership_reverted,
+    DIGEST(vm, vm.vm),
+    FIXED(pseudonym, vm.pseudonym));
+
+const struct command_body command_bodies[COMMAND_KIND_COUNT] = {
+#define X(kind, name, rests, roles) {TCCP__LOG__COMMAND__KIND_##kind, kind##_layout},
+    COMMAND_LIST(X)
+#undef X
+};
+
+/* --- records --- */
+
+LAYOUT(snapshot_header, struct registry,
+    BY_HAND(format),
+    VALUE(revision, revision),
+    DIGEST(digest, digest),
+    VALUE(time_s, time_s),
+    VALUE(audit_size, audit.size),
+    BY_HAND(audit_peaks),
+    VALUE(next_raft_id, next_raft_id),
+    VALUE(next_session, next_session),
+    VALUE(next_node, next_node),
+    VALUE(next_registration, next_registration),
+    VALUE(next_migration, next_migration),
+    VALUE(tombstone_horizon_s, tombstone_horizon_s),
+    VALUE(stale_count, counters.stale),
+    VALUE(renewal_count, counters.renewals),
+    VALUE(refused_renewal_count, counters.refused_renewals),
+    BY_HAND(level));
+
+LAYOUT(perimeter_record, struct perimeter,
+    BYTES(root, root, 1, CORE_ROOT_SIZE_MAX),
+    BYTES_LIST(successions, successions, succession_count, SNAPSHOT_RECORD_SIZE_MAX),
+    BYTES(manifest, manifest, 0, SNAPSHOT_RECORD_SIZE_MAX),
+    BYTES(endorsement, endorsement, 0, SNAPSHOT_RECORD_SIZE_MAX),
+    VALUE(expired, expired),
+    VALUE(era, era),
+    VALUE(manifest_version_min, manifest_version_min));
+
+LAYOUT(member_record, struct member,
+    VALUE_IN(raft_id, raft_id, 1, UINT64_MAX),
+    NAME(name, name),
+    TPM_NAME(ek_name, ek_name),
+    TPM_NAME(ak_name, ak_name),
+    DIGEST(key, key),
+    PART(boot, boot, boot_counters),
+    VALUE(joined_at_s, joined_at_s));
+
+LAYOUT(user_record, struct user,
+    NAME(name, name),
+    ENUM(role, role, user_roles),
+    BY_HAND(key),
+    VALUE(from_manifest, from_manifest),
+    VALUE(added_at_s, added_at_s));
+
+static LAYOUT_OF(attribute, tccp__attribute, struct core_attribute,
+    TEXT(key, key),
+    TEXT(value, value));
+
+LAYOUT(node_record, struct node,
+    VALUE_IN(id, id, 1, UINT64_MAX),
+    NAME(name, name),
+    TPM_NAME(ek_name, ek_name),
+    VALUE(in_manifest, in_manifest),
+    NAME(policy_name, policy_name),
+    DIGEST(policy, policy),
+    VALUE(policy_since_s, policy_since_s),
+    PART_LIST(attributes, attributes, attribute_count, attribute, 0, CORE_ATTRIBUTE_COUNT_MAX),
+    VALUE(host_profile, host_profile),
+    ENUM(standing, standing, node_standings),
+    VALUE(cordoned, cordoned),
+    TEXT(reason, reason),
+    TEXT(detail, detail),
+    OPTIONAL_PART(finding, finding, finding, finding_is_empty),
+    VALUE(standing_since_s, standing_since_s),
+    OPTIONAL_PART(host, host, host_resources, host_is_empty));
+
+LAYOUT_OF(registration, tccp__log__node_record, struct registration,
+    VALUE(registration, id),
+    VALUE(lease_live, live),
+    VALUE(lease_s, lease_s),
+    VALUE(renewal, renewal),
+    VALUE(registration_epoch, epoch),
+    VALUE(registration_manifest_version, manifest_version),
+    DIGEST(appraised_policy, policy),
+    TPM_NAME(ak_name, ak_name),
+    BY_HAND(tk_sign),
+    FIXED(tk_kem, tk_kem),
+    PART(boot, boot, boot_counters),
+    VALUE(firmware_version, firmware_version),
+    VALUE(ek_not_after_s, ek_not_after_s),
+    OPTIONAL_PART(progress, progress, appraisal_progress, NULL),
+    DIGEST(evidence, evidence),
+    VALUE(registered_at_s, registered_at_s),
+    VALUE(renewed_at_s, renewed_at_s));
+
+LAYOUT(session_record, struct session,
+    VALUE_IN(id, id, 1, UINT64_MAX),
+    OPTIONAL_DIGEST(actor, actor),
+    VALUE(highest, highest),
+    BY_HAND(results),
+    BY_HAND(slot_count));
+
+LAYOUT(result_record, struct result,
+    VALUE_IN(number, number, 1, UINT64_MAX),
+    BY_HAND(kind),
+    BY_HAND(verdict),
+    VALUE(revision, revision),
+    VALUE(leaf_index, leaf_index),
+    VALUE(id, id),
+    VALUE(generation, generation));
+
+static LAYOUT(vm_place, struct vm_place,
+    VALUE_IN(node, node, 1, UINT64_MAX),
+    VALUE_IN(registration, registration, 1, UINT64_MAX));
+
+LAYOUT(vm_record, struct vm,
+    DIGEST(id, id),
+    ENUM(state, state, vm_states),
+    VALUE(generation, generation),
+    VALUE(granted_generation, granted_generation),
+    VALUE(start_generation, start_generation),
+    VALUE(missed_generation, missed_generation),
+    NAME(name, name),
+    DIGEST(customer, customer),
+    DIGEST(image, image),
+    BYTES(request, request, 0, LAUNCH_REQUEST_SIZE_MAX),
+    PART(policy, policy, vm_policy),
+    FIXED(pseudonym, pseudonym),
+    VALUE(ticket_expiry_s, ticket_expiry_s),
+    VALUE(vcpu_count, vcpu_count),
+    VALUE(memory_size, memory_size),
+    OPTIONAL_PART(owner, owner, vm_place, place_is_empty),
+    OPTIONAL_PART(peer, peer, vm_place, place_is_empty),
+    VALUE(peer_complete, peer_complete),
+    FIXED(peer_pseudonym, peer_pseudonym),
+    VALUE(stop_requested, stop_requested),
+    VALUE(release_count, release_count),
+    OPTIONAL_DIGEST(measurement, measurement),
+    OPTIONAL_DIGEST(proof, proof),
+    VALUE(changed_at_s, changed_at_s),
+    VALUE(lost_with_node, lost_with_node),
+    TEXT(detail, detail),
+    VALUE(migration, migration),
+    BY_HAND(reported),
+    OPTIONAL_DIGEST(session, session),
+    OPTIONAL_DIGEST(configuration, configuration),
+    OPTIONAL_DIGEST(source_nonce, source_nonce),
+    OPTIONAL_DIGEST(destination_nonce, destination_nonce),
+    VALUE(lifetime_ms, lifetime_ms),
+    VALUE(last_migration, last_migration),
+    VALUE(last_migration_done, last_migration_done));
+
+/* clang-format on */
