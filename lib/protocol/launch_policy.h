@@ -50,10 +50,10 @@ struct launch_policy {
     unsigned rule_count; /* a node satisfies all of them */
     struct policy_rule rules[POLICY_RULE_COUNT_MAX];
     enum on_lost_lease on_lost_lease;
-    enum on_quarantine on_quarantine;
 #define X(type, name, max) type name;
     POLICY_SETTING_LIST(X)
 #undef X
+    enum on_quarantine on_quarantine;
 };
 
 /* How its fields contradict each other; NULL where they do not. Inline: the pure core asks too. */

@@ -136,9 +136,13 @@ void draft_cleanup(struct draft *draft)
     }
 }
 
-static enum status write_value(const struct field *field, const void *member, struct draft *draft,
-                               void *target)
+/* Inline: this runs for every field of every record that a command touches. */
+__attribute__((always_inline)) static inline enum status write_value(const struct field *field,
+                                                                     const void *member,
+                                                                     struct draft *draft,
+                                                                     void *target)
 {
+    static const struct digest zero;
     ProtobufCBinaryData *data = target;
 
     switch (field->kind) {
@@ -166,7 +170,9 @@ static enum status write_value(const struct field *field, const void *member, st
         *data = protobuf_data((struct view){member, field->size});
         break;
     case FIELD_OPTIONAL_DIGEST:
-        *data = protobuf_data((struct view){member, digest_is_zero(member) ? 0 : field->size});
+        if (memcmp(member, &zero, sizeof zero) != 0) {
+            *data = protobuf_data(digest_view(member));
+        }
         break;
     case FIELD_VIEW:
         *data = protobuf_data(*(const struct view *)member);

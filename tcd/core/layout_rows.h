@@ -25,6 +25,7 @@
 
 #define THEIRS(f) (((message_type *)NULL)->f)
 #define OURS(m) (((object_type *)NULL)->m)
+/* The value; an error of the compiler where the lvalue is of another type. */
 #define IF_TYPE(lvalue, type, value) _Generic(&(lvalue), __typeof__(type) *: (value))
 
 #define ROW(f, f_type, m, m_type, ...)                                                             \
@@ -64,7 +65,8 @@
 #define BYTES(f, m, least, most)                                                                   \
     ROW(f, ProtobufCBinaryData, m, struct bytes, FIELD_BYTES, .min = (least), .max = (most))
 
-/* A message within the message, by the name of its layout. An absent one is all zeros. */
+/* A message within the message, by the name of its layout. An absent one is all zeros;
+ * left_out_if is a function that says when it is not written, or NULL for never. */
 #define PART(f, m, name)                                                                           \
     ROW(f, &*THEIRS(f), m, name##_object, FIELD_PART, .layout = name##_layout, .min = 1)
 #define OPTIONAL_PART(f, m, name, left_out_if)                                                     \
@@ -85,6 +87,7 @@
     LIST_ROW(f, ProtobufCBinaryData, m, struct bytes, count, 0, ARRAY_SIZE(OURS(m)), FIELD_BYTES,  \
              .max = (size_max))
 
+/* A field without a member of its shape: see records_pack.c and records_restore.c. */
 #define BY_HAND(f) {.kind = FIELD_BY_HAND, .in_message = offsetof(message_type, f)}
 
 /* clang-format on */
