@@ -83,6 +83,77 @@ static const char *const released[] = {
           "SnapshotEnd 1 2\n"
           "ReferenceRecord 1 2 3 4\n"
           "ReferenceData 1\n",
+    [2] = "Command 1 2 3 4 5 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 30 31 32 33 34 40 41 "
+          "42 43 44 45 46 47 48 49 50 51 52 60 61 62 63 64 65\n"
+          "Rests 1 2 3 4 5 6 7 8 9 10\n"
+          "PerimeterAdopted 1\n"
+          "PerimeterChange 1 2 3\n"
+          "ManifestExpired\n"
+          "MemberJoined 1 2 3 4 5 6\n"
+          "BootCounters 1 2 3\n"
+          "MemberRemoved 1 2\n"
+          "SessionOpenedCommand\n"
+          "AuditNoteCommand 1\n"
+          "UserAdded 1 2 3\n"
+          "UserRole 0 1 2 3\n"
+          "UserRemoved 1\n"
+          "NodeCordoned 1 2\n"
+          "NodeRevoked 1 2\n"
+          "ReferenceChunk 1 2 3 4\n"
+          "LevelRaised 1\n"
+          "NodeRegistered 1 2 3 4 5 6 7 8 9 10\n"
+          "AppraisalProgress 1 2 3 4 5\n"
+          "RenewalBatch 1\n"
+          "Renewal 1 2 3 4 5\n"
+          "LeaseExpired\n"
+          "NodeQuarantined 1 2 3\n"
+          "Finding 1 2 3\n"
+          "HostReported 1\n"
+          "HostResources 1 2 3 4\n"
+          "LaunchAuthorized 1 2 3 4 5 6 7 8 9 10\n"
+          "VmPolicy 1 2 3 4 5 6 7 8\n"
+          "AttributeRule 1 2\n"
+          "LostLeaseAction 0 1 2\n"
+          "QuarantineResponse 0 1 2 3\n"
+          "RestartAuthorized 1 2\n"
+          "KeyReissued 1 2\n"
+          "Launched 1 2 3\n"
+          "VmStopRequested 1\n"
+          "VmStopped 1 2 3\n"
+          "StopCause 0 1 2 3\n"
+          "VmFenced 1\n"
+          "VmDeleted 1\n"
+          "VmReadopted 1 2\n"
+          "GrantIssued 1\n"
+          "CopyDestroyed 1\n"
+          "TombstonesPurged 1\n"
+          "GrantWithdrawn 1\n"
+          "MigrationAuthorized 1 2 3 4 5 6\n"
+          "MigrationReported 1 2 3 4\n"
+          "MigrationRole 0 1 2\n"
+          "MigrationDone 1\n"
+          "MigrationAborted 1 2\n"
+          "Resumed 1\n"
+          "OwnershipReverted 1 2\n"
+          "SnapshotRecord 1 2 3 4 5 6 7 8 9 10 11\n"
+          "SnapshotHeader 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16\n"
+          "PerimeterRecord 1 2 3 4 5\n"
+          "MemberRecord 1 2 3 4 5 6 7\n"
+          "UserRecord 1 2 3 4 5\n"
+          "NodeRecord 1 2 3 4 5 6 7 8 9 10 11 12 20 21 22 23 24 25 26 27 28 29 30 31 32 33 34 "
+          "35 36 37 38 39\n"
+          "Attribute 1 2\n"
+          "NodeStanding 0 1 2 3\n"
+          "SessionRecord 1 2 3 4 5\n"
+          "ResultRecord 1 2 3 4 5 6 7\n"
+          "SeenRecord 1\n"
+          "VmRecord 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 30 31 32 33 34 35 "
+          "36 37 38 39 40 41\n"
+          "VmState 0 1 2 3 4 5 6 7 8\n"
+          "VmPlace 1 2\n"
+          "SnapshotEnd 1 2\n"
+          "ReferenceRecord 1 2 3 4\n"
+          "ReferenceData 1\n",
 };
 
 enum { SCHEMA_SIZE = 16384 };
@@ -276,13 +347,13 @@ static void a_level_of_a_later_version_is_unsupported(void **state)
     assert_status(command_decode(bytes_view(&bytes), &decoded), STATUS_UNSUPPORTED);
 }
 
-/* core/level-1.log: commands, each after its size, that the last release of that level applied;
+/* core/level-1.log: commands, each after its size, that release 995389f applied;
  * then a size of 0, its digest, and its snapshot after its size. */
 static void assert_leads_to_the_same_state(const char *name)
 {
     OWN(registry) struct registry *registry = registry_new(), *restored = NULL;
     OWN(bytes) struct bytes log = vector_load(name);
-    OWN(bytes) struct bytes snapshot = {0};
+    OWN(bytes) struct bytes snapshot = {0}, again = {0};
     struct reader reader;
     struct view command, expected;
     struct digest digest, own;
@@ -290,9 +361,12 @@ static void assert_leads_to_the_same_state(const char *name)
     reader = reader_of(bytes_view(&log));
     while ((command = reader_sized32(&reader, COMMAND_SIZE_MAX)).size > 0) {
         OWN(command) struct command *decoded = NULL;
+        OWN(bytes) struct bytes encoded = {0};
         struct outcome outcome;
 
         assert_ok(command_decode(command, &decoded));
+        assert_ok(command_encode(decoded, &encoded));
+        assert_true(view_equal(bytes_view(&encoded), command));
         (void)registry_apply(registry, decoded, &outcome);
     }
     reader_copy(&reader, digest.bytes, sizeof digest.bytes);
@@ -306,6 +380,8 @@ static void assert_leads_to_the_same_state(const char *name)
     own = registry_digest(restored);
     assert_true(digest_equal(&own, &digest));
     assert_int_equal(registry_level(restored), LEVEL_FIRST);
+    assert_ok(registry_snapshot(restored, &again));
+    assert_true(view_equal(bytes_view(&again), expected));
 }
 
 static void what_an_older_release_wrote_leads_to_the_same_state(void **state)
