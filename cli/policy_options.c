@@ -15,6 +15,10 @@ static const struct config_key keys[] = {
     {.name = "may-revert", .type = CONFIG_FLAG},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
 };
+#define X(type, name, max) +1
+_Static_assert(ARRAY_SIZE(keys) == 3 /* require, on-... */ POLICY_SETTING_LIST(X),
+               "each setting of a policy needs a key here, and an option of vm launch");
+#undef X
 
 /* `length` characters as a text of the protocol, without spaces around it: no attribute has any. */
 static bool text_copy(char target[POLICY_TEXT_LENGTH_MAX + 1], const char *text, size_t length)
