@@ -198,7 +198,7 @@ static void on_channel(void *argument, int fd)
 static void token_of(const struct migration_link *link, struct digest *ret_token)
 {
     migration_channel_token(&link->scope, secret_view(&link->secret), CHANNEL_MEMORY,
-                            DIRECTION_TO_DESTINATION, ret_token);
+                            SIDE_DESTINATION, ret_token);
 }
 
 /* The socket's queue is empty: it takes the greeting whole. */

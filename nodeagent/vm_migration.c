@@ -235,8 +235,7 @@ static enum status transfer_start(struct vm_entry *entry, int channel_fd, struct
         .lifetime_ms = move->until_ms > now_ms ? move->until_ms - now_ms : 0,
     };
 
-    TRY(migration_channel_key(&move->scope, secret, CHANNEL_MEMORY, DIRECTION_TO_DESTINATION,
-                              &key));
+    TRY(migration_channel_key(&move->scope, secret, CHANNEL_MEMORY, SIDE_DESTINATION, &key));
     request.key = secret_view(&key);
     return migration_start(entry->vms->config.loop, &request, on_finished, entry, &move->migration);
 }

@@ -23,25 +23,24 @@ struct digest migration_session_id(const struct scope *scope, struct view secret
 }
 
 static struct digest channel_info(const char *tag, const struct scope *scope,
-                                  enum migration_channel channel,
-                                  enum migration_direction direction)
+                                  enum migration_channel channel, enum migration_side receiver)
 {
     static const char *const channels[] = {
         [CHANNEL_MEMORY] = "memory", [CHANNEL_DISK] = "disk", [CHANNEL_TPM] = "tpm"};
     static const char *const directions[] = {
-        [DIRECTION_TO_DESTINATION] = "to-destination", [DIRECTION_TO_SOURCE] = "to-source"};
+        [SIDE_DESTINATION] = "to-destination", [SIDE_SOURCE] = "to-source"};
     struct canonical info = canonical_begin(tag, scope);
 
-    canonical_field(&info, view_string(directions[direction]));
+    canonical_field(&info, view_string(directions[receiver]));
     canonical_field(&info, view_string(channels[channel]));
     return canonical_hash(&info);
 }
 
 enum status migration_channel_key(const struct scope *scope, struct view secret,
-                                  enum migration_channel channel,
-                                  enum migration_direction direction, struct secret *ret_key)
+                                  enum migration_channel channel, enum migration_side receiver,
+                                  struct secret *ret_key)
 {
-    struct digest info_hash = channel_info("tccp-migration-channel", scope, channel, direction);
+    struct digest info_hash = channel_info("tccp-migration-channel", scope, channel, receiver);
 
     ASSERT(secret.size == MIGRATION_SECRET_SIZE);
     return hkdf_secret(secret, (struct view){0}, digest_view(&info_hash), MIGRATION_PSK_SIZE,
@@ -49,10 +48,10 @@ enum status migration_channel_key(const struct scope *scope, struct view secret,
 }
 
 void migration_channel_token(const struct scope *scope, struct view secret,
-                             enum migration_channel channel, enum migration_direction direction,
+                             enum migration_channel channel, enum migration_side receiver,
                              struct digest *ret_token)
 {
-    struct digest info_hash = channel_info("tccp-migration-token", scope, channel, direction);
+    struct digest info_hash = channel_info("tccp-migration-token", scope, channel, receiver);
 
     *ret_token = derive_public(secret, &info_hash);
 }

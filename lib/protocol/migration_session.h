@@ -12,6 +12,7 @@
 
 #include "lib/base/canonical.h"
 #include "lib/base/secret.h"
+#include "lib/protocol/migration_side.h"
 
 /* The session's application protocol. */
 #define MIGRATION_ALPN "tccp-migration/1"
@@ -31,24 +32,22 @@ enum {
 };
 
 enum migration_channel { CHANNEL_MEMORY, CHANNEL_DISK, CHANNEL_TPM };
-enum migration_direction { DIRECTION_TO_DESTINATION, DIRECTION_TO_SOURCE };
 
 /* secret: K_S, of its size. Public: both sides report it, and the coordinator's decision names it.
  */
 struct digest migration_session_id(const struct scope *scope, struct view secret);
 
-/* The key of one channel in the direction in which its state flows. */
+/* The key of one channel whose state flows to the receiver. */
 WARN_UNUSED enum status migration_channel_key(const struct scope *scope, struct view secret,
                                               enum migration_channel channel,
-                                              enum migration_direction direction,
-                                              struct secret *ret_key);
+                                              enum migration_side receiver, struct secret *ret_key);
 /*
  * The token of one channel. It shows that who connects was told by the other end of the session,
  * and no more: the network sees it. What the channel carries is protected by its key, of which the
  * token says nothing.
  */
 void migration_channel_token(const struct scope *scope, struct view secret,
-                             enum migration_channel channel, enum migration_direction direction,
+                             enum migration_channel channel, enum migration_side receiver,
                              struct digest *ret_token);
 
 #endif

@@ -307,12 +307,12 @@ int raw_dial(struct fixture *fixture, const void *bytes, size_t size)
 }
 
 int agent_channel(struct fixture *fixture, const struct digest *secret,
-                  enum migration_channel channel, enum migration_direction direction)
+                  enum migration_channel channel, enum migration_side receiver)
 {
     uint8_t greeting[MIGRATION_CHANNEL_GREETING_SIZE] = MIGRATION_CHANNEL_MAGIC;
     struct digest token;
 
-    migration_channel_token(&fixture->vm->scope, digest_view(secret), channel, direction, &token);
+    migration_channel_token(&fixture->vm->scope, digest_view(secret), channel, receiver, &token);
     memcpy(greeting + MIGRATION_CHANNEL_MAGIC_SIZE, token.bytes, sizeof token.bytes);
     return raw_dial(fixture, greeting, sizeof greeting);
 }

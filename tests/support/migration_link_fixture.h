@@ -100,6 +100,6 @@ struct digest agent_secret(const struct agent *agent, const struct migration_tic
 int raw_dial(struct fixture *fixture, const void *bytes, size_t size);
 /* The same with the greeting of a channel. */
 int agent_channel(struct fixture *fixture, const struct digest *secret,
-                  enum migration_channel channel, enum migration_direction direction);
+                  enum migration_channel channel, enum migration_side receiver);
 
 #endif

@@ -277,7 +277,7 @@ static void a_session_that_breaks_before_the_channel_costs_nothing(void **state)
     /* Its token went with it, and left no other in its place. */
     for (unsigned i = 0; i < 2; i++) {
         fd = i ? raw_dial(fixture, zeroes, sizeof zeroes)
-               : agent_channel(fixture, &secret, CHANNEL_MEMORY, DIRECTION_TO_DESTINATION);
+               : agent_channel(fixture, &secret, CHANNEL_MEMORY, SIDE_DESTINATION);
         loop_for(&fixture->loop, SHORT_MS);
         assert_int_equal(recv(fd, &byte, 1, MSG_DONTWAIT), 0);
         (void)close(fd);
@@ -302,7 +302,7 @@ static void the_death_of_the_other_agent_is_noticed(void **state)
         agent_say_hello(fixture, &fixture->ticket);
         turn_until(fixture, &fixture->agent.has_hello);
         secret = agent_secret(&fixture->agent, &fixture->ticket);
-        fd = agent_channel(fixture, &secret, CHANNEL_MEMORY, DIRECTION_TO_DESTINATION);
+        fd = agent_channel(fixture, &secret, CHANNEL_MEMORY, SIDE_DESTINATION);
         turn_until(fixture, &fixture->destination.is_ready);
         begin_ms = time_boot_ms();
         if (how == 0) {

@@ -195,7 +195,7 @@ static void a_second_session_of_a_migration_is_refused(void **state)
     agent_say_hello(fixture, &fixture->ticket);
     assert_agent_is_shut_out(fixture);
     assert_false(first.is_closed);
-    fd = agent_channel(fixture, &secret, CHANNEL_MEMORY, DIRECTION_TO_DESTINATION);
+    fd = agent_channel(fixture, &secret, CHANNEL_MEMORY, SIDE_DESTINATION);
     turn_until(fixture, &fixture->destination.is_ready);
     (void)close(fd);
     agent_free(&first);
@@ -215,13 +215,13 @@ static void a_channel_of_another_purpose_or_session_is_shut_out(void **state)
     secret = agent_secret(&fixture->agent, &fixture->ticket);
     other = vm_other_digest(&secret);
     /* Before the hello no token is expected. */
-    fds[0] = agent_channel(fixture, &secret, CHANNEL_MEMORY, DIRECTION_TO_DESTINATION);
+    fds[0] = agent_channel(fixture, &secret, CHANNEL_MEMORY, SIDE_DESTINATION);
     loop_for(&fixture->loop, SHORT_MS);
     agent_say_hello(fixture, &fixture->ticket);
     turn_until(fixture, &fixture->agent.has_hello);
-    fds[1] = agent_channel(fixture, &other, CHANNEL_MEMORY, DIRECTION_TO_DESTINATION);
-    fds[2] = agent_channel(fixture, &secret, CHANNEL_DISK, DIRECTION_TO_DESTINATION);
-    fds[3] = agent_channel(fixture, &secret, CHANNEL_MEMORY, DIRECTION_TO_SOURCE);
+    fds[1] = agent_channel(fixture, &other, CHANNEL_MEMORY, SIDE_DESTINATION);
+    fds[2] = agent_channel(fixture, &secret, CHANNEL_DISK, SIDE_DESTINATION);
+    fds[3] = agent_channel(fixture, &secret, CHANNEL_MEMORY, SIDE_SOURCE);
     loop_for(&fixture->loop, SHORT_MS);
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         char byte;
@@ -230,7 +230,7 @@ static void a_channel_of_another_purpose_or_session_is_shut_out(void **state)
         (void)close(fds[i]);
     }
     assert_false(fixture->destination.is_ready);
-    fds[0] = agent_channel(fixture, &secret, CHANNEL_MEMORY, DIRECTION_TO_DESTINATION);
+    fds[0] = agent_channel(fixture, &secret, CHANNEL_MEMORY, SIDE_DESTINATION);
     turn_until(fixture, &fixture->destination.is_ready);
     assert_true(view_equal(bytes_view(&fixture->destination.secret), digest_view(&secret)));
     (void)close(fds[0]);

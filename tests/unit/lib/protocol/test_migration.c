@@ -295,10 +295,10 @@ static void every_channel_and_direction_has_a_key_and_a_token_of_its_own(void **
 
                 migration_channel_token(&scopes[scope], secrets[secret],
                                         (enum migration_channel)(i / 2),
-                                        (enum migration_direction)(i % 2), &seen[count++]);
+                                        (enum migration_side)(i % 2), &seen[count++]);
                 assert_ok(migration_channel_key(&scopes[scope], secrets[secret],
                                                 (enum migration_channel)(i / 2),
-                                                (enum migration_direction)(i % 2), &key));
+                                                (enum migration_side)(i % 2), &key));
                 assert_ok(digest_of_view(secret_view(&key), &seen[count++]));
             }
         }
