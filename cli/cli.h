@@ -30,7 +30,7 @@ enum output_format { FORMAT_TABLE, FORMAT_WIDE, FORMAT_JSON, FORMAT_YAML, FORMAT
 enum { ARGUMENT_COUNT_MAX = 32, OPTION_COUNT_MAX = 64, ADDRESS_COUNT_MAX = 16 };
 
 struct cli;
-struct command;
+struct cli_command;
 
 /* An option of a command; ends a list with a NULL name. */
 struct option_spec {
@@ -40,7 +40,7 @@ struct option_spec {
     const char *help;
 };
 
-struct command {
+struct cli_command {
     const char *noun, *verb; /* verb NULL: the noun alone */
     const char *arguments;   /* for help, "" where it takes none */
     size_t argument_min, argument_max;
@@ -51,7 +51,7 @@ struct command {
 };
 
 struct cli {
-    const struct command *command;
+    const struct cli_command *command;
     size_t argument_count;
     const char *arguments[ARGUMENT_COUNT_MAX];
     struct {

@@ -410,11 +410,11 @@ static void reference_look(const Tccp__ReferencesReply *references,
 /* The reference sets that end. */
 static void references_look(const struct cli *cli, struct report_lists *lists)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct problem problem = {.code = "references-unknown", .subject = ""};
 
-    if (session_open(cli, false, &session) != EXIT_DONE ||
+    if (cli_session_open(cli, false, &session) != EXIT_DONE ||
         policy_store_list(cli, session, &response) != EXIT_DONE) {
         (void)snprintf(problem.text, sizeof problem.text,
                        "the reference sets could not be read: whether some end soon is not known");
@@ -512,7 +512,7 @@ OPTIONS(recover_options) = {
     OPTIONS_END,
 };
 
-const struct command cluster_commands[] = {
+const struct cli_command cluster_commands[] = {
     {"cluster", "bootstrap", "", 0, 0, "start a cluster in its first member",
      "On that member's machine. Without --endorsement the member makes the seed and writes the\n"
      "request for the ETE; with it the cluster starts.",

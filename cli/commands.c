@@ -22,7 +22,7 @@ const struct option_spec common_options[] = {
 
 OPTIONS(help_options) = {{"man", 0, NULL, "print the man page"}, OPTIONS_END};
 
-static const struct command lone_commands[] = {
+static const struct cli_command lone_commands[] = {
     {"status", NULL, "", 0, 0, "show everything at a glance",
      "ATTENTION has what needs somebody, each with its next command; with -o json, problems has "
      "the\n"
@@ -38,18 +38,18 @@ static const struct command lone_commands[] = {
 };
 
 /* Each is at the end of its noun's file. */
-extern const struct command ete_commands[], perimeter_commands[], policy_commands[],
+extern const struct cli_command ete_commands[], perimeter_commands[], policy_commands[],
     cluster_commands[], node_commands[], user_commands[], image_commands[], vm_commands[];
 
-static const struct command *const tables[] = {
+static const struct cli_command *const tables[] = {
     ete_commands,  perimeter_commands, policy_commands, cluster_commands, node_commands,
     user_commands, image_commands,     vm_commands,     lone_commands,
 };
 
-const struct command *command_at(size_t index)
+const struct cli_command *command_at(size_t index)
 {
     for (size_t i = 0; i < ARRAY_SIZE(tables); i++) {
-        for (const struct command *command = tables[i]; command->noun; command++) {
+        for (const struct cli_command *command = tables[i]; command->noun; command++) {
             if (index-- == 0) {
                 return command;
             }
@@ -69,7 +69,7 @@ static const struct option_spec *find_in(const struct option_spec *options, cons
     return NULL;
 }
 
-const struct option_spec *option_find(const struct command *command, const char *name,
+const struct option_spec *option_find(const struct cli_command *command, const char *name,
                                       size_t length)
 {
     const struct option_spec *found = command ? find_in(command->options, name, length) : NULL;
@@ -87,7 +87,7 @@ static const struct option_spec *find_letter_in(const struct option_spec *option
     return NULL;
 }
 
-const struct option_spec *option_find_letter(const struct command *command, char letter)
+const struct option_spec *option_find_letter(const struct cli_command *command, char letter)
 {
     const struct option_spec *found = command ? find_letter_in(command->options, letter) : NULL;
 
@@ -104,10 +104,10 @@ bool noun_exists(const char *noun)
     return false;
 }
 
-const struct command *command_find(const char *noun, const char *verb)
+const struct cli_command *command_find(const char *noun, const char *verb)
 {
     for (size_t i = 0; command_at(i); i++) {
-        const struct command *command = command_at(i);
+        const struct cli_command *command = command_at(i);
 
         if (strcmp(command->noun, noun) == 0 &&
             (verb && command->verb ? strcmp(command->verb, verb) == 0 : verb == command->verb)) {

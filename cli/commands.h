@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 /* In the order of help; NULL behind the last. */
-const struct command *command_at(size_t index);
+const struct cli_command *command_at(size_t index);
 
 #define OPTIONS(name) static const struct option_spec name[]
 #define OPTIONS_END                                                                                \
@@ -24,19 +24,19 @@ extern const struct option_spec common_options[];
 
 /* The option of a command, or the common one, by its long name (`length` characters) or its letter;
  * NULL where there is none. command may be NULL. */
-const struct option_spec *option_find(const struct command *command, const char *name,
+const struct option_spec *option_find(const struct cli_command *command, const char *name,
                                       size_t length);
-const struct option_spec *option_find_letter(const struct command *command, char letter);
+const struct option_spec *option_find_letter(const struct cli_command *command, char letter);
 
 bool noun_exists(const char *noun);
 /* verb NULL: the noun alone. NULL where there is none. */
-const struct command *command_find(const char *noun, const char *verb);
+const struct cli_command *command_find(const char *noun, const char *verb);
 
 /* --- help.c --- */
 
 void help_overview(FILE *file);
 void help_noun(const char *noun, FILE *file);
-void help_command(const struct command *command, FILE *file);
+void help_command(const struct cli_command *command, FILE *file);
 void help_man(FILE *file);
 
 /* --- completion.c --- */
@@ -56,7 +56,7 @@ enum exit_code ete_succeed(struct cli *cli);
 enum exit_code perimeter_draft(struct cli *cli);
 enum exit_code perimeter_verify(struct cli *cli);
 enum exit_code perimeter_show(struct cli *cli);
-enum exit_code perimeter_apply(struct cli *cli);
+enum exit_code perimeter_apply_run(struct cli *cli);
 
 /* Appraisal policies, offline. */
 enum exit_code policy_learn_run(struct cli *cli);
@@ -85,7 +85,7 @@ enum exit_code node_replace(struct cli *cli);
 enum exit_code user_enroll(struct cli *cli);
 
 /* A customer's VMs. */
-enum exit_code vm_launch(struct cli *cli);
+enum exit_code vm_launch_run(struct cli *cli);
 enum exit_code vm_proof(struct cli *cli);
 enum exit_code vm_list(struct cli *cli);
 enum exit_code vm_get(struct cli *cli);

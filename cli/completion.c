@@ -85,7 +85,7 @@ static void fish_string(const char *text, FILE *file)
     (void)fputc('\'', file);
 }
 
-static void fish_options(const struct option_spec *options, const struct command *command,
+static void fish_options(const struct option_spec *options, const struct cli_command *command,
                          FILE *file)
 {
     for (const struct option_spec *option = options; option && option->name; option++) {
@@ -107,7 +107,7 @@ static void fish_options(const struct option_spec *options, const struct command
 static void fish_print(FILE *file)
 {
     for (size_t i = 0; command_at(i); i++) {
-        const struct command *command = command_at(i);
+        const struct cli_command *command = command_at(i);
 
         if (is_first_of_noun(i)) {
             (void)fprintf(file, "complete -c tccpctl -n __fish_use_subcommand -a %s",

@@ -236,7 +236,7 @@ OPTIONS(ete_succeed_options) = {
 OPTIONS(ete_show_options) = {ROOT_OPTION, OPTIONS_END};
 OPTIONS(new_key_options) = {NO_PASSPHRASE_OPTION, OPTIONS_END};
 
-const struct command ete_commands[] = {
+const struct cli_command ete_commands[] = {
     {"ete", "init", "DIR", 1, 1, "make a new perimeter: its root and its keys",
      "Writes DIR/perimeter.root and a file for each key (0600, encrypted), with the public half\n"
      "beside it. Each key goes to another person and stays offline.",

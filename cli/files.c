@@ -219,7 +219,7 @@ enum exit_code file_create(const struct cli *cli, const char *path, mode_t mode,
     return write_file(cli, path, mode, content, false);
 }
 
-enum exit_code file_replace(const struct cli *cli, const char *path, struct view content)
+enum exit_code file_rewrite(const struct cli *cli, const char *path, struct view content)
 {
     char target[PATH_MAX];
     struct stat info;

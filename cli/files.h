@@ -32,7 +32,7 @@ enum exit_code file_create(const struct cli *cli, const char *path, mode_t mode,
                            struct view content);
 /* The same, of the file that the path leads to: a link stays a link, and what exists keeps its
  * permissions. */
-enum exit_code file_replace(const struct cli *cli, const char *path, struct view content);
+enum exit_code file_rewrite(const struct cli *cli, const char *path, struct view content);
 /* A folder that may exist already; its parents must. */
 enum exit_code folder_make(const struct cli *cli, const char *path);
 

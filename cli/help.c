@@ -6,23 +6,23 @@
 
 #include <string.h>
 
-static const char *blank_verb(const struct command *command)
+static const char *blank_verb(const struct cli_command *command)
 {
     return command->verb ? " " : "";
 }
 
-static const char *verb_text(const struct command *command)
+static const char *verb_text(const struct cli_command *command)
 {
     return command->verb ? command->verb : "";
 }
 
-static void name_print(const struct command *command, FILE *file)
+static void name_print(const struct cli_command *command, FILE *file)
 {
     (void)fprintf(file, "%s%s%s%s%s", command->noun, blank_verb(command), verb_text(command),
                   *command->arguments ? " " : "", command->arguments);
 }
 
-static void summary_print(const struct command *command, FILE *file)
+static void summary_print(const struct cli_command *command, FILE *file)
 {
     int width =
         (int)(strlen(command->noun) + strlen(blank_verb(command)) + strlen(verb_text(command)) +
@@ -66,7 +66,7 @@ void help_noun(const char *noun, FILE *file)
     }
 }
 
-void help_command(const struct command *command, FILE *file)
+void help_command(const struct cli_command *command, FILE *file)
 {
     (void)fprintf(file, "usage: tccpctl ");
     name_print(command, file);
@@ -122,7 +122,7 @@ static void man_options(const struct option_spec *options, FILE *file)
     }
 }
 
-static void man_command(const struct command *command, FILE *file)
+static void man_command(const struct cli_command *command, FILE *file)
 {
     (void)fprintf(file, ".SS ");
     roff_print(command->noun, file);
@@ -193,7 +193,7 @@ void help_man(FILE *file)
 enum exit_code help_run(struct cli *cli)
 {
     const char *noun = argument_at(cli, 0), *verb = argument_at(cli, 1);
-    const struct command *command = noun ? command_find(noun, verb) : NULL;
+    const struct cli_command *command = noun ? command_find(noun, verb) : NULL;
 
     /* What follows a command is its arguments. */
     if (noun && !command) {

@@ -548,7 +548,7 @@ OPTIONS(image_verify_options) = {
     OPTIONS_END,
 };
 
-const struct command image_commands[] = {
+const struct cli_command image_commands[] = {
     {"image", "seal", "DISK", 1, 1, "encrypt a disk image under a fresh key, and sign it",
      "DISK is raw, qcow2, VMDK, VHD, VHDX, VDI, QED or Parallels: its bytes say which.\n"
      "Writes DIR: the encrypted disk, kernel and initrd, each named by its SHA-256; the manifest,\n"

@@ -234,12 +234,12 @@ static enum exit_code evidence_show(const struct cli *cli, const char *path,
 /* The folder is looked at first: a node is not made to quote for nothing. */
 static enum exit_code evidence_save(const struct cli *cli, const char *path)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(node_evidence) struct node_evidence evidence = {0};
     enum exit_code exit_code = evidence_folder_check_new(cli, path);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = session_open(cli, false, &session);
+        exit_code = cli_session_open(cli, false, &session);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = node_evidence_fetch(cli, session, argument_at(cli, 0), &evidence);
@@ -269,7 +269,7 @@ static enum exit_code node_get(struct cli *cli)
     return output_object(cli, object, detail_columns);
 }
 
-enum exit_code node_set_cordoned(struct session *session, const char *node, bool cordoned,
+enum exit_code node_set_cordoned(struct cli_session *session, const char *node, bool cordoned,
                                  Tccp__AdminResponse **ret_response)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
@@ -286,9 +286,9 @@ enum exit_code node_set_cordoned(struct session *session, const char *node, bool
 
 static enum exit_code cordon(const struct cli *cli, bool cordoned)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = session_open(cli, false, &session);
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
         exit_code = node_set_cordoned(session, argument_at(cli, 0), cordoned, &response);
@@ -349,7 +349,7 @@ OPTIONS(node_replace_options) = {
     OPTIONS_END,
 };
 
-const struct command node_commands[] = {
+const struct cli_command node_commands[] = {
     {"node", "list", "", 0, 0, "list the nodes",
      "With -o wide also what each has for VMs, and how much of its memory is taken.", NULL,
      node_list},

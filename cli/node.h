@@ -12,7 +12,7 @@ enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_respon
 enum exit_code node_ask(const struct cli *cli, Tccp__AdminResponse **ret_response);
 
 /* Whether it gets more VMs. The response is Done. */
-enum exit_code node_set_cordoned(struct session *session, const char *node, bool cordoned,
+enum exit_code node_set_cordoned(struct cli_session *session, const char *node, bool cordoned,
                                  Tccp__AdminResponse **ret_response);
 
 /* "current" or "older", than the policy that is in force for it; NULL: it never registered. */

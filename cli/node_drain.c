@@ -27,7 +27,7 @@ enum {
 
 struct drain {
     const struct cli *cli;
-    struct session *session;
+    struct cli_session *session;
     const char *node;
     struct drain_vm *vms;
     size_t count, told;
@@ -298,7 +298,7 @@ static enum exit_code drain_answer(const struct drain *drain)
 
 enum exit_code node_drain(struct cli *cli)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *cordoned = NULL;
     struct drain drain = {.cli = cli, .node = argument_at(cli, 0)};
     enum exit_code exit_code;
@@ -306,7 +306,7 @@ enum exit_code node_drain(struct cli *cli)
     if (!option_is_set(cli, "timeout")) {
         cli->timeout_s = TIMEOUT_S;
     }
-    exit_code = session_open(cli, false, &session);
+    exit_code = cli_session_open(cli, false, &session);
     if (exit_code == EXIT_DONE) {
         exit_code = node_set_cordoned(session, drain.node, true, &cordoned);
     }

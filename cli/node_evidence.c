@@ -33,7 +33,7 @@ struct token {
 };
 
 /* Begins to wait for the node's next evidence, or goes on. */
-static enum exit_code ask_for(const struct cli *cli, struct session *session, const char *node,
+static enum exit_code ask_for(const struct cli *cli, struct cli_session *session, const char *node,
                               struct token *ret_token)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
@@ -62,7 +62,7 @@ static enum exit_code ask_for(const struct cli *cli, struct session *session, co
 }
 
 /* The next piece, behind what is there; *ret_size 0: nothing has come yet. */
-static enum exit_code piece_get(const struct cli *cli, struct session *session,
+static enum exit_code piece_get(const struct cli *cli, struct cli_session *session,
                                 const struct token *token, struct writer *content,
                                 uint64_t *ret_size)
 {
@@ -143,14 +143,14 @@ static void pull_end(struct pull *pull)
 }
 
 /* The coordinator has no room yet, or no leader; or another member leads, and is asked anew. */
-static bool begins_anew(const struct session *session, enum exit_code exit_code)
+static bool begins_anew(const struct cli_session *session, enum exit_code exit_code)
 {
     return exit_code == EXIT_NOT_READY && session_refusal(session) == REFUSAL_NOT_READY;
 }
 
 /* *ret_is_done: all of it is there. *ret_moved: something came. */
-static enum exit_code pull_step(const struct cli *cli, struct session *session, struct pull *pull,
-                                bool *ret_is_done, bool *ret_moved)
+static enum exit_code pull_step(const struct cli *cli, struct cli_session *session,
+                                struct pull *pull, bool *ret_is_done, bool *ret_moved)
 {
     size_t before = pull->content.size;
     enum exit_code exit_code;
@@ -204,13 +204,13 @@ static void pull_visit(const struct cli *cli, struct pull *pull, enum exit_code 
 }
 
 /* It would go for the other nodes as for this one. */
-static bool ends_all(const struct session *session, enum exit_code exit_code)
+static bool ends_all(const struct cli_session *session, enum exit_code exit_code)
 {
     return exit_code != EXIT_DONE && (session_refusal(session) == REFUSAL_NONE ||
                                       session_refusal(session) == REFUSAL_NOT_AUTHORIZED);
 }
 
-enum exit_code nodes_evidence_fetch(const struct cli *cli, struct session *session,
+enum exit_code nodes_evidence_fetch(const struct cli *cli, struct cli_session *session,
                                     const char *const *nodes, size_t count,
                                     node_evidence_visitor visit, void *context)
 {
@@ -269,8 +269,8 @@ static void take_one(void *context, const char *node, struct node_evidence *evid
     }
 }
 
-enum exit_code node_evidence_fetch(const struct cli *cli, struct session *session, const char *node,
-                                   struct node_evidence *ret_evidence)
+enum exit_code node_evidence_fetch(const struct cli *cli, struct cli_session *session,
+                                   const char *node, struct node_evidence *ret_evidence)
 {
     return nodes_evidence_fetch(cli, session, &node, 1, take_one, ret_evidence);
 }
@@ -278,14 +278,14 @@ enum exit_code node_evidence_fetch(const struct cli *cli, struct session *sessio
 enum exit_code evidence_named_load(const struct cli *cli, const char *name,
                                    struct evidence_folder *ret_folder)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(node_evidence) struct node_evidence evidence = {0};
     enum exit_code exit_code;
 
     if (file_exists(name) || strchr(name, '/') || !setting_perimeter(cli)) {
         return evidence_folder_load(cli, name, ret_folder);
     }
-    exit_code = session_open(cli, false, &session);
+    exit_code = cli_session_open(cli, false, &session);
     if (exit_code == EXIT_DONE) {
         exit_code = node_evidence_fetch(cli, session, name, &evidence);
     }

@@ -93,6 +93,6 @@ enum exit_code node_replace(struct cli *cli)
     if (status != STATUS_OK) {
         return report_either(cli, "replace the node", status, &refusal);
     }
-    exit_code = file_replace(cli, path, bytes_view(&after));
+    exit_code = file_rewrite(cli, path, bytes_view(&after));
     return exit_code == EXIT_DONE ? answer(cli, path, bytes_view(&after)) : exit_code;
 }

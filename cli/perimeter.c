@@ -228,7 +228,7 @@ OPTIONS(perimeter_apply_options) = {
     OPTIONS_END,
 };
 
-const struct command perimeter_commands[] = {
+const struct cli_command perimeter_commands[] = {
     {"perimeter", "draft", "IDENTITY...", 1, ARGUMENT_COUNT_MAX,
      "write the first manifest of what machines say of themselves",
      "IDENTITY is what `tcd --show-identity` or `nodeagent --show-identity` printed, in a file "
@@ -254,6 +254,6 @@ const struct command perimeter_commands[] = {
      "A signed manifest, an endorsement, or both; with a succession all that the new keys signed.\n"
      "A manifest takes effect only when the coordinator has all reference sets that it names.\n"
      "What a running coordinator would not survive is refused, whoever signed it.",
-     perimeter_apply_options, perimeter_apply},
+     perimeter_apply_options, perimeter_apply_run},
     {0},
 };

@@ -114,12 +114,12 @@ static enum exit_code change_load(const struct cli *cli, struct change *ret_chan
 /* The reference sets that the manifest names, or some of them. */
 static enum exit_code references_upload(const struct cli *cli)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     enum exit_code exit_code = EXIT_DONE;
     const char *path;
 
     if (option_value(cli, "with")) {
-        exit_code = session_open(cli, false, &session);
+        exit_code = cli_session_open(cli, false, &session);
     }
     for (size_t i = 0; exit_code == EXIT_DONE && (path = option_value_at(cli, "with", i)); i++) {
         OWN(value) struct value *shown = NULL;
@@ -150,7 +150,7 @@ enum exit_code done_show(const struct cli *cli, const Tccp__Done *done)
     return output_object(cli, object, done_columns);
 }
 
-enum exit_code perimeter_apply(struct cli *cli)
+enum exit_code perimeter_apply_run(struct cli *cli)
 {
     OWN(change) struct change change = {.manifest = NULL};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;

@@ -54,7 +54,7 @@ static enum exit_code set_write(const struct cli *cli, const char *path, struct 
         return report(cli, EXIT_FAILED, "remove it, or give another --out",
                       "cannot write the reference set: %s exists already, and is none", path);
     }
-    return file_replace(cli, path, set);
+    return file_rewrite(cli, path, set);
 }
 
 static enum exit_code policy_compile_run(struct cli *cli)
@@ -172,7 +172,7 @@ OPTIONS(policy_diff_options) = {
     OPTIONS_END,
 };
 
-const struct command policy_commands[] = {
+const struct cli_command policy_commands[] = {
     {"policy", "learn", "", 0, 0, "make a policy of what good boots show",
      "Events and Secure Boot of the first --from, files of all. The quotes and logs are checked.\n"
      "What cannot be learned is a comment (`# open:`); the rest is written, and it ends with 3.\n"

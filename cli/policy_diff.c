@@ -187,7 +187,7 @@ static enum exit_code live_nodes_compare(struct comparison *comparison,
 {
     const struct cli *cli = comparison->cli;
     const char **names = calloc(nodes->n_nodes + 1, sizeof *names);
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     enum exit_code exit_code;
     size_t count = 0;
 
@@ -202,7 +202,7 @@ static enum exit_code live_nodes_compare(struct comparison *comparison,
     if (count < nodes->n_nodes) {
         note(cli, "nodes that are not live, and not asked: %zu", nodes->n_nodes - count);
     }
-    exit_code = session_open(cli, false, &session);
+    exit_code = cli_session_open(cli, false, &session);
     if (exit_code == EXIT_DONE) {
         exit_code = nodes_evidence_fetch(cli, session, names, count, node_visit, comparison);
     }

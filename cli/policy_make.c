@@ -200,7 +200,7 @@ enum exit_code policy_write(const struct cli *cli, const struct policy *policy)
     if (!out) {
         return output_text(cli, "policy", bytes_view(&text));
     }
-    exit_code = option_is_set(cli, "force") ? file_replace(cli, out, bytes_view(&text))
+    exit_code = option_is_set(cli, "force") ? file_rewrite(cli, out, bytes_view(&text))
                                             : file_create(cli, out, 0644, bytes_view(&text));
     value_set_string(object, "policy", policy->name);
     value_set_number(object, "events", policy->events.step_count);

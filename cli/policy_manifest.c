@@ -165,7 +165,7 @@ static enum exit_code draft_end(const struct cli *cli, const struct draft *draft
         const char *file = value && file_exists(argument_at(cli, 1)) ? argument_at(cli, 1) : NULL;
 
         value_set(object, "next", manifest_steps(draft->path, after->version, file));
-        exit_code = file_replace(cli, draft->path, bytes_view(&draft->text));
+        exit_code = file_rewrite(cli, draft->path, bytes_view(&draft->text));
     }
     return exit_code == EXIT_DONE ? output_object(cli, object, columns) : exit_code;
 }

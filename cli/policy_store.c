@@ -22,8 +22,8 @@
 
 enum { PIECE_SIZE = 256 * 1024 };
 
-static enum exit_code ask(struct session *session, const struct cli *cli, enum session_kind kind,
-                          const char *what, Tccp__AdminRequest *request,
+static enum exit_code ask(struct cli_session *session, const struct cli *cli,
+                          enum session_kind kind, const char *what, Tccp__AdminRequest *request,
                           Tccp__AdminResponse__KindCase expected,
                           Tccp__AdminResponse **ret_response)
 {
@@ -35,7 +35,7 @@ static enum exit_code ask(struct session *session, const struct cli *cli, enum s
     return exit_code;
 }
 
-enum exit_code policy_store_list(const struct cli *cli, struct session *session,
+enum exit_code policy_store_list(const struct cli *cli, struct cli_session *session,
                                  Tccp__AdminResponse **ret_response)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
@@ -71,7 +71,7 @@ struct upload {
 };
 
 /* How much of it the coordinator has, if those are its first bytes. */
-static enum exit_code upload_find(const struct cli *cli, struct session *session,
+static enum exit_code upload_find(const struct cli *cli, struct cli_session *session,
                                   struct upload *upload)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -92,7 +92,7 @@ static enum exit_code upload_find(const struct cli *cli, struct session *session
     return exit_code;
 }
 
-static enum exit_code piece_send(const struct cli *cli, struct session *session,
+static enum exit_code piece_send(const struct cli *cli, struct cli_session *session,
                                  struct upload *upload)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
@@ -117,8 +117,8 @@ static enum exit_code piece_send(const struct cli *cli, struct session *session,
     return exit_code;
 }
 
-enum exit_code policy_store_upload(const struct cli *cli, struct session *session, const char *path,
-                                   struct value **ret_shown)
+enum exit_code policy_store_upload(const struct cli *cli, struct cli_session *session,
+                                   const char *path, struct value **ret_shown)
 {
     OWN(reference_set) struct reference_set *set = NULL;
     OWN(bytes) struct bytes content = {0};
@@ -150,9 +150,9 @@ enum exit_code policy_store_upload(const struct cli *cli, struct session *sessio
 
 enum exit_code policy_upload(struct cli *cli)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code = session_open(cli, false, &session);
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     for (size_t i = 0; exit_code == EXIT_DONE && i < cli->argument_count; i++) {
         struct value *shown;
@@ -223,10 +223,10 @@ static struct value *reference_value(const Tccp__ReferencesReply *references,
 
 enum exit_code policy_list(struct cli *cli)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code = session_open(cli, false, &session);
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
         exit_code = policy_store_list(cli, session, &response);
@@ -250,7 +250,7 @@ static const struct column download_columns[] = {
 };
 
 /* The next piece, behind what is there. */
-static enum exit_code piece_get(const struct cli *cli, struct session *session,
+static enum exit_code piece_get(const struct cli *cli, struct cli_session *session,
                                 const struct digest *digest, struct writer *content,
                                 uint64_t *ret_size)
 {
@@ -280,9 +280,9 @@ static enum exit_code piece_get(const struct cli *cli, struct session *session,
 static enum exit_code download(const struct cli *cli, const char *name, const struct digest *digest,
                                struct bytes *ret_content)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(writer) struct writer content = writer_new(MANIFEST_REFERENCE_SIZE_MAX);
-    enum exit_code exit_code = session_open(cli, false, &session);
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
     uint64_t size = 1;
     struct digest seen;
 

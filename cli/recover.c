@@ -180,8 +180,8 @@ enum exit_code ete_recover(struct cli *cli)
 static enum exit_code era_wait(const struct cli *cli, const struct recovery *order)
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000L * 1000};
-    OWN(session) struct session *session = NULL;
-    enum exit_code exit_code = session_open(cli, false, &session);
+    OWN(cli_session) struct cli_session *session = NULL;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;

@@ -22,7 +22,7 @@ enum {
     MOVE_COUNT_MAX = 4,
 };
 
-struct session {
+struct cli_session {
     const struct cli *cli;
     uv_loop_t loop;
     uv_timer_t timer;
@@ -62,35 +62,35 @@ struct session {
     unsigned moves; /* refusals of this one, since the state had moved under it */
 };
 
-const struct cluster_trust *session_trust(const struct session *session)
+const struct cluster_trust *session_trust(const struct cli_session *session)
 {
     return session->trusted ? &session->trust : NULL;
 }
 
-const struct identity *session_identity(const struct session *session)
+const struct identity *session_identity(const struct cli_session *session)
 {
     return &session->identity;
 }
 
-enum refusal_code session_refusal(const struct session *session)
+enum refusal_code session_refusal(const struct cli_session *session)
 {
     return session->answered;
 }
 
-void session_set_waiting(struct session *session, const char *message, const char *hint)
+void session_set_waiting(struct cli_session *session, const char *message, const char *hint)
 {
     session->waiting = message;
     session->waiting_hint = hint;
 }
 
-void session_keep_refusals(struct session *session, bool keeps)
+void session_keep_refusals(struct cli_session *session, bool keeps)
 {
     session->keeps_refusals = keeps;
 }
 
 /* --- who is at the other end --- */
 
-static enum status member_check(struct session *session, const struct view *chain, size_t count,
+static enum status member_check(struct cli_session *session, const struct view *chain, size_t count,
                                 struct refusal *ret_refusal)
 {
     OWN(public_key) struct public_key *tc_sign = NULL;
@@ -120,7 +120,7 @@ static enum status member_check(struct session *session, const struct view *chai
 static enum status verify(void *argument, const struct view *chain, size_t count,
                           struct refusal *ret_refusal)
 {
-    struct session *session = argument;
+    struct cli_session *session = argument;
     enum status status = member_check(session, chain, count, ret_refusal);
 
     session->trusted = status == STATUS_OK;
@@ -133,13 +133,13 @@ static enum status verify(void *argument, const struct view *chain, size_t count
 
 /* --- the question and its answer --- */
 
-static void finish(struct session *session, enum exit_code result)
+static void finish(struct cli_session *session, enum exit_code result)
 {
     session->result = result;
     session->done = true;
 }
 
-static void send_question(struct session *session)
+static void send_question(struct cli_session *session)
 {
     if (session->done || !session->question.size || !client_connection(session->client)) {
         return;
@@ -151,7 +151,7 @@ static void send_question(struct session *session)
 
 static void on_open(struct client *client, void *argument, const struct connection_peer *peer)
 {
-    struct session *session = argument;
+    struct cli_session *session = argument;
 
     connection_set_frame_size_max(client_connection(client), FRAME_SIZE_MAX);
     session->failures = session->refusals = 0;
@@ -171,7 +171,7 @@ static bool is_reason(const Tccp__Failure *failure, const char *reason)
 }
 
 /* True when the question goes on to another member, or to the same one later. */
-static bool goes_on(struct session *session, const Tccp__Failure *failure)
+static bool goes_on(struct cli_session *session, const Tccp__Failure *failure)
 {
     const struct connection_peer *peer = connection_peer(client_connection(session->client));
 
@@ -189,7 +189,7 @@ static bool goes_on(struct session *session, const Tccp__Failure *failure)
     return true;
 }
 
-static void answer_failure(struct session *session, const Tccp__Failure *failure)
+static void answer_failure(struct cli_session *session, const Tccp__Failure *failure)
 {
     enum refusal_code code = refusal_of_name(failure->reason);
     struct refusal refusal = {.code = code};
@@ -237,7 +237,7 @@ static void answer_failure(struct session *session, const Tccp__Failure *failure
 
 static void on_frame(struct client *client, void *argument, struct view frame)
 {
-    struct session *session = argument;
+    struct cli_session *session = argument;
     Tccp__AdminResponse *answer = (Tccp__AdminResponse *)protobuf_unpack(
         &tccp__admin_response__descriptor, frame, FRAME_SIZE_MAX);
 
@@ -263,7 +263,7 @@ static void on_frame(struct client *client, void *argument, struct view frame)
     finish(session, EXIT_DONE);
 }
 
-static enum exit_code report_distrust(const struct session *session)
+static enum exit_code report_distrust(const struct cli_session *session)
 {
     const enum refusal_code code = session->refusal.code;
     const char *hint = refusal_hint(code);
@@ -283,7 +283,7 @@ static enum exit_code report_distrust(const struct session *session)
 static void on_failure(struct client *client, void *argument, enum status reason,
                        const char *detail, bool is_final)
 {
-    struct session *session = argument;
+    struct cli_session *session = argument;
 
     (void)is_final;
     (void)snprintf(session->detail, sizeof session->detail, "%s", detail);
@@ -317,7 +317,7 @@ static void on_failure(struct client *client, void *argument, enum status reason
     }
 }
 
-static void time_is_up(struct session *session)
+static void time_is_up(struct cli_session *session)
 {
     if (session->waiting) {
         finish(session,
@@ -344,7 +344,7 @@ static void time_is_up(struct session *session)
 
 static void on_timeout(uv_timer_t *timer)
 {
-    struct session *session = timer->data;
+    struct cli_session *session = timer->data;
 
     if (!session->done) {
         time_is_up(session);
@@ -354,7 +354,7 @@ static void on_timeout(uv_timer_t *timer)
 /* --- asking --- */
 
 /* Sends the packed question and runs the loop until it is answered. */
-static enum exit_code ask(struct session *session, enum session_kind kind,
+static enum exit_code ask(struct cli_session *session, enum session_kind kind,
                           Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
     request->tag = ++session->tag;
@@ -378,7 +378,7 @@ static enum exit_code ask(struct session *session, enum session_kind kind,
 }
 
 /* A change needs a session that the coordinator knows: one for each run of the program. */
-static enum exit_code request_id_fill(struct session *session, Tccp__RequestId *ret_id)
+static enum exit_code request_id_fill(struct cli_session *session, Tccp__RequestId *ret_id)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__SessionOpen open = TCCP__SESSION_OPEN__INIT;
@@ -404,7 +404,7 @@ static enum exit_code request_id_fill(struct session *session, Tccp__RequestId *
     return EXIT_DONE;
 }
 
-enum exit_code session_ask(struct session *session, enum session_kind kind, const char *what,
+enum exit_code session_ask(struct cli_session *session, enum session_kind kind, const char *what,
                            Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
     Tccp__RequestId id = TCCP__REQUEST_ID__INIT;
@@ -437,8 +437,8 @@ enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const cha
                         Tccp__AdminRequest *request, Tccp__AdminResponse__KindCase expected,
                         Tccp__AdminResponse **ret_response)
 {
-    OWN(session) struct session *session = NULL;
-    enum exit_code exit_code = session_open(cli, false, &session);
+    OWN(cli_session) struct cli_session *session = NULL;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
         exit_code = session_ask(session, kind, what, request, ret_response);
@@ -451,7 +451,7 @@ enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const cha
 
 /* --- opening and closing --- */
 
-static enum exit_code tls_open(struct session *session, bool bare)
+static enum exit_code tls_open(struct cli_session *session, bool bare)
 {
     static const char *const alpn[] = {ALPN_ADMIN, NULL};
     struct view chain;
@@ -485,7 +485,7 @@ static enum exit_code tls_open(struct session *session, bool bare)
                         "the certificate of %s does not fit its key", session->identity.path);
 }
 
-static enum exit_code connect_start(struct session *session, const char *const *addresses)
+static enum exit_code connect_start(struct cli_session *session, const char *const *addresses)
 {
     enum status status = client_open(
         &(struct client_config){
@@ -501,9 +501,9 @@ static enum exit_code connect_start(struct session *session, const char *const *
     return status == STATUS_OK ? EXIT_DONE : report_status(session->cli, "connect", status);
 }
 
-enum exit_code session_open(const struct cli *cli, bool bare, struct session **ret_session)
+enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session)
 {
-    OWN(session) struct session *session = calloc(1, sizeof *session);
+    OWN(cli_session) struct cli_session *session = calloc(1, sizeof *session);
     struct address_list addresses;
     bool needs_tls = bare;
     enum exit_code exit_code;
@@ -536,7 +536,7 @@ enum exit_code session_open(const struct cli *cli, bool bare, struct session **r
     return EXIT_DONE;
 }
 
-void session_close(struct session *session)
+void cli_session_close(struct cli_session *session)
 {
     session->done = true;
     uv_close((uv_handle_t *)&session->timer, NULL);

@@ -12,13 +12,13 @@
 
 #include "proto/admin.pb-c.h"
 
-struct session;
+struct cli_session;
 
 /* `bare`: see identity_load(). Over a unix socket there is neither identity nor verification: the
  * socket belongs to the member's own machine. */
-enum exit_code session_open(const struct cli *cli, bool bare, struct session **ret_session);
-void session_close(struct session *session);
-DEFINE_OWN_POINTER(session, session_close)
+enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session);
+void cli_session_close(struct cli_session *session);
+DEFINE_OWN_POINTER(cli_session, cli_session_close)
 
 enum session_kind {
     SESSION_READ,   /* changes nothing: asked as often as it takes */
@@ -31,7 +31,7 @@ enum session_kind {
  * never a Failure; the caller frees it with tccp__admin_response__free_unpacked(), or
  * OWN(admin_response).
  */
-enum exit_code session_ask(struct session *session, enum session_kind kind, const char *what,
+enum exit_code session_ask(struct cli_session *session, enum session_kind kind, const char *what,
                            Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response);
 static inline void admin_response_cleanup(Tccp__AdminResponse **response)
 {
@@ -44,15 +44,15 @@ static inline void admin_response_cleanup(Tccp__AdminResponse **response)
  * is not ready is not reported meanwhile: the result is EXIT_NOT_READY. The text, in which the
  * caller may write meanwhile, and the hint are the caller's; NULL: nothing any more.
  */
-void session_set_waiting(struct session *session, const char *message, const char *hint);
+void session_set_waiting(struct cli_session *session, const char *message, const char *hint);
 
 /* What is refused from now on is not reported: the caller has session_refusal(), and says it in his
  * own way. */
-void session_keep_refusals(struct session *session, bool keeps);
+void session_keep_refusals(struct cli_session *session, bool keeps);
 
 /* Why the last question was refused; REFUSAL_NONE where it was not, or where nobody knows whether
  * it was carried out. */
-enum refusal_code session_refusal(const struct session *session);
+enum refusal_code session_refusal(const struct cli_session *session);
 
 /* Opens, asks and closes. *ret_response is of the kind `expected`, or it is reported. */
 enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
@@ -60,7 +60,7 @@ enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const cha
                         Tccp__AdminResponse **ret_response);
 
 /* How the coordinator was verified; NULL over a unix socket. Valid after a successful question. */
-const struct cluster_trust *session_trust(const struct session *session);
-const struct identity *session_identity(const struct session *session);
+const struct cluster_trust *session_trust(const struct cli_session *session);
+const struct identity *session_identity(const struct cli_session *session);
 
 #endif

@@ -60,7 +60,7 @@ static enum exit_code user_new(struct cli *cli)
 
 /* A certificate is kept only when it is ours: for our key, under the authority that was verified.
  */
-static enum exit_code certificate_verify(const struct cli *cli, const struct session *session,
+static enum exit_code certificate_verify(const struct cli *cli, const struct cli_session *session,
                                          struct view der, struct certificate *ret_certificate)
 {
     const struct cluster_trust *trust = session_trust(session);
@@ -91,11 +91,11 @@ enum exit_code user_enroll(struct cli *cli)
         {"NAME", "name", 0}, {"ROLE", "role", 0}, {"VALID UNTIL", "not_after", 0}, {NULL, NULL, 0}};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__Enroll enroll = TCCP__ENROLL__INIT;
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = value_object();
     struct certificate certificate;
-    enum exit_code exit_code = session_open(cli, true, &session);
+    enum exit_code exit_code = cli_session_open(cli, true, &session);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -233,7 +233,7 @@ OPTIONS(user_add_options) = {
     OPTIONS_END,
 };
 
-const struct command user_commands[] = {
+const struct cli_command user_commands[] = {
     {"user", "new", "NAME", 1, 1, "make a key for a user", NULL, user_new_options, user_new},
     {"user", "enroll", "", 0, 0, "get a certificate for the identity's key",
      "The manifest or an operator must have named the key.", NULL, user_enroll},

@@ -104,7 +104,7 @@ static enum exit_code vm_get_one(const struct cli *cli, const Tccp__VmsReply *vm
 /* --- the verbs --- */
 
 /* Those that come after a VM, or all: as many as one answer has. */
-static enum exit_code vms_ask_after(const struct cli *cli, struct session *session,
+static enum exit_code vms_ask_after(const struct cli *cli, struct cli_session *session,
                                     ProtobufCBinaryData after, Tccp__AdminResponse **ret_response)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
@@ -140,7 +140,7 @@ static enum exit_code vms_append(const struct cli *cli, Tccp__VmsReply *vms, Tcc
     return EXIT_DONE;
 }
 
-enum exit_code vms_ask(const struct cli *cli, struct session *session,
+enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
                        Tccp__AdminResponse **ret_response)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -161,10 +161,10 @@ enum exit_code vms_ask(const struct cli *cli, struct session *session,
 
 enum exit_code vm_list(struct cli *cli)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code = session_open(cli, false, &session);
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
         exit_code = vms_ask(cli, session, &response);
@@ -182,11 +182,11 @@ enum exit_code vm_list(struct cli *cli)
 
 enum exit_code vm_get(struct cli *cli)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = session_open(cli, false, &session);
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
         exit_code = vms_ask(cli, session, &response);
@@ -201,7 +201,7 @@ enum exit_code vm_get(struct cli *cli)
     return output_object(cli, object, columns);
 }
 
-enum exit_code vm_change(const struct cli *cli, struct session *session, const char *what,
+enum exit_code vm_change(const struct cli *cli, struct cli_session *session, const char *what,
                          Tccp__AdminRequest *request, ProtobufCBinaryData *id,
                          struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
 {
@@ -230,10 +230,10 @@ enum exit_code vm_change(const struct cli *cli, struct session *session, const c
 static enum exit_code change(const struct cli *cli, const char *what, Tccp__AdminRequest *request,
                              ProtobufCBinaryData *id)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct vm_subject subject;
-    enum exit_code exit_code = session_open(cli, false, &session);
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
         exit_code = vm_change(cli, session, what, request, id, &subject, &response);
@@ -263,9 +263,9 @@ static enum exit_code stop_confirm(const struct cli *cli)
     enum exit_code exit_code;
 
     {
-        OWN(session) struct session *session = NULL;
+        OWN(cli_session) struct cli_session *session = NULL;
 
-        exit_code = session_open(cli, false, &session);
+        exit_code = cli_session_open(cli, false, &session);
         if (exit_code == EXIT_DONE) {
             exit_code = vms_ask(cli, session, &response);
         }
@@ -378,12 +378,12 @@ OPTIONS(vm_start_options) = {
 };
 OPTIONS(vm_list_options) = {{"all", 'a', NULL, "deleted ones too"}, OPTIONS_END};
 
-const struct command vm_commands[] = {
+const struct cli_command vm_commands[] = {
     {"vm", "launch", "DIR", 1, 1, "launch a VM from a sealed image",
      "Verifies the perimeter against the pinned id, seals the VM's key and policy to its endorsed\n"
      "coordinator, and asks for the launch. With --wait until the VM runs and that was proved;\n"
      "writes DIR/NAME.launch and DIR/NAME.proof.",
-     vm_launch_options, vm_launch},
+     vm_launch_options, vm_launch_run},
     {"vm", "proof", "get|verify FILE...", 2, ARGUMENT_COUNT_MAX,
      "get the proof of the node where a VM runs, or verify offline",
      "FILE is the NAME.launch or NAME.proof that `vm launch` wrote. `verify` asks nobody, and "

@@ -16,7 +16,7 @@
 const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word, size_t *ret_matches);
 
 /* All that the caller may see. */
-enum exit_code vms_ask(const struct cli *cli, struct session *session,
+enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
                        Tccp__AdminResponse **ret_response);
 
 /* Which VM it is about, for the coordinator and for people. */
@@ -27,7 +27,7 @@ struct vm_subject {
 
 /* Changes the VM that the first argument names. `request` is whole but for the VM's id, which goes
  * to `id`, a field of it. The response is Done. */
-enum exit_code vm_change(const struct cli *cli, struct session *session, const char *what,
+enum exit_code vm_change(const struct cli *cli, struct cli_session *session, const char *what,
                          Tccp__AdminRequest *request, ProtobufCBinaryData *id,
                          struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response);
 
@@ -48,13 +48,14 @@ struct vm_wait {
  * that is not there any more, stopped, lost or deleted is a failure, whatever is waited for. Says
  * on a terminal what becomes of it.
  */
-enum exit_code vm_wait(const struct cli *cli, struct session *session, const struct vm_wait *wait);
+enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
+                       const struct vm_wait *wait);
 
 /* --- proofs --- */
 
 /* Waits until the VM runs and its proof is there, for as long as --timeout says; asks once without
  * `wait`. */
-enum exit_code proof_ask(const struct cli *cli, struct session *session,
+enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                          const struct launch_record *record, bool wait, struct bytes *ret_proof);
 /* Verifies the proof by the record in `record_path`; keeps it, and what generation it proved;
  * prints what was proved. */

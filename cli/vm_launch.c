@@ -28,7 +28,7 @@ struct vm_launch {
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
     char record_path[IMAGE_PATH_SIZE];
     struct launch_record record;
-    struct session *session;
+    struct cli_session *session;
     struct bundle *bundle;
 };
 
@@ -38,7 +38,7 @@ static void vm_launch_free(struct vm_launch *launch)
     secret_free(&launch->key);
     launch_record_free(&launch->record);
     if (launch->session) {
-        session_close(launch->session);
+        cli_session_close(launch->session);
     }
     if (launch->bundle) {
         bundle_free(launch->bundle);
@@ -146,7 +146,7 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
 {
     const struct identity *identity;
     OWN(public_key) struct public_key *cust_sign = NULL;
-    enum exit_code exit_code = session_open(cli, false, &launch->session);
+    enum exit_code exit_code = cli_session_open(cli, false, &launch->session);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -322,7 +322,7 @@ static enum exit_code launched_show(const struct cli *cli, const struct vm_launc
     return output_object(cli, object, columns);
 }
 
-enum exit_code vm_launch(struct cli *cli)
+enum exit_code vm_launch_run(struct cli *cli)
 {
     OWN(vm_launch) struct vm_launch launch = {.location = ""};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;

@@ -114,7 +114,7 @@ static enum exit_code outcome_report(const struct cli *cli, const struct vm_migr
                   migrate->migration, name);
 }
 
-static enum exit_code await(const struct cli *cli, struct session *session,
+static enum exit_code await(const struct cli *cli, struct cli_session *session,
                             struct vm_migrate *migrate)
 {
     char hint[REQUEST_NAME_LENGTH_MAX + 80];
@@ -134,7 +134,7 @@ static enum exit_code await(const struct cli *cli, struct session *session,
     return exit_code == EXIT_DONE ? outcome_report(cli, migrate) : exit_code;
 }
 
-static enum exit_code begin(const struct cli *cli, struct session *session,
+static enum exit_code begin(const struct cli *cli, struct cli_session *session,
                             struct vm_migrate *migrate, Tccp__AdminResponse **ret_response)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
@@ -162,10 +162,10 @@ static enum exit_code begin(const struct cli *cli, struct session *session,
 
 enum exit_code vm_migrate(struct cli *cli)
 {
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct vm_migrate migrate = {.outcome = OUTCOME_OPEN};
-    enum exit_code exit_code = session_open(cli, false, &session);
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
         exit_code = begin(cli, session, &migrate, &response);

@@ -105,7 +105,7 @@ static enum exit_code prove(const struct cli *cli, const struct launch_record *r
 
 /* --- from the coordinator --- */
 
-static enum exit_code fetch(const struct cli *cli, struct session *session,
+static enum exit_code fetch(const struct cli *cli, struct cli_session *session,
                             const struct launch_record *record, struct bytes *ret_proof)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
@@ -131,7 +131,7 @@ static enum exit_code fetch(const struct cli *cli, struct session *session,
 
 struct proof_question {
     const struct cli *cli;
-    struct session *session;
+    struct cli_session *session;
     const struct launch_record *record;
     struct bytes *ret_proof;
 };
@@ -149,7 +149,7 @@ static enum exit_code look(void *argument, const Tccp__VmStatus *vm, bool *ret_i
     return session_refusal(question->session) == REFUSAL_NOT_READY ? EXIT_DONE : exit_code;
 }
 
-enum exit_code proof_ask(const struct cli *cli, struct session *session,
+enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                          const struct launch_record *record, bool wait, struct bytes *ret_proof)
 {
     struct proof_question question = {cli, session, record, ret_proof};
@@ -210,7 +210,7 @@ static enum exit_code key_of(const struct cli *cli, const char *record_path, str
 static enum exit_code proof_get(struct cli *cli)
 {
     OWN(launch_record) struct launch_record record = {.name = ""};
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(secret) struct secret key = {0};
     OWN(bytes) struct bytes proof = {0};
     char path[IMAGE_PATH_SIZE];
@@ -224,7 +224,7 @@ static enum exit_code proof_get(struct cli *cli)
         exit_code = key_of(cli, path, &key);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = session_open(cli, false, &session);
+        exit_code = cli_session_open(cli, false, &session);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof);

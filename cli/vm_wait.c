@@ -60,7 +60,7 @@ static void sight_update(const struct cli *cli, const struct vm_wait *wait,
     }
 }
 
-static enum exit_code look(const struct cli *cli, struct session *session,
+static enum exit_code look(const struct cli *cli, struct cli_session *session,
                            const struct vm_wait *wait, struct sight *sight, bool *ret_is_over)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -97,7 +97,8 @@ static void rest(uint64_t passed_ms, uint64_t answer_ms)
     (void)nanosleep(&pause, NULL);
 }
 
-enum exit_code vm_wait(const struct cli *cli, struct session *session, const struct vm_wait *wait)
+enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
+                       const struct vm_wait *wait)
 {
     const uint64_t begun_ms = time_boot_ms();
     char message[DETAIL_SIZE + STATE_SIZE + 2 * sizeof wait->subject->name];

@@ -39,7 +39,7 @@ static void tell(struct member *member, struct connection *connection,
 static void all_vms_are_asked_for(void **state)
 {
     OWN(world) struct world *world = world_new();
-    OWN(session) struct session *session = NULL;
+    OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct member member;
     struct run run;
@@ -47,13 +47,13 @@ static void all_vms_are_asked_for(void **state)
     (void)state;
     member_start(&member, world, tell, NULL, ROLE_MEMBER, world->perimeter->tc_sign);
     run_new(&run, world, member.address);
-    assert_int_equal(session_open(&run.cli, false, &session), EXIT_DONE);
+    assert_int_equal(cli_session_open(&run.cli, false, &session), EXIT_DONE);
     assert_int_equal(vms_ask(&run.cli, session, &response), EXIT_DONE);
     assert_int_equal(response->vms->n_vms, VM_COUNT);
     for (uint8_t i = 0; i < VM_COUNT; i++) {
         assert_int_equal(response->vms->vms[i]->vm.data[0], i + 1);
     }
-    session_close(TAKE(session));
+    cli_session_close(TAKE(session));
     member_stop(&member);
     assert_int_equal(member.count, 3);
 }
