@@ -4,7 +4,6 @@
 check_PROGRAMS += bench/appraisal
 bench_appraisal_SOURCES = %D%/appraisal.c
 bench_appraisal_CPPFLAGS = $(AM_CPPFLAGS) -DAPPRAISAL_INPUTS='"$(abs_top_srcdir)/bench/appraisal-inputs.tar.xz"'
-EXTRA_DIST += bench/appraisal-inputs.tar.xz
 bench_appraisal_LDADD = $(LINK_ATTEST)
 
 # bench/commit: see its head
@@ -19,7 +18,6 @@ check_PROGRAMS += bench/by_hand bench/watch
 bench_by_hand_SOURCES = %D%/by_hand.c %D%/sign_of_life.c %D%/sign_of_life.h
 bench_by_hand_LDADD = $(LINK_VM) $(LINK_PROTOCOL)
 bench_watch_SOURCES = %D%/watch.c %D%/sign_of_life.c %D%/sign_of_life.h
-EXTRA_DIST += bench/launch
 
 # bench/renewal: see its head
 check_PROGRAMS += bench/agents
@@ -27,4 +25,3 @@ bench_agents_SOURCES = %D%/agents.c %D%/fleet.c %D%/fleet.h %D%/fleet_host.c %D%
 	%D%/soft_node.c %D%/soft_node.h %D%/trickle.c %D%/trickle.h
 bench_agents_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS)
 bench_agents_LDADD = tests/support/libsofttpm.a $(LINK_ATTESTER) $(LINK_TEST)
-EXTRA_DIST += bench/renewal

@@ -7,7 +7,6 @@ dist_sysusers_DATA = packaging/systemd/tccp.sysusers.conf
 sysctldir = $(prefix)/lib/sysctl.d
 dist_sysctl_DATA = packaging/systemd/60-tccp.conf
 CLEANFILES += $(SYSTEMD_UNITS)
-EXTRA_DIST += $(SYSTEMD_UNITS:=.in)
 
 $(SYSTEMD_UNITS): %.service: %.service.in
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && sed -e 's|[@]sbindir[@]|$(sbindir)|g' -e 's|[@]sysconfdir[@]|$(sysconfdir)|g' \

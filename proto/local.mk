@@ -7,7 +7,6 @@ PROTO_SCHEMAS = \
 	proto/perimeter.proto \
 	proto/policy.proto \
 	proto/vm.proto
-EXTRA_DIST += $(PROTO_SCHEMAS)
 
 noinst_LIBRARIES += proto/libproto.a
 nodist_proto_libproto_a_SOURCES = $(PROTO_SCHEMAS:.proto=.pb-c.c) $(PROTO_SCHEMAS:.proto=.pb-c.h)

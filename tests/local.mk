@@ -1,5 +1,8 @@
 # Tests mirror the tree; each folder says in its local.mk what it tests.
-LINK_TEST = $(CMOCKA_LIBS)
+# A program's source is the file of its name, unless it says otherwise; main() comes with LINK_TEST.
+check_LIBRARIES += tests/support/libtest.a
+tests_support_libtest_a_SOURCES = %D%/support/test.c %D%/support/test.h
+LINK_TEST = tests/support/libtest.a $(CMOCKA_LIBS)
 
 # Emulated TPMs for tests: link it in the place of LINK_TEST.
 check_LIBRARIES += tests/support/libswtpm.a
@@ -8,7 +11,6 @@ tests_support_libswtpm_a_SOURCES = \
 	%D%/support/tpm_relay.c %D%/support/tpm_relay.h
 tests_support_libswtpm_a_CPPFLAGS = $(AM_CPPFLAGS) -DSWTPM_SCRIPT='"$(abs_top_srcdir)/tests/support/swtpm.sh"'
 LINK_SWTPM = tests/support/libswtpm.a $(LINK_TEST)
-EXTRA_DIST += tests/support/swtpm.sh
 
 # Connections in tests: identities, what joins them, and both ends. Link it before LINK_NET.
 check_LIBRARIES += tests/support/libnettest.a

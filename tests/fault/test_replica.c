@@ -44,13 +44,12 @@ static int compare_doubles(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-static void a_killed_leader_costs_no_answered_command(void **state)
+TEST(a_killed_leader_costs_no_answered_command)
 {
     enum { ROUNDS = 5 };
     struct cluster *cluster = cluster_running(MEMBERS, traced);
     double failover_s[ROUNDS];
 
-    (void)state;
     for (unsigned round = 0; round < ROUNDS; round++) {
         unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
         double killed_s;
@@ -77,11 +76,10 @@ static void a_killed_leader_costs_no_answered_command(void **state)
     cluster_free(cluster);
 }
 
-static void all_members_killed_at_once_come_back_with_everything(void **state)
+TEST(all_members_killed_at_once_come_back_with_everything)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
 
-    (void)state;
     cluster_load(cluster, 500);
     for (unsigned i = 0; i < MEMBERS; i++) {
         member_signal(cluster, i, SIGKILL);
@@ -101,11 +99,10 @@ static void all_members_killed_at_once_come_back_with_everything(void **state)
     cluster_free(cluster);
 }
 
-static void a_leader_that_slept_answers_nothing_stale(void **state)
+TEST(a_leader_that_slept_answers_nothing_stale)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
 
-    (void)state;
     for (unsigned round = 0; round < 4; round++) {
         unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS), successor;
 
@@ -134,13 +131,12 @@ static void a_leader_that_slept_answers_nothing_stale(void **state)
     cluster_free(cluster);
 }
 
-static void a_leader_that_is_cut_off_acknowledges_nothing(void **state)
+TEST(a_leader_that_is_cut_off_acknowledges_nothing)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
     unsigned leader, successor;
     size_t proposed, read;
 
-    (void)state;
     for (unsigned round = 0; round < 3; round++) {
         leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
         assert_true(leader < MEMBERS);
@@ -162,13 +158,12 @@ static void a_leader_that_is_cut_off_acknowledges_nothing(void **state)
     cluster_free(cluster);
 }
 
-static void one_way_cuts_end_with_one_leader(void **state)
+TEST(one_way_cuts_end_with_one_leader)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
     unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
     unsigned first = (leader + 1) % MEMBERS, second = (leader + 2) % MEMBERS;
 
-    (void)state;
     /* It is heard, and hears nobody. */
     proxy_set_cut(cluster->proxy, first, leader, true);
     proxy_set_cut(cluster->proxy, second, leader, true);
@@ -188,14 +183,13 @@ static void one_way_cuts_end_with_one_leader(void **state)
     cluster_free(cluster);
 }
 
-static void a_follower_that_returns_does_not_disturb(void **state)
+TEST(a_follower_that_returns_does_not_disturb)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
     unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
     unsigned follower = (leader + 1) % MEMBERS;
     unsigned long long term;
 
-    (void)state;
     assert_true(member_ask_status(cluster, leader, WAIT_MS));
     term = cluster->members[leader].status.term;
     proxy_isolate(cluster->proxy, follower, true);
@@ -209,7 +203,7 @@ static void a_follower_that_returns_does_not_disturb(void **state)
     cluster_free(cluster);
 }
 
-static void a_member_that_lags_far_behind_gets_a_snapshot(void **state)
+TEST(a_member_that_lags_far_behind_gets_a_snapshot)
 {
     static const char *const options[] = {"trace=1", "snapshot_bytes=100000", "trailing_bytes=1000",
                                           NULL};
@@ -217,7 +211,6 @@ static void a_member_that_lags_far_behind_gets_a_snapshot(void **state)
     unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
     unsigned follower = (leader + 1) % MEMBERS;
 
-    (void)state;
     member_kill(cluster, follower);
     for (unsigned i = 0; i < 400; i++) {
         size_t operation = cluster_propose(cluster, leader, 2000);
@@ -238,13 +231,12 @@ static void a_member_that_lags_far_behind_gets_a_snapshot(void **state)
     cluster_free(cluster);
 }
 
-static void snapshots_under_load_and_kills_lose_nothing(void **state)
+TEST(snapshots_under_load_and_kills_lose_nothing)
 {
     static const char *const options[] = {"trace=1", "snapshot_bytes=20000", "trailing_bytes=1000",
                                           NULL};
     struct cluster *cluster = cluster_running(MEMBERS, options);
 
-    (void)state;
     for (unsigned round = 0; round < 6; round++) {
         unsigned victim = round % MEMBERS;
 
@@ -260,7 +252,7 @@ static void snapshots_under_load_and_kills_lose_nothing(void **state)
     cluster_free(cluster);
 }
 
-static void a_member_that_lost_its_disk_joins_under_a_new_id(void **state)
+TEST(a_member_that_lost_its_disk_joins_under_a_new_id)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
     struct cluster_member *member = &cluster->members[2];
@@ -268,7 +260,6 @@ static void a_member_that_lost_its_disk_joins_under_a_new_id(void **state)
     uint64_t connections;
     char rest[80];
 
-    (void)state;
     cluster_load(cluster, 300);
     member_kill(cluster, 2);
     assert_true(cluster_wait_leader(cluster, 2, WAIT_MS) == 0);
@@ -302,7 +293,7 @@ static void a_member_that_lost_its_disk_joins_under_a_new_id(void **state)
 }
 
 /* A large state, and a log that has begun behind it: only a snapshot helps who has nothing. */
-static void who_joins_is_sent_one_snapshot(void **state)
+TEST(who_joins_is_sent_one_snapshot)
 {
     enum { STATE_BYTES = 48 << 20, ROUNDS = 2 };
     static const char *const options[] = {"trace=1", "snapshot_bytes=4000000",
@@ -310,7 +301,6 @@ static void who_joins_is_sent_one_snapshot(void **state)
     struct cluster *cluster = cluster_new(MEMBERS);
     char first_segment[300];
 
-    (void)state;
     for (unsigned i = 0; i < MEMBERS; i++) {
         memcpy(cluster->members[i].options, options, sizeof options);
     }
@@ -336,12 +326,11 @@ static void who_joins_is_sent_one_snapshot(void **state)
     cluster_free(cluster);
 }
 
-static void a_removed_member_does_not_disturb(void **state)
+TEST(a_removed_member_does_not_disturb)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
     unsigned long long term;
 
-    (void)state;
     assert_string_equal(member_change(cluster, 0, "remove", 3, ""), "OK");
     assert_true(member_ask_status(cluster, 0, WAIT_MS));
     term = cluster->members[0].status.term;
@@ -354,11 +343,10 @@ static void a_removed_member_does_not_disturb(void **state)
     cluster_free(cluster);
 }
 
-static void leadership_is_handed_over_without_a_lost_command(void **state)
+TEST(leadership_is_handed_over_without_a_lost_command)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
 
-    (void)state;
     for (unsigned round = 0; round < 4; round++) {
         unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
         unsigned next = (leader + 1) % MEMBERS;
@@ -381,7 +369,7 @@ static void leadership_is_handed_over_without_a_lost_command(void **state)
 
 /* --- who may take part --- */
 
-static void a_certificate_of_another_role_or_member_is_shut_out(void **state)
+TEST(a_certificate_of_another_role_or_member_is_shut_out)
 {
     static const char *const names[] = {"node3", "member2", "operator"};
     struct cluster *cluster = cluster_running(MEMBERS, traced);
@@ -389,7 +377,6 @@ static void a_certificate_of_another_role_or_member_is_shut_out(void **state)
     struct credentials credentials;
     unsigned long long revision;
 
-    (void)state;
     assert_consistent(cluster);
     revision = member->status.revision;
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
@@ -415,14 +402,13 @@ static void a_certificate_of_another_role_or_member_is_shut_out(void **state)
 
 /* --- what must halt --- */
 
-static void a_member_whose_state_differs_halts_and_the_others_go_on(void **state)
+TEST(a_member_whose_state_differs_halts_and_the_others_go_on)
 {
     struct cluster *cluster = cluster_running(MEMBERS, traced);
     unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
     unsigned follower = (leader + 1) % MEMBERS;
     int status;
 
-    (void)state;
     cluster_load(cluster, 200);
     member_order(cluster, follower, "corrupt");
     (void)cluster_propose(cluster, leader, 100);
@@ -475,12 +461,11 @@ static void segment_flip(const char *directory, const char *beginning)
     (void)close(fd);
 }
 
-static void damaged_files_are_not_started_from(void **state)
+TEST(damaged_files_are_not_started_from)
 {
     static const char *const beginnings[] = {"0", "open-"};
     struct cluster *cluster = cluster_running(MEMBERS, traced);
 
-    (void)state;
     cluster_load(cluster, 300);
     for (size_t i = 0; i < ARRAY_SIZE(beginnings); i++) {
         unsigned victim = (cluster_wait_leader(cluster, MEMBERS, WAIT_MS) + 1) % MEMBERS;
@@ -534,7 +519,7 @@ static void disk_fill(const char *folder, const char *name, off_t size)
     (void)close(fd);
 }
 
-static void a_leader_with_a_full_disk_can_hand_over_and_nothing_is_lost(void **state)
+TEST(a_leader_with_a_full_disk_can_hand_over_and_nothing_is_lost)
 {
     /* Shorter than the disk is full: what waited for room is no broken disk once there is some. */
     static const char *const options[] = {"trace=1", "disk_free_min=20000000",
@@ -543,7 +528,6 @@ static void a_leader_with_a_full_disk_can_hand_over_and_nothing_is_lost(void **s
     char folder[600], path[700];
     unsigned successor;
 
-    (void)state;
     if (geteuid() != 0) {
         print_message("# needs root\n");
         skip();
@@ -593,14 +577,13 @@ static void a_leader_with_a_full_disk_can_hand_over_and_nothing_is_lost(void **s
     cluster_free(cluster);
 }
 
-static void a_full_disk_everywhere_refuses_and_recovers(void **state)
+TEST(a_full_disk_everywhere_refuses_and_recovers)
 {
     static const char *const options[] = {"trace=1", "disk_free_min=20000000", NULL};
     struct cluster *cluster;
     size_t operation;
     char path[700];
 
-    (void)state;
     if (geteuid() != 0) {
         print_message("# needs root\n");
         skip();
@@ -634,13 +617,12 @@ static void a_full_disk_everywhere_refuses_and_recovers(void **state)
 }
 
 /* libraft would keep the request, and answer it once more when the leadership is lost. */
-static void a_change_that_finds_no_room_is_refused_once(void **state)
+TEST(a_change_that_finds_no_room_is_refused_once)
 {
     struct cluster *cluster;
     const char *result = "OK";
     unsigned changes;
 
-    (void)state;
     if (geteuid() != 0) {
         print_message("# needs root\n");
         skip();
@@ -680,12 +662,11 @@ static void a_change_that_finds_no_room_is_refused_once(void **state)
     cluster_free(cluster);
 }
 
-static void a_taken_port_or_a_missing_directory_is_one_clear_line(void **state)
+TEST(a_taken_port_or_a_missing_directory_is_one_clear_line)
 {
     struct cluster *cluster = cluster_running(1, traced);
     struct cluster other = *cluster;
 
-    (void)state;
     other.members[0].pid = 0;
     other.members[0].input = other.members[0].output = -1;
     (void)snprintf(other.members[0].directory, sizeof other.members[0].directory, "%s/second",
@@ -705,31 +686,3 @@ static void a_taken_port_or_a_missing_directory_is_one_clear_line(void **state)
 }
 
 /* An argument is a pattern of the tests to run. */
-int main(int argc, char **argv)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_killed_leader_costs_no_answered_command),
-        cmocka_unit_test(all_members_killed_at_once_come_back_with_everything),
-        cmocka_unit_test(a_leader_that_slept_answers_nothing_stale),
-        cmocka_unit_test(a_leader_that_is_cut_off_acknowledges_nothing),
-        cmocka_unit_test(one_way_cuts_end_with_one_leader),
-        cmocka_unit_test(a_follower_that_returns_does_not_disturb),
-        cmocka_unit_test(a_member_that_lags_far_behind_gets_a_snapshot),
-        cmocka_unit_test(snapshots_under_load_and_kills_lose_nothing),
-        cmocka_unit_test(a_member_that_lost_its_disk_joins_under_a_new_id),
-        cmocka_unit_test(who_joins_is_sent_one_snapshot),
-        cmocka_unit_test(a_removed_member_does_not_disturb),
-        cmocka_unit_test(leadership_is_handed_over_without_a_lost_command),
-        cmocka_unit_test(a_certificate_of_another_role_or_member_is_shut_out),
-        cmocka_unit_test(a_member_whose_state_differs_halts_and_the_others_go_on),
-        cmocka_unit_test(damaged_files_are_not_started_from),
-        cmocka_unit_test(a_leader_with_a_full_disk_can_hand_over_and_nothing_is_lost),
-        cmocka_unit_test(a_full_disk_everywhere_refuses_and_recovers),
-        cmocka_unit_test(a_change_that_finds_no_room_is_refused_once),
-        cmocka_unit_test(a_taken_port_or_a_missing_directory_is_one_clear_line),
-    };
-    if (argc > 1) {
-        cmocka_set_test_filter(argv[1]);
-    }
-    return cmocka_run_group_tests_name("replica", tests, NULL, NULL);
-}

@@ -7,15 +7,12 @@ tests_property_test_core_property_LDADD = tests/support/libcorefixture.a $(LINK_
 
 check_PROGRAMS += tests/property/test_references_property
 TESTS += tests/property/test_references_property
-tests_property_test_references_property_SOURCES = %D%/test_references_property.c
 tests_property_test_references_property_LDADD = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
 check_PROGRAMS += tests/property/test_renewal_property
 TESTS += tests/property/test_renewal_property
-tests_property_test_renewal_property_SOURCES = %D%/test_renewal_property.c
 tests_property_test_renewal_property_LDADD = $(LINK_SOFT_TPM)
 
 check_PROGRAMS += tests/property/test_state_number_property
 TESTS += tests/property/test_state_number_property
-tests_property_test_state_number_property_SOURCES = %D%/test_state_number_property.c
 tests_property_test_state_number_property_LDADD = $(LINK_TCD) $(LINK_TEST)

@@ -387,7 +387,7 @@ static void step(struct run *run)
 }
 
 static const char *progress = "";
-static uint64_t seed_of_now, only_seed;
+static uint64_t seed_of_now;
 
 static void run_seed(uint64_t seed)
 {
@@ -412,12 +412,11 @@ static int say_seed(void **state)
     return 0;
 }
 
-static void core_and_model_agree(void **state)
+TEST_WITH(core_and_model_agree, NULL, say_seed)
 {
-    (void)state;
     progress = "the last seed was";
-    if (only_seed != 0) {
-        run_seed(only_seed);
+    if (test_program.only_seed != 0) {
+        run_seed(test_program.only_seed);
         return;
     }
     for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
@@ -439,14 +438,13 @@ static struct command request(const struct run *run, uint64_t session, uint64_t 
     return command;
 }
 
-static void requests_are_executed_at_most_once(void **state)
+TEST(requests_are_executed_at_most_once)
 {
     static bool executed[REQUEST_SESSIONS][REQUEST_NUMBERS];
     uint64_t sessions[REQUEST_SESSIONS], highest[REQUEST_SESSIONS] = {0};
     struct run run = {.random = 77};
     struct command command;
 
-    (void)state;
     fixture_start(&run.fixture, 1);
     for (unsigned i = 0; i < REQUEST_SESSIONS; i++) {
         command = fixture_command(&run.fixture, COMMAND_SESSION_OPENED);
@@ -479,24 +477,11 @@ static void requests_are_executed_at_most_once(void **state)
 }
 
 /* What is never accepted was never compared. */
-static void every_kind_was_accepted_at_some_time(void **state)
+TEST(every_kind_was_accepted_at_some_time)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         if (accepted[kinds[i]] == 0) {
             fail_msg("%s was never accepted", command_kind_name(kinds[i]));
         }
     }
-}
-
-int main(int argc, char **argv)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(core_and_model_agree, say_seed),
-        cmocka_unit_test(every_kind_was_accepted_at_some_time),
-        cmocka_unit_test(requests_are_executed_at_most_once),
-    };
-
-    only_seed = argc > 1 ? strtoull(argv[1], NULL, 10) : 0;
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -189,19 +189,9 @@ static void run(uint32_t seed)
     }
 }
 
-static void a_guest_runs_only_under_an_unexpired_grant_of_the_highest_generation(void **state)
+TEST(a_guest_runs_only_under_an_unexpired_grant_of_the_highest_generation)
 {
-    (void)state;
     for (uint32_t seed = 1; seed <= SEEDS; seed++) {
         run(seed * 2654435761U);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_guest_runs_only_under_an_unexpired_grant_of_the_highest_generation),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

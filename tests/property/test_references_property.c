@@ -243,7 +243,7 @@ static void pass_through_a_snapshot(struct run *run)
     run->fixture.registry = registry;
 }
 
-static uint64_t seed_of_now, only_seed;
+static uint64_t seed_of_now;
 static bool is_done;
 
 static void run_seed(uint64_t seed)
@@ -275,11 +275,10 @@ static int say_seed(void **state)
     return 0;
 }
 
-static void core_and_model_agree(void **state)
+TEST_WITH(core_and_model_agree, NULL, say_seed)
 {
-    (void)state;
-    if (only_seed != 0) {
-        run_seed(only_seed);
+    if (test_program.only_seed != 0) {
+        run_seed(test_program.only_seed);
     } else {
         for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
             run_seed(seed);
@@ -289,29 +288,17 @@ static void core_and_model_agree(void **state)
 }
 
 /* What never happened was never compared. */
-static void everything_happened_at_some_time(void **state)
+TEST(everything_happened_at_some_time)
 {
     static const enum refusal_code expected[] = {
         REFUSAL_NONE,  REFUSAL_ALREADY_EXISTS,    REFUSAL_OUT_OF_ORDER, REFUSAL_REFERENCE_DIGEST,
         REFUSAL_LIMIT, REFUSAL_REFERENCE_MISSING,
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(expected); i++) {
         if (verdicts[expected[i]] == 0) {
             fail_msg("%s never came", refusal_name(expected[i]));
         }
     }
     assert_true(dropped_uploads > 0 && dropped_sets > 0);
-}
-
-int main(int argc, char **argv)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(core_and_model_agree, say_seed),
-        cmocka_unit_test(everything_happened_at_some_time),
-    };
-
-    only_seed = argc > 1 ? strtoull(argv[1], NULL, 10) : 0;
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

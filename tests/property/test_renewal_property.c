@@ -213,7 +213,7 @@ static unsigned host_live(struct run *run)
     return renewals;
 }
 
-static uint64_t only_seed, seed_of_now;
+static uint64_t seed_of_now;
 
 static int say_seed(void **state)
 {
@@ -221,6 +221,8 @@ static int say_seed(void **state)
     (void)printf("# the last seed was %llu\n", (unsigned long long)seed_of_now);
     return 0;
 }
+
+TESTS_HAVE(.after_each = say_seed);
 
 static unsigned seed_run(uint64_t seed)
 {
@@ -248,13 +250,12 @@ static unsigned seed_run(uint64_t seed)
     return renewals;
 }
 
-static void pieces_are_judged_like_the_whole(void **state)
+TEST(pieces_are_judged_like_the_whole)
 {
     unsigned renewals = 0;
 
-    (void)state;
-    if (only_seed) {
-        (void)seed_run(only_seed);
+    if (test_program.only_seed) {
+        (void)seed_run(test_program.only_seed);
         return;
     }
     for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
@@ -262,14 +263,4 @@ static void pieces_are_judged_like_the_whole(void **state)
     }
     /* They did live. */
     assert_true(renewals > SEED_COUNT);
-}
-
-int main(int argc, char **argv)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(pieces_are_judged_like_the_whole, say_seed),
-    };
-
-    only_seed = argc > 1 ? strtoull(argv[1], NULL, 10) : 0;
-    return cmocka_run_group_tests_name("renewal_property", tests, NULL, NULL);
 }

@@ -251,11 +251,10 @@ static void step(struct world *world)
     }
 }
 
-static void what_matters_is_never_taken_back(void **state)
+TEST(what_matters_is_never_taken_back)
 {
     unsigned refused = 0, committed = 0;
 
-    (void)state;
     for (uint32_t seed = 1; seed <= SEEDS; seed++) {
         static struct world world;
 
@@ -279,9 +278,8 @@ static void what_matters_is_never_taken_back(void **state)
 }
 
 /* All lose their power at once, wherever they are, and nobody touches a disk: all come back. */
-static void whoever_kept_its_disk_is_never_refused(void **state)
+TEST(whoever_kept_its_disk_is_never_refused)
 {
-    (void)state;
     for (uint32_t seed = 1; seed <= SEEDS; seed++) {
         struct world world = {.seed = seed * 2654435761u};
         struct member *member = &world.members[0];
@@ -303,14 +301,13 @@ static enum status read_silent_tpm(void *context, uint64_t *ret_number)
     return STATUS_TPM;
 }
 
-static void a_tpm_that_is_late_has_nobody_join_again(void **state)
+TEST(a_tpm_that_is_late_has_nobody_join_again)
 {
     struct world world = {.seed = 1};
     struct member *member = &world.members[0];
     struct place place = {&world, member};
     struct state_number_store store = store_of(&place);
 
-    (void)state;
     member->tpm = 7;
     member->disk.is_numbered = true;
     member->disk.number = 5;
@@ -318,15 +315,4 @@ static void a_tpm_that_is_late_has_nobody_join_again(void **state)
     store.read_tpm = read_silent_tpm;
     assert_status(state_number_check(&store), STATUS_TPM);
     assert_null(state_number_loss(state_number_check(&store)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_matters_is_never_taken_back),
-        cmocka_unit_test(whoever_kept_its_disk_is_never_refused),
-        cmocka_unit_test(a_tpm_that_is_late_has_nobody_join_again),
-    };
-
-    return cmocka_run_group_tests_name("the number of the state", tests, NULL, NULL);
 }

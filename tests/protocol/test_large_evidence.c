@@ -35,6 +35,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = setup, .after_all = teardown);
+
 /* Up to evidence with this log, which the host has and has not sent yet. */
 static struct run run_with(struct view log, const struct digest *pcr10)
 {
@@ -97,23 +99,21 @@ static enum status step_transfer(struct run *run, unsigned twice)
 
 /* --- refusals --- */
 
-static void large_evidence_that_was_not_announced_is_refused(void **state)
+TEST(large_evidence_that_was_not_announced_is_refused)
 {
     OWN(run) struct run run = run_with(bytes_view(&few_log), &few_pcr);
 
-    (void)state;
     assert_false(evidence_is_direct(run.evidence.size));
     assert_refused(
         verifier_evidence(run.verifier, bytes_view(&run.evidence), &run.facts, &run.refusal),
         run.refusal, REFUSAL_TOO_LARGE);
 }
 
-static void an_announcement_by_somebody_else_is_refused(void **state)
+TEST(an_announcement_by_somebody_else_is_refused)
 {
     OWN(run) struct run run = run_with(bytes_view(&few_log), &few_pcr);
     struct evidence_announcement announcement = *attester_announcement(run.attester);
 
-    (void)state;
     announcement.mac.bytes[31] ^= 1;
     assert_refused(verifier_announced(run.verifier, &announcement, &run.refusal), run.refusal,
                    REFUSAL_CREDENTIAL);
@@ -123,46 +123,42 @@ static void an_announcement_by_somebody_else_is_refused(void **state)
                    REFUSAL_OUT_OF_ORDER);
 }
 
-static void an_announcement_of_another_size_is_refused(void **state)
+TEST(an_announcement_of_another_size_is_refused)
 {
     OWN(run) struct run run = run_with(bytes_view(&few_log), &few_pcr);
     struct evidence_announcement announcement = *attester_announcement(run.attester);
 
-    (void)state;
     announcement.size++;
     assert_refused(verifier_announced(run.verifier, &announcement, &run.refusal), run.refusal,
                    REFUSAL_CREDENTIAL);
 }
 
-static void an_announcement_of_another_registration_is_refused(void **state)
+TEST(an_announcement_of_another_registration_is_refused)
 {
     OWN(run) struct run first = run_with(bytes_view(&few_log), &few_pcr);
     OWN(run) struct run second = run_with(bytes_view(&few_log), &few_pcr);
     struct evidence_announcement announcement = *attester_announcement(first.attester);
 
-    (void)state;
     /* The credential is the same in both; the transcript is not. */
     assert_refused(verifier_announced(second.verifier, &announcement, &second.refusal),
                    second.refusal, REFUSAL_CREDENTIAL);
 }
 
-static void a_second_announcement_is_refused(void **state)
+TEST(a_second_announcement_is_refused)
 {
     OWN(run) struct run run = run_with(bytes_view(&few_log), &few_pcr);
     struct evidence_announcement announcement;
 
-    (void)state;
     assert_ok(announce(&run, &announcement));
     assert_refused(announce(&run, &announcement), run.refusal, REFUSAL_OUT_OF_ORDER);
 }
 
-static void more_evidence_than_was_announced_is_refused(void **state)
+TEST(more_evidence_than_was_announced_is_refused)
 {
     OWN(run) struct run run = run_with(bytes_view(&few_log), &few_pcr);
     OWN(bytes) struct bytes longer = {0};
     struct evidence_announcement announcement;
 
-    (void)state;
     assert_ok(announce(&run, &announcement));
     longer = (struct bytes){calloc(1, run.evidence.size + 1), run.evidence.size + 1};
     memcpy(longer.data, run.evidence.data, run.evidence.size);
@@ -170,14 +166,13 @@ static void more_evidence_than_was_announced_is_refused(void **state)
                    run.refusal, REFUSAL_TOO_LARGE);
 }
 
-static void parts_that_change_places_or_come_twice_are_refused(void **state)
+TEST(parts_that_change_places_or_come_twice_are_refused)
 {
     OWN(run) struct run repeated = run_with(bytes_view(&few_log), &few_pcr);
     OWN(run) struct run reordered = run_with(bytes_view(&few_log), &few_pcr);
     struct evidence_announcement announcement;
     uint8_t *second, *third, part[EVIDENCE_PART_SIZE_MAX];
 
-    (void)state;
     /* Both within the log: what is around it stays well-formed. */
     assert_true(repeated.evidence.size > 4 * (size_t)EVIDENCE_PART_SIZE_MAX);
     assert_refused(step_transfer(&repeated, 1), repeated.refusal, REFUSAL_CREDENTIAL);
@@ -193,12 +188,11 @@ static void parts_that_change_places_or_come_twice_are_refused(void **state)
 }
 
 /* What lies behind the quoted entries is not looked at: only the size counts. */
-static void a_log_one_byte_longer_than_any_may_be_is_refused_with_its_size(void **state)
+TEST(a_log_one_byte_longer_than_any_may_be_is_refused_with_its_size)
 {
     OWN(bytes)
     struct bytes log = {calloc(1, IMA_LOG_SIZE_MAX + 1), IMA_LOG_SIZE_MAX + 1};
 
-    (void)state;
     memcpy(log.data, few_log.data, few_log.size);
     OWN(run) struct run refused = run_with(bytes_view(&log), &few_pcr);
     assert_refused(step_transfer(&refused, NONE_TWICE), refused.refusal, REFUSAL_TOO_LARGE);
@@ -209,7 +203,7 @@ static void a_log_one_byte_longer_than_any_may_be_is_refused_with_its_size(void 
 }
 
 /* Two bytes each: parsed, they would take a hundred megabytes. */
-static void evidence_of_fields_that_nobody_knows_is_refused(void **state)
+TEST(evidence_of_fields_that_nobody_knows_is_refused)
 {
     OWN(bytes) struct bytes evidence = {malloc(4 << 20), 4 << 20};
     const struct renewal_binding binding = {.scope = bundle_scope(perimeter->bundle)};
@@ -217,7 +211,6 @@ static void evidence_of_fields_that_nobody_knows_is_refused(void **state)
     struct refusal refusal = {0};
     struct appraisal appraisal;
 
-    (void)state;
     for (size_t i = 0; i < evidence.size; i += 2) {
         evidence.data[i] = 15 << 3; /* a number */
         evidence.data[i + 1] = 1;
@@ -229,25 +222,23 @@ static void evidence_of_fields_that_nobody_knows_is_refused(void **state)
     assert_string_equal(refusal.detail, "RenewEvidence");
 }
 
-static void evidence_larger_than_any_may_be_is_not_even_made(void **state)
+TEST(evidence_larger_than_any_may_be_is_not_even_made)
 {
     OWN(run) struct run run = run_with(bytes_view(&few_log), &few_pcr);
     OWN(bytes) struct bytes log = {calloc(1, EVIDENCE_MESSAGE_SIZE_MAX), EVIDENCE_MESSAGE_SIZE_MAX};
     struct evidence_view evidence = run.own.view;
     OWN(bytes) struct bytes message = {0};
 
-    (void)state;
     evidence.ima_log = bytes_view(&log);
     assert_status(renewal_evidence(&evidence, &message), STATUS_TOO_LARGE);
 }
 
 /* --- the good case --- */
 
-static void a_host_with_a_hundred_thousand_files_registers(void **state)
+TEST(a_host_with_a_hundred_thousand_files_registers)
 {
     OWN(run) struct run run = run_with(bytes_view(&many_log), &many_pcr);
 
-    (void)state;
     assert_true(run.evidence.size > 15 << 20);
     assert_ok(step_transfer(&run, NONE_TWICE));
     assert_string_equal(run.facts.name, "n3");
@@ -255,7 +246,7 @@ static void a_host_with_a_hundred_thousand_files_registers(void **state)
     assert_true(digest_equal(&run.facts.appraisal.boot.ima.aggregate, &many_pcr));
 }
 
-static void and_renews_with_all_of_them(void **state)
+TEST(and_renews_with_all_of_them)
 {
     struct test_host *host = &perimeter->logging_node;
     OWN(run) struct run run = run_with(bytes_view(&many_log), &many_pcr);
@@ -273,7 +264,6 @@ static void and_renews_with_all_of_them(void **state)
     OWN(bytes) struct bytes message = {0}, received = {0};
     struct appraisal appraisal;
 
-    (void)state;
     assert_ok(step_transfer(&run, NONE_TWICE));
     appraiser.policy = &run.facts.policy->pcrs;
     appraiser.previous = &run.facts.appraisal.boot;
@@ -291,23 +281,4 @@ static void and_renews_with_all_of_them(void **state)
     assert_refused(
         renewal_appraise(&binding, bytes_view(&received), &appraiser, &appraisal, &run.refusal),
         run.refusal, REFUSAL_IMA_LOG);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(large_evidence_that_was_not_announced_is_refused),
-        cmocka_unit_test(an_announcement_by_somebody_else_is_refused),
-        cmocka_unit_test(an_announcement_of_another_size_is_refused),
-        cmocka_unit_test(an_announcement_of_another_registration_is_refused),
-        cmocka_unit_test(a_second_announcement_is_refused),
-        cmocka_unit_test(more_evidence_than_was_announced_is_refused),
-        cmocka_unit_test(parts_that_change_places_or_come_twice_are_refused),
-        cmocka_unit_test(a_log_one_byte_longer_than_any_may_be_is_refused_with_its_size),
-        cmocka_unit_test(evidence_of_fields_that_nobody_knows_is_refused),
-        cmocka_unit_test(evidence_larger_than_any_may_be_is_not_even_made),
-        cmocka_unit_test(a_host_with_a_hundred_thousand_files_registers),
-        cmocka_unit_test(and_renews_with_all_of_them),
-    };
-    return cmocka_run_group_tests_name("large_evidence", tests, setup, teardown);
 }

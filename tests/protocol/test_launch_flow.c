@@ -7,6 +7,8 @@
 
 #include "lib/protocol/migration_session.h"
 
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
 static const char source_name[] = "EK of node 1", destination_name[] = "EK of node 2";
 enum { SOURCE_REGISTRATION = 5, DESTINATION_REGISTRATION = 6, MIGRATION = 1 };
 
@@ -198,7 +200,7 @@ static enum status customer_verify(const struct vm_fixture *vm, struct view proo
     return launch_proof_check(proof, &expectation, &verdict, NULL);
 }
 
-static void a_customer_verifies_what_runs_on_a_node_it_never_spoke_to(void **state)
+TEST(a_customer_verifies_what_runs_on_a_node_it_never_spoke_to)
 {
     struct vm_fixture *vm = *state;
     struct node node = node_of(vm, true);
@@ -217,7 +219,7 @@ static void a_customer_verifies_what_runs_on_a_node_it_never_spoke_to(void **sta
 
 /* A retry after a change of leader: another order of the same generation; the node answers the one
  * it took last, and an answer to the earlier one does not pass for it. */
-static void an_answer_to_an_earlier_order_is_refused(void **state)
+TEST(an_answer_to_an_earlier_order_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct node node = node_of(vm, true);
@@ -240,7 +242,7 @@ static void an_answer_to_an_earlier_order_is_refused(void **state)
     vm_secret_free(&node.secret);
 }
 
-static void messages_of_an_older_generation_come_too_late(void **state)
+TEST(messages_of_an_older_generation_come_too_late)
 {
     struct vm_fixture *vm = *state;
     struct node node = node_of(vm, true);
@@ -264,7 +266,7 @@ static void messages_of_an_older_generation_come_too_late(void **state)
     vm_secret_free(&node.secret);
 }
 
-static void an_order_opens_on_no_other_node(void **state)
+TEST(an_order_opens_on_no_other_node)
 {
     struct vm_fixture *vm = *state;
     struct node source = node_of(vm, true), destination = node_of(vm, false);
@@ -293,7 +295,7 @@ static void fill_party(struct migration_party *party, const struct node *node,
     private_key_point(node->tk_kem, party->tk_kem);
 }
 
-static void a_vm_moves_and_only_the_owner_is_granted_it(void **state)
+TEST(a_vm_moves_and_only_the_owner_is_granted_it)
 {
     struct vm_fixture *vm = *state;
     struct node source = node_of(vm, true), destination = node_of(vm, false);
@@ -402,17 +404,4 @@ static void a_vm_moves_and_only_the_owner_is_granted_it(void **state)
     }
     vm_secret_free(&source.secret);
     vm_secret_free(&destination.secret);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_order_opens_on_no_other_node),
-        cmocka_unit_test(an_answer_to_an_earlier_order_is_refused),
-        cmocka_unit_test(messages_of_an_older_generation_come_too_late),
-        cmocka_unit_test(a_customer_verifies_what_runs_on_a_node_it_never_spoke_to),
-        cmocka_unit_test(a_vm_moves_and_only_the_owner_is_granted_it),
-    };
-
-    return cmocka_run_group_tests(tests, vm_set_up, vm_tear_down);
 }

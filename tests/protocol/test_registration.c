@@ -28,6 +28,8 @@ static int perimeter_teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = perimeter_setup, .after_all = perimeter_teardown);
+
 static struct run run_new(enum attester_role role, struct test_host *host)
 {
     return run_of(perimeter, role, host);
@@ -68,12 +70,11 @@ static enum status step_accept(struct run *run, const struct certificate *conten
 
 /* --- the good case --- */
 
-static void an_approved_node_registers(void **state)
+TEST(an_approved_node_registers)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     struct certificate certificate = good_certificate(&run);
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     assert_ok(step_evidence(&run));
@@ -82,11 +83,10 @@ static void an_approved_node_registers(void **state)
     assert_ok(step_accept(&run, &certificate));
 }
 
-static void an_approved_member_joins(void **state)
+TEST(an_approved_member_joins)
 {
     OWN(run) struct run run = run_new(ATTESTER_MEMBER, &perimeter->member);
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     assert_ok(step_evidence(&run));
@@ -95,58 +95,52 @@ static void an_approved_member_joins(void **state)
 
 /* --- message 1 --- */
 
-static void an_ek_outside_the_manifest_is_refused(void **state)
+TEST(an_ek_outside_the_manifest_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->stranger);
 
-    (void)state;
     assert_refused(step_hello(&run), run.refusal, REFUSAL_EK_NOT_IN_MANIFEST);
 }
 
-static void a_node_is_not_let_in_as_a_member(void **state)
+TEST(a_node_is_not_let_in_as_a_member)
 {
     OWN(run) struct run run = run_new(ATTESTER_MEMBER, &perimeter->node);
 
-    (void)state;
     assert_refused(step_hello(&run), run.refusal, REFUSAL_EK_NOT_IN_MANIFEST);
 }
 
-static void a_member_with_another_ak_is_refused(void **state)
+TEST(a_member_with_another_ak_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_MEMBER, &perimeter->member);
 
-    (void)state;
     run.attester_config.ak_public = soft_key_public(&perimeter->node.ak);
     assert_refused(step_hello(&run), run.refusal, REFUSAL_AK_NAME);
 }
 
-static void an_ek_certificate_of_another_ca_is_refused(void **state)
+TEST(an_ek_certificate_of_another_ca_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     OWN(soft_ca) struct soft_ca other = soft_ca_new(PERIMETER_TEST_NOW_S);
     OWN(bytes)
     struct bytes certificate = soft_ca_issue(&soft_recipe_ecc, &perimeter->node.ek, &other);
 
-    (void)state;
     run.attester_config.ek_certificate = bytes_view(&certificate);
     assert_refused(step_hello(&run), run.refusal, REFUSAL_EK_CHAIN);
 }
 
-static void an_ek_certificate_of_another_ek_is_refused(void **state)
+TEST(an_ek_certificate_of_another_ek_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     run.attester_config.ek_certificate = bytes_view(&perimeter->other_node.ek_certificate);
     assert_refused(step_hello(&run), run.refusal, REFUSAL_EK_MISMATCH);
 }
 
-static void an_unrestricted_ak_is_refused(void **state)
+TEST(an_unrestricted_ak_is_refused)
 {
     struct soft_key ak = soft_ak_new(SOFT_P256);
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     soft_ak_describe(&ak, SOFT_AK_ATTRIBUTES & ~(uint32_t)TPM_OBJECT_RESTRICTED,
                      TPM_ALGORITHM_ECDSA, TPM_ALGORITHM_SHA256);
     run.attester_config.ak_public = soft_key_public(&ak);
@@ -155,13 +149,12 @@ static void an_unrestricted_ak_is_refused(void **state)
 }
 
 /* ... and a later one is not: it says nothing that we have to know. */
-static void a_hello_without_a_protocol_version_is_refused(void **state)
+TEST(a_hello_without_a_protocol_version_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     OWN(bytes) struct bytes bytes = {0};
     Tccp__RegisterHello *hello;
 
-    (void)state;
     assert_ok(step_hello(&run));
     hello = tccp__register_hello__unpack(NULL, run.hello.size, run.hello.data);
     hello->version = 0;
@@ -191,9 +184,8 @@ static void assert_hello_is_malformed(struct run *run, const Tccp__RegisterHello
                    run->refusal, REFUSAL_MALFORMED);
 }
 
-static void a_hello_with_a_nonce_of_another_size_or_without_a_role_is_refused(void **state)
+TEST(a_hello_with_a_nonce_of_another_size_or_without_a_role_is_refused)
 {
-    (void)state;
     for (unsigned bend = 0; bend < 4; bend++) {
         OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
         uint8_t nonce[NONCE_SIZE + 1] = {1};
@@ -216,11 +208,10 @@ static void a_hello_with_a_nonce_of_another_size_or_without_a_role_is_refused(vo
 }
 
 /* Nothing could be sealed to the one, nor a certificate be made for the other. */
-static void a_hello_with_trusted_keys_of_another_kind_is_refused(void **state)
+TEST(a_hello_with_trusted_keys_of_another_kind_is_refused)
 {
     OWN(private_key) struct private_key *ed25519 = NULL;
 
-    (void)state;
     assert_ok(private_key_generate(KEY_ED25519, &ed25519));
     for (unsigned bend = 0; bend < 2; bend++) {
         OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
@@ -241,12 +232,11 @@ static void a_hello_with_trusted_keys_of_another_kind_is_refused(void **state)
     }
 }
 
-static void an_oversized_hello_is_refused(void **state)
+TEST(an_oversized_hello_is_refused)
 {
     static uint8_t large[REGISTRATION_HELLO_SIZE_MAX + 1];
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     assert_ok(verifier_new(&run.verifier_config, &run.verifier));
     assert_refused(verifier_hello(run.verifier, VIEW_OF_ARRAY(large), &run.leaf, &run.refusal),
                    run.refusal, REFUSAL_MALFORMED);
@@ -254,12 +244,11 @@ static void an_oversized_hello_is_refused(void **state)
 
 /* --- message 3 --- */
 
-static void a_quote_for_anything_else_is_refused(void **state)
+TEST(a_quote_for_anything_else_is_refused)
 {
     struct scope scope = bundle_scope(perimeter->bundle), other_scope = scope;
     struct tpm_name other_name = perimeter->other_node.ak_public.name;
 
-    (void)state;
     other_scope.perimeter_id.bytes[0] ^= 1;
     for (unsigned bend = 0; bend < 8; bend++) {
         OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
@@ -291,11 +280,10 @@ static void a_quote_for_anything_else_is_refused(void **state)
     }
 }
 
-static void a_wrong_credential_secret_is_refused(void **state)
+TEST(a_wrong_credential_secret_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     activate(&run);
@@ -305,12 +293,11 @@ static void a_wrong_credential_secret_is_refused(void **state)
 }
 
 /* The AK of one TPM beside the EK of another: the credential does not open. */
-static void an_ak_of_another_tpm_cannot_activate(void **state)
+TEST(an_ak_of_another_tpm_cannot_activate)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     struct bytes secret = {0};
 
-    (void)state;
     run.attester_config.ak_public = soft_key_public(&perimeter->other_node.ak);
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
@@ -319,13 +306,12 @@ static void an_ak_of_another_tpm_cannot_activate(void **state)
                   STATUS_UNTRUSTED);
 }
 
-static void a_tk_that_its_sender_does_not_hold_is_refused(void **state)
+TEST(a_tk_that_its_sender_does_not_hold_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     Tccp__RegisterEvidence *message;
     OWN(bytes) struct bytes bytes = {0};
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     activate(&run);
@@ -342,13 +328,12 @@ static void a_tk_that_its_sender_does_not_hold_is_refused(void **state)
                    run.refusal, REFUSAL_KEY_POSSESSION);
 }
 
-static void evidence_that_was_exchanged_under_its_proofs_is_refused(void **state)
+TEST(evidence_that_was_exchanged_under_its_proofs_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     Tccp__RegisterEvidence *message;
     OWN(bytes) struct bytes bytes = {0};
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     assert_ok(step_evidence(&run));
@@ -370,13 +355,12 @@ static void evidence_that_was_exchanged_under_its_proofs_is_refused(void **state
 }
 
 /* The keys are the Hello's: a second set beside the evidence could only confuse. */
-static void evidence_that_brings_keys_of_its_own_is_refused(void **state)
+TEST(evidence_that_brings_keys_of_its_own_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     Tccp__RegisterEvidence *message;
     OWN(bytes) struct bytes bytes = {0};
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     activate(&run);
@@ -394,11 +378,10 @@ static void evidence_that_brings_keys_of_its_own_is_refused(void **state)
                    run.refusal, REFUSAL_MALFORMED);
 }
 
-static void a_pcr_that_is_not_allowed_is_refused(void **state)
+TEST(a_pcr_that_is_not_allowed_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     perimeter->node.pcrs[2].bytes[31] ^= 1;
@@ -406,22 +389,20 @@ static void a_pcr_that_is_not_allowed_is_refused(void **state)
     perimeter->node.pcrs[2].bytes[31] ^= 1;
 }
 
-static void fewer_pcrs_are_refused(void **state)
+TEST(fewer_pcrs_are_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     run.task.demand.pcr_mask = 0x7f;
     assert_refused(step_evidence(&run), run.refusal, REFUSAL_QUOTE_SELECTION);
 }
 
-static void a_quote_by_another_ak_is_refused(void **state)
+TEST(a_quote_by_another_ak_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     activate(&run);
@@ -440,12 +421,11 @@ static void assert_shows_nothing(const struct run *run)
 }
 
 /* Anybody may say a Hello with the public keys of a node, and send evidence of its own. */
-static void who_has_not_shown_that_it_holds_the_tpm_and_the_key_shows_nothing(void **state)
+TEST(who_has_not_shown_that_it_holds_the_tpm_and_the_key_shows_nothing)
 {
     for (unsigned flaw = 0; flaw < 2; flaw++) {
         OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
 
-        (void)state;
         assert_ok(step_hello(&run));
         assert_shows_nothing(&run);
         assert_ok(step_challenge(&run));
@@ -476,13 +456,12 @@ static void who_has_not_shown_that_it_holds_the_tpm_and_the_key_shows_nothing(vo
     }
 }
 
-static void a_host_that_was_refused_shows_what_it_was_refused_for(void **state)
+TEST(a_host_that_was_refused_shows_what_it_was_refused_for)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     struct evidence_view shown;
     struct digest qualifying;
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     perimeter->node.pcrs[2].bytes[31] ^= 1;
@@ -500,12 +479,11 @@ static void a_host_that_was_refused_shows_what_it_was_refused_for(void **state)
 
 /* --- order, repetition, corruption --- */
 
-static void a_repeated_or_early_message_is_refused(void **state)
+TEST(a_repeated_or_early_message_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     struct attester_task task;
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_refused(
         verifier_evidence(run.verifier, bytes_view(&run.hello), &run.facts, &run.refusal),
@@ -523,9 +501,8 @@ static void a_repeated_or_early_message_is_refused(void **state)
 }
 
 /* A flipped byte anywhere in messages 2 and 3 is never accepted. */
-static void any_changed_byte_is_refused(void **state)
+TEST(any_changed_byte_is_refused)
 {
-    (void)state;
     for (unsigned message = 2; message <= 3; message++) {
         size_t size = 1;
 
@@ -577,13 +554,12 @@ static void any_changed_byte_is_refused(void **state)
 
 /* --- message 4 --- */
 
-static void an_answer_that_is_cut_short_is_refused(void **state)
+TEST(an_answer_that_is_cut_short_is_refused)
 {
     OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
     OWN(admission) struct admission sent = {0};
     OWN(admission) struct admission received = {0};
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     assert_ok(step_evidence(&run));
@@ -595,12 +571,11 @@ static void an_answer_that_is_cut_short_is_refused(void **state)
                    run.refusal, REFUSAL_MALFORMED);
 }
 
-static void a_certificate_for_another_key_role_or_registration_is_refused(void **state)
+TEST(a_certificate_for_another_key_role_or_registration_is_refused)
 {
     static const enum refusal_code expected[] = {
         REFUSAL_CERTIFICATE_CHAIN, REFUSAL_CERTIFICATE_ROLE, REFUSAL_CERTIFICATE_CHAIN};
 
-    (void)state;
     for (unsigned bend = 0; bend < ARRAY_SIZE(expected); bend++) {
         OWN(run) struct run run = run_new(ATTESTER_NODE, &perimeter->node);
         struct certificate certificate = good_certificate(&run);
@@ -620,38 +595,4 @@ static void a_certificate_for_another_key_role_or_registration_is_refused(void *
         }
         assert_refused(step_accept(&run, &certificate), run.refusal, expected[bend]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_approved_node_registers),
-        cmocka_unit_test(an_approved_member_joins),
-        cmocka_unit_test(an_ek_outside_the_manifest_is_refused),
-        cmocka_unit_test(a_node_is_not_let_in_as_a_member),
-        cmocka_unit_test(a_member_with_another_ak_is_refused),
-        cmocka_unit_test(an_ek_certificate_of_another_ca_is_refused),
-        cmocka_unit_test(an_ek_certificate_of_another_ek_is_refused),
-        cmocka_unit_test(an_unrestricted_ak_is_refused),
-        cmocka_unit_test(a_hello_without_a_protocol_version_is_refused),
-        cmocka_unit_test(a_hello_with_a_nonce_of_another_size_or_without_a_role_is_refused),
-        cmocka_unit_test(a_hello_with_trusted_keys_of_another_kind_is_refused),
-        cmocka_unit_test(an_oversized_hello_is_refused),
-        cmocka_unit_test(a_quote_for_anything_else_is_refused),
-        cmocka_unit_test(a_wrong_credential_secret_is_refused),
-        cmocka_unit_test(an_ak_of_another_tpm_cannot_activate),
-        cmocka_unit_test(a_tk_that_its_sender_does_not_hold_is_refused),
-        cmocka_unit_test(evidence_that_was_exchanged_under_its_proofs_is_refused),
-        cmocka_unit_test(evidence_that_brings_keys_of_its_own_is_refused),
-        cmocka_unit_test(a_pcr_that_is_not_allowed_is_refused),
-        cmocka_unit_test(fewer_pcrs_are_refused),
-        cmocka_unit_test(a_quote_by_another_ak_is_refused),
-        cmocka_unit_test(who_has_not_shown_that_it_holds_the_tpm_and_the_key_shows_nothing),
-        cmocka_unit_test(a_host_that_was_refused_shows_what_it_was_refused_for),
-        cmocka_unit_test(a_repeated_or_early_message_is_refused),
-        cmocka_unit_test(any_changed_byte_is_refused),
-        cmocka_unit_test(an_answer_that_is_cut_short_is_refused),
-        cmocka_unit_test(a_certificate_for_another_key_role_or_registration_is_refused),
-    };
-    return cmocka_run_group_tests_name("registration", tests, perimeter_setup, perimeter_teardown);
 }

@@ -23,6 +23,8 @@ static int perimeter_teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = perimeter_setup, .after_all = perimeter_teardown);
+
 static struct bytes copy_of(struct view view)
 {
     struct bytes copy = {0};
@@ -31,11 +33,10 @@ static struct bytes copy_of(struct view view)
     return copy;
 }
 
-static void a_host_that_has_the_bundle_registers_without_being_sent_it(void **state)
+TEST(a_host_that_has_the_bundle_registers_without_being_sent_it)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     run.attester_config.bundle = bytes_view(&perimeter->bundle_bytes);
     assert_ok(step_hello(&run));
     assert_false(verifier_owes_bundle(run.verifier));
@@ -45,9 +46,8 @@ static void a_host_that_has_the_bundle_registers_without_being_sent_it(void **st
         view_equal(attester_bundle_bytes(run.attester), bytes_view(&perimeter->bundle_bytes)));
 }
 
-static void a_host_with_another_bundle_or_none_is_owed_the_one_in_force(void **state)
+TEST(a_host_with_another_bundle_or_none_is_owed_the_one_in_force)
 {
-    (void)state;
     for (unsigned has = 0; has < 2; has++) {
         OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
@@ -59,22 +59,20 @@ static void a_host_with_another_bundle_or_none_is_owed_the_one_in_force(void **s
     }
 }
 
-static void a_challenge_that_names_another_bundle_than_was_shown_is_refused(void **state)
+TEST(a_challenge_that_names_another_bundle_than_was_shown_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     run.verifier_config.bundle_digest.bytes[0] ^= 1;
     assert_ok(step_hello(&run));
     assert_refused(step_challenge(&run), run.refusal, REFUSAL_MALFORMED);
 }
 
-static void a_challenge_without_a_bundle_is_refused(void **state)
+TEST(a_challenge_without_a_bundle_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
     OWN(bytes) struct bytes hello = {0};
 
-    (void)state;
     run.attester_config.bundle = bytes_view(&perimeter->bundle_bytes);
     assert_ok(step_hello(&run));
     /* What the coordinator takes to be known, this host has never seen. */
@@ -87,9 +85,8 @@ static void a_challenge_without_a_bundle_is_refused(void **state)
 
 /* Under a digest that fits: whoever is shown something else than what was signed does not believe
  * it. */
-static void any_changed_byte_of_the_bundle_is_refused(void **state)
+TEST(any_changed_byte_of_the_bundle_is_refused)
 {
-    (void)state;
     for (size_t at = 0; at < perimeter->bundle_bytes.size; at += 7) {
         OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
         OWN(bytes) struct bytes changed = copy_of(bytes_view(&perimeter->bundle_bytes));
@@ -102,11 +99,10 @@ static void any_changed_byte_of_the_bundle_is_refused(void **state)
     }
 }
 
-static void a_second_bundle_is_refused(void **state)
+TEST(a_second_bundle_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     assert_ok(step_hello(&run));
     for (unsigned i = 0; i < 2; i++) {
         OWN(bytes) struct bytes bundle = copy_of(bytes_view(&perimeter->bundle_bytes));
@@ -120,24 +116,22 @@ static void a_second_bundle_is_refused(void **state)
     }
 }
 
-static void a_bundle_out_of_turn_is_refused(void **state)
+TEST(a_bundle_out_of_turn_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
     OWN(bytes) struct bytes bundle = copy_of(bytes_view(&perimeter->bundle_bytes));
 
-    (void)state;
     assert_ok(step_hello(&run));
     assert_ok(step_challenge(&run));
     assert_refused(attester_take_bundle(run.attester, &bundle, &run.refusal), run.refusal,
                    REFUSAL_OUT_OF_ORDER);
 }
 
-static void a_hello_that_names_a_bundle_by_something_else_than_a_digest_is_refused(void **state)
+TEST(a_hello_that_names_a_bundle_by_something_else_than_a_digest_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
     Tccp__RegisterHello *hello, bent;
 
-    (void)state;
     assert_ok(step_hello(&run));
     hello = tccp__register_hello__unpack(NULL, run.hello.size, run.hello.data);
     assert_non_null(hello);
@@ -150,20 +144,4 @@ static void a_hello_that_names_a_bundle_by_something_else_than_a_digest_is_refus
     assert_ok(verifier_new(&run.verifier_config, &run.verifier));
     assert_refused(verifier_hello(run.verifier, bytes_view(&run.hello), &run.leaf, &run.refusal),
                    run.refusal, REFUSAL_MALFORMED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_host_that_has_the_bundle_registers_without_being_sent_it),
-        cmocka_unit_test(a_host_with_another_bundle_or_none_is_owed_the_one_in_force),
-        cmocka_unit_test(a_challenge_that_names_another_bundle_than_was_shown_is_refused),
-        cmocka_unit_test(a_challenge_without_a_bundle_is_refused),
-        cmocka_unit_test(any_changed_byte_of_the_bundle_is_refused),
-        cmocka_unit_test(a_second_bundle_is_refused),
-        cmocka_unit_test(a_bundle_out_of_turn_is_refused),
-        cmocka_unit_test(a_hello_that_names_a_bundle_by_something_else_than_a_digest_is_refused),
-    };
-    return cmocka_run_group_tests_name("registration-bundle", tests, perimeter_setup,
-                                       perimeter_teardown);
 }

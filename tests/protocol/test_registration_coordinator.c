@@ -25,21 +25,21 @@ static int perimeter_teardown(void **state)
     return 0;
 }
 
-static void a_coordinator_whose_ak_no_member_has_is_refused(void **state)
+TESTS_HAVE(.before_all = perimeter_setup, .after_all = perimeter_teardown);
+
+TEST(a_coordinator_whose_ak_no_member_has_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     assert_ok(step_hello(&run));
     run.member = &perimeter->stranger;
     assert_refused(step_challenge(&run), run.refusal, REFUSAL_AK_NAME);
 }
 
-static void a_coordinator_with_a_changed_pcr_is_refused(void **state)
+TEST(a_coordinator_with_a_changed_pcr_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     assert_ok(step_hello(&run));
     perimeter->member.pcrs[4].bytes[0] ^= 1;
     assert_refused(step_challenge(&run), run.refusal, REFUSAL_PCR_NOT_ALLOWED);
@@ -47,14 +47,13 @@ static void a_coordinator_with_a_changed_pcr_is_refused(void **state)
 }
 
 /* Each bends the leaf that the coordinator quoted: it was made for another challenge. */
-static void a_coordinator_quote_for_another_challenge_is_refused(void **state)
+TEST(a_coordinator_quote_for_another_challenge_is_refused)
 {
     struct scope scope = bundle_scope(perimeter->bundle), other_scope = scope;
     struct key_pair_view keys = coordinator_keys(perimeter->bundle), other_keys = keys;
     struct channel other_channel;
     struct challenge_nonces nonces = {.host = {7}, .coordinator = {8}};
 
-    (void)state;
     other_scope.epoch = 2;
     other_keys.sign = view_string("another key");
     for (unsigned bend = 0; bend < 6; bend++) {
@@ -75,12 +74,11 @@ static void a_coordinator_quote_for_another_challenge_is_refused(void **state)
     }
 }
 
-static void an_inclusion_proof_longer_than_any_or_of_other_than_digests_is_refused(void **state)
+TEST(an_inclusion_proof_longer_than_any_or_of_other_than_digests_is_refused)
 {
     static uint8_t node[SHA256_SIZE];
     ProtobufCBinaryData nodes[MERKLE_DEPTH_MAX + 1];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(nodes); i++) {
         nodes[i] = (ProtobufCBinaryData){sizeof node, node};
     }
@@ -103,58 +101,38 @@ static void an_inclusion_proof_longer_than_any_or_of_other_than_digests_is_refus
     }
 }
 
-static void a_challenge_over_a_key_that_is_not_endorsed_is_refused(void **state)
+TEST(a_challenge_over_a_key_that_is_not_endorsed_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     run.attester_config.tc_sign = private_key_spki(run.tk_sign);
     assert_ok(step_hello(&run));
     assert_refused(step_challenge(&run), run.refusal, REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void a_coordinator_of_another_perimeter_is_refused(void **state)
+TEST(a_coordinator_of_another_perimeter_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     run.attester_config.perimeter_id.bytes[0] ^= 1;
     assert_ok(step_hello(&run));
     assert_refused(step_challenge(&run), run.refusal, REFUSAL_WRONG_PERIMETER);
 }
 
-static void a_coordinator_with_an_older_manifest_than_seen_is_refused(void **state)
+TEST(a_coordinator_with_an_older_manifest_than_seen_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     run.attester_config.memory.manifest_version = 2;
     assert_ok(step_hello(&run));
     assert_refused(step_challenge(&run), run.refusal, REFUSAL_OLD_VERSION);
 }
 
-static void a_coordinator_of_an_older_epoch_than_seen_is_refused(void **state)
+TEST(a_coordinator_of_an_older_epoch_than_seen_is_refused)
 {
     OWN(run) struct run run = run_of(perimeter, ATTESTER_NODE, &perimeter->node);
 
-    (void)state;
     run.attester_config.memory.epoch = 2;
     assert_ok(step_hello(&run));
     assert_refused(step_challenge(&run), run.refusal, REFUSAL_OLD_EPOCH);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_coordinator_whose_ak_no_member_has_is_refused),
-        cmocka_unit_test(a_coordinator_with_a_changed_pcr_is_refused),
-        cmocka_unit_test(a_coordinator_quote_for_another_challenge_is_refused),
-        cmocka_unit_test(an_inclusion_proof_longer_than_any_or_of_other_than_digests_is_refused),
-        cmocka_unit_test(a_challenge_over_a_key_that_is_not_endorsed_is_refused),
-        cmocka_unit_test(a_coordinator_of_another_perimeter_is_refused),
-        cmocka_unit_test(a_coordinator_with_an_older_manifest_than_seen_is_refused),
-        cmocka_unit_test(a_coordinator_of_an_older_epoch_than_seen_is_refused),
-    };
-    return cmocka_run_group_tests_name("registration_coordinator", tests, perimeter_setup,
-                                       perimeter_teardown);
 }

@@ -27,6 +27,8 @@ static int perimeter_teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = perimeter_setup, .after_all = perimeter_teardown);
+
 struct renewal_case {
     struct renewal_binding binding;
     struct boot_state previous;
@@ -82,17 +84,15 @@ static enum status renew(struct renewal_case *renewal, struct test_host *host,
                             &appraisal, &renewal->refusal);
 }
 
-static void a_fresh_quote_renews(void **state)
+TEST(a_fresh_quote_renews)
 {
     struct renewal_case renewal = renewal_new();
 
-    (void)state;
     assert_ok(renew(&renewal, &perimeter->node, &renewal.binding));
 }
 
-static void a_renewal_quote_for_anything_else_is_refused(void **state)
+TEST(a_renewal_quote_for_anything_else_is_refused)
 {
-    (void)state;
     for (unsigned bend = 0; bend < 5; bend++) {
         struct renewal_case renewal = renewal_new();
         struct renewal_binding quoted = renewal.binding;
@@ -109,14 +109,13 @@ static void a_renewal_quote_for_anything_else_is_refused(void **state)
     }
 }
 
-static void a_challenge_for_another_registration_is_not_answered(void **state)
+TEST(a_challenge_for_another_registration_is_not_answered)
 {
     struct renewal_case renewal = renewal_new();
     struct evidence_demand demand = {.pcr_mask = MASK};
     OWN(bytes) struct bytes challenge = {0};
     uint8_t nonce[NONCE_SIZE];
 
-    (void)state;
     assert_ok(renewal_challenge(&renewal.binding, &demand, &challenge));
     assert_refused(
         renewal_read_challenge(bytes_view(&challenge), 6, nonce, &demand, &renewal.refusal),
@@ -125,12 +124,11 @@ static void a_challenge_for_another_registration_is_not_answered(void **state)
     assert_memory_equal(nonce, renewal.binding.nonce, sizeof nonce);
 }
 
-static void a_challenge_with_a_nonce_of_another_size_is_refused(void **state)
+TEST(a_challenge_with_a_nonce_of_another_size_is_refused)
 {
     const struct evidence_demand wanted = {.pcr_mask = MASK};
     Tccp__EvidenceDemand inner = evidence_demand_to_message(&wanted);
 
-    (void)state;
     for (size_t size = NONCE_SIZE - 1; size <= NONCE_SIZE + 1; size++) {
         Tccp__RenewChallenge message = TCCP__RENEW_CHALLENGE__INIT;
         uint8_t sent[NONCE_SIZE + 1] = {1}, nonce[NONCE_SIZE];
@@ -146,56 +144,37 @@ static void a_challenge_with_a_nonce_of_another_size_is_refused(void **state)
     }
 }
 
-static void a_renewal_after_a_reset_is_refused(void **state)
+TEST(a_renewal_after_a_reset_is_refused)
 {
     struct renewal_case renewal = renewal_new();
 
-    (void)state;
     perimeter->node.reset_count++;
     assert_refused(renew(&renewal, &perimeter->node, &renewal.binding), renewal.refusal,
                    REFUSAL_RESET);
     perimeter->node.reset_count--;
 }
 
-static void a_renewal_whose_clock_stood_still_is_refused(void **state)
+TEST(a_renewal_whose_clock_stood_still_is_refused)
 {
     struct renewal_case renewal = renewal_new();
 
-    (void)state;
     renewal.previous.clock_ms = UINT64_MAX / 2;
     assert_refused(renew(&renewal, &perimeter->node, &renewal.binding), renewal.refusal,
                    REFUSAL_CLOCK);
 }
 
-static void a_renewal_by_another_tpm_is_refused(void **state)
+TEST(a_renewal_by_another_tpm_is_refused)
 {
     struct renewal_case renewal = renewal_new();
 
-    (void)state;
     assert_refused(renew(&renewal, &perimeter->other_node, &renewal.binding), renewal.refusal,
                    REFUSAL_AK_NAME);
 }
 
-static void a_fleet_comes_back_spread_and_before_any_lease_is_over(void **state)
+TEST(a_fleet_comes_back_spread_and_before_any_lease_is_over)
 {
-    (void)state;
     assert_int_equal(renewal_return_spread_ms(10000), 20000);
     /* A few are back at once. */
     assert_int_equal(renewal_return_spread_ms(3), 6);
     assert_int_equal(renewal_return_by_ms(100000, 30000), 90000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_fresh_quote_renews),
-        cmocka_unit_test(a_renewal_quote_for_anything_else_is_refused),
-        cmocka_unit_test(a_challenge_for_another_registration_is_not_answered),
-        cmocka_unit_test(a_challenge_with_a_nonce_of_another_size_is_refused),
-        cmocka_unit_test(a_renewal_after_a_reset_is_refused),
-        cmocka_unit_test(a_renewal_whose_clock_stood_still_is_refused),
-        cmocka_unit_test(a_renewal_by_another_tpm_is_refused),
-        cmocka_unit_test(a_fleet_comes_back_spread_and_before_any_lease_is_over),
-    };
-    return cmocka_run_group_tests_name("renewal", tests, perimeter_setup, perimeter_teardown);
 }

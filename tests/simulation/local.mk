@@ -13,7 +13,6 @@ SIMULATION_SOURCES = \
 SIMULATION = tests/simulation/cluster_3 tests/simulation/cluster_5
 check_PROGRAMS += $(SIMULATION)
 TESTS += $(SIMULATION)
-EXTRA_DIST += %D%/seeds
 
 SIMULATION_LDADD = tests/support/libcorefixture.a tcd/libreplica.a $(LINK_CORE) $(RAFT_LIBS) $(LIBUV_LIBS)
 tests_simulation_cluster_3_SOURCES = $(SIMULATION_SOURCES)

@@ -107,6 +107,8 @@ static int fixture_close(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = fixture_open, .after_each = fixture_close, .needs_root = true);
+
 static void start(struct fixture *fixture)
 {
     char *const arguments[] = {fixture->program, (char[]){"--config"}, fixture->config, NULL};
@@ -131,7 +133,7 @@ static int run(const struct fixture *fixture, char *ret_output, size_t size)
     return WEXITSTATUS(pclose(pipe));
 }
 
-static void a_wrong_configuration_ends_it_with_one_line_that_says_where(void **state)
+TEST(a_wrong_configuration_ends_it_with_one_line_that_says_where)
 {
     static const struct {
         const char *line, *said;
@@ -180,7 +182,7 @@ static uint64_t capabilities(pid_t pid, const char *name)
     return value;
 }
 
-static void the_launcher_gives_up_network_capabilities_and_dangerous_calls(void **state)
+TEST(the_launcher_gives_up_network_capabilities_and_dangerous_calls)
 {
     struct fixture *fixture = *state;
     char ours[64] = "", theirs[64] = "", agents[64] = "", path[64];
@@ -221,7 +223,7 @@ static enum status grant(struct fixture *fixture, const struct private_key *key,
     return node_request(&fixture->node, &request, NULL);
 }
 
-static void only_a_grant_that_the_endorsed_coordinator_signed_lets_a_vm_run(void **state)
+TEST(only_a_grant_that_the_endorsed_coordinator_signed_lets_a_vm_run)
 {
     struct fixture *fixture = *state;
     struct perimeter_test *perimeter = fixture->perimeter;
@@ -275,7 +277,7 @@ static uint64_t deadline_of_the_vm(struct node *node)
     return node->inventory[0].deadline_ms;
 }
 
-static void a_coordinator_of_a_new_epoch_counts_registrations_anew(void **state)
+TEST(a_coordinator_of_a_new_epoch_counts_registrations_anew)
 {
     struct fixture *fixture = *state;
     const struct private_key *key = fixture->perimeter->tc_sign;
@@ -314,22 +316,4 @@ static void a_coordinator_of_a_new_epoch_counts_registrations_anew(void **state)
     assert_refused(grant(fixture, key, EPOCH, 3), node->refusal, REFUSAL_BAD_SIGNATURE);
     assert_ok(grant(fixture, key, EPOCH + 1, 3));
     assert_true(deadline_of_the_vm(node) > deadline_ms);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
-    const struct CMUnitTest tests[] = {
-        CASE(a_wrong_configuration_ends_it_with_one_line_that_says_where),
-        CASE(the_launcher_gives_up_network_capabilities_and_dangerous_calls),
-        CASE(only_a_grant_that_the_endorsed_coordinator_signed_lets_a_vm_run),
-        CASE(a_coordinator_of_a_new_epoch_counts_registrations_anew),
-    };
-#undef CASE
-
-    if (geteuid() != 0) {
-        printf("1..0 # SKIP the launcher needs root\n");
-        return 0;
-    }
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

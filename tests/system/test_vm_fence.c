@@ -10,9 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
+TESTS_HAVE(.before_all = world_group_open, .after_all = world_group_close,
+           .before_each = world_open, .after_each = world_close, .needs_root = true);
+
 /* --- fences --- */
 
-static void a_vm_whose_grant_expires_is_stopped_and_then_killed(void **state)
+TEST(a_vm_whose_grant_expires_is_stopped_and_then_killed)
 {
     struct world *world = *state;
 
@@ -26,7 +29,7 @@ static void a_vm_whose_grant_expires_is_stopped_and_then_killed(void **state)
     assert_true(world->node.last_notice.was_killed);
 }
 
-static void neither_a_stopped_agent_nor_a_stopped_qemu_holds_up_the_fence(void **state)
+TEST(neither_a_stopped_agent_nor_a_stopped_qemu_holds_up_the_fence)
 {
     struct world *world = *state;
     pid_t stub = process_child_named(world->node.launcher, "agent_stub");
@@ -45,7 +48,7 @@ static void neither_a_stopped_agent_nor_a_stopped_qemu_holds_up_the_fence(void *
     assert_int_equal(kill(stub, SIGCONT), 0);
 }
 
-static void a_renewed_grant_lets_a_stopped_vm_go_on(void **state)
+TEST(a_renewed_grant_lets_a_stopped_vm_go_on)
 {
     struct world *world = *state;
     unsigned count;
@@ -60,7 +63,7 @@ static void a_renewed_grant_lets_a_stopped_vm_go_on(void **state)
     assert_refused(world_grant(world, 1, WORLD_LONG_MS), world->node.refusal, REFUSAL_GENERATION);
 }
 
-static void a_vm_whose_policy_says_pause_waits_for_the_lease_and_goes_on_with_it(void **state)
+TEST(a_vm_whose_policy_says_pause_waits_for_the_lease_and_goes_on_with_it)
 {
     struct world *world = *state;
     struct node *node = &world->node;
@@ -83,7 +86,7 @@ static void a_vm_whose_policy_says_pause_waits_for_the_lease_and_goes_on_with_it
     (void)node_vm_wait_count(&world->vm, count);
 }
 
-static void a_frozen_vm_goes_on_only_under_a_newer_grant(void **state)
+TEST(a_frozen_vm_goes_on_only_under_a_newer_grant)
 {
     struct world *world = *state;
     unsigned count;
@@ -98,7 +101,7 @@ static void a_frozen_vm_goes_on_only_under_a_newer_grant(void **state)
     (void)node_vm_wait_count(&world->vm, count);
 }
 
-static void a_settled_guest_that_is_resumed_is_stopped(void **state)
+TEST(a_settled_guest_that_is_resumed_is_stopped)
 {
     struct world *world = *state;
 
@@ -151,7 +154,7 @@ static void world_start_bare(struct world *world)
     world->has_vm = true;
 }
 
-static void no_vm_runs_on_while_the_end_of_another_is_logged(void **state)
+TEST(no_vm_runs_on_while_the_end_of_another_is_logged)
 {
     static const struct digest other = {{1}};
     static const char filler[PIPE_BUF];
@@ -186,7 +189,7 @@ static void no_vm_runs_on_while_the_end_of_another_is_logged(void **state)
 
 /* --- deaths --- */
 
-static void a_launcher_that_is_stopped_ends_its_vms_before_it_waits_for_the_agent(void **state)
+TEST(a_launcher_that_is_stopped_ends_its_vms_before_it_waits_for_the_agent)
 {
     struct world *world = *state;
     pid_t stub = process_child_named(world->node.launcher, "agent_stub");
@@ -200,7 +203,7 @@ static void a_launcher_that_is_stopped_ends_its_vms_before_it_waits_for_the_agen
     assert_int_equal(kill(stub, SIGCONT), 0);
 }
 
-static void killing_the_launcher_kills_its_vms(void **state)
+TEST(killing_the_launcher_kills_its_vms)
 {
     struct world *world = *state;
 
@@ -210,7 +213,7 @@ static void killing_the_launcher_kills_its_vms(void **state)
     loop_wait(&world->loop, &world->node.closed, NODE_PATIENCE_MS);
 }
 
-static void a_qemu_that_dies_is_reported_with_the_reason(void **state)
+TEST(a_qemu_that_dies_is_reported_with_the_reason)
 {
     struct world *world = *state;
 
@@ -222,7 +225,7 @@ static void a_qemu_that_dies_is_reported_with_the_reason(void **state)
     assert_true(world->vm.closed);
 }
 
-static void a_new_agent_finds_the_vm_running_and_speaks_to_it(void **state)
+TEST(a_new_agent_finds_the_vm_running_and_speaks_to_it)
 {
     struct world *world = *state;
     struct node *node = &world->node;
@@ -261,32 +264,4 @@ static void a_new_agent_finds_the_vm_running_and_speaks_to_it(void **state)
         node->refusal, REFUSAL_REGISTRATION);
     assert_ok(node_grant(node, &world->vm_id, 2, NODE_REGISTRATION + 1, WORLD_LONG_MS,
                          ON_LOST_LEASE_STOP));
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, world_open, world_close)
-    const struct CMUnitTest tests[] = {
-        CASE(a_vm_whose_grant_expires_is_stopped_and_then_killed),
-        CASE(neither_a_stopped_agent_nor_a_stopped_qemu_holds_up_the_fence),
-        CASE(a_renewed_grant_lets_a_stopped_vm_go_on),
-        CASE(a_vm_whose_policy_says_pause_waits_for_the_lease_and_goes_on_with_it),
-        CASE(a_frozen_vm_goes_on_only_under_a_newer_grant),
-        CASE(a_settled_guest_that_is_resumed_is_stopped),
-        CASE(no_vm_runs_on_while_the_end_of_another_is_logged),
-        CASE(a_launcher_that_is_stopped_ends_its_vms_before_it_waits_for_the_agent),
-        CASE(killing_the_launcher_kills_its_vms),
-        CASE(a_qemu_that_dies_is_reported_with_the_reason),
-        CASE(a_new_agent_finds_the_vm_running_and_speaks_to_it),
-    };
-#undef CASE
-
-    if (geteuid() != 0) {
-        printf("1..0 # SKIP the launcher needs root\n");
-        return 0;
-    }
-    if (getenv("TCCP_TEST_FILTER")) {
-        cmocka_set_test_filter(getenv("TCCP_TEST_FILTER"));
-    }
-    return cmocka_run_group_tests(tests, world_group_open, world_group_close);
 }

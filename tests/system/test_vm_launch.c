@@ -9,9 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+TESTS_HAVE(.before_all = world_group_open, .after_all = world_group_close,
+           .before_each = world_open, .after_each = world_close, .needs_root = true);
+
 /* --- refusals --- */
 
-static void a_guest_that_is_let_run_without_a_grant_is_stopped_at_once(void **state)
+TEST(a_guest_that_is_let_run_without_a_grant_is_stopped_at_once)
 {
     struct world *world = *state;
 
@@ -27,7 +30,7 @@ static void a_guest_that_is_let_run_without_a_grant_is_stopped_at_once(void **st
     (void)node_vm_wait_count(&world->vm, 1);
 }
 
-static void a_grant_of_an_older_generation_or_another_registration_lets_nothing_run(void **state)
+TEST(a_grant_of_an_older_generation_or_another_registration_lets_nothing_run)
 {
     struct world *world = *state;
     struct node *node = &world->node;
@@ -42,7 +45,7 @@ static void a_grant_of_an_older_generation_or_another_registration_lets_nothing_
     assert_string_equal(node_vm_state(&world->vm), "prelaunch");
 }
 
-static void a_kernel_that_can_still_change_is_refused(void **state)
+TEST(a_kernel_that_can_still_change_is_refused)
 {
     struct world *world = *state;
     struct guest_files files = world->files;
@@ -60,7 +63,7 @@ static void a_kernel_that_can_still_change_is_refused(void **state)
     (void)close(fds[0]);
 }
 
-static void a_second_copy_and_too_much_memory_are_refused(void **state)
+TEST(a_second_copy_and_too_much_memory_are_refused)
 {
     struct world *world = *state;
     struct launcher_request request = {
@@ -85,7 +88,7 @@ static void a_second_copy_and_too_much_memory_are_refused(void **state)
     assert_refused(node_request(&world->node, &request, NULL), world->node.refusal, REFUSAL_LIMIT);
 }
 
-static void a_vm_that_ran_does_not_start_again_at_its_generation(void **state)
+TEST(a_vm_that_ran_does_not_start_again_at_its_generation)
 {
     struct world *world = *state;
     struct launcher_request request = {
@@ -110,7 +113,7 @@ static void a_vm_that_ran_does_not_start_again_at_its_generation(void **state)
     assert_ok(node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id));
 }
 
-static void an_agent_that_talks_nonsense_is_started_again(void **state)
+TEST(an_agent_that_talks_nonsense_is_started_again)
 {
     struct world *world = *state;
 
@@ -162,7 +165,7 @@ static bool folder_has(const char *path, const char *needle)
     return found;
 }
 
-static void a_granted_guest_counts_on_its_encrypted_disk_and_no_key_is_seen(void **state)
+TEST(a_granted_guest_counts_on_its_encrypted_disk_and_no_key_is_seen)
 {
     struct world *world = *state;
     const struct vm_keys *keys = &world->files.keys;
@@ -205,7 +208,7 @@ static bool same_namespace(pid_t pid, const char *name)
     return theirs.st_ino == ours.st_ino;
 }
 
-static void qemu_is_confined(void **state)
+TEST(qemu_is_confined)
 {
     static const char *const namespaces[] = {"mnt", "net", "ipc", "uts", "pid"};
     struct world *world = *state;
@@ -235,29 +238,4 @@ static void qemu_is_confined(void **state)
     assert_int_equal(stat(path, &info), -1);
     /* Its memory is its own: the agent's descriptor can only read. */
     assert_int_equal(ftruncate(world->vm.fds[VM_FD_MEMORY], 0), -1);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, world_open, world_close)
-    const struct CMUnitTest tests[] = {
-        CASE(a_guest_that_is_let_run_without_a_grant_is_stopped_at_once),
-        CASE(a_grant_of_an_older_generation_or_another_registration_lets_nothing_run),
-        CASE(a_kernel_that_can_still_change_is_refused),
-        CASE(a_second_copy_and_too_much_memory_are_refused),
-        CASE(a_vm_that_ran_does_not_start_again_at_its_generation),
-        CASE(an_agent_that_talks_nonsense_is_started_again),
-        CASE(a_granted_guest_counts_on_its_encrypted_disk_and_no_key_is_seen),
-        CASE(qemu_is_confined),
-    };
-#undef CASE
-
-    if (geteuid() != 0) {
-        printf("1..0 # SKIP the launcher needs root\n");
-        return 0;
-    }
-    if (getenv("TCCP_TEST_FILTER")) {
-        cmocka_set_test_filter(getenv("TCCP_TEST_FILTER"));
-    }
-    return cmocka_run_group_tests(tests, world_group_open, world_group_close);
 }

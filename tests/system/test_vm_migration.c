@@ -7,7 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-static void a_guest_goes_on_counting_where_it_was_migrated_to(void **state)
+TESTS_HAVE(.before_all = pair_group_open, .after_all = pair_group_close, .before_each = pair_open,
+           .after_each = pair_close, .needs_root = true);
+
+TEST(a_guest_goes_on_counting_where_it_was_migrated_to)
 {
     struct pair *pair = *state;
     unsigned before, after;
@@ -59,7 +62,7 @@ static void a_guest_goes_on_counting_where_it_was_migrated_to(void **state)
     (void)node_vm_wait_count(&pair->destination.vm, after);
 }
 
-static void an_aborted_source_goes_on_only_under_a_newer_grant(void **state)
+TEST(an_aborted_source_goes_on_only_under_a_newer_grant)
 {
     struct pair *pair = *state;
     unsigned count;
@@ -83,7 +86,7 @@ static void an_aborted_source_goes_on_only_under_a_newer_grant(void **state)
         process_memory_count(pair->source.vm.qemu, (const char *)pair->files.keys.overlay.data), 0);
 }
 
-static void a_cancelled_migration_leaves_the_source_running(void **state)
+TEST(a_cancelled_migration_leaves_the_source_running)
 {
     struct pair *pair = *state;
     unsigned count;
@@ -98,24 +101,4 @@ static void a_cancelled_migration_leaves_the_source_running(void **state)
     assert_int_equal(pair->destination.outcome, MIGRATION_LOST);
     count = side_last_count(&pair->source);
     (void)node_vm_wait_count(&pair->source.vm, count);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, pair_open, pair_close)
-    const struct CMUnitTest tests[] = {
-        CASE(a_guest_goes_on_counting_where_it_was_migrated_to),
-        CASE(an_aborted_source_goes_on_only_under_a_newer_grant),
-        CASE(a_cancelled_migration_leaves_the_source_running),
-    };
-#undef CASE
-
-    if (geteuid() != 0) {
-        printf("1..0 # SKIP the launcher needs root\n");
-        return 0;
-    }
-    if (getenv("TCCP_TEST_FILTER")) {
-        cmocka_set_test_filter(getenv("TCCP_TEST_FILTER"));
-    }
-    return cmocka_run_group_tests(tests, pair_group_open, pair_group_close);
 }

@@ -8,6 +8,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+TESTS_HAVE(.before_all = pair_group_open, .after_all = pair_group_close, .before_each = pair_open,
+           .after_each = pair_close, .needs_root = true);
+
 /* Nothing was lost: it runs on as if nothing had been, or, where it had been stopped already (a
  * guest that QEMU emulates is, before anything is sent), under a newer grant. */
 static void source_goes_on(struct pair *pair, uint64_t generation)
@@ -29,7 +32,7 @@ static void source_goes_on(struct pair *pair, uint64_t generation)
     (void)node_vm_wait_count(&pair->source.vm, count);
 }
 
-static void a_destination_with_another_key_gets_nothing_and_the_source_goes_on(void **state)
+TEST(a_destination_with_another_key_gets_nothing_and_the_source_goes_on)
 {
     struct pair *pair = *state;
 
@@ -49,7 +52,7 @@ static void a_destination_with_another_key_gets_nothing_and_the_source_goes_on(v
     assert_true(pair->source.is_complete);
 }
 
-static void a_destination_that_dies_midway_costs_the_source_nothing_but_a_grant(void **state)
+TEST(a_destination_that_dies_midway_costs_the_source_nothing_but_a_grant)
 {
     struct pair *pair = *state;
 
@@ -66,7 +69,7 @@ static void a_destination_that_dies_midway_costs_the_source_nothing_but_a_grant(
     source_goes_on(pair, 2);
 }
 
-static void a_qemu_that_does_not_answer_ends_frozen_or_gone_in_time(void **state)
+TEST(a_qemu_that_does_not_answer_ends_frozen_or_gone_in_time)
 {
     struct pair *pair = *state;
 
@@ -81,7 +84,7 @@ static void a_qemu_that_does_not_answer_ends_frozen_or_gone_in_time(void **state
     source_goes_on(pair, 2);
 }
 
-static void a_peer_that_neither_speaks_nor_hangs_up_does_not_hold_up_the_guest(void **state)
+TEST(a_peer_that_neither_speaks_nor_hangs_up_does_not_hold_up_the_guest)
 {
     struct pair *pair = *state;
     int ends[2];
@@ -102,25 +105,4 @@ static void a_peer_that_neither_speaks_nor_hangs_up_does_not_hold_up_the_guest(v
     source_goes_on(pair, 3);
     (void)close(ends[0]);
     (void)close(ends[1]);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, pair_open, pair_close)
-    const struct CMUnitTest tests[] = {
-        CASE(a_destination_with_another_key_gets_nothing_and_the_source_goes_on),
-        CASE(a_destination_that_dies_midway_costs_the_source_nothing_but_a_grant),
-        CASE(a_qemu_that_does_not_answer_ends_frozen_or_gone_in_time),
-        CASE(a_peer_that_neither_speaks_nor_hangs_up_does_not_hold_up_the_guest),
-    };
-#undef CASE
-
-    if (geteuid() != 0) {
-        printf("1..0 # SKIP the launcher needs root\n");
-        return 0;
-    }
-    if (getenv("TCCP_TEST_FILTER")) {
-        cmocka_set_test_filter(getenv("TCCP_TEST_FILTER"));
-    }
-    return cmocka_run_group_tests(tests, pair_group_open, pair_group_close);
 }

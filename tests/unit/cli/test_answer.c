@@ -32,12 +32,11 @@ static bool shows(const ProtobufCMessage *message, const struct answer_rule *rul
     return found;
 }
 
-static void a_field_needs_no_rule_and_its_name_says_its_unit(void **state)
+TEST(a_field_needs_no_rule_and_its_name_says_its_unit)
 {
     Tccp__NodeStatus node = TCCP__NODE_STATUS__INIT;
     Tccp__MemberStatus member = TCCP__MEMBER_STATUS__INIT;
 
-    (void)state;
     node.registered_at_s = 86400;
     node.ek_name = protobuf_data(view_string("ab"));
     node.lease_left_ms = 2999;
@@ -53,7 +52,7 @@ static void a_field_needs_no_rule_and_its_name_says_its_unit(void **state)
     assert_true(shows(&member.base, NULL, "\nclock_ahead: -4\n"));
 }
 
-static void rules_rename_hide_and_say_what_is_not_known(void **state)
+TEST(rules_rename_hide_and_say_what_is_not_known)
 {
     static const struct answer_rule rules[] = {
         {"revision", .show = SHOW_OR_NULL, .set_with = "id"},
@@ -64,7 +63,6 @@ static void rules_rename_hide_and_say_what_is_not_known(void **state)
     };
     Tccp__Done done = TCCP__DONE__INIT;
 
-    (void)state;
     assert_true(shows(&done.base, rules, "revision: null\nleaf: null\n"));
     assert_false(shows(&done.base, rules, "name"));
     done.id = done.leaf_index = 7;
@@ -73,7 +71,7 @@ static void rules_rename_hide_and_say_what_is_not_known(void **state)
     assert_false(shows(&done.base, rules, "id"));
 }
 
-static void messages_inside_are_nested_listed_flat_or_absent(void **state)
+TEST(messages_inside_are_nested_listed_flat_or_absent)
 {
     static const struct answer_rule flat[] = {
         {"finding", .show = SHOW_FLAT},
@@ -88,7 +86,6 @@ static void messages_inside_are_nested_listed_flat_or_absent(void **state)
     Tccp__StagedVerdict *staged[] = {&bare, &found};
     Tccp__NodeDetail detail = TCCP__NODE_DETAIL__INIT;
 
-    (void)state;
     assert_true(shows(&detail.base, rules, "\nfinding: null\n"));
     assert_true(shows(&detail.base, rules, "\nstaged: []\n"));
     finding.subject = protobuf_string("dbx");
@@ -98,15 +95,4 @@ static void messages_inside_are_nested_listed_flat_or_absent(void **state)
     assert_true(shows(&detail.base, rules, "\nfinding:\n  subject: \"dbx\"\n"));
     assert_true(shows(&detail.base, rules, "    detail: \"\"\n  - set:"));
     assert_true(shows(&detail.base, rules, "    detail: \"\"\n    subject: \"dbx\"\n"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_field_needs_no_rule_and_its_name_says_its_unit),
-        cmocka_unit_test(rules_rename_hide_and_say_what_is_not_known),
-        cmocka_unit_test(messages_inside_are_nested_listed_flat_or_absent),
-    };
-
-    return cmocka_run_group_tests_name("answer", tests, NULL, NULL);
 }

@@ -39,6 +39,8 @@ static int close_folder(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = open_folder, .after_each = close_folder);
+
 /* In the folder; what the tools say goes to FOLDER/log. */
 static PRINTF_LIKE(2, 3) void run(const struct fixture *fixture, const char *format, ...)
 {
@@ -175,7 +177,7 @@ static void has_files(const struct fixture *fixture, enum source source, const c
     assert_int_equal(seen.count, count);
 }
 
-static void refuses_a_root_that_is_no_folder(void **state)
+TEST(refuses_a_root_that_is_no_folder)
 {
     const struct fixture *fixture = *state;
 
@@ -184,7 +186,7 @@ static void refuses_a_root_that_is_no_folder(void **state)
     refused(fixture, ROOT, "file", REFUSAL_UNREADABLE, "/file: Not a directory");
 }
 
-static void refuses_a_root_of_which_something_cannot_be_read(void **state)
+TEST(refuses_a_root_of_which_something_cannot_be_read)
 {
     const struct fixture *fixture = *state;
     bool root = geteuid() == 0;
@@ -200,7 +202,7 @@ static void refuses_a_root_of_which_something_cannot_be_read(void **state)
     }
 }
 
-static void a_root_has_its_regular_files_alone(void **state)
+TEST(a_root_has_its_regular_files_alone)
 {
     const struct fixture *fixture = *state;
 
@@ -213,7 +215,7 @@ static void a_root_has_its_regular_files_alone(void **state)
     has_files(fixture, ROOT, "r/usr/", "/bin/one", "one", "/bin/two", "one", NULL);
 }
 
-static void a_large_file_is_hashed_whole(void **state)
+TEST(a_large_file_is_hashed_whole)
 {
     const struct fixture *fixture = *state;
     struct seen seen = {0};
@@ -232,7 +234,7 @@ static void a_large_file_is_hashed_whole(void **state)
     assert_int_equal(seen.progress_bytes, 1000002);
 }
 
-static void the_visitor_ends_the_walk(void **state)
+TEST(the_visitor_ends_the_walk)
 {
     const struct fixture *fixture = *state;
     static const char *const names[] = {"r", "x.deb", "x.cpio"};
@@ -258,7 +260,7 @@ static void package_wrap(const struct fixture *fixture)
                  "rm -f x.deb && ar rcD x.deb debian-binary control.tar data.tar");
 }
 
-static void refuses_what_is_no_package(void **state)
+TEST(refuses_what_is_no_package)
 {
     const struct fixture *fixture = *state;
 
@@ -276,7 +278,7 @@ static void refuses_what_is_no_package(void **state)
     refused(fixture, PACKAGE, "new.deb", REFUSAL_MALFORMED, "no Debian package");
 }
 
-static void refuses_paths_that_lead_out_of_a_package(void **state)
+TEST(refuses_paths_that_lead_out_of_a_package)
 {
     static const char *const names[] = {"../evil", "usr/../../evil", "usr/./x", "usr//x", ".."};
     const struct fixture *fixture = *state;
@@ -289,7 +291,7 @@ static void refuses_paths_that_lead_out_of_a_package(void **state)
     }
 }
 
-static void refuses_paths_through_a_link_of_the_package(void **state)
+TEST(refuses_paths_through_a_link_of_the_package)
 {
     const struct fixture *fixture = *state;
 
@@ -299,7 +301,7 @@ static void refuses_paths_through_a_link_of_the_package(void **state)
     refused(fixture, PACKAGE, "x.deb", REFUSAL_MALFORMED, "symbolic link");
 }
 
-static void refuses_a_hard_link_to_nothing(void **state)
+TEST(refuses_a_hard_link_to_nothing)
 {
     const struct fixture *fixture = *state;
 
@@ -308,7 +310,7 @@ static void refuses_a_hard_link_to_nothing(void **state)
     refused(fixture, PACKAGE, "x.deb", REFUSAL_MALFORMED, "link to nothing");
 }
 
-static void refuses_a_package_that_is_cut_short(void **state)
+TEST(refuses_a_package_that_is_cut_short)
 {
     const struct fixture *fixture = *state;
     struct stat info;
@@ -324,7 +326,7 @@ static void refuses_a_package_that_is_cut_short(void **state)
     }
 }
 
-static void a_package_has_its_files_and_those_of_merged_folders_below_usr_too(void **state)
+TEST(a_package_has_its_files_and_those_of_merged_folders_below_usr_too)
 {
     static const char *const compressions[] = {"none", "gzip", "xz", "zstd"};
     const struct fixture *fixture = *state;
@@ -348,7 +350,7 @@ static void a_package_has_its_files_and_those_of_merged_folders_below_usr_too(vo
     }
 }
 
-static void refuses_an_initramfs_that_is_no_archive(void **state)
+TEST(refuses_an_initramfs_that_is_no_archive)
 {
     const struct fixture *fixture = *state;
 
@@ -368,7 +370,7 @@ static void refuses_an_initramfs_that_is_no_archive(void **state)
     refused(fixture, INITRAMFS, "odc", REFUSAL_MALFORMED, "newc");
 }
 
-static void refuses_paths_that_lead_elsewhere_in_an_initramfs(void **state)
+TEST(refuses_paths_that_lead_elsewhere_in_an_initramfs)
 {
     const struct fixture *fixture = *state;
 
@@ -380,7 +382,7 @@ static void refuses_paths_that_lead_elsewhere_in_an_initramfs(void **state)
     refused(fixture, INITRAMFS, "through", REFUSAL_MALFORMED, "symbolic link");
 }
 
-static void an_initramfs_may_be_compressed_in_every_way_the_kernel_knows(void **state)
+TEST(an_initramfs_may_be_compressed_in_every_way_the_kernel_knows)
 {
     static const char *const tools[] = {"cat",        "gzip -9n", "bzip2", "xz --check=crc32",
                                         "xz -F lzma", "lz4 -l",   "zstd",  "zstd -19 --no-check"};
@@ -397,7 +399,7 @@ static void an_initramfs_may_be_compressed_in_every_way_the_kernel_knows(void **
 }
 
 /* Microcode first, as Debian's and Fedora's are; and in each form what may come after. */
-static void an_initramfs_may_be_several_archives(void **state)
+TEST(an_initramfs_may_be_several_archives)
 {
     static const char *const tools[] = {"cat", "gzip -n", "xz --check=crc32", "bzip2", "lz4 -l"};
     const struct fixture *fixture = *state;
@@ -418,7 +420,7 @@ static void an_initramfs_may_be_several_archives(void **state)
     has_files(fixture, INITRAMFS, "x", "/init", "i", "/kernel/microcode", "m", NULL);
 }
 
-static void names_of_one_inode_have_its_contents_and_the_last_of_a_path_counts(void **state)
+TEST(names_of_one_inode_have_its_contents_and_the_last_of_a_path_counts)
 {
     const struct fixture *fixture = *state;
 
@@ -427,30 +429,4 @@ static void names_of_one_inode_have_its_contents_and_the_last_of_a_path_counts(v
                  "printf d >r/d && (cd r && ls | cpio -o -H newc) >>x && rm r/d && "
                  "ln -s b r/d && (cd r && echo d | cpio -o -H newc) >>x");
     has_files(fixture, INITRAMFS, "x", "/a", "same", "/b", "other", "/c", "same", NULL);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, open_folder, close_folder)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(refuses_a_root_that_is_no_folder),
-        TEST(refuses_a_root_of_which_something_cannot_be_read),
-        TEST(refuses_what_is_no_package),
-        TEST(refuses_paths_that_lead_out_of_a_package),
-        TEST(refuses_paths_through_a_link_of_the_package),
-        TEST(refuses_a_hard_link_to_nothing),
-        TEST(refuses_a_package_that_is_cut_short),
-        TEST(refuses_an_initramfs_that_is_no_archive),
-        TEST(refuses_paths_that_lead_elsewhere_in_an_initramfs),
-        TEST(a_root_has_its_regular_files_alone),
-        TEST(a_large_file_is_hashed_whole),
-        TEST(the_visitor_ends_the_walk),
-        TEST(a_package_has_its_files_and_those_of_merged_folders_below_usr_too),
-        TEST(an_initramfs_may_be_compressed_in_every_way_the_kernel_knows),
-        TEST(an_initramfs_may_be_several_archives),
-        TEST(names_of_one_inode_have_its_contents_and_the_last_of_a_path_counts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,13 +20,12 @@ static Tccp__VmStatus status_of(const char *state, const char *node, uint64_t mi
     return status;
 }
 
-static void a_vm_has_left_when_it_ended_or_another_node_owns_it(void **state)
+TEST(a_vm_has_left_when_it_ended_or_another_node_owns_it)
 {
     static const char *const ends[] = {"stopped", "lost", "deleted"};
     struct drain_vm vm = {.state = DRAIN_LEFT};
     Tccp__VmStatus status = status_of("resuming", "n2", 0, 7);
 
-    (void)state;
     drain_vm_look(&vm, &status, "n1");
     assert_int_equal(vm.state, DRAIN_MOVED);
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
@@ -40,12 +39,11 @@ static void a_vm_has_left_when_it_ended_or_another_node_owns_it(void **state)
     assert_int_equal(vm.state, DRAIN_ENDED);
 }
 
-static void a_migration_that_fails_is_tried_again_and_then_left(void **state)
+TEST(a_migration_that_fails_is_tried_again_and_then_left)
 {
     struct drain_vm vm = {.state = DRAIN_MOVES};
     Tccp__VmStatus status;
 
-    (void)state;
     for (uint64_t migration = 1; migration <= DRAIN_FAILURE_MAX; migration++) {
         vm.migration = migration;
         status = status_of("migrating", "n1", migration, migration - 1);
@@ -61,27 +59,15 @@ static void a_migration_that_fails_is_tried_again_and_then_left(void **state)
     assert_int_equal(vm.state, DRAIN_LEFT);
 }
 
-static void somebody_elses_migration_is_waited_for(void **state)
+TEST(somebody_elses_migration_is_waited_for)
 {
     struct drain_vm vm = {.state = DRAIN_WAITS};
     Tccp__VmStatus status = status_of("migrating", "n1", 3, 2);
 
-    (void)state;
     drain_vm_look(&vm, &status, "n1");
     assert_int_equal(vm.state, DRAIN_MOVES);
     status = status_of("running", "n1", 0, 3);
     drain_vm_look(&vm, &status, "n1");
     assert_int_equal(vm.state, DRAIN_WAITS);
     assert_int_equal(vm.failures, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_vm_has_left_when_it_ended_or_another_node_owns_it),
-        cmocka_unit_test(a_migration_that_fails_is_tried_again_and_then_left),
-        cmocka_unit_test(somebody_elses_migration_is_waited_for),
-    };
-
-    return cmocka_run_group_tests_name("cli/node_drain", tests, NULL, NULL);
 }

@@ -52,7 +52,7 @@ static void refuse_since(struct subject *subject, uint64_t at_s, bool proven)
     subject->detail.last_refusal = &subject->refusal;
 }
 
-static void a_finding_comes_with_the_line_that_would_accept_it(void **state)
+TEST(a_finding_comes_with_the_line_that_would_accept_it)
 {
     static const struct {
         const char *reason, *subject, *line, *check;
@@ -65,7 +65,6 @@ static void a_finding_comes_with_the_line_that_would_accept_it(void **state)
     };
     struct subject subject;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct node_explanation explanation;
 
@@ -80,7 +79,7 @@ static void a_finding_comes_with_the_line_that_would_accept_it(void **state)
     }
 }
 
-static void a_reason_comes_with_the_check_that_gives_it(void **state)
+TEST(a_reason_comes_with_the_check_that_gives_it)
 {
     static const char *const cases[][2] = {
         {"too-large", "9 and 14"}, /* event log or IMA's */
@@ -90,7 +89,6 @@ static void a_reason_comes_with_the_check_that_gives_it(void **state)
     };
     struct subject subject;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         const char *check;
 
@@ -110,22 +108,20 @@ static bool has_in_order(const char *text, const char *const *parts, size_t coun
     return text;
 }
 
-static void a_policy_is_tried_on_the_host_before_anybody_signs(void **state)
+TEST(a_policy_is_tried_on_the_host_before_anybody_signs)
 {
     static const char *const steps[] = {"node get n1 --save-evidence DIR", "policy try POLICY DIR",
                                         "policy enable compute POLICY", "sign"};
     struct subject subject;
 
-    (void)state;
     quarantine(&subject, "event-unexpected", "event 3, PCR 4, EFI_ACTION", DIGEST);
     assert_true(has_in_order(node_explain_detail(&subject.detail).next, steps, ARRAY_SIZE(steps)));
 }
 
-static void a_value_of_a_pcr_belongs_in_the_manifest_where_that_lists_it(void **state)
+TEST(a_value_of_a_pcr_belongs_in_the_manifest_where_that_lists_it)
 {
     struct subject subject;
 
-    (void)state;
     quarantine(&subject, "pcr-not-allowed", "PCR 7", DIGEST);
     assert_non_null(strstr(node_explain_detail(&subject.detail).next, "the manifest's text lists"));
     quarantine(&subject, "file-not-allowed", "/usr/bin/ls", DIGEST);
@@ -133,38 +129,35 @@ static void a_value_of_a_pcr_belongs_in_the_manifest_where_that_lists_it(void **
     assert_null(strstr(node_explain_detail(&subject.detail).next, "expected event"));
 }
 
-static void an_event_that_is_missing_may_be_called_optional(void **state)
+TEST(an_event_that_is_missing_may_be_called_optional)
 {
     static const char *const steps[] = {"node get n1 --save-evidence DIR", "`optional`",
                                         "policy enable compute POLICY"};
     struct subject subject;
 
-    (void)state;
     quarantine(&subject, "event-missing", "PCR 2, EFI_BOOT_SERVICES_DRIVER", "nothing");
     assert_true(has_in_order(node_explain_detail(&subject.detail).next, steps, ARRAY_SIZE(steps)));
 }
 
-static void what_no_log_tells_of_ends_with_a_reboot(void **state)
+TEST(what_no_log_tells_of_ends_with_a_reboot)
 {
     struct subject subject;
 
-    (void)state;
     quarantine(&subject, "quote-digest", "PCR 7", DIGEST);
     assert_non_null(strstr(node_explain_detail(&subject.detail).next, "reboot the host"));
 }
 
-static void what_is_no_digest_is_not_offered_as_one(void **state)
+TEST(what_is_no_digest_is_not_offered_as_one)
 {
     struct subject subject;
 
-    (void)state;
     quarantine(&subject, "file-not-allowed", "/usr/bin/ls", "a violation");
     assert_string_equal(node_explain_detail(&subject.detail).accept, "");
     quarantine(&subject, "pcr-not-allowed", "not a PCR", DIGEST);
     assert_string_equal(node_explain_detail(&subject.detail).accept, "");
 }
 
-static void where_the_manifest_is_at_fault_nobody_is_sent_to_the_host(void **state)
+TEST(where_the_manifest_is_at_fault_nobody_is_sent_to_the_host)
 {
     static const char *const cases[][2] = {
         {"reference-ended", "tccpctl policy enable POLICY SET --manifest FILE"},
@@ -173,30 +166,27 @@ static void where_the_manifest_is_at_fault_nobody_is_sent_to_the_host(void **sta
     };
     struct subject subject;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         quarantine(&subject, cases[i][0], "", "");
         assert_non_null(strstr(node_explain_detail(&subject.detail).next, cases[i][1]));
     }
 }
 
-static void after_a_reset_nothing_is_to_be_changed(void **state)
+TEST(after_a_reset_nothing_is_to_be_changed)
 {
     struct subject subject;
     struct node_explanation explanation;
 
-    (void)state;
     quarantine(&subject, "reset", "", "");
     explanation = node_explain_detail(&subject.detail);
     assert_string_equal(explanation.accept, "");
     assert_non_null(strstr(explanation.next, "registers again by itself"));
 }
 
-static void what_it_was_refused_for_since_comes_before_what_it_is_in_quarantine_for(void **state)
+TEST(what_it_was_refused_for_since_comes_before_what_it_is_in_quarantine_for)
 {
     struct subject subject;
 
-    (void)state;
     quarantine(&subject, "pcr-not-allowed", "PCR 7", DIGEST);
     refuse_since(&subject, 2000, true);
     assert_string_equal(node_explain_detail(&subject.detail).reason, "secure-boot");
@@ -209,12 +199,11 @@ static void what_it_was_refused_for_since_comes_before_what_it_is_in_quarantine_
     assert_string_equal(node_explain_detail(&subject.detail).reason, "pcr-not-allowed");
 }
 
-static void a_node_that_never_got_in_is_explained_by_its_last_refusal(void **state)
+TEST(a_node_that_never_got_in_is_explained_by_its_last_refusal)
 {
     struct subject subject;
     struct node_explanation explanation;
 
-    (void)state;
     subject_make(&subject, "refused");
     subject.detail.standing_since_s = 0;
     subject.status.reason = protobuf_string("secure-boot");
@@ -226,12 +215,11 @@ static void a_node_that_never_got_in_is_explained_by_its_last_refusal(void **sta
     assert_int_equal(explanation.since_s, 2000);
 }
 
-static void one_that_nobody_has_seen_is_to_be_started(void **state)
+TEST(one_that_nobody_has_seen_is_to_be_started)
 {
     struct subject subject;
     struct node_explanation explanation;
 
-    (void)state;
     subject_make(&subject, "never-seen");
     explanation = node_explain_detail(&subject.detail);
     assert_false(explanation.is_good);
@@ -239,12 +227,11 @@ static void one_that_nobody_has_seen_is_to_be_started(void **state)
     assert_non_null(strstr(explanation.next, "start its agent"));
 }
 
-static void a_revoked_node_stays_out_whatever_it_was_refused_for(void **state)
+TEST(a_revoked_node_stays_out_whatever_it_was_refused_for)
 {
     struct subject subject;
     struct node_explanation explanation;
 
-    (void)state;
     subject_make(&subject, "revoked");
     subject.status.reason = protobuf_string("node-revoked");
     refuse_since(&subject, 2000, true);
@@ -254,38 +241,15 @@ static void a_revoked_node_stays_out_whatever_it_was_refused_for(void **state)
     assert_non_null(strstr(explanation.next, "node replace n1 --ek EK --manifest FILE"));
 }
 
-static void a_good_node_is_good(void **state)
+TEST(a_good_node_is_good)
 {
     struct subject subject;
     struct node_explanation explanation;
 
-    (void)state;
     subject_make(&subject, "good");
     subject.status.registered_at_s = 3000;
     explanation = node_explain_detail(&subject.detail);
     assert_true(explanation.is_good);
     assert_int_equal(explanation.since_s, 3000);
     assert_null(explanation.reason);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_no_digest_is_not_offered_as_one),
-        cmocka_unit_test(a_finding_comes_with_the_line_that_would_accept_it),
-        cmocka_unit_test(a_reason_comes_with_the_check_that_gives_it),
-        cmocka_unit_test(a_policy_is_tried_on_the_host_before_anybody_signs),
-        cmocka_unit_test(a_value_of_a_pcr_belongs_in_the_manifest_where_that_lists_it),
-        cmocka_unit_test(an_event_that_is_missing_may_be_called_optional),
-        cmocka_unit_test(what_no_log_tells_of_ends_with_a_reboot),
-        cmocka_unit_test(where_the_manifest_is_at_fault_nobody_is_sent_to_the_host),
-        cmocka_unit_test(after_a_reset_nothing_is_to_be_changed),
-        cmocka_unit_test(what_it_was_refused_for_since_comes_before_what_it_is_in_quarantine_for),
-        cmocka_unit_test(a_node_that_never_got_in_is_explained_by_its_last_refusal),
-        cmocka_unit_test(one_that_nobody_has_seen_is_to_be_started),
-        cmocka_unit_test(a_revoked_node_stays_out_whatever_it_was_refused_for),
-        cmocka_unit_test(a_good_node_is_good),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -53,11 +53,10 @@ static void assert_said(const struct subject *subject, const char *first, const 
     free(text);
 }
 
-static void end_that_is_near_says_who_must_fit_what(void **state)
+TEST(end_that_is_near_says_who_must_fit_what)
 {
     struct subject subject;
 
-    (void)state;
     subject_make(&subject);
     subject.uses[0].not_after_s = NOW_S + 2 * DAY_S;
     assert_said(&subject, "ends at 2001-09-11T01:46:40Z", "must fit another set by then");
@@ -72,11 +71,10 @@ static void end_that_is_near_says_who_must_fit_what(void **state)
     assert_said(&subject, "ends at", "will be refused");
 }
 
-static void end_that_has_passed_says_who_is_refused(void **state)
+TEST(end_that_has_passed_says_who_is_refused)
 {
     struct subject subject;
 
-    (void)state;
     subject_make(&subject);
     subject.uses[0].not_after_s = NOW_S - 1;
     assert_said(&subject, "ended at", "must fit another set;");
@@ -84,11 +82,10 @@ static void end_that_has_passed_says_who_is_refused(void **state)
     assert_said(&subject, "ended at", "are refused");
 }
 
-static void what_nobody_will_notice_is_not_said(void **state)
+TEST(what_nobody_will_notice_is_not_said)
 {
     struct subject subject;
 
-    (void)state;
     subject_make(&subject);
     assert_said(&subject, NULL, NULL);
     subject.uses[0].not_after_s = NOW_S + 6 * DAY_S;
@@ -101,14 +98,4 @@ static void what_nobody_will_notice_is_not_said(void **state)
     subject.uses[0].node_count = 3;
     subject.uses[0].staged = true;
     assert_said(&subject, NULL, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(end_that_is_near_says_who_must_fit_what),
-        cmocka_unit_test(end_that_has_passed_says_who_is_refused),
-        cmocka_unit_test(what_nobody_will_notice_is_not_said),
-    };
-    return cmocka_run_group_tests_name("policy_ends", tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 
 /* Only what the quote covers, what the running system leaves alone, and what other machines have.
  */
-static void pcrs_that_nothing_vouches_for_are_not_judged(void **state)
+TEST(pcrs_that_nothing_vouches_for_are_not_judged)
 {
     enum { BOOT = 0x3ff, SYSTEM = 1 << 11 | 1 << 15, MACHINE = 1 << 1 | 1 << 5 };
     enum { JUDGEABLE = 0xffff & ~(1 << PCR_IMA | MACHINE) };
@@ -15,7 +15,6 @@ static void pcrs_that_nothing_vouches_for_are_not_judged(void **state)
     OWN(policy) struct policy *policy = policy_new();
     struct pcr_bank *quoted = &appraisal.pcrs;
 
-    (void)state;
     assert_ok(event_log_replay(bytes_view(&folder.event_log), quoted, NULL));
     assert_true(quoted->mask >> 11 & 1);
     quoted->mask = 0xffffff;
@@ -26,12 +25,4 @@ static void pcrs_that_nothing_vouches_for_are_not_judged(void **state)
     quoted->mask = BOOT & ~(1u << PCR_SECURE_BOOT);
     assert_int_equal(judgeable_pcrs(&cli, "", &folder, &appraisal, policy),
                      quoted->mask & ~(unsigned)MACHINE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pcrs_that_nothing_vouches_for_are_not_judged),
-    };
-    return cmocka_run_group_tests_name("policy_make", tests, NULL, NULL);
 }

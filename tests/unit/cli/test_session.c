@@ -137,12 +137,11 @@ static enum exit_code ask_member(struct member *member, const struct world *worl
 
 /* --- trust --- */
 
-static void a_server_that_is_no_member_is_not_trusted(void **state)
+TEST(a_server_that_is_no_member_is_not_trusted)
 {
     OWN(world) struct world *world = world_new();
     struct member member;
 
-    (void)state;
     assert_int_equal(
         ask_member(&member, world, answers, ROLE_NODE, world->perimeter->tc_sign, SESSION_CHANGE),
         EXIT_UNTRUSTED);
@@ -153,12 +152,11 @@ static void a_server_that_is_no_member_is_not_trusted(void **state)
     assert_int_equal(member.count, 0);
 }
 
-static void a_server_under_another_authority_is_not_trusted(void **state)
+TEST(a_server_under_another_authority_is_not_trusted)
 {
     OWN(world) struct world *world = world_new();
     struct member member;
 
-    (void)state;
     assert_int_equal(
         ask_member(&member, world, answers, ROLE_MEMBER, world->perimeter->tc_kem, SESSION_CHANGE),
         EXIT_UNTRUSTED);
@@ -167,12 +165,11 @@ static void a_server_under_another_authority_is_not_trusted(void **state)
 
 /* --- answers --- */
 
-static void a_change_carries_session_and_number(void **state)
+TEST(a_change_carries_session_and_number)
 {
     OWN(world) struct world *world = world_new();
     struct member member;
 
-    (void)state;
     assert_int_equal(
         ask_member(&member, world, answers, ROLE_MEMBER, world->perimeter->tc_sign, SESSION_CHANGE),
         EXIT_DONE);
@@ -182,12 +179,11 @@ static void a_change_carries_session_and_number(void **state)
     assert_int_equal(member.numbers[1], 1);
 }
 
-static void a_change_whose_answer_was_lost_is_asked_again_with_the_same_id(void **state)
+TEST(a_change_whose_answer_was_lost_is_asked_again_with_the_same_id)
 {
     OWN(world) struct world *world = world_new();
     struct member member;
 
-    (void)state;
     assert_int_equal(ask_member(&member, world, loses_first_answer, ROLE_MEMBER,
                                 world->perimeter->tc_sign, SESSION_CHANGE),
                      EXIT_DONE);
@@ -197,12 +193,11 @@ static void a_change_whose_answer_was_lost_is_asked_again_with_the_same_id(void 
     assert_int_equal(member.numbers[2], member.numbers[1]);
 }
 
-static void a_change_under_which_the_state_moved_is_asked_anew(void **state)
+TEST(a_change_under_which_the_state_moved_is_asked_anew)
 {
     OWN(world) struct world *world = world_new();
     struct member member;
 
-    (void)state;
     assert_int_equal(ask_member(&member, world, moves_twice, ROLE_MEMBER, world->perimeter->tc_sign,
                                 SESSION_CHANGE),
                      EXIT_DONE);
@@ -214,25 +209,23 @@ static void a_change_under_which_the_state_moved_is_asked_anew(void **state)
     assert_int_equal(member.count, 6);
 }
 
-static void what_has_no_id_is_not_asked_again_once_it_was_sent(void **state)
+TEST(what_has_no_id_is_not_asked_again_once_it_was_sent)
 {
     OWN(world) struct world *world = world_new();
     struct member member;
 
-    (void)state;
     assert_int_equal(ask_member(&member, world, loses_first_answer, ROLE_MEMBER,
                                 world->perimeter->tc_sign, SESSION_ONCE),
                      EXIT_FAILED);
     assert_int_equal(member.count, 1);
 }
 
-static void a_member_that_does_not_lead_sends_to_the_one_that_does(void **state)
+TEST(a_member_that_does_not_lead_sends_to_the_one_that_does)
 {
     OWN(world) struct world *world = world_new();
     struct member follower, leader;
     struct run run;
 
-    (void)state;
     member_start(&leader, world, answers, NULL, ROLE_MEMBER, world->perimeter->tc_sign);
     member_start(&follower, world, redirects, NULL, ROLE_MEMBER, world->perimeter->tc_sign);
     (void)snprintf(follower.leader, sizeof follower.leader, "%s", leader.address);
@@ -244,13 +237,12 @@ static void a_member_that_does_not_lead_sends_to_the_one_that_does(void **state)
     assert_int_equal(leader.count, 2);
 }
 
-static void without_a_leader_it_ends_as_not_ready(void **state)
+TEST(without_a_leader_it_ends_as_not_ready)
 {
     OWN(world) struct world *world = world_new();
     struct member member;
     struct run run;
 
-    (void)state;
     member_start(&member, world, redirects, NULL, ROLE_MEMBER, world->perimeter->tc_sign);
     run_new(&run, world, member.address);
     run.cli.timeout_s = 1;
@@ -260,14 +252,13 @@ static void without_a_leader_it_ends_as_not_ready(void **state)
     assert_in_range(member.count, 2, 12);
 }
 
-static void refusals_nonsense_and_silence_end_each_in_its_way(void **state)
+TEST(refusals_nonsense_and_silence_end_each_in_its_way)
 {
     OWN(world) struct world *world = world_new();
     const struct private_key *tc_sign = world->perimeter->tc_sign;
     struct member member;
     struct run run;
 
-    (void)state;
     assert_int_equal(ask_member(&member, world, denies, ROLE_MEMBER, tc_sign, SESSION_CHANGE),
                      EXIT_DENIED);
     assert_int_equal(
@@ -280,14 +271,13 @@ static void refusals_nonsense_and_silence_end_each_in_its_way(void **state)
     member_stop(&member);
 }
 
-static void a_certificate_for_another_key_is_not_kept(void **state)
+TEST(a_certificate_for_another_key_is_not_kept)
 {
     OWN(world) struct world *world = world_new();
     struct member member;
     char path[128];
     struct run run;
 
-    (void)state;
     (void)snprintf(path, sizeof path, "%s/user.key.crt", world->folder);
     assert_int_equal(unlink(path), 0);
     /* What it issues is its own certificate: genuine, under the right authority. */
@@ -298,14 +288,13 @@ static void a_certificate_for_another_key_is_not_kept(void **state)
     member_stop(&member);
 }
 
-static void what_was_seen_is_remembered(void **state)
+TEST(what_was_seen_is_remembered)
 {
     OWN(world) struct world *world = world_new();
     char path[256], id[PERIMETER_ID_TEXT_SIZE], line[64] = "";
     struct member member;
     FILE *file;
 
-    (void)state;
     assert_int_equal(
         ask_member(&member, world, answers, ROLE_MEMBER, world->perimeter->tc_sign, SESSION_READ),
         EXIT_DONE);
@@ -316,22 +305,4 @@ static void what_was_seen_is_remembered(void **state)
     assert_non_null(fgets(line, sizeof line, file));
     (void)fclose(file);
     assert_string_equal(line, "0 1 0\n");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_server_that_is_no_member_is_not_trusted),
-        cmocka_unit_test(a_server_under_another_authority_is_not_trusted),
-        cmocka_unit_test(a_change_carries_session_and_number),
-        cmocka_unit_test(a_change_whose_answer_was_lost_is_asked_again_with_the_same_id),
-        cmocka_unit_test(a_change_under_which_the_state_moved_is_asked_anew),
-        cmocka_unit_test(what_has_no_id_is_not_asked_again_once_it_was_sent),
-        cmocka_unit_test(a_member_that_does_not_lead_sends_to_the_one_that_does),
-        cmocka_unit_test(without_a_leader_it_ends_as_not_ready),
-        cmocka_unit_test(refusals_nonsense_and_silence_end_each_in_its_way),
-        cmocka_unit_test(a_certificate_for_another_key_is_not_kept),
-        cmocka_unit_test(what_was_seen_is_remembered),
-    };
-    return cmocka_run_group_tests_name("session", tests, NULL, NULL);
 }

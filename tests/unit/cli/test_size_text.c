@@ -2,14 +2,13 @@
 
 #include "tests/support/test.h"
 
-static void what_is_no_size_is_refused(void **state)
+TEST(what_is_no_size_is_refused)
 {
     static const char *const bad[] = {
         "",    "M",   "-1",  " 1", "1 M", "1X",  "1Mi",       "1MiBs",
         "0x1", "1.5", "1MM", "1B", "+1",  "1e3", "16777216T", "18446744073709551616"};
     uint64_t size = 0;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
         assert_int_equal(size_parse(bad[i], &size), STATUS_MALFORMED);
     }
@@ -18,7 +17,7 @@ static void what_is_no_size_is_refused(void **state)
     assert_int_equal(number_parse("99999999999999999999", &size), STATUS_MALFORMED);
 }
 
-static void sizes_have_units_of_1024(void **state)
+TEST(sizes_have_units_of_1024)
 {
     static const struct {
         const char *text;
@@ -32,31 +31,18 @@ static void sizes_have_units_of_1024(void **state)
                 {"18446744073709551615", UINT64_MAX}};
     uint64_t size;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(good); i++) {
         assert_int_equal(size_parse(good[i].text, &size), STATUS_OK);
         assert_int_equal(size, good[i].size);
     }
 }
 
-static void odd_sizes_are_rounded_and_whole_mebibytes_are_not(void **state)
+TEST(odd_sizes_are_rounded_and_whole_mebibytes_are_not)
 {
-    (void)state;
     assert_string_equal(size_show_rounded(0).text, "0");
     assert_string_equal(size_show_rounded(1023).text, "1023");
     assert_string_equal(size_show_rounded(1536).text, "1.5K");
     assert_string_equal(size_show_rounded(1536 << 20).text, "1536M");
     assert_string_equal(size_show_rounded(12345678901).text, "11.5G");
     assert_string_equal(size_show_rounded(UINT64_MAX).text, "16777216.0T");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_no_size_is_refused),
-        cmocka_unit_test(sizes_have_units_of_1024),
-        cmocka_unit_test(odd_sizes_are_rounded_and_whole_mebibytes_are_not),
-    };
-
-    return cmocka_run_group_tests_name("size_text", tests, NULL, NULL);
 }

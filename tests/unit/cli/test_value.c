@@ -38,24 +38,22 @@ static struct value *example(void)
     return object;
 }
 
-static void yaml_keeps_strings_apart_from_other_scalars(void **state)
+TEST(yaml_keeps_strings_apart_from_other_scalars)
 {
     OWN(value) struct value *object = example();
     char *text = printed(object, value_print_yaml);
 
-    (void)state;
     assert_string_equal(text, "name: \"n1\"\nreason: null\ncount: 7\nlive: true\n"
                               "since: \"1970-01-02T00:00:00Z\"\nnever: null\nid: \"6162\"\n"
                               "list:\n  - \"no\"\n  - x: 1\n    y: 2\nempty: []\n");
     free(text);
 }
 
-static void json_has_the_keys_in_order(void **state)
+TEST(json_has_the_keys_in_order)
 {
     OWN(value) struct value *object = value_object();
     char *text;
 
-    (void)state;
     value_set_number(object, "b", 1);
     value_set_number(object, "a", UINT64_MAX);
     text = printed(object, value_print_json);
@@ -63,14 +61,13 @@ static void json_has_the_keys_in_order(void **state)
     free(text);
 }
 
-static void tables_show_words(void **state)
+TEST(tables_show_words)
 {
     OWN(value) struct value *object = example();
     static const char *const expected[][2] = {
         {"name", "n1"}, {"reason", ""}, {"count", "7"},          {"live", "yes"},
         {"never", ""},  {"empty", ""},  {"list", "no, x=1, y=2"}};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(expected); i++) {
         char *text = value_text(value_get(object, expected[i][0]));
 
@@ -81,23 +78,11 @@ static void tables_show_words(void **state)
     assert_null(value_get(object, "reason"));
 }
 
-static void what_is_not_utf8_is_shown_all_the_same(void **state)
+TEST(what_is_not_utf8_is_shown_all_the_same)
 {
     OWN(value) struct value *string = value_string("a\xff\x62");
     char *text = value_text(string);
 
-    (void)state;
     assert_string_equal(text, "a?b");
     free(text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(yaml_keeps_strings_apart_from_other_scalars),
-        cmocka_unit_test(json_has_the_keys_in_order),
-        cmocka_unit_test(tables_show_words),
-        cmocka_unit_test(what_is_not_utf8_is_shown_all_the_same),
-    };
-    return cmocka_run_group_tests_name("value", tests, NULL, NULL);
 }

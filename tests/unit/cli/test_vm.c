@@ -11,7 +11,7 @@
 
 /* ---- requirements ---- */
 
-static void a_malformed_requirement_is_refused(void **state)
+TEST(a_malformed_requirement_is_refused)
 {
     static const char *const bad[] = {"",     "zone",    "=a",      "zone=",  "zone=a,",
                                       "zone", "zone=,a", "zone=\n", "\x80=a", "zone=a,,b"};
@@ -19,7 +19,6 @@ static void a_malformed_requirement_is_refused(void **state)
     struct refusal refusal = {0};
     char long_key[POLICY_TEXT_LENGTH_MAX + 4];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
         assert_refused(policy_require(&policy, bad[i], &refusal), refusal, REFUSAL_MALFORMED);
     }
@@ -33,11 +32,10 @@ static void a_malformed_requirement_is_refused(void **state)
     assert_refused(policy_require(&policy, "a=1", &refusal), refusal, REFUSAL_LIMIT);
 }
 
-static void requirements_add_up(void **state)
+TEST(requirements_add_up)
 {
     struct launch_policy policy = {.rule_count = 0};
 
-    (void)state;
     assert_ok(policy_require(&policy, "zone=a,b", NULL));
     assert_ok(policy_require(&policy, "disk=x=y", NULL));
     assert_int_equal(policy.rule_count, 2);
@@ -49,7 +47,7 @@ static void requirements_add_up(void **state)
 
 /* ---- which VM is meant ---- */
 
-static void a_word_names_one_vm_or_none(void **state)
+TEST(a_word_names_one_vm_or_none)
 {
     static uint8_t ids[4][SHA256_SIZE];
     Tccp__VmStatus items[4];
@@ -60,7 +58,6 @@ static void a_word_names_one_vm_or_none(void **state)
     } shown[4] = {{"web", "deleted"}, {"web", "running"}, {"db", "stopped"}, {"old", "deleted"}};
     size_t matches;
 
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         tccp__vm_status__init(&items[i]);
         memset(ids[i], 0xa0 + (int)i, SHA256_SIZE);
@@ -179,7 +176,7 @@ static enum status prove(const struct proof_fixture *fixture, struct refusal *re
                                refusal);
 }
 
-static void a_proof_is_refused_where_anything_kept_is_another(void **state)
+TEST_WITH(a_proof_is_refused_where_anything_kept_is_another, set_up, tear_down)
 {
     struct proof_fixture *fixture = *state;
     struct launch_record *record = &fixture->record;
@@ -207,7 +204,7 @@ static void a_proof_is_refused_where_anything_kept_is_another(void **state)
     assert_refused(prove(fixture, &refusal), refusal, REFUSAL_BAD_SIGNATURE);
 }
 
-static void a_proof_of_an_older_generation_is_refused(void **state)
+TEST_WITH(a_proof_of_an_older_generation_is_refused, set_up, tear_down)
 {
     struct proof_fixture *fixture = *state;
     struct refusal refusal = {0};
@@ -218,7 +215,7 @@ static void a_proof_of_an_older_generation_is_refused(void **state)
     assert_refused(prove(fixture, &refusal), refusal, REFUSAL_GENERATION);
 }
 
-static void a_proof_holds_by_what_was_in_force_then(void **state)
+TEST_WITH(a_proof_holds_by_what_was_in_force_then, set_up, tear_down)
 {
     struct proof_fixture *fixture = *state;
     struct refusal refusal = {0};
@@ -228,7 +225,7 @@ static void a_proof_holds_by_what_was_in_force_then(void **state)
     assert_refused(prove(fixture, &refusal), refusal, REFUSAL_ENDORSEMENT_EXPIRED);
 }
 
-static void a_record_comes_back_as_it_was_and_nothing_else_does(void **state)
+TEST_WITH(a_record_comes_back_as_it_was_and_nothing_else_does, set_up, tear_down)
 {
     struct proof_fixture *fixture = *state;
     struct launch_record *record = &fixture->record;
@@ -250,22 +247,4 @@ static void a_record_comes_back_as_it_was_and_nothing_else_does(void **state)
     bytes_free(&bytes);
     assert_ok(launch_record_build(record, &bytes));
     assert_int_equal(launch_record_parse(bytes_view(&bytes), &again), STATUS_MALFORMED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_malformed_requirement_is_refused),
-        cmocka_unit_test(requirements_add_up),
-        cmocka_unit_test(a_word_names_one_vm_or_none),
-        cmocka_unit_test_setup_teardown(a_proof_is_refused_where_anything_kept_is_another, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_proof_of_an_older_generation_is_refused, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_proof_holds_by_what_was_in_force_then, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_record_comes_back_as_it_was_and_nothing_else_does, set_up,
-                                        tear_down),
-    };
-
-    return cmocka_run_group_tests_name("vm", tests, NULL, NULL);
 }

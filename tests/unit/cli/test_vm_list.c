@@ -36,7 +36,7 @@ static void tell(struct member *member, struct connection *connection,
     member_reply(connection, request, &response);
 }
 
-static void all_vms_are_asked_for(void **state)
+TEST(all_vms_are_asked_for)
 {
     OWN(world) struct world *world = world_new();
     OWN(cli_session) struct cli_session *session = NULL;
@@ -44,7 +44,6 @@ static void all_vms_are_asked_for(void **state)
     struct member member;
     struct run run;
 
-    (void)state;
     member_start(&member, world, tell, NULL, ROLE_MEMBER, world->perimeter->tc_sign);
     run_new(&run, world, member.address);
     assert_int_equal(cli_session_open(&run.cli, false, &session), EXIT_DONE);
@@ -56,12 +55,4 @@ static void all_vms_are_asked_for(void **state)
     cli_session_close(TAKE(session));
     member_stop(&member);
     assert_int_equal(member.count, 3);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_vms_are_asked_for),
-    };
-    return cmocka_run_group_tests_name("vm_list", tests, NULL, NULL);
 }

@@ -269,7 +269,7 @@ static json_t *expect_success(const struct said *said, const char *outcome)
 
 /* --- it does not begin --- */
 
-static void a_vm_that_is_not_there_is_not_asked_for(void **state)
+TEST(a_vm_that_is_not_there_is_not_asked_for)
 {
     OWN(world) struct world *world = world_new();
     struct story story = STORY(MOVED);
@@ -277,7 +277,6 @@ static void a_vm_that_is_not_there_is_not_asked_for(void **state)
     struct said said;
     struct run run;
 
-    (void)state;
     member_start(&member, world, tell, &story, ROLE_MEMBER, world->perimeter->tc_sign);
     run_about(&run, world, member.address, "db");
     run_captured(&run, vm_migrate, &said);
@@ -286,20 +285,19 @@ static void a_vm_that_is_not_there_is_not_asked_for(void **state)
     assert_int_equal(member.count, 1);
 }
 
-static void a_vm_without_an_id_is_not_asked_for(void **state)
+TEST(a_vm_without_an_id_is_not_asked_for)
 {
     struct story story = STORY(MOVED);
     struct member member;
     struct said said;
 
-    (void)state;
     story.has_no_id = true;
     migrate(&story, 0, &said, &member);
     expect_failure(&said, EXIT_FAILED, "no id");
     assert_int_equal(member.count, 1);
 }
 
-static void a_refusal_is_told_and_nothing_waited_for(void **state)
+TEST(a_refusal_is_told_and_nothing_waited_for)
 {
     static const struct {
         const char *reason;
@@ -310,7 +308,6 @@ static void a_refusal_is_told_and_nothing_waited_for(void **state)
         {"manifest-expired", EXIT_UNTRUSTED},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(refusals); i++) {
         struct story story = STORY(MOVED);
         struct member member;
@@ -324,13 +321,12 @@ static void a_refusal_is_told_and_nothing_waited_for(void **state)
     }
 }
 
-static void an_answer_without_a_number_is_no_beginning(void **state)
+TEST(an_answer_without_a_number_is_no_beginning)
 {
     struct story story = STORY(MOVED);
     struct member member;
     struct said said;
 
-    (void)state;
     story.has_no_number = true;
     migrate(&story, WAITS, &said, &member);
     expect_failure(&said, EXIT_FAILED, "no number");
@@ -339,7 +335,7 @@ static void an_answer_without_a_number_is_no_beginning(void **state)
 
 /* --- it comes to nothing --- */
 
-static void a_migration_that_is_aborted_is_a_failure_with_its_reason(void **state)
+TEST(a_migration_that_is_aborted_is_a_failure_with_its_reason)
 {
     struct story story = STORY(MIGRATING, {.state = "running",
                                            .last_migration = MIGRATION,
@@ -348,18 +344,16 @@ static void a_migration_that_is_aborted_is_a_failure_with_its_reason(void **stat
     struct member member;
     struct said said;
 
-    (void)state;
     migrate(&story, WAITS, &said, &member);
     expect_failure(&said, EXIT_FAILED, "the destination has no such disk");
     assert_non_null(strstr(said.error, "not moved"));
     assert_non_null(strstr(said.error, "--node"));
 }
 
-static void a_vm_that_ends_meanwhile_is_a_failure_with_its_reason(void **state)
+TEST(a_vm_that_ends_meanwhile_is_a_failure_with_its_reason)
 {
     static const char *const ends[] = {"stopped", "lost", "deleted"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
         struct story open = STORY(MIGRATING, {.state = ends[i], .detail = "so it was"});
         struct story resuming = STORY(RESUMING, {.state = ends[i],
@@ -377,18 +371,17 @@ static void a_vm_that_ends_meanwhile_is_a_failure_with_its_reason(void **state)
     }
 }
 
-static void a_vm_that_is_gone_is_not_found(void **state)
+TEST(a_vm_that_is_gone_is_not_found)
 {
     struct story story = STORY(MIGRATING, {.act = SHOWS_NONE, .state = ""});
     struct member member;
     struct said said;
 
-    (void)state;
     migrate(&story, WAITS, &said, &member);
     expect_failure(&said, EXIT_NOT_FOUND, "any more");
 }
 
-static void the_outcome_of_another_migration_is_not_this_ones(void **state)
+TEST(the_outcome_of_another_migration_is_not_this_ones)
 {
     /* A member that lags shows the one before, done or not. */
     struct story before = STORY({.state = "running", .last_migration = 3, .was_moved = true},
@@ -398,7 +391,6 @@ static void the_outcome_of_another_migration_is_not_this_ones(void **state)
     struct member member;
     struct said said;
 
-    (void)state;
     migrate(&before, WAITS, &said, &member);
     expect_failure(&said, EXIT_FAILED, "not moved");
     migrate(&later, WAITS, &said, &member);
@@ -407,7 +399,7 @@ static void the_outcome_of_another_migration_is_not_this_ones(void **state)
 
 /* --- the time is up --- */
 
-static void when_the_time_is_up_the_migration_goes_on(void **state)
+TEST(when_the_time_is_up_the_migration_goes_on)
 {
     struct story stories[] = {
         STORY(MIGRATING),
@@ -417,7 +409,6 @@ static void when_the_time_is_up_the_migration_goes_on(void **state)
         STORY({.act = STAYS_SILENT, .state = ""}),
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(stories); i++) {
         struct member member;
         struct said said;
@@ -433,14 +424,13 @@ static void when_the_time_is_up_the_migration_goes_on(void **state)
 
 /* --- it works --- */
 
-static void without_wait_it_is_only_begun(void **state)
+TEST(without_wait_it_is_only_begun)
 {
     struct story story = STORY(MOVED);
     struct member member;
     struct said said;
     json_t *object;
 
-    (void)state;
     story.node = "n2";
     migrate(&story, 0, &said, &member);
     object = expect_success(&said, "begun");
@@ -455,7 +445,7 @@ static void without_wait_it_is_only_begun(void **state)
     assert_int_equal(story.asked_vm, 0xab);
 }
 
-static void the_node_that_is_named_is_asked_for(void **state)
+TEST(the_node_that_is_named_is_asked_for)
 {
     OWN(world) struct world *world = world_new();
     struct story story = STORY(MOVED);
@@ -463,7 +453,6 @@ static void the_node_that_is_named_is_asked_for(void **state)
     struct said said;
     struct run run;
 
-    (void)state;
     member_start(&member, world, tell, &story, ROLE_MEMBER, world->perimeter->tc_sign);
     run_about(&run, world, member.address, "abababab");
     run_set(&run, "node", "n2");
@@ -473,14 +462,13 @@ static void the_node_that_is_named_is_asked_for(void **state)
     assert_string_equal(story.asked_node, "n2");
 }
 
-static void it_is_moved_when_it_runs_again(void **state)
+TEST(it_is_moved_when_it_runs_again)
 {
     struct story story = STORY(MIGRATING, MIGRATING, RESUMING, RESUMING, MOVED);
     struct member member;
     struct said said;
     json_t *object;
 
-    (void)state;
     migrate(&story, WAITS, &said, &member);
     object = expect_success(&said, "moved");
     assert_string_equal(json_string_value(json_object_get(object, "node")), "n2");
@@ -492,14 +480,13 @@ static void it_is_moved_when_it_runs_again(void **state)
     assert_null(strstr(said.error, "resuming"));
 }
 
-static void the_next_migration_began_where_this_one_ended(void **state)
+TEST(the_next_migration_began_where_this_one_ended)
 {
     struct story story = STORY({SHOWS, "migrating", 8, MIGRATION, true, 7, NULL, NULL});
     struct member member;
     struct said said;
     json_t *object;
 
-    (void)state;
     migrate(&story, WAITS, &said, &member);
     object = expect_success(&said, "moved");
     /* Nobody may tell a customer the node. */
@@ -507,13 +494,12 @@ static void the_next_migration_began_where_this_one_ended(void **state)
     json_decref(object);
 }
 
-static void a_lost_beginning_is_asked_for_again_and_done_once(void **state)
+TEST(a_lost_beginning_is_asked_for_again_and_done_once)
 {
     struct story story = STORY(MOVED);
     struct member member;
     struct said said;
 
-    (void)state;
     story.loses_first = true;
     migrate(&story, WAITS, &said, &member);
     json_decref(expect_success(&said, "moved"));
@@ -524,7 +510,7 @@ static void a_lost_beginning_is_asked_for_again_and_done_once(void **state)
     assert_int_equal(member.numbers[3], member.numbers[2]);
 }
 
-static void waiting_goes_on_through_lost_connections_and_changes_of_leader(void **state)
+TEST(waiting_goes_on_through_lost_connections_and_changes_of_leader)
 {
     OWN(world) struct world *world = world_new();
     struct story first = STORY(MIGRATING, {.act = HANGS_UP, .state = ""}, MIGRATING,
@@ -535,7 +521,6 @@ static void waiting_goes_on_through_lost_connections_and_changes_of_leader(void 
     struct said said;
     struct run run;
 
-    (void)state;
     second.has_begun = true;
     member_start(&new, world, tell, &second, ROLE_MEMBER, world->perimeter->tc_sign);
     member_start(&old, world, tell, &first, ROLE_MEMBER, world->perimeter->tc_sign);
@@ -552,7 +537,7 @@ static void waiting_goes_on_through_lost_connections_and_changes_of_leader(void 
     assert_int_equal(second.at, 2);
 }
 
-static void a_vm_shows_its_migrations(void **state)
+TEST(a_vm_shows_its_migrations)
 {
     static const struct {
         struct step step;
@@ -564,7 +549,6 @@ static void a_vm_shows_its_migrations(void **state)
         {{.state = "migrating", .migration = 9, .last_migration = 8}, "9", "8", "false"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(shown); i++) {
         OWN(world) struct world *world = world_new();
         struct story story = {.steps = &shown[i].step, .step_count = 1, .has_begun = true};
@@ -586,28 +570,4 @@ static void a_vm_shows_its_migrations(void **state)
             fail_msg("%s instead of %s", said.output, expected);
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_vm_that_is_not_there_is_not_asked_for),
-        cmocka_unit_test(a_vm_without_an_id_is_not_asked_for),
-        cmocka_unit_test(a_refusal_is_told_and_nothing_waited_for),
-        cmocka_unit_test(an_answer_without_a_number_is_no_beginning),
-        cmocka_unit_test(a_migration_that_is_aborted_is_a_failure_with_its_reason),
-        cmocka_unit_test(a_vm_that_ends_meanwhile_is_a_failure_with_its_reason),
-        cmocka_unit_test(a_vm_that_is_gone_is_not_found),
-        cmocka_unit_test(the_outcome_of_another_migration_is_not_this_ones),
-        cmocka_unit_test(when_the_time_is_up_the_migration_goes_on),
-        cmocka_unit_test(without_wait_it_is_only_begun),
-        cmocka_unit_test(the_node_that_is_named_is_asked_for),
-        cmocka_unit_test(it_is_moved_when_it_runs_again),
-        cmocka_unit_test(the_next_migration_began_where_this_one_ended),
-        cmocka_unit_test(a_lost_beginning_is_asked_for_again_and_done_once),
-        cmocka_unit_test(waiting_goes_on_through_lost_connections_and_changes_of_leader),
-        cmocka_unit_test(a_vm_shows_its_migrations),
-    };
-
-    return cmocka_run_group_tests_name("vm migrate", tests, NULL, NULL);
 }

@@ -14,23 +14,15 @@ UNIT_VM = \
 check_PROGRAMS += $(UNIT_VM)
 TESTS += $(UNIT_VM)
 
-tests_unit_nodeagent_test_qmp_SOURCES = %D%/test_qmp.c
 tests_unit_nodeagent_test_qmp_LDADD = $(LINK_VM) $(LINK_TEST)
-tests_unit_nodeagent_test_qmp_message_SOURCES = %D%/test_qmp_message.c
 tests_unit_nodeagent_test_qmp_message_LDADD = $(LINK_VM) $(LINK_TEST)
-tests_unit_nodeagent_launcher_test_agent_config_SOURCES = %D%/launcher/test_agent_config.c
 tests_unit_nodeagent_launcher_test_agent_config_LDADD = tests/support/libswtpm.a $(LINK_LAUNCHER) $(LINK_TEST)
-tests_unit_nodeagent_launcher_test_command_SOURCES = %D%/launcher/test_command.c
 tests_unit_nodeagent_launcher_test_command_LDADD = $(LINK_LAUNCHER) $(LINK_TEST)
-tests_unit_nodeagent_launcher_test_fence_SOURCES = %D%/launcher/test_fence.c
 tests_unit_nodeagent_launcher_test_fence_LDADD = $(LINK_LAUNCHER) $(LINK_TEST)
-tests_unit_nodeagent_launcher_test_grants_SOURCES = %D%/launcher/test_grants.c
 tests_unit_nodeagent_launcher_test_grants_LDADD = $(LINK_LAUNCHER) $(LINK_TEST)
-tests_unit_nodeagent_launcher_test_message_SOURCES = %D%/launcher/test_message.c
 tests_unit_nodeagent_launcher_test_message_LDADD = $(LINK_LAUNCHER) $(LINK_TEST)
 tests_unit_nodeagent_launcher_test_sandbox_SOURCES = nodeagent/launcher/confinement.c %D%/launcher/test_sandbox.c
 tests_unit_nodeagent_launcher_test_sandbox_LDADD = $(SECCOMP_LIBS) $(LINK_LAUNCHER) $(LINK_TEST)
-tests_property_test_fence_property_SOURCES = tests/property/test_fence_property.c
 tests_property_test_fence_property_LDADD = $(LINK_LAUNCHER) $(LINK_TEST)
 
 UNIT_REGISTRANT = \
@@ -39,15 +31,12 @@ UNIT_REGISTRANT = \
 check_PROGRAMS += $(UNIT_REGISTRANT)
 TESTS += $(UNIT_REGISTRANT)
 
-tests_unit_nodeagent_test_lease_SOURCES = %D%/test_lease.c
 tests_unit_nodeagent_test_lease_LDADD = nodeagent/libregistrant.a $(LINK_TEST)
-tests_unit_nodeagent_test_registrant_SOURCES = %D%/test_registrant.c
 tests_unit_nodeagent_test_registrant_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_test_registrant_LDADD = nodeagent/libregistrant.a $(LINK_COORDINATOR)
 tests_unit_nodeagent_launcher_test_trust_SOURCES = \
 	%D%/launcher/test_trust.c
 tests_unit_nodeagent_launcher_test_trust_LDADD = tests/support/libperimetertest.a $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
-tests_unit_nodeagent_test_migration_steps_SOURCES = tests/unit/nodeagent/test_migration_steps.c
 tests_unit_nodeagent_test_migration_steps_LDADD = $(LINK_VM) $(LINK_TEST)
 
 UNIT_VMS = \
@@ -59,17 +48,11 @@ UNIT_VMS = \
 	tests/unit/nodeagent/test_vms
 check_PROGRAMS += $(UNIT_VMS)
 TESTS += $(UNIT_VMS)
-tests_unit_nodeagent_test_config_SOURCES = %D%/test_config.c
 tests_unit_nodeagent_test_config_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
-tests_unit_nodeagent_test_host_memory_SOURCES = %D%/test_host_memory.c
 tests_unit_nodeagent_test_host_memory_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_test_image_overlay_SOURCES = %D%/test_image_overlay.c
 tests_unit_nodeagent_test_image_overlay_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_test_image_fetch_SOURCES = %D%/test_image_fetch.c
 tests_unit_nodeagent_test_image_fetch_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_test_vm_record_SOURCES = %D%/test_vm_record.c
 tests_unit_nodeagent_test_vm_record_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_test_vms_SOURCES = %D%/test_vms.c
 tests_unit_nodeagent_test_vms_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_test_vms_LDADD = $(LINK_VMS) $(LINK_TEST)
 
@@ -87,6 +70,5 @@ tests_unit_nodeagent_test_migration_link_refusals_SOURCES = %D%/test_migration_l
 	tests/support/migration_link_fixture.c tests/support/migration_link_fixture.h
 tests_unit_nodeagent_test_migration_link_refusals_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_test_migration_link_refusals_LDADD = $(tests_unit_nodeagent_test_migration_link_LDADD)
-tests_unit_nodeagent_test_migration_port_SOURCES = %D%/test_migration_port.c
 tests_unit_nodeagent_test_migration_port_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_test_migration_port_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)

@@ -25,6 +25,8 @@ static int tear_down(void **state)
     return unlink(*state);
 }
 
+TESTS_HAVE(.before_all = set_up, .after_all = tear_down);
+
 /* A configuration that is whole, and another line, the third. */
 static enum status read_with(const char *path, const char *line,
                              struct nodeagent_config *ret_config, char *ret_error)
@@ -42,7 +44,7 @@ static enum status read_with(const char *path, const char *line,
     return nodeagent_config_read(path, ret_config, ret_error);
 }
 
-static void a_wrong_value_is_told_in_one_line(void **state)
+TEST(a_wrong_value_is_told_in_one_line)
 {
     static const struct {
         const char *line, *what;
@@ -72,7 +74,7 @@ static void a_wrong_value_is_told_in_one_line(void **state)
     }
 }
 
-static void without_a_word_of_it_nothing_is_shared_and_no_migration_taken(void **state)
+TEST(without_a_word_of_it_nothing_is_shared_and_no_migration_taken)
 {
     static const char *const lines[] = {"", "shared-directory = \"\"", "migration-address = \"\""};
 
@@ -86,7 +88,7 @@ static void without_a_word_of_it_nothing_is_shared_and_no_migration_taken(void *
     }
 }
 
-static void what_is_said_is_read(void **state)
+TEST(what_is_said_is_read)
 {
     OWN(nodeagent_config) struct nodeagent_config config = {0};
     char error[CONFIG_ERROR_SIZE];
@@ -96,15 +98,4 @@ static void what_is_said_is_read(void **state)
                         &config, error));
     assert_string_equal(config.shared_directory, "/srv/vms");
     assert_string_equal(config.migration_address, "[::1]:7442");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wrong_value_is_told_in_one_line),
-        cmocka_unit_test(without_a_word_of_it_nothing_is_shared_and_no_migration_taken),
-        cmocka_unit_test(what_is_said_is_read),
-    };
-
-    return cmocka_run_group_tests_name("config", tests, set_up, tear_down);
 }

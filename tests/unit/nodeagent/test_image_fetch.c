@@ -65,6 +65,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
+
 static unsigned descriptors_open(void)
 {
     DIR *folder = opendir("/proc/self/fd");
@@ -99,7 +101,7 @@ static void expect_refused(const struct fixture *fixture, const char *location,
     assert_int_equal(mkdir(fixture->own, 0700), 0);
 }
 
-static void only_folders_are_fetched_from(void **state)
+TEST(only_folders_are_fetched_from)
 {
     static const char *const locations[] = {"",          "image",           "./image",
                                             "file://x/", "http://host/dir", "file:/image"};
@@ -112,7 +114,7 @@ static void only_folders_are_fetched_from(void **state)
     assert_string_equal(image_location_folder("/srv/a"), "/srv/a");
 }
 
-static void a_wrong_byte_of_each_blob_is_refused(void **state)
+TEST(a_wrong_byte_of_each_blob_is_refused)
 {
     static const char *const names[] = {"kernel", "initrd", "disk"};
     struct fixture *fixture = *state;
@@ -133,7 +135,7 @@ static void a_wrong_byte_of_each_blob_is_refused(void **state)
     }
 }
 
-static void a_missing_blob_a_pipe_and_a_folder_are_refused(void **state)
+TEST(a_missing_blob_a_pipe_and_a_folder_are_refused)
 {
     struct fixture *fixture = *state;
     char name[HEX_SIZE(SHA256_SIZE)], path[160];
@@ -149,7 +151,7 @@ static void a_missing_blob_a_pipe_and_a_folder_are_refused(void **state)
     expect_refused(fixture, fixture->place, REFUSAL_NOT_FOUND, "no regular file");
 }
 
-static void a_disk_that_is_not_encrypted_and_a_kernel_alone_are_refused(void **state)
+TEST(a_disk_that_is_not_encrypted_and_a_kernel_alone_are_refused)
 {
     struct fixture *fixture = *state;
 
@@ -193,7 +195,7 @@ static void disk_make(struct fixture *fixture)
     assert_int_equal(rename(path, target), 0);
 }
 
-static void a_shared_disk_that_is_missing_is_told_before_anything_is_copied(void **state)
+TEST(a_shared_disk_that_is_missing_is_told_before_anything_is_copied)
 {
     struct fixture *fixture = *state;
     struct image_order order = shared_order(fixture, OVERLAY_SHARED_EXISTING);
@@ -205,7 +207,7 @@ static void a_shared_disk_that_is_missing_is_told_before_anything_is_copied(void
     assert_non_null(strstr(refusal.detail, fixture->shared));
 }
 
-static void a_start_that_fails_leaves_no_shared_overlay_not_even_an_earlier_one(void **state)
+TEST(a_start_that_fails_leaves_no_shared_overlay_not_even_an_earlier_one)
 {
     struct fixture *fixture = *state;
     const struct image_order order = shared_order(fixture, OVERLAY_SHARED_NEW);
@@ -224,7 +226,7 @@ static void a_start_that_fails_leaves_no_shared_overlay_not_even_an_earlier_one(
     assert_int_equal(rmdir(fixture->shared), 0);
 }
 
-static void a_destination_that_fails_leaves_the_source_its_overlay(void **state)
+TEST(a_destination_that_fails_leaves_the_source_its_overlay)
 {
     struct fixture *fixture = *state;
     struct image_order order = shared_order(fixture, OVERLAY_SHARED_NEW);
@@ -243,7 +245,7 @@ static void a_destination_that_fails_leaves_the_source_its_overlay(void **state)
     image_set_close(&set);
 }
 
-static void source_and_destination_have_one_overlay(void **state)
+TEST(source_and_destination_have_one_overlay)
 {
     struct fixture *fixture = *state;
     struct image_order order = shared_order(fixture, OVERLAY_SHARED_NEW);
@@ -264,22 +266,4 @@ static void source_and_destination_have_one_overlay(void **state)
     assert_int_equal(rmdir(fixture->own), 0);
     image_overlay_remove(fixture->shared, &order.vm, order.start_generation);
     assert_int_equal(rmdir(fixture->shared), 0);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        CASE(only_folders_are_fetched_from),
-        CASE(a_wrong_byte_of_each_blob_is_refused),
-        CASE(a_missing_blob_a_pipe_and_a_folder_are_refused),
-        CASE(a_disk_that_is_not_encrypted_and_a_kernel_alone_are_refused),
-        CASE(a_shared_disk_that_is_missing_is_told_before_anything_is_copied),
-        CASE(a_start_that_fails_leaves_no_shared_overlay_not_even_an_earlier_one),
-        CASE(a_destination_that_fails_leaves_the_source_its_overlay),
-        CASE(source_and_destination_have_one_overlay),
-    };
-#undef CASE
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -53,6 +53,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
+
 /* The path of a file in the shared folder whose name is the VM's id and `rest`. */
 static const char *path_of(const struct fixture *fixture, const char *rest,
                            char ret_path[PATH_SIZE])
@@ -145,7 +147,7 @@ static const enum overlay_mode shared_modes[] = {OVERLAY_SHARED_NEW, OVERLAY_SHA
 
 /* --- refusals --- */
 
-static void a_folder_that_is_missing_or_anybodys_is_refused(void **state)
+TEST(a_folder_that_is_missing_or_anybodys_is_refused)
 {
     struct fixture *fixture = *state;
     struct refusal refusal = {0};
@@ -166,7 +168,7 @@ static void a_folder_that_is_missing_or_anybodys_is_refused(void **state)
     }
 }
 
-static void an_overlay_that_is_not_there_is_not_found(void **state)
+TEST(an_overlay_that_is_not_there_is_not_found)
 {
     struct fixture *fixture = *state;
     char path[PATH_SIZE];
@@ -180,7 +182,7 @@ static void an_overlay_that_is_not_there_is_not_found(void **state)
     expect_refused_at_once(fixture, REFUSAL_NOT_FOUND, fixture->folder);
 }
 
-static void a_link_is_not_followed(void **state)
+TEST(a_link_is_not_followed)
 {
     static const char *const rests[] = {".7", ".7.new"};
     struct fixture *fixture = *state;
@@ -206,7 +208,7 @@ static void a_link_is_not_followed(void **state)
     assert_false(exists(target));
 }
 
-static void a_pipe_and_a_folder_are_refused(void **state)
+TEST(a_pipe_and_a_folder_are_refused)
 {
     struct fixture *fixture = *state;
     char path[PATH_SIZE];
@@ -222,7 +224,7 @@ static void a_pipe_and_a_folder_are_refused(void **state)
     }
 }
 
-static void a_file_that_is_no_overlay_of_that_disk_is_refused(void **state)
+TEST(a_file_that_is_no_overlay_of_that_disk_is_refused)
 {
     struct fixture *fixture = *state;
     char path[PATH_SIZE];
@@ -236,7 +238,7 @@ static void a_file_that_is_no_overlay_of_that_disk_is_refused(void **state)
     expect_refused(fixture, REFUSAL_MALFORMED, "2097152 bytes, not 1048576");
 }
 
-static void a_new_one_that_cannot_be_made_leaves_nothing(void **state)
+TEST(a_new_one_that_cannot_be_made_leaves_nothing)
 {
     struct fixture *fixture = *state;
     char path[PATH_SIZE];
@@ -249,7 +251,7 @@ static void a_new_one_that_cannot_be_made_leaves_nothing(void **state)
     expect_content(path, "older");
 }
 
-static void a_folder_whose_name_is_too_long_is_refused(void **state)
+TEST(a_folder_whose_name_is_too_long_is_refused)
 {
     static char name[4080];
     struct fixture *fixture = *state;
@@ -282,7 +284,7 @@ static void open_new(const struct fixture *fixture, struct stat *ret_info)
     assert_int_equal(named.st_ino, ret_info->st_ino);
 }
 
-static void a_new_one_is_private_and_keeps_its_name(void **state)
+TEST(a_new_one_is_private_and_keeps_its_name)
 {
     struct fixture *fixture = *state;
     struct stat info;
@@ -293,7 +295,7 @@ static void a_new_one_is_private_and_keeps_its_name(void **state)
     assert_int_equal(entry_count(fixture->folder), 1);
 }
 
-static void a_new_one_takes_the_place_of_what_a_failed_start_left(void **state)
+TEST(a_new_one_takes_the_place_of_what_a_failed_start_left)
 {
     struct fixture *fixture = *state;
     char path[PATH_SIZE];
@@ -307,7 +309,7 @@ static void a_new_one_takes_the_place_of_what_a_failed_start_left(void **state)
     assert_int_equal(entry_count(fixture->folder), 1);
 }
 
-static void a_new_one_ends_those_of_lower_generations_and_no_others(void **state)
+TEST(a_new_one_ends_those_of_lower_generations_and_no_others)
 {
     static const char *const older[] = {".1", ".6", ".6.new"};
     static const char *const others[] = {"",
@@ -355,7 +357,7 @@ static void a_new_one_ends_those_of_lower_generations_and_no_others(void **state
 
 /* --- existing ones, and the end of any --- */
 
-static void an_existing_one_is_opened_as_it_is(void **state)
+TEST(an_existing_one_is_opened_as_it_is)
 {
     static uint8_t before[4 << 20], after[4 << 20];
     struct fixture *fixture = *state;
@@ -386,7 +388,7 @@ static void an_existing_one_is_opened_as_it_is(void **state)
     assert_int_equal(entry_count(fixture->folder), 2);
 }
 
-static void the_end_of_a_vm_removes_its_overlay_and_nothing_else(void **state)
+TEST(the_end_of_a_vm_removes_its_overlay_and_nothing_else)
 {
     struct fixture *fixture = *state;
     char target[PATH_SIZE], path[PATH_SIZE];
@@ -409,7 +411,7 @@ static void the_end_of_a_vm_removes_its_overlay_and_nothing_else(void **state)
     expect_content(target, "precious");
 }
 
-static void a_private_one_has_no_name(void **state)
+TEST(a_private_one_has_no_name)
 {
     struct fixture *fixture = *state;
     struct refusal refusal = {0};
@@ -423,27 +425,4 @@ static void a_private_one_has_no_name(void **state)
     assert_int_equal(info.st_nlink, 0);
     assert_int_equal(close(fd), 0);
     assert_int_equal(entry_count(fixture->folder), 0);
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        CASE(a_folder_that_is_missing_or_anybodys_is_refused),
-        CASE(an_overlay_that_is_not_there_is_not_found),
-        CASE(a_link_is_not_followed),
-        CASE(a_pipe_and_a_folder_are_refused),
-        CASE(a_file_that_is_no_overlay_of_that_disk_is_refused),
-        CASE(a_new_one_that_cannot_be_made_leaves_nothing),
-        CASE(a_folder_whose_name_is_too_long_is_refused),
-        CASE(a_new_one_is_private_and_keeps_its_name),
-        CASE(a_new_one_takes_the_place_of_what_a_failed_start_left),
-        CASE(a_new_one_ends_those_of_lower_generations_and_no_others),
-        CASE(an_existing_one_is_opened_as_it_is),
-        CASE(the_end_of_a_vm_removes_its_overlay_and_nothing_else),
-        CASE(a_private_one_has_no_name),
-    };
-#undef CASE
-
-    return cmocka_run_group_tests_name("image overlay", tests, NULL, NULL);
 }

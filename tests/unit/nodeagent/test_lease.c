@@ -2,40 +2,36 @@
 
 #include "tests/support/test.h"
 
-static void no_lease_is_not_live(void **state)
+TEST(no_lease_is_not_live)
 {
     struct lease lease = {0};
 
-    (void)state;
     assert_false(lease_is_live(&lease, 0));
     assert_int_equal(lease_left_ms(&lease, 0), 0);
 }
 
-static void it_counts_from_the_evidence(void **state)
+TEST(it_counts_from_the_evidence)
 {
     struct lease lease = {0};
 
-    (void)state;
     lease_extend(&lease, 1000, 30000, 30000);
     assert_true(lease_is_live(&lease, 30999));
     assert_false(lease_is_live(&lease, 31000));
     assert_int_equal(lease_left_ms(&lease, 30000), 1000);
 }
 
-static void no_more_than_the_manifest_says_is_taken(void **state)
+TEST(no_more_than_the_manifest_says_is_taken)
 {
     struct lease lease = {0};
 
-    (void)state;
     lease_extend(&lease, 1000, 1000000, 30000);
     assert_false(lease_is_live(&lease, 31000));
 }
 
-static void an_answer_that_was_overtaken_shortens_nothing(void **state)
+TEST(an_answer_that_was_overtaken_shortens_nothing)
 {
     struct lease lease = {0};
 
-    (void)state;
     lease_extend(&lease, 2000, 30000, 30000);
     lease_extend(&lease, 1000, 30000, 30000);
     assert_true(lease_is_live(&lease, 31500));
@@ -43,12 +39,11 @@ static void an_answer_that_was_overtaken_shortens_nothing(void **state)
 
 /* A member that froze at any moment is noticed, and so are others that are asked after it: each of
  * so many in a row leaves time for one more, which answers at once. */
-static void a_lease_outlives_members_that_sleep(void **state)
+TEST(a_lease_outlives_members_that_sleep)
 {
     static const uint64_t lengths_ms[] = {1000, 2000, 5000, 30000, 600000};
     enum { SLEEPERS_MAX = 3 };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(lengths_ms); i++) {
         const uint64_t length_ms = lengths_ms[i];
         const struct lease lease = {.deadline_ms = length_ms, .length_ms = length_ms};
@@ -68,26 +63,11 @@ static void a_lease_outlives_members_that_sleep(void **state)
     }
 }
 
-static void whom_it_waits_for_has_at_least_a_tenth_of_the_lease(void **state)
+TEST(whom_it_waits_for_has_at_least_a_tenth_of_the_lease)
 {
     const struct lease lease = {.deadline_ms = 30000, .length_ms = 30000};
 
-    (void)state;
     for (uint64_t now_ms = 0; now_ms < 31000; now_ms++) {
         assert_in_range(lease_patience_ms(&lease, now_ms), 3000, 20000);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_lease_is_not_live),
-        cmocka_unit_test(no_more_than_the_manifest_says_is_taken),
-        cmocka_unit_test(it_counts_from_the_evidence),
-        cmocka_unit_test(an_answer_that_was_overtaken_shortens_nothing),
-        cmocka_unit_test(a_lease_outlives_members_that_sleep),
-        cmocka_unit_test(whom_it_waits_for_has_at_least_a_tenth_of_the_lease),
-    };
-
-    return cmocka_run_group_tests_name("lease", tests, NULL, NULL);
 }

@@ -10,9 +10,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
 /* --- waiting --- */
 
-static void a_destination_that_does_not_answer_is_dialed_again(void **state)
+TEST(a_destination_that_does_not_answer_is_dialed_again)
 {
     struct fixture *fixture = fixture_new(state);
 
@@ -41,7 +43,7 @@ static int listen_for_one(struct fixture *fixture)
     return fd;
 }
 
-static void a_channel_that_cannot_be_connected_is_not_waited_for(void **state)
+TEST(a_channel_that_cannot_be_connected_is_not_waited_for)
 {
     for (unsigned how = 0; how < 2; how++) {
         struct fixture *fixture = fixture_new(state);
@@ -76,7 +78,7 @@ static void a_channel_that_cannot_be_connected_is_not_waited_for(void **state)
     }
 }
 
-static void nobody_there_fails_both_sides_when_the_ticket_ends(void **state)
+TEST(nobody_there_fails_both_sides_when_the_ticket_ends)
 {
     struct fixture *fixture = fixture_new(state);
     uint64_t begin_ms = time_boot_ms(), lived_ms;
@@ -95,7 +97,7 @@ static void nobody_there_fails_both_sides_when_the_ticket_ends(void **state)
     fixture_free(fixture);
 }
 
-static void a_ticket_that_came_long_ago_is_over(void **state)
+TEST(a_ticket_that_came_long_ago_is_over)
 {
     struct fixture *fixture = fixture_new(state);
     struct migration_link_config config = config_of(fixture, &fixture->source);
@@ -113,7 +115,7 @@ static void a_ticket_that_came_long_ago_is_over(void **state)
     fixture_free(fixture);
 }
 
-static void a_new_registration_or_the_ports_end_fails_who_waits(void **state)
+TEST(a_new_registration_or_the_ports_end_fails_who_waits)
 {
     struct fixture *fixture = fixture_new(state);
 
@@ -148,7 +150,7 @@ static void assert_flows(int from, int to, const char *text)
     assert_string_equal(buffer, text);
 }
 
-static void both_sides_come_to_one_secret_and_a_channel(void **state)
+TEST(both_sides_come_to_one_secret_and_a_channel)
 {
     struct fixture *fixture = fixture_new(state);
     struct owner *source = &fixture->source, *destination = &fixture->destination;
@@ -172,7 +174,7 @@ static void both_sides_come_to_one_secret_and_a_channel(void **state)
     fixture_free(fixture);
 }
 
-static void a_link_that_is_ready_outlives_ticket_and_identity(void **state)
+TEST(a_link_that_is_ready_outlives_ticket_and_identity)
 {
     struct fixture *fixture = fixture_new(state);
 
@@ -186,7 +188,7 @@ static void a_link_that_is_ready_outlives_ticket_and_identity(void **state)
     fixture_free(fixture);
 }
 
-static void every_session_has_a_secret_of_its_own(void **state)
+TEST(every_session_has_a_secret_of_its_own)
 {
     struct fixture *first = fixture_new(state), *second = fixture_new(state);
 
@@ -201,7 +203,7 @@ static void every_session_has_a_secret_of_its_own(void **state)
     fixture_free(second);
 }
 
-static void the_destination_may_be_late(void **state)
+TEST(the_destination_may_be_late)
 {
     struct fixture *fixture = fixture_new(state);
     char error[LISTENER_ERROR_SIZE];
@@ -219,7 +221,7 @@ static void the_destination_may_be_late(void **state)
     fixture_free(fixture);
 }
 
-static void names_are_dialed(void **state)
+TEST(names_are_dialed)
 {
     struct fixture *fixture = fixture_new(state);
 
@@ -231,7 +233,7 @@ static void names_are_dialed(void **state)
     fixture_free(fixture);
 }
 
-static void two_migrations_share_a_port(void **state)
+TEST(two_migrations_share_a_port)
 {
     struct fixture *fixture = fixture_new(state);
     struct owner source = {.fd = -1}, destination = {.fd = -1};
@@ -258,7 +260,7 @@ static void two_migrations_share_a_port(void **state)
     fixture_free(fixture);
 }
 
-static void a_session_that_breaks_before_the_channel_costs_nothing(void **state)
+TEST(a_session_that_breaks_before_the_channel_costs_nothing)
 {
     struct fixture *fixture = fixture_new(state);
     const uint8_t zeroes[MIGRATION_CHANNEL_GREETING_SIZE] = MIGRATION_CHANNEL_MAGIC;
@@ -289,7 +291,7 @@ static void a_session_that_breaks_before_the_channel_costs_nothing(void **state)
 
 /* --- the end --- */
 
-static void the_death_of_the_other_agent_is_noticed(void **state)
+TEST(the_death_of_the_other_agent_is_noticed)
 {
     for (unsigned how = 0; how < 3; how++) {
         struct fixture *fixture = fixture_new(state);
@@ -322,7 +324,7 @@ static void the_death_of_the_other_agent_is_noticed(void **state)
     }
 }
 
-static void who_closes_a_link_ends_the_other_side(void **state)
+TEST(who_closes_a_link_ends_the_other_side)
 {
     for (unsigned side = 0; side < 2; side++) {
         struct fixture *fixture = fixture_new(state);
@@ -340,7 +342,7 @@ static void who_closes_a_link_ends_the_other_side(void **state)
     }
 }
 
-static void nothing_is_said_after_the_close(void **state)
+TEST(nothing_is_said_after_the_close)
 {
     for (unsigned turns = 0; turns < 40; turns++) {
         struct fixture *fixture = fixture_new(state);
@@ -369,7 +371,7 @@ static void nothing_is_said_after_the_close(void **state)
     }
 }
 
-static void a_link_may_be_closed_from_its_callbacks(void **state)
+TEST(a_link_may_be_closed_from_its_callbacks)
 {
     struct fixture *fixture = fixture_new(state);
 
@@ -390,28 +392,4 @@ static void a_link_may_be_closed_from_its_callbacks(void **state)
     become_ready(fixture);
     turn_until(fixture, &fixture->source.is_failed);
     fixture_free(fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_destination_that_does_not_answer_is_dialed_again),
-        cmocka_unit_test(a_channel_that_cannot_be_connected_is_not_waited_for),
-        cmocka_unit_test(nobody_there_fails_both_sides_when_the_ticket_ends),
-        cmocka_unit_test(a_ticket_that_came_long_ago_is_over),
-        cmocka_unit_test(a_new_registration_or_the_ports_end_fails_who_waits),
-        cmocka_unit_test(both_sides_come_to_one_secret_and_a_channel),
-        cmocka_unit_test(a_link_that_is_ready_outlives_ticket_and_identity),
-        cmocka_unit_test(every_session_has_a_secret_of_its_own),
-        cmocka_unit_test(the_destination_may_be_late),
-        cmocka_unit_test(names_are_dialed),
-        cmocka_unit_test(two_migrations_share_a_port),
-        cmocka_unit_test(a_session_that_breaks_before_the_channel_costs_nothing),
-        cmocka_unit_test(the_death_of_the_other_agent_is_noticed),
-        cmocka_unit_test(who_closes_a_link_ends_the_other_side),
-        cmocka_unit_test(nothing_is_said_after_the_close),
-        cmocka_unit_test(a_link_may_be_closed_from_its_callbacks),
-    };
-
-    return cmocka_run_group_tests_name("nodeagent/migration_link", tests, vm_set_up, vm_tear_down);
 }

@@ -8,6 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
 static void assert_agent_is_shut_out(struct fixture *fixture)
 {
     turn_until(fixture, &fixture->agent.is_closed);
@@ -57,7 +59,7 @@ static struct bytes impostor_certificate(const struct vm_fixture *vm,
                           impostor->is_by_tc ? vm->tc_sign : vm->stranger);
 }
 
-static void who_is_not_the_tickets_source_is_shut_out(void **state)
+TEST(who_is_not_the_tickets_source_is_shut_out)
 {
     struct fixture *fixture = fixture_new(state);
 
@@ -85,7 +87,7 @@ static void who_is_not_the_tickets_source_is_shut_out(void **state)
     fixture_free(fixture);
 }
 
-static void nobody_is_let_in_while_no_migration_is_expected(void **state)
+TEST(nobody_is_let_in_while_no_migration_is_expected)
 {
     struct fixture *fixture = fixture_new(state);
 
@@ -96,7 +98,7 @@ static void nobody_is_let_in_while_no_migration_is_expected(void **state)
     fixture_free(fixture);
 }
 
-static void an_unknown_migration_is_refused(void **state)
+TEST(an_unknown_migration_is_refused)
 {
     struct fixture *fixture = fixture_new(state);
     struct migration_ticket other = fixture->ticket;
@@ -112,7 +114,7 @@ static void an_unknown_migration_is_refused(void **state)
 }
 
 /* Each is the source of a migration to this node; neither is of the other's. */
-static void the_source_of_one_migration_is_not_that_of_another(void **state)
+TEST(the_source_of_one_migration_is_not_that_of_another)
 {
     struct fixture *fixture = fixture_new(state);
     struct vm_fixture *vm = fixture->vm;
@@ -142,7 +144,7 @@ static void the_source_of_one_migration_is_not_that_of_another(void **state)
     fixture_free(fixture);
 }
 
-static void another_ticket_is_another_session(void **state)
+TEST(another_ticket_is_another_session)
 {
     struct fixture *fixture = fixture_new(state);
     struct digest digest = fixture->ticket.digest;
@@ -159,7 +161,7 @@ static void another_ticket_is_another_session(void **state)
     fixture_free(fixture);
 }
 
-static void what_is_no_hello_is_refused(void **state)
+TEST(what_is_no_hello_is_refused)
 {
     struct fixture *fixture = fixture_new(state);
     uint8_t large[MIGRATION_HELLO_SIZE_MAX + 1] = {8};
@@ -176,7 +178,7 @@ static void what_is_no_hello_is_refused(void **state)
     fixture_free(fixture);
 }
 
-static void a_second_session_of_a_migration_is_refused(void **state)
+TEST(a_second_session_of_a_migration_is_refused)
 {
     struct fixture *fixture = fixture_new(state);
     struct agent first;
@@ -204,7 +206,7 @@ static void a_second_session_of_a_migration_is_refused(void **state)
     fixture_free(fixture);
 }
 
-static void a_channel_of_another_purpose_or_session_is_shut_out(void **state)
+TEST(a_channel_of_another_purpose_or_session_is_shut_out)
 {
     struct fixture *fixture = fixture_new(state);
     struct digest secret, other;
@@ -237,7 +239,7 @@ static void a_channel_of_another_purpose_or_session_is_shut_out(void **state)
     fixture_free(fixture);
 }
 
-static void rogues_that_come_first_are_not_in_the_way(void **state)
+TEST(rogues_that_come_first_are_not_in_the_way)
 {
     enum { COUNT = MIGRATION_STRANGER_MAX + 10 };
     struct fixture *fixture = fixture_new(state);
@@ -258,7 +260,7 @@ static void rogues_that_come_first_are_not_in_the_way(void **state)
     fixture_free(fixture);
 }
 
-static void a_source_that_stops_after_its_hello_is_not_waited_for(void **state)
+TEST(a_source_that_stops_after_its_hello_is_not_waited_for)
 {
     struct fixture *fixture = fixture_new(state);
     uint64_t begin_ms = time_boot_ms();
@@ -274,7 +276,7 @@ static void a_source_that_stops_after_its_hello_is_not_waited_for(void **state)
     fixture_free(fixture);
 }
 
-static void a_source_that_says_nothing_is_not_waited_for(void **state)
+TEST(a_source_that_says_nothing_is_not_waited_for)
 {
     struct fixture *fixture = fixture_new(state);
     uint64_t begin_ms = time_boot_ms();
@@ -286,7 +288,7 @@ static void a_source_that_says_nothing_is_not_waited_for(void **state)
     fixture_free(fixture);
 }
 
-static void who_speaks_out_of_turn_loses_the_session(void **state)
+TEST(who_speaks_out_of_turn_loses_the_session)
 {
     struct fixture *fixture = fixture_new(state);
 
@@ -303,7 +305,7 @@ static void who_speaks_out_of_turn_loses_the_session(void **state)
 
 /* --- who is not the destination --- */
 
-static void who_is_not_the_tickets_destination_is_told_nothing(void **state)
+TEST(who_is_not_the_tickets_destination_is_told_nothing)
 {
     for (size_t i = 0; i < ARRAY_SIZE(impostors); i++) {
         struct fixture *fixture = fixture_new(state);
@@ -322,7 +324,7 @@ static void who_is_not_the_tickets_destination_is_told_nothing(void **state)
     }
 }
 
-static void an_answer_that_is_wrong_fails_the_source(void **state)
+TEST(an_answer_that_is_wrong_fails_the_source)
 {
     const struct {
         enum answer answer;
@@ -346,7 +348,7 @@ static void an_answer_that_is_wrong_fails_the_source(void **state)
     }
 }
 
-static void an_answer_too_many_fails_the_source(void **state)
+TEST(an_answer_too_many_fails_the_source)
 {
     struct fixture *fixture = fixture_new(state);
 
@@ -360,7 +362,7 @@ static void an_answer_too_many_fails_the_source(void **state)
 
 /* --- what is not begun --- */
 
-static void what_does_not_fit_the_ticket_is_not_begun(void **state)
+TEST(what_does_not_fit_the_ticket_is_not_begun)
 {
     struct fixture *fixture = fixture_new(state);
     struct migration_link_config config = config_of(fixture, &fixture->source);
@@ -395,7 +397,7 @@ static void what_does_not_fit_the_ticket_is_not_begun(void **state)
     fixture_free(fixture);
 }
 
-static void a_migration_is_expected_once(void **state)
+TEST(a_migration_is_expected_once)
 {
     struct fixture *fixture = fixture_new(state);
     const struct migration_link_config config = config_of(fixture, &fixture->source);
@@ -406,30 +408,4 @@ static void a_migration_is_expected_once(void **state)
     dial(fixture);
     become_ready(fixture);
     fixture_free(fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_is_not_the_tickets_source_is_shut_out),
-        cmocka_unit_test(nobody_is_let_in_while_no_migration_is_expected),
-        cmocka_unit_test(an_unknown_migration_is_refused),
-        cmocka_unit_test(the_source_of_one_migration_is_not_that_of_another),
-        cmocka_unit_test(another_ticket_is_another_session),
-        cmocka_unit_test(what_is_no_hello_is_refused),
-        cmocka_unit_test(a_second_session_of_a_migration_is_refused),
-        cmocka_unit_test(a_channel_of_another_purpose_or_session_is_shut_out),
-        cmocka_unit_test(rogues_that_come_first_are_not_in_the_way),
-        cmocka_unit_test(a_source_that_stops_after_its_hello_is_not_waited_for),
-        cmocka_unit_test(a_source_that_says_nothing_is_not_waited_for),
-        cmocka_unit_test(who_speaks_out_of_turn_loses_the_session),
-        cmocka_unit_test(who_is_not_the_tickets_destination_is_told_nothing),
-        cmocka_unit_test(an_answer_that_is_wrong_fails_the_source),
-        cmocka_unit_test(an_answer_too_many_fails_the_source),
-        cmocka_unit_test(what_does_not_fit_the_ticket_is_not_begun),
-        cmocka_unit_test(a_migration_is_expected_once),
-    };
-
-    return cmocka_run_group_tests_name("nodeagent/migration_link_refusals", tests, vm_set_up,
-                                       vm_tear_down);
 }

@@ -104,6 +104,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
+
 static int stranger(struct fixture *fixture, const void *bytes, size_t size)
 {
     struct sockaddr_in name = {.sin_family = AF_INET,
@@ -159,7 +161,7 @@ static void assert_true_peer_is_served(struct fixture *fixture)
 
 /* --- refusals --- */
 
-static void an_address_that_cannot_be_listened_on_is_told(void **state)
+TEST(an_address_that_cannot_be_listened_on_is_told)
 {
     struct fixture *fixture = *state;
     struct migration_port *port;
@@ -176,7 +178,7 @@ static void an_address_that_cannot_be_listened_on_is_told(void **state)
     assert_non_null(strstr(error, "unix:/tmp/no-port"));
 }
 
-static void garbage_is_shut_out_at_its_first_byte(void **state)
+TEST(garbage_is_shut_out_at_its_first_byte)
 {
     struct fixture *fixture = *state;
 
@@ -192,7 +194,7 @@ static void garbage_is_shut_out_at_its_first_byte(void **state)
     assert_true_peer_is_served(fixture);
 }
 
-static void a_tls_client_finds_nobody_without_a_registration(void **state)
+TEST(a_tls_client_finds_nobody_without_a_registration)
 {
     struct fixture *fixture = *state;
 
@@ -203,7 +205,7 @@ static void a_tls_client_finds_nobody_without_a_registration(void **state)
     assert_shut_within(fixture, stranger(fixture, "\x16\x03\x01", 3), WAIT_MS / 10);
 }
 
-static void tls_that_goes_wrong_is_shut_out(void **state)
+TEST(tls_that_goes_wrong_is_shut_out)
 {
     struct fixture *fixture = *state;
 
@@ -224,7 +226,7 @@ static void tls_that_goes_wrong_is_shut_out(void **state)
     assert_true_peer_is_served(fixture);
 }
 
-static void a_token_that_is_not_expected_is_shut_out(void **state)
+TEST(a_token_that_is_not_expected_is_shut_out)
 {
     struct fixture *fixture = *state;
     uint8_t greeting[MIGRATION_CHANNEL_GREETING_SIZE];
@@ -238,7 +240,7 @@ static void a_token_that_is_not_expected_is_shut_out(void **state)
     assert_true_peer_is_served(fixture);
 }
 
-static void no_token_serves_where_none_is_expected(void **state)
+TEST(no_token_serves_where_none_is_expected)
 {
     struct fixture *fixture = *state;
     uint8_t zeroes[MIGRATION_CHANNEL_GREETING_SIZE] = MIGRATION_CHANNEL_MAGIC, greeting[36];
@@ -251,7 +253,7 @@ static void no_token_serves_where_none_is_expected(void **state)
     assert_false(fixture->waiting.has_channel);
 }
 
-static void a_token_serves_once(void **state)
+TEST(a_token_serves_once)
 {
     struct fixture *fixture = *state;
     uint8_t greeting[MIGRATION_CHANNEL_GREETING_SIZE];
@@ -262,7 +264,7 @@ static void a_token_serves_once(void **state)
     assert_int_equal(fixture->waiting.channels, 1);
 }
 
-static void a_greeting_that_breaks_off_is_nothing(void **state)
+TEST(a_greeting_that_breaks_off_is_nothing)
 {
     struct fixture *fixture = *state;
     uint8_t greeting[MIGRATION_CHANNEL_GREETING_SIZE];
@@ -278,7 +280,7 @@ static void a_greeting_that_breaks_off_is_nothing(void **state)
     assert_true_peer_is_served(fixture);
 }
 
-static void who_is_silent_or_slow_has_five_seconds(void **state)
+TEST(who_is_silent_or_slow_has_five_seconds)
 {
     struct fixture *fixture = *state;
     uint8_t greeting[MIGRATION_CHANNEL_GREETING_SIZE];
@@ -308,7 +310,7 @@ static void who_is_silent_or_slow_has_five_seconds(void **state)
     assert_false(fixture->waiting.has_channel);
 }
 
-static void too_many_strangers_push_each_other_out_and_not_the_true_peer(void **state)
+TEST(too_many_strangers_push_each_other_out_and_not_the_true_peer)
 {
     enum { COUNT = MIGRATION_STRANGER_MAX + 20 };
     struct fixture *fixture = *state;
@@ -332,7 +334,7 @@ static void too_many_strangers_push_each_other_out_and_not_the_true_peer(void **
     }
 }
 
-static void no_migration_is_expected_twice_nor_too_many(void **state)
+TEST(no_migration_is_expected_twice_nor_too_many)
 {
     struct fixture *fixture = *state;
     static struct waiting more[MIGRATION_EXPECTED_MAX];
@@ -350,7 +352,7 @@ static void no_migration_is_expected_twice_nor_too_many(void **state)
     assert_true_peer_is_served(fixture);
 }
 
-static void an_identity_whose_key_is_another_leaves_none(void **state)
+TEST(an_identity_whose_key_is_another_leaves_none)
 {
     struct fixture *fixture = *state;
     OWN(credentials) struct credentials other = credentials_make("other");
@@ -368,7 +370,7 @@ static void an_identity_whose_key_is_another_leaves_none(void **state)
 
 /* --- service --- */
 
-static void the_channel_is_qemus_from_its_first_byte_on(void **state)
+TEST(the_channel_is_qemus_from_its_first_byte_on)
 {
     struct fixture *fixture = *state;
     uint8_t bytes[MIGRATION_CHANNEL_GREETING_SIZE + 5];
@@ -397,7 +399,7 @@ static void the_channel_is_qemus_from_its_first_byte_on(void **state)
     (void)close(fd);
 }
 
-static void a_greeting_may_come_in_pieces(void **state)
+TEST(a_greeting_may_come_in_pieces)
 {
     struct fixture *fixture = *state;
     uint8_t greeting[MIGRATION_CHANNEL_GREETING_SIZE];
@@ -414,7 +416,7 @@ static void a_greeting_may_come_in_pieces(void **state)
     (void)close(fd);
 }
 
-static void everyone_gets_the_channel_of_their_token(void **state)
+TEST(everyone_gets_the_channel_of_their_token)
 {
     struct fixture *fixture = *state;
     struct waiting other;
@@ -434,7 +436,7 @@ static void everyone_gets_the_channel_of_their_token(void **state)
     (void)close(fd);
 }
 
-static void who_waits_hears_of_a_new_registration_and_of_the_end(void **state)
+TEST(who_waits_hears_of_a_new_registration_and_of_the_end)
 {
     struct fixture *fixture = *state;
 
@@ -449,7 +451,7 @@ static void who_waits_hears_of_a_new_registration_and_of_the_end(void **state)
     assert_non_null(strstr(fixture->waiting.reason, "closed"));
 }
 
-static void a_session_that_began_under_another_registration_is_shut(void **state)
+TEST(a_session_that_began_under_another_registration_is_shut)
 {
     struct fixture *fixture = *state;
     int session, channel;
@@ -466,7 +468,7 @@ static void a_session_that_began_under_another_registration_is_shut(void **state
     (void)close(channel);
 }
 
-static void a_port_closes_whoever_is_there(void **state)
+TEST(a_port_closes_whoever_is_there)
 {
     struct fixture *fixture = *state;
     int fds[3];
@@ -481,31 +483,4 @@ static void a_port_closes_whoever_is_there(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         assert_shut_within(fixture, fds[i], WAIT_MS / 10);
     }
-}
-
-int main(void)
-{
-#define WITH(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        WITH(an_address_that_cannot_be_listened_on_is_told),
-        WITH(garbage_is_shut_out_at_its_first_byte),
-        WITH(a_tls_client_finds_nobody_without_a_registration),
-        WITH(tls_that_goes_wrong_is_shut_out),
-        WITH(a_token_that_is_not_expected_is_shut_out),
-        WITH(no_token_serves_where_none_is_expected),
-        WITH(a_token_serves_once),
-        WITH(a_greeting_that_breaks_off_is_nothing),
-        WITH(who_is_silent_or_slow_has_five_seconds),
-        WITH(too_many_strangers_push_each_other_out_and_not_the_true_peer),
-        WITH(no_migration_is_expected_twice_nor_too_many),
-        WITH(an_identity_whose_key_is_another_leaves_none),
-        WITH(the_channel_is_qemus_from_its_first_byte_on),
-        WITH(a_greeting_may_come_in_pieces),
-        WITH(everyone_gets_the_channel_of_their_token),
-        WITH(who_waits_hears_of_a_new_registration_and_of_the_end),
-        WITH(a_session_that_began_under_another_registration_is_shut),
-        WITH(a_port_closes_whoever_is_there),
-    };
-
-    return cmocka_run_group_tests_name("nodeagent/migration_port", tests, NULL, NULL);
 }

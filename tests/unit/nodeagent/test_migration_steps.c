@@ -52,11 +52,10 @@ static void start_source(struct migration_steps *steps)
     assert_int_equal(done(steps, NOW), MIGRATION_NOTHING);
 }
 
-static void a_migration_that_works_goes_in_this_order(void **state)
+TEST(a_migration_that_works_goes_in_this_order)
 {
     struct migration_steps steps;
 
-    (void)state;
     start_source(&steps);
     assert_int_equal(simple(&steps, MIGRATION_TIME, NOW + MIGRATION_ASK_INTERVAL_MS),
                      MIGRATION_ASK);
@@ -91,11 +90,10 @@ static void a_migration_that_works_goes_in_this_order(void **state)
 }
 
 /* Where writes are not tracked reliably, none may happen while memory is read. */
-static void a_guest_that_is_stopped_first_is_settled_before_anything_is_sent(void **state)
+TEST(a_guest_that_is_stopped_first_is_settled_before_anything_is_sent)
 {
     struct migration_steps steps;
 
-    (void)state;
     assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_STOP);
@@ -112,11 +110,10 @@ static void a_guest_that_is_stopped_first_is_settled_before_anything_is_sent(voi
     assert_true(steps.is_complete);
 }
 
-static void one_that_is_called_off_while_it_prepares_stops_no_guest(void **state)
+TEST(one_that_is_called_off_while_it_prepares_stops_no_guest)
 {
     struct migration_steps steps;
 
-    (void)state;
     assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(simple(&steps, MIGRATION_STOP_IT, NOW), MIGRATION_NOTHING);
@@ -131,11 +128,10 @@ static void one_that_is_called_off_while_it_prepares_stops_no_guest(void **state
 }
 
 /* Whatever fails from its stop on: it goes on under a newer grant only. */
-static void a_guest_that_was_stopped_first_stays_frozen_when_it_fails(void **state)
+TEST(a_guest_that_was_stopped_first_stays_frozen_when_it_fails)
 {
     struct migration_steps steps;
 
-    (void)state;
     for (unsigned step = 0; step < 4; step++) {
         assert_int_equal(migration_steps_start(&steps, SIDE_SOURCE, true, LIFETIME, NOW),
                          MIGRATION_PREPARE);
@@ -160,11 +156,10 @@ static void a_guest_that_was_stopped_first_stays_frozen_when_it_fails(void **sta
 }
 
 /* The coordinator still holds to it; but not where it was told to end. */
-static void a_ticket_that_comes_again_prolongs_what_is_not_to_end(void **state)
+TEST(a_ticket_that_comes_again_prolongs_what_is_not_to_end)
 {
     struct migration_steps steps;
 
-    (void)state;
     start_source(&steps);
     migration_steps_extend(&steps, LIFETIME, NOW + LIFETIME / 2);
     assert_int_equal(simple(&steps, MIGRATION_TIME, NOW + LIFETIME), MIGRATION_ASK);
@@ -179,11 +174,10 @@ static void a_ticket_that_comes_again_prolongs_what_is_not_to_end(void **state)
     assert_true(steps.deadline_ms <= NOW);
 }
 
-static void a_source_that_fails_before_it_was_stopped_runs_on(void **state)
+TEST(a_source_that_fails_before_it_was_stopped_runs_on)
 {
     struct migration_steps steps;
 
-    (void)state;
     start_source(&steps);
     assert_int_equal(status(&steps, MIGRATION_STATE_FAILED, 0, 0, NOW), MIGRATION_CLEAN_UP);
     assert_int_equal(done(&steps, NOW), MIGRATION_FINISHED);
@@ -198,11 +192,10 @@ static void a_source_that_fails_before_it_was_stopped_runs_on(void **state)
     assert_int_equal(steps.outcome, MIGRATION_RUNS_ON);
 }
 
-static void a_source_that_fails_after_it_was_settled_stays_frozen(void **state)
+TEST(a_source_that_fails_after_it_was_settled_stays_frozen)
 {
     struct migration_steps steps;
 
-    (void)state;
     start_source(&steps);
     assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 2, 0, NOW), MIGRATION_STOP);
     assert_int_equal(done(&steps, NOW), MIGRATION_SETTLE);
@@ -214,11 +207,10 @@ static void a_source_that_fails_after_it_was_settled_stays_frozen(void **state)
     assert_false(steps.is_complete);
 }
 
-static void nothing_goes_over_before_the_guest_is_settled(void **state)
+TEST(nothing_goes_over_before_the_guest_is_settled)
 {
     struct migration_steps steps;
 
-    (void)state;
     /* QEMU was faster than we. */
     start_source(&steps);
     assert_int_equal(status(&steps, MIGRATION_STATE_PRE_SWITCHOVER, 2, 0, NOW), MIGRATION_SETTLE);
@@ -229,11 +221,10 @@ static void nothing_goes_over_before_the_guest_is_settled(void **state)
     assert_int_equal(failed(&steps, NOW), MIGRATION_CANCEL);
 }
 
-static void a_stop_whose_outcome_is_unknown_counts_as_one(void **state)
+TEST(a_stop_whose_outcome_is_unknown_counts_as_one)
 {
     struct migration_steps steps;
 
-    (void)state;
     start_source(&steps);
     assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 2, 0, NOW), MIGRATION_STOP);
     assert_int_equal(failed(&steps, NOW), MIGRATION_SETTLE);
@@ -243,11 +234,10 @@ static void a_stop_whose_outcome_is_unknown_counts_as_one(void **state)
     assert_int_equal(done(&steps, NOW), MIGRATION_FREEZE);
 }
 
-static void a_guest_that_never_calms_down_is_stopped_at_half_time(void **state)
+TEST(a_guest_that_never_calms_down_is_stopped_at_half_time)
 {
     struct migration_steps steps;
 
-    (void)state;
     start_source(&steps);
     assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 40, 9000, NOW + LIFETIME / 2 - 1),
                      MIGRATION_ASK);
@@ -255,11 +245,10 @@ static void a_guest_that_never_calms_down_is_stopped_at_half_time(void **state)
                      MIGRATION_STOP);
 }
 
-static void a_guest_that_cannot_be_sent_in_time_is_never_stopped(void **state)
+TEST(a_guest_that_cannot_be_sent_in_time_is_never_stopped)
 {
     struct migration_steps steps;
 
-    (void)state;
     start_source(&steps);
     assert_int_equal(status(&steps, MIGRATION_STATE_ACTIVE, 41, LIFETIME, NOW + LIFETIME / 2),
                      MIGRATION_ASK);
@@ -277,11 +266,10 @@ static void a_guest_that_cannot_be_sent_in_time_is_never_stopped(void **state)
                      MIGRATION_ASK);
 }
 
-static void stopping_it_cancels_and_a_completion_that_came_first_counts(void **state)
+TEST(stopping_it_cancels_and_a_completion_that_came_first_counts)
 {
     struct migration_steps steps;
 
-    (void)state;
     start_source(&steps);
     assert_int_equal(simple(&steps, MIGRATION_STOP_IT, NOW), MIGRATION_CANCEL);
     assert_int_equal(done(&steps, NOW), MIGRATION_NOTHING);
@@ -299,11 +287,10 @@ static void stopping_it_cancels_and_a_completion_that_came_first_counts(void **s
     assert_true(steps.is_complete);
 }
 
-static void a_destination_that_fails_is_destroyed(void **state)
+TEST(a_destination_that_fails_is_destroyed)
 {
     struct migration_steps steps;
 
-    (void)state;
     assert_int_equal(migration_steps_start(&steps, SIDE_DESTINATION, false, LIFETIME, NOW),
                      MIGRATION_PREPARE);
     assert_int_equal(done(&steps, NOW), MIGRATION_LISTEN);
@@ -320,11 +307,10 @@ static void a_destination_that_fails_is_destroyed(void **state)
     assert_int_equal(failed(&steps, NOW), MIGRATION_DESTROY);
 }
 
-static void what_comes_late_or_unasked_changes_nothing(void **state)
+TEST(what_comes_late_or_unasked_changes_nothing)
 {
     struct migration_steps steps;
 
-    (void)state;
     start_source(&steps);
     assert_int_equal(done(&steps, NOW), MIGRATION_NOTHING);
     assert_int_equal(failed(&steps, NOW), MIGRATION_NOTHING);
@@ -521,33 +507,9 @@ static void run(uint32_t seed)
     }
 }
 
-static void in_every_world_a_source_runs_unsettled_or_ends_frozen(void **state)
+TEST(in_every_world_a_source_runs_unsettled_or_ends_frozen)
 {
-    (void)state;
     for (uint32_t seed = 1; seed <= SEEDS; seed++) {
         run(seed);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_migration_that_works_goes_in_this_order),
-        cmocka_unit_test(a_guest_that_is_stopped_first_is_settled_before_anything_is_sent),
-        cmocka_unit_test(one_that_is_called_off_while_it_prepares_stops_no_guest),
-        cmocka_unit_test(a_guest_that_was_stopped_first_stays_frozen_when_it_fails),
-        cmocka_unit_test(a_ticket_that_comes_again_prolongs_what_is_not_to_end),
-        cmocka_unit_test(a_source_that_fails_before_it_was_stopped_runs_on),
-        cmocka_unit_test(a_source_that_fails_after_it_was_settled_stays_frozen),
-        cmocka_unit_test(nothing_goes_over_before_the_guest_is_settled),
-        cmocka_unit_test(a_stop_whose_outcome_is_unknown_counts_as_one),
-        cmocka_unit_test(a_guest_that_never_calms_down_is_stopped_at_half_time),
-        cmocka_unit_test(a_guest_that_cannot_be_sent_in_time_is_never_stopped),
-        cmocka_unit_test(stopping_it_cancels_and_a_completion_that_came_first_counts),
-        cmocka_unit_test(a_destination_that_fails_is_destroyed),
-        cmocka_unit_test(what_comes_late_or_unasked_changes_nothing),
-        cmocka_unit_test(in_every_world_a_source_runs_unsettled_or_ends_frozen),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

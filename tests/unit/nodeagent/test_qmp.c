@@ -175,33 +175,29 @@ static void expect_broken_by(const char *text)
     peer_close(&peer);
 }
 
-static void a_reply_that_nobody_asked_for_ends_the_connection(void **state)
+TEST(a_reply_that_nobody_asked_for_ends_the_connection)
 {
-    (void)state;
     expect_broken_by("{\"return\": {}, \"id\": \"00000000-2\"}\n");
     expect_broken_by("{\"return\": {}}\n");
     expect_broken_by("{\"error\": {\"class\": \"a\", \"desc\": \"b\"}}\n");
 }
 
-static void a_second_greeting_ends_the_connection(void **state)
+TEST(a_second_greeting_ends_the_connection)
 {
-    (void)state;
     expect_broken_by(GREETING);
 }
 
-static void malformed_json_ends_the_connection(void **state)
+TEST(malformed_json_ends_the_connection)
 {
-    (void)state;
     expect_broken_by("hello\n");
     expect_broken_by("{\"event\": \"STOP\", \"event\": \"RESUME\"}\n");
 }
 
-static void a_reply_to_a_command_answered_before_ends_the_connection(void **state)
+TEST(a_reply_to_a_command_answered_before_ends_the_connection)
 {
     char id[QMP_ID_SIZE_MAX];
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     qmp_execute(peer.qmp, "stop", NULL, -1, 1000, on_reply, &peer);
@@ -215,11 +211,10 @@ static void a_reply_to_a_command_answered_before_ends_the_connection(void **stat
     peer_close(&peer);
 }
 
-static void a_qemu_that_ends_with_a_command_unread_is_heard_to_its_end(void **state)
+TEST(a_qemu_that_ends_with_a_command_unread_is_heard_to_its_end)
 {
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     qmp_execute(peer.qmp, "stop", NULL, -1, PATIENCE_MS, on_reply, &peer);
@@ -233,13 +228,12 @@ static void a_qemu_that_ends_with_a_command_unread_is_heard_to_its_end(void **st
     peer_close(&peer);
 }
 
-static void a_line_without_end_ends_the_connection(void **state)
+TEST(a_line_without_end_ends_the_connection)
 {
     enum { CHUNK = 65536 };
     static char chunk[CHUNK];
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     memset(chunk, ' ', sizeof chunk);
@@ -258,12 +252,11 @@ static void a_line_without_end_ends_the_connection(void **state)
     peer_close(&peer);
 }
 
-static void a_refused_negotiation_ends_a_fresh_connection(void **state)
+TEST(a_refused_negotiation_ends_a_fresh_connection)
 {
     char id[QMP_ID_SIZE_MAX], text[256];
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     say(&peer, GREETING);
     (void)hear(&peer, "qmp_capabilities", id);
@@ -275,12 +268,11 @@ static void a_refused_negotiation_ends_a_fresh_connection(void **state)
     peer_close(&peer);
 }
 
-static void a_command_that_is_not_answered_times_out_and_its_late_answer_is_ignored(void **state)
+TEST(a_command_that_is_not_answered_times_out_and_its_late_answer_is_ignored)
 {
     char id[QMP_ID_SIZE_MAX];
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     qmp_execute(peer.qmp, "stop", NULL, -1, 20, on_reply, &peer);
@@ -294,11 +286,10 @@ static void a_command_that_is_not_answered_times_out_and_its_late_answer_is_igno
     peer_close(&peer);
 }
 
-static void the_end_of_the_peer_answers_everything_outstanding(void **state)
+TEST(the_end_of_the_peer_answers_everything_outstanding)
 {
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     qmp_execute(peer.qmp, "stop", NULL, -1, 1000, on_reply, &peer);
@@ -316,11 +307,10 @@ static void the_end_of_the_peer_answers_everything_outstanding(void **state)
     peer_close(&peer);
 }
 
-static void more_commands_than_the_limit_are_refused_as_busy(void **state)
+TEST(more_commands_than_the_limit_are_refused_as_busy)
 {
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     for (unsigned i = 0; i <= QMP_OUTSTANDING_MAX; i++) {
@@ -333,12 +323,11 @@ static void more_commands_than_the_limit_are_refused_as_busy(void **state)
     peer_close(&peer);
 }
 
-static void an_error_of_qemu_is_handed_on(void **state)
+TEST(an_error_of_qemu_is_handed_on)
 {
     char id[QMP_ID_SIZE_MAX], text[256];
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     qmp_execute(peer.qmp, "cont", NULL, -1, 1000, on_reply, &peer);
@@ -352,13 +341,12 @@ static void an_error_of_qemu_is_handed_on(void **state)
     peer_close(&peer);
 }
 
-static void a_descriptor_travels_with_its_command(void **state)
+TEST(a_descriptor_travels_with_its_command)
 {
     char id[QMP_ID_SIZE_MAX], letter = 0;
     struct peer peer;
     int ends[2], passed;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     assert_int_equal(pipe(ends), 0);
@@ -374,11 +362,10 @@ static void a_descriptor_travels_with_its_command(void **state)
     peer_close(&peer);
 }
 
-static void events_come_whole_however_they_are_cut(void **state)
+TEST(events_come_whole_however_they_are_cut)
 {
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     say(&peer, "{\"event\": \"ST");
@@ -390,12 +377,11 @@ static void events_come_whole_however_they_are_cut(void **state)
     peer_close(&peer);
 }
 
-static void the_owner_may_close_from_any_handler(void **state)
+TEST(the_owner_may_close_from_any_handler)
 {
     char id[QMP_ID_SIZE_MAX];
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_FRESH);
     make_ready(&peer);
     peer.close_on_event = true;
@@ -419,12 +405,11 @@ static void the_owner_may_close_from_any_handler(void **state)
     peer_close(&peer);
 }
 
-static void a_resumed_connection_ignores_what_was_left_of_the_old_one(void **state)
+TEST(a_resumed_connection_ignores_what_was_left_of_the_old_one)
 {
     char id[QMP_ID_SIZE_MAX], text[512];
     struct peer peer;
 
-    (void)state;
     peer_open(&peer, QMP_RESUMED);
     (void)hear(&peer, "\xff\n", id);
     (void)snprintf(text, sizeof text,
@@ -443,27 +428,4 @@ static void a_resumed_connection_ignores_what_was_left_of_the_old_one(void **sta
     say(&peer, "garbage\n");
     wait_for(&peer, &peer.closed, 1);
     peer_close(&peer);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_reply_that_nobody_asked_for_ends_the_connection),
-        cmocka_unit_test(a_second_greeting_ends_the_connection),
-        cmocka_unit_test(malformed_json_ends_the_connection),
-        cmocka_unit_test(a_reply_to_a_command_answered_before_ends_the_connection),
-        cmocka_unit_test(a_qemu_that_ends_with_a_command_unread_is_heard_to_its_end),
-        cmocka_unit_test(a_line_without_end_ends_the_connection),
-        cmocka_unit_test(a_refused_negotiation_ends_a_fresh_connection),
-        cmocka_unit_test(a_command_that_is_not_answered_times_out_and_its_late_answer_is_ignored),
-        cmocka_unit_test(the_end_of_the_peer_answers_everything_outstanding),
-        cmocka_unit_test(more_commands_than_the_limit_are_refused_as_busy),
-        cmocka_unit_test(an_error_of_qemu_is_handed_on),
-        cmocka_unit_test(a_descriptor_travels_with_its_command),
-        cmocka_unit_test(events_come_whole_however_they_are_cut),
-        cmocka_unit_test(the_owner_may_close_from_any_handler),
-        cmocka_unit_test(a_resumed_connection_ignores_what_was_left_of_the_old_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

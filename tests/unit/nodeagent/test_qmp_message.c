@@ -12,9 +12,8 @@ static void expect_status(const char *line, enum status status)
     assert_status(qmp_message_parse(view_string(line), &message), status);
 }
 
-static void what_is_not_one_object_of_one_kind_is_malformed(void **state)
+TEST(what_is_not_one_object_of_one_kind_is_malformed)
 {
-    (void)state;
     expect_status("", STATUS_MALFORMED);
     expect_status("[]", STATUS_MALFORMED);
     expect_status("{", STATUS_MALFORMED);
@@ -27,32 +26,29 @@ static void what_is_not_one_object_of_one_kind_is_malformed(void **state)
     expect_status("{\"return\": \"\xc3\x28\"}", STATUS_MALFORMED);
 }
 
-static void a_key_given_twice_is_malformed(void **state)
+TEST(a_key_given_twice_is_malformed)
 {
-    (void)state;
     expect_status("{\"return\": 1, \"return\": 2}", STATUS_MALFORMED);
     expect_status("{\"return\": {\"status\": \"running\", \"status\": \"paused\"}}",
                   STATUS_MALFORMED);
 }
 
-static void an_id_that_is_no_short_string_is_malformed(void **state)
+TEST(an_id_that_is_no_short_string_is_malformed)
 {
     char line[QMP_ID_SIZE_MAX + 64] = "{\"return\": {}, \"id\": \"";
 
-    (void)state;
     expect_status("{\"return\": {}, \"id\": 5}", STATUS_MALFORMED);
     memset(line + strlen(line), 'x', QMP_ID_SIZE_MAX);
     strcat(line, "\"}");
     expect_status(line, STATUS_MALFORMED);
 }
 
-static void a_line_over_the_limit_is_too_large(void **state)
+TEST(a_line_over_the_limit_is_too_large)
 {
     size_t size = QMP_LINE_SIZE_MAX + 1;
     char *line = malloc(size);
     OWN(qmp_message) struct qmp_message *message = NULL;
 
-    (void)state;
     assert_non_null(line);
     memset(line, ' ', size);
     assert_status(qmp_message_parse((struct view){(uint8_t *)line, size}, &message),
@@ -60,13 +56,12 @@ static void a_line_over_the_limit_is_too_large(void **state)
     free(line);
 }
 
-static void nesting_without_end_is_malformed(void **state)
+TEST(nesting_without_end_is_malformed)
 {
     enum { DEPTH = 100000 };
     char *line = malloc(DEPTH);
     OWN(qmp_message) struct qmp_message *message = NULL;
 
-    (void)state;
     assert_non_null(line);
     memset(line, '[', DEPTH);
     assert_status(qmp_message_parse((struct view){(uint8_t *)line, DEPTH}, &message),
@@ -74,7 +69,7 @@ static void nesting_without_end_is_malformed(void **state)
     free(line);
 }
 
-static void each_kind_is_understood(void **state)
+TEST(each_kind_is_understood)
 {
     OWN(qmp_message) struct qmp_message *greeting = NULL;
     OWN(qmp_message) struct qmp_message *reply = NULL;
@@ -83,7 +78,6 @@ static void each_kind_is_understood(void **state)
     int64_t number = 0;
     bool flag = false;
 
-    (void)state;
     assert_ok(qmp_message_parse(
         view_string("{\"QMP\": {\"version\": {\"qemu\": {\"major\": 7}}, \"capabilities\": []}}"),
         &greeting));
@@ -116,12 +110,11 @@ static void each_kind_is_understood(void **state)
     assert_null(event->value);
 }
 
-static void arguments_are_built_by_path(void **state)
+TEST(arguments_are_built_by_path)
 {
     OWN(qmp_arguments) struct qmp_arguments *arguments = qmp_arguments_new();
     OWN(bytes) struct bytes line = {0};
 
-    (void)state;
     qmp_arguments_string(arguments, "driver", "qcow2");
     qmp_arguments_string(arguments, "encrypt.format", "luks");
     qmp_arguments_format(arguments, "encrypt.key-secret", "s%d", 5);
@@ -136,40 +129,21 @@ static void arguments_are_built_by_path(void **state)
                     "true}]}}\n")));
 }
 
-static void arguments_that_are_no_text_are_never_sent(void **state)
+TEST(arguments_that_are_no_text_are_never_sent)
 {
     OWN(qmp_arguments) struct qmp_arguments *arguments = qmp_arguments_new();
     OWN(bytes) struct bytes line = {0};
 
-    (void)state;
     qmp_arguments_string(arguments, "name", "\xff\xfe");
     assert_status(qmp_command_encode("x", "1", arguments, &line), STATUS_NO_MEMORY);
 }
 
-static void quotes_in_an_argument_stay_inside_it(void **state)
+TEST(quotes_in_an_argument_stay_inside_it)
 {
     OWN(qmp_arguments) struct qmp_arguments *arguments = qmp_arguments_new();
     OWN(bytes) struct bytes line = {0};
 
-    (void)state;
     qmp_arguments_string(arguments, "name", "\"}\n{\"execute\":\"quit\"}");
     assert_ok(qmp_command_encode("x", "1", arguments, &line));
     assert_ptr_equal(memchr(line.data, '\n', line.size), line.data + line.size - 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_not_one_object_of_one_kind_is_malformed),
-        cmocka_unit_test(a_key_given_twice_is_malformed),
-        cmocka_unit_test(an_id_that_is_no_short_string_is_malformed),
-        cmocka_unit_test(a_line_over_the_limit_is_too_large),
-        cmocka_unit_test(nesting_without_end_is_malformed),
-        cmocka_unit_test(each_kind_is_understood),
-        cmocka_unit_test(arguments_are_built_by_path),
-        cmocka_unit_test(arguments_that_are_no_text_are_never_sent),
-        cmocka_unit_test(quotes_in_an_argument_stay_inside_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

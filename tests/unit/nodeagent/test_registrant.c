@@ -111,6 +111,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static void start_with(struct fixture *fixture, const struct digest *perimeter_id,
                        unsigned attempt_max, bool memory_is_locked)
 {
@@ -165,7 +167,7 @@ static void turn_until_renewals(struct fixture *fixture, unsigned count)
     loop_for(&fixture->loop, 50);
 }
 
-static void the_coordinator_of_another_perimeter_is_told_nothing(void **state)
+TEST(the_coordinator_of_another_perimeter_is_told_nothing)
 {
     struct fixture *fixture = *state;
     struct digest other = sha256(view_string("another perimeter"));
@@ -176,7 +178,7 @@ static void the_coordinator_of_another_perimeter_is_told_nothing(void **state)
     assert_int_equal(fixture->coordinator.hellos, 0);
 }
 
-static void an_older_epoch_than_seen_is_refused_in_the_handshake(void **state)
+TEST(an_older_epoch_than_seen_is_refused_in_the_handshake)
 {
     struct fixture *fixture = *state;
 
@@ -187,7 +189,7 @@ static void an_older_epoch_than_seen_is_refused_in_the_handshake(void **state)
     assert_int_equal(fixture->coordinator.hellos, 0);
 }
 
-static void an_older_manifest_than_seen_is_refused(void **state)
+TEST(an_older_manifest_than_seen_is_refused)
 {
     struct fixture *fixture = *state;
 
@@ -198,7 +200,7 @@ static void an_older_manifest_than_seen_is_refused(void **state)
     assert_int_equal(fixture->coordinator.evidences, 0);
 }
 
-static void a_damaged_memory_is_reported(void **state)
+TEST(a_damaged_memory_is_reported)
 {
     struct fixture *fixture = *state;
     const char *const addresses[] = {fixture->coordinator.address};
@@ -216,7 +218,7 @@ static void a_damaged_memory_is_reported(void **state)
 
 /* Where its file should be written, there is a folder: as with a full disk, that does not change by
  * trying again. */
-static void nothing_is_said_about_what_could_not_be_remembered(void **state)
+TEST(nothing_is_said_about_what_could_not_be_remembered)
 {
     struct fixture *fixture = *state;
     char obstacle[sizeof fixture->memory_path + 8];
@@ -235,7 +237,7 @@ static void nothing_is_said_about_what_could_not_be_remembered(void **state)
 }
 
 /* The coordinator's software was changed: the node says no more than its Hello. */
-static void a_coordinator_with_a_changed_pcr_is_refused(void **state)
+TEST(a_coordinator_with_a_changed_pcr_is_refused)
 {
     struct fixture *fixture = *state;
     struct digest digest = sha256(view_string("other software"));
@@ -248,7 +250,7 @@ static void a_coordinator_with_a_changed_pcr_is_refused(void **state)
 }
 
 /* Its configuration may say what it likes: the perimeter is not one for development. */
-static void a_host_whose_memory_is_not_locked_tells_a_real_perimeter_nothing(void **state)
+TEST(a_host_whose_memory_is_not_locked_tells_a_real_perimeter_nothing)
 {
     struct fixture *fixture = *state;
 
@@ -259,7 +261,7 @@ static void a_host_whose_memory_is_not_locked_tells_a_real_perimeter_nothing(voi
     assert_false(fixture->registered);
 }
 
-static void a_message_out_of_order_ends_the_connection(void **state)
+TEST(a_message_out_of_order_ends_the_connection)
 {
     struct fixture *fixture = *state;
 
@@ -272,7 +274,7 @@ static void a_message_out_of_order_ends_the_connection(void **state)
     wait_for(fixture, &fixture->registered);
 }
 
-static void a_renewal_of_another_registration_is_not_taken(void **state)
+TEST(a_renewal_of_another_registration_is_not_taken)
 {
     struct fixture *fixture = *state;
 
@@ -287,7 +289,7 @@ static void a_renewal_of_another_registration_is_not_taken(void **state)
     assert_int_equal(fixture->coordinator.registrations, 1);
 }
 
-static void a_refusal_is_reported_with_its_reason(void **state)
+TEST(a_refusal_is_reported_with_its_reason)
 {
     struct fixture *fixture = *state;
     struct tpm *tpm;
@@ -308,7 +310,7 @@ static void a_refusal_is_reported_with_its_reason(void **state)
     assert_int_equal(registrant_id(fixture->registrant), 0);
 }
 
-static void a_coordinator_that_cannot_be_reached_is_given_up_where_asked(void **state)
+TEST(a_coordinator_that_cannot_be_reached_is_given_up_where_asked)
 {
     struct fixture *fixture = *state;
 
@@ -333,7 +335,7 @@ static void check_identity(struct fixture *fixture)
     assert_true(view_equal(certificate_spki(&certificate), private_key_spki(identity.tk_sign)));
 }
 
-static void a_node_registers_and_renews(void **state)
+TEST(a_node_registers_and_renews)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes memory = {0};
@@ -351,7 +353,7 @@ static void a_node_registers_and_renews(void **state)
     assert_true(view_equal(bytes_view(&memory), view_string("0 2 3\n")));
 }
 
-static void a_redirection_is_followed(void **state)
+TEST(a_redirection_is_followed)
 {
     struct fixture *fixture = *state;
 
@@ -362,7 +364,7 @@ static void a_redirection_is_followed(void **state)
     assert_false(fixture->failed);
 }
 
-static void a_lost_connection_goes_on_with_the_registration(void **state)
+TEST(a_lost_connection_goes_on_with_the_registration)
 {
     struct fixture *fixture = *state;
     uint64_t id;
@@ -379,7 +381,7 @@ static void a_lost_connection_goes_on_with_the_registration(void **state)
     assert_false(fixture->lost);
 }
 
-static void a_lost_lease_means_a_new_key_and_a_new_registration(void **state)
+TEST(a_lost_lease_means_a_new_key_and_a_new_registration)
 {
     struct fixture *fixture = *state;
     struct digest old_key;
@@ -398,7 +400,7 @@ static void a_lost_lease_means_a_new_key_and_a_new_registration(void **state)
     assert_false(digest_equal(&old_key, &fixture->coordinator.tk_sign));
 }
 
-static void an_ended_registration_is_replaced_by_a_new_one(void **state)
+TEST(an_ended_registration_is_replaced_by_a_new_one)
 {
     struct fixture *fixture = *state;
     struct digest old_key;
@@ -418,7 +420,7 @@ static void an_ended_registration_is_replaced_by_a_new_one(void **state)
 }
 
 /* It says so itself: the coordinator has nothing to refuse. */
-static void a_reset_tpm_must_register_again(void **state)
+TEST(a_reset_tpm_must_register_again)
 {
     struct fixture *fixture = *state;
     struct digest old_key;
@@ -459,7 +461,7 @@ static uint64_t tpm_go_on_later(struct fixture *fixture)
     return now_ms;
 }
 
-static void a_slow_tpm_costs_nothing_of_the_lease(void **state)
+TEST(a_slow_tpm_costs_nothing_of_the_lease)
 {
     struct fixture *fixture = *state;
     uint64_t since_ms;
@@ -477,7 +479,7 @@ static void a_slow_tpm_costs_nothing_of_the_lease(void **state)
 }
 
 /* No message is lost, no connection breaks: an answer is late. */
-static void a_tpm_that_hangs_for_a_while_costs_a_late_renewal(void **state)
+TEST(a_tpm_that_hangs_for_a_while_costs_a_late_renewal)
 {
     struct fixture *fixture = *state;
 
@@ -494,7 +496,7 @@ static void a_tpm_that_hangs_for_a_while_costs_a_late_renewal(void **state)
     assert_int_equal(fixture->coordinator.hellos, 1);
 }
 
-static void a_tpm_that_vanishes_is_waited_for(void **state)
+TEST(a_tpm_that_vanishes_is_waited_for)
 {
     struct fixture *fixture = *state;
 
@@ -513,7 +515,7 @@ static void a_tpm_that_vanishes_is_waited_for(void **state)
 }
 
 /* Each Hello would cost the coordinator a quote of its own. */
-static void without_a_tpm_the_coordinator_is_left_alone(void **state)
+TEST(without_a_tpm_the_coordinator_is_left_alone)
 {
     struct fixture *fixture = *state;
 
@@ -544,7 +546,7 @@ static void on_nothing(void *argument, struct host_report *report)
 }
 
 /* Attempts are counted, TPM or no TPM. */
-static void who_gives_up_after_some_attempts_does_so_without_a_tpm(void **state)
+TEST(who_gives_up_after_some_attempts_does_so_without_a_tpm)
 {
     struct fixture *fixture = *state;
     bool is_done = false;
@@ -560,35 +562,4 @@ static void who_gives_up_after_some_attempts_does_so_without_a_tpm(void **state)
                    "127.0.0.1:1");
     start_in(fixture, &fixture->coordinator.perimeter->root.id, 3);
     wait_for(fixture, &fixture->gave_up);
-}
-
-int main(void)
-{
-#define WITH(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        WITH(the_coordinator_of_another_perimeter_is_told_nothing),
-        WITH(an_older_epoch_than_seen_is_refused_in_the_handshake),
-        WITH(an_older_manifest_than_seen_is_refused),
-        WITH(a_damaged_memory_is_reported),
-        WITH(nothing_is_said_about_what_could_not_be_remembered),
-        WITH(a_coordinator_with_a_changed_pcr_is_refused),
-        WITH(a_host_whose_memory_is_not_locked_tells_a_real_perimeter_nothing),
-        WITH(a_message_out_of_order_ends_the_connection),
-        WITH(a_renewal_of_another_registration_is_not_taken),
-        WITH(a_refusal_is_reported_with_its_reason),
-        WITH(a_coordinator_that_cannot_be_reached_is_given_up_where_asked),
-        WITH(a_node_registers_and_renews),
-        WITH(a_redirection_is_followed),
-        WITH(a_lost_connection_goes_on_with_the_registration),
-        WITH(a_lost_lease_means_a_new_key_and_a_new_registration),
-        WITH(an_ended_registration_is_replaced_by_a_new_one),
-        WITH(a_reset_tpm_must_register_again),
-        WITH(a_slow_tpm_costs_nothing_of_the_lease),
-        WITH(a_tpm_that_hangs_for_a_while_costs_a_late_renewal),
-        WITH(a_tpm_that_vanishes_is_waited_for),
-        WITH(without_a_tpm_the_coordinator_is_left_alone),
-        WITH(who_gives_up_after_some_attempts_does_so_without_a_tpm),
-    };
-
-    return cmocka_run_group_tests_name("nodeagent/registrant", tests, NULL, NULL);
 }

@@ -47,12 +47,11 @@ static struct vm_record record_in(enum record_state state)
     return record;
 }
 
-static void a_step_out_of_place_changes_nothing(void **state)
+TEST(a_step_out_of_place_changes_nothing)
 {
     /* How many steps each state has. */
     static const unsigned counts[RECORD_STATE_COUNT] = {2, 2, 3, 2, 4, 4, 2, 2, 3, 1, 0};
 
-    (void)state;
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         unsigned count = 0;
 
@@ -70,9 +69,8 @@ static void a_step_out_of_place_changes_nothing(void **state)
     }
 }
 
-static void a_pause_of_an_older_generation_is_not_heeded(void **state)
+TEST(a_pause_of_an_older_generation_is_not_heeded)
 {
-    (void)state;
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         struct vm_record record = record_in((enum record_state)i);
 
@@ -82,7 +80,7 @@ static void a_pause_of_an_older_generation_is_not_heeded(void **state)
     }
 }
 
-static void a_pause_freezes_what_there_is_something_to_lose_of(void **state)
+TEST(a_pause_freezes_what_there_is_something_to_lose_of)
 {
     static const enum pause_answer answers[RECORD_STATE_COUNT] = {
         [RECORD_FETCHING] = PAUSE_END,       [RECORD_STARTING] = PAUSE_END,
@@ -94,7 +92,6 @@ static void a_pause_freezes_what_there_is_something_to_lose_of(void **state)
     };
     struct vm_record record;
 
-    (void)state;
     assert_int_equal(record_take_pause(NULL, GENERATION), PAUSE_REPORT);
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         record = record_in((enum record_state)i);
@@ -105,11 +102,10 @@ static void a_pause_freezes_what_there_is_something_to_lose_of(void **state)
     assert_int_equal(record_take_pause(&record, GENERATION), PAUSE_FREEZE);
 }
 
-static void a_paused_vm_waits_for_a_newer_grant(void **state)
+TEST(a_paused_vm_waits_for_a_newer_grant)
 {
     struct vm_record record = record_in(RECORD_RUNNING);
 
-    (void)state;
     assert_true(record_move(&record, RECORD_PAUSED));
     assert_int_equal(record.state, RECORD_PREPARED);
     assert_true(record_survives(&record));
@@ -118,9 +114,8 @@ static void a_paused_vm_waits_for_a_newer_grant(void **state)
     assert_int_equal(record_take_grant(&record, GENERATION + 2), GRANT_APPLY);
 }
 
-static void nothing_runs_before_it_was_granted(void **state)
+TEST(nothing_runs_before_it_was_granted)
 {
-    (void)state;
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         struct vm_record record = record_in((enum record_state)i);
 
@@ -128,29 +123,26 @@ static void nothing_runs_before_it_was_granted(void **state)
     }
 }
 
-static void the_first_outcome_counts(void **state)
+TEST(the_first_outcome_counts)
 {
     struct vm_record record = record_in(RECORD_RUNNING);
 
-    (void)state;
     assert_true(record_end(&record, RECORD_ENDED, "stopped by %s", "carol"));
     assert_false(record_end(&record, RECORD_FAILED, "QEMU ended"));
     assert_int_equal(record.outcome, RECORD_ENDED);
     assert_string_equal(record.detail, "stopped by carol");
 }
 
-static void a_detail_that_is_too_long_is_cut(void **state)
+TEST(a_detail_that_is_too_long_is_cut)
 {
     struct vm_record record = record_in(RECORD_RUNNING);
 
-    (void)state;
     assert_true(record_end(&record, RECORD_FAILED, "%0400d", 1));
     assert_int_equal(strlen(record.detail), RECORD_DETAIL_SIZE - 1);
 }
 
-static void an_older_order_starts_nothing(void **state)
+TEST(an_older_order_starts_nothing)
 {
-    (void)state;
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         struct vm_record record = record_in((enum record_state)i);
 
@@ -160,9 +152,8 @@ static void an_older_order_starts_nothing(void **state)
     }
 }
 
-static void a_repeated_order_starts_no_second_copy(void **state)
+TEST(a_repeated_order_starts_no_second_copy)
 {
-    (void)state;
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         struct vm_record record = record_in((enum record_state)i);
 
@@ -173,9 +164,8 @@ static void a_repeated_order_starts_no_second_copy(void **state)
     }
 }
 
-static void a_newer_order_waits_until_the_older_copy_is_gone(void **state)
+TEST(a_newer_order_waits_until_the_older_copy_is_gone)
 {
-    (void)state;
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         struct vm_record record = record_in((enum record_state)i);
 
@@ -187,21 +177,19 @@ static void a_newer_order_waits_until_the_older_copy_is_gone(void **state)
     assert_int_equal(record_take_order(NULL, ORDER_LAUNCH, 1), ORDER_BEGIN);
 }
 
-static void only_what_is_here_is_readopted(void **state)
+TEST(only_what_is_here_is_readopted)
 {
     struct vm_record running = record_adopted(&vm, GENERATION), over = record_in(RECORD_OVER);
 
-    (void)state;
     assert_int_equal(record_take_order(NULL, ORDER_READOPT, GENERATION), ORDER_MISSING);
     assert_int_equal(record_take_order(&over, ORDER_READOPT, GENERATION + 1), ORDER_REPORT);
     assert_int_equal(record_take_order(&running, ORDER_READOPT, GENERATION + 1), ORDER_TAKE);
 }
 
-static void what_a_migration_brings_begins_like_a_launch(void **state)
+TEST(what_a_migration_brings_begins_like_a_launch)
 {
     struct vm_record over = record_in(RECORD_OVER), incoming = record_in(RECORD_INCOMING);
 
-    (void)state;
     assert_int_equal(record_take_order(NULL, ORDER_MIGRATE, GENERATION), ORDER_BEGIN);
     assert_int_equal(record_take_order(&over, ORDER_MIGRATE, GENERATION + 1), ORDER_BEGIN);
     assert_int_equal(record_take_order(&over, ORDER_MIGRATE, GENERATION), ORDER_REPORT);
@@ -210,11 +198,10 @@ static void what_a_migration_brings_begins_like_a_launch(void **state)
 
 /* A loaded state is nothing that may run before the coordinator gave the VM to it, and a frozen
  * source nothing that may go on as if nothing had been. */
-static void a_migration_ends_where_only_a_grant_leads_on(void **state)
+TEST(a_migration_ends_where_only_a_grant_leads_on)
 {
     struct vm_record loaded = record_in(RECORD_LOADED), leaving = record_in(RECORD_LEAVING);
 
-    (void)state;
     assert_false(record_move(&loaded, RECORD_GRANTED));
     assert_true(record_move(&loaded, RECORD_DECIDED));
     assert_int_equal(loaded.state, RECORD_PREPARED);
@@ -223,7 +210,7 @@ static void a_migration_ends_where_only_a_grant_leads_on(void **state)
     assert_int_equal(leaving.state, RECORD_PREPARED);
 }
 
-static void a_grant_is_applied_only_to_what_is_prepared(void **state)
+TEST(a_grant_is_applied_only_to_what_is_prepared)
 {
     static const enum grant_answer answers[RECORD_STATE_COUNT] = {
         [RECORD_FETCHING] = GRANT_KEEP,  [RECORD_STARTING] = GRANT_KEEP,
@@ -234,7 +221,6 @@ static void a_grant_is_applied_only_to_what_is_prepared(void **state)
         [RECORD_OVER] = GRANT_REPORT,
     };
 
-    (void)state;
     assert_int_equal(record_take_grant(NULL, GENERATION), GRANT_REPORT);
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         struct vm_record record = record_in((enum record_state)i);
@@ -245,12 +231,11 @@ static void a_grant_is_applied_only_to_what_is_prepared(void **state)
     }
 }
 
-static void an_older_command_ends_nothing(void **state)
+TEST(an_older_command_ends_nothing)
 {
     struct vm_record running = record_in(RECORD_RUNNING), ending = record_in(RECORD_ENDING),
                      over = record_in(RECORD_OVER);
 
-    (void)state;
     assert_int_equal(record_take_command(&running, GENERATION - 1), COMMAND_IGNORE);
     assert_int_equal(record_take_command(&running, GENERATION), COMMAND_END);
     assert_int_equal(record_take_command(&ending, GENERATION), COMMAND_IGNORE);
@@ -258,11 +243,10 @@ static void an_older_command_ends_nothing(void **state)
     assert_int_equal(record_take_command(NULL, GENERATION), COMMAND_REPORT);
 }
 
-static void what_is_not_whole_does_not_survive_its_registration(void **state)
+TEST(what_is_not_whole_does_not_survive_its_registration)
 {
     struct vm_record adopted = record_adopted(&vm, GENERATION), running = record_in(RECORD_RUNNING);
 
-    (void)state;
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         struct vm_record record = record_in((enum record_state)i);
 
@@ -272,28 +256,4 @@ static void what_is_not_whole_does_not_survive_its_registration(void **state)
     assert_true(record_survives(&adopted));
     assert_true(record_end(&running, RECORD_FAILED, "it broke"));
     assert_false(record_survives(&running));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_step_out_of_place_changes_nothing),
-        cmocka_unit_test(a_pause_of_an_older_generation_is_not_heeded),
-        cmocka_unit_test(a_pause_freezes_what_there_is_something_to_lose_of),
-        cmocka_unit_test(a_paused_vm_waits_for_a_newer_grant),
-        cmocka_unit_test(nothing_runs_before_it_was_granted),
-        cmocka_unit_test(the_first_outcome_counts),
-        cmocka_unit_test(a_detail_that_is_too_long_is_cut),
-        cmocka_unit_test(an_older_order_starts_nothing),
-        cmocka_unit_test(a_repeated_order_starts_no_second_copy),
-        cmocka_unit_test(a_newer_order_waits_until_the_older_copy_is_gone),
-        cmocka_unit_test(only_what_is_here_is_readopted),
-        cmocka_unit_test(what_a_migration_brings_begins_like_a_launch),
-        cmocka_unit_test(a_migration_ends_where_only_a_grant_leads_on),
-        cmocka_unit_test(a_grant_is_applied_only_to_what_is_prepared),
-        cmocka_unit_test(an_older_command_ends_nothing),
-        cmocka_unit_test(what_is_not_whole_does_not_survive_its_registration),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

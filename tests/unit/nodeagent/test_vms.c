@@ -61,7 +61,7 @@ static struct digest vm_id(unsigned number)
     return (struct digest){{(uint8_t)(number >> 8), (uint8_t)number, 1}};
 }
 
-static void the_last_ends_are_told_on_every_connection_and_older_ones_once(void **state)
+TEST(the_last_ends_are_told_on_every_connection_and_older_ones_once)
 {
     char folder[] = "/tmp/tccp-vms-XXXXXX", error[256];
     const unsigned count = VMS_ENDED_MAX + 3;
@@ -69,7 +69,6 @@ static void the_last_ends_are_told_on_every_connection_and_older_ones_once(void 
     struct world world = {0};
     int ends[2];
 
-    (void)state;
     assert_non_null(mkdtemp(folder));
     assert_int_equal(uv_loop_init(&world.loop), 0);
     assert_ok(channel_pair(ends));
@@ -110,12 +109,11 @@ static void the_last_ends_are_told_on_every_connection_and_older_ones_once(void 
     assert_int_equal(rmdir(folder), 0);
 }
 
-static void vms_get_what_the_host_can_spare(void **state)
+TEST(vms_get_what_the_host_can_spare)
 {
     const uint64_t gib = 1 << 30, mib = 1 << 20;
     struct resources resources;
 
-    (void)state;
     assert_int_equal(resources_memory(512 * mib, 0), 384 * mib);
     assert_int_equal(resources_memory(4 * gib, 0), 3584 * mib);
     assert_int_equal(resources_memory(64 * gib, 0), 60 * gib);
@@ -132,21 +130,9 @@ static void vms_get_what_the_host_can_spare(void **state)
     assert_int_not_equal(resources.cpu_model[0], '\0');
 }
 
-static void what_is_not_about_vms_is_left_to_the_registrant(void **state)
+TEST(what_is_not_about_vms_is_left_to_the_registrant)
 {
-    (void)state;
     assert_true(vms_message(NULL, TCCP__NODE_MESSAGE_KIND__RUN_GRANT, (struct view){0}));
     assert_false(vms_message(NULL, TCCP__NODE_MESSAGE_KIND__VM_REPORT, (struct view){0}));
     assert_false(vms_message(NULL, TCCP__NODE_MESSAGE_KIND__RENEW_ACCEPTED, (struct view){0}));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(vms_get_what_the_host_can_spare),
-        cmocka_unit_test(the_last_ends_are_told_on_every_connection_and_older_ones_once),
-        cmocka_unit_test(what_is_not_about_vms_is_left_to_the_registrant),
-    };
-
-    return cmocka_run_group_tests_name("vms", tests, NULL, NULL);
 }

@@ -207,6 +207,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static struct api_session *connect_as(const char *user, struct connection *connection)
 {
     const struct connection_peer peer = {.address = "test", .certificate = view_string(user)};
@@ -240,13 +242,12 @@ static void answer_last(void)
 
 /* --- refusals --- */
 
-static void a_user_has_so_many_connections_and_is_told(void **state)
+TEST(a_user_has_so_many_connections_and_is_told)
 {
     enum { MAX = ADMIN_CONNECTION_OF_USER_MAX };
     struct connection connections[MAX + 2] = {0};
     struct api_session *sessions[MAX + 2];
 
-    (void)state;
     for (unsigned i = 0; i <= MAX; i++) {
         sessions[i] = connect_as("alice", &connections[i]);
         assert_int_equal(connections[i].is_recognised, i < MAX);
@@ -268,12 +269,11 @@ static void a_user_has_so_many_connections_and_is_told(void **state)
 
 /* --- service --- */
 
-static void answers_that_may_be_large_are_given_one_by_one(void **state)
+TEST(answers_that_may_be_large_are_given_one_by_one)
 {
     struct connection connection = {0};
     struct api_session *session = connect_as("alice", &connection);
 
-    (void)state;
     ask(session, TCCP__ADMIN_REQUEST__KIND_NODES_LIST);
     assert_int_equal(connection.pauses, 1);
     answer_last();
@@ -281,12 +281,11 @@ static void answers_that_may_be_large_are_given_one_by_one(void **state)
     session->on_close(session, STATUS_OK, "");
 }
 
-static void changes_go_on_together_up_to_a_limit(void **state)
+TEST(changes_go_on_together_up_to_a_limit)
 {
     struct connection connection = {0};
     struct api_session *session = connect_as("alice", &connection);
 
-    (void)state;
     while (connection.pauses == 0) {
         ask(session, TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE);
     }
@@ -298,16 +297,4 @@ static void changes_go_on_together_up_to_a_limit(void **state)
         answer_last();
     }
     assert_int_equal(connection.references, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_user_has_so_many_connections_and_is_told, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(answers_that_may_be_large_are_given_one_by_one, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(changes_go_on_together_up_to_a_limit, setup, teardown),
-    };
-    return cmocka_run_group_tests_name("admin_server", tests, NULL, NULL);
 }

@@ -63,11 +63,10 @@ static void ask(struct view after)
     admin_vms_list(&(struct admin_call){.session = &session, .request = &request});
 }
 
-static void every_vm_is_listed_once_however_many_there_are(void **state)
+TEST(every_vm_is_listed_once_however_many_there_are)
 {
     struct digest unknown = sha256(view_string("no VM"));
 
-    (void)state;
     fixture_start(&world.fixture, 1);
     fixture_register(&world.fixture, 0);
     for (unsigned vm = 1; vm <= VM_COUNT; vm++) {
@@ -87,11 +86,10 @@ static void every_vm_is_listed_once_however_many_there_are(void **state)
     fixture_stop(&world.fixture);
 }
 
-static void a_vm_that_was_fenced_has_a_reason(void **state)
+TEST(a_vm_that_was_fenced_has_a_reason)
 {
     struct command command;
 
-    (void)state;
     memset(&world, 0, sizeof world);
     fixture_start(&world.fixture, 1);
     fixture_register(&world.fixture, 0);
@@ -105,13 +103,4 @@ static void a_vm_that_was_fenced_has_a_reason(void **state)
     ask((struct view){0});
     assert_non_null(strstr(world.detail, "lost its lease"));
     fixture_stop(&world.fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_vm_is_listed_once_however_many_there_are),
-        cmocka_unit_test(a_vm_that_was_fenced_has_a_reason),
-    };
-    return cmocka_run_group_tests_name("admin_vms", tests, NULL, NULL);
 }

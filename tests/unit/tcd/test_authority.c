@@ -101,7 +101,7 @@ static struct private_key *documented_key(const char *tag, const struct scope *s
     return key;
 }
 
-static void keys_are_derived_as_documented(void **state)
+TEST(keys_are_derived_as_documented)
 {
     OWN(authority) struct authority *authority = authority_of(1, 7);
     const struct scope *scope = authority_scope(authority);
@@ -109,18 +109,16 @@ static void keys_are_derived_as_documented(void **state)
     OWN(private_key) struct private_key *tc_kem = documented_key("tccp-tc-kem", scope);
     uint8_t point[P256_POINT_SIZE];
 
-    (void)state;
     private_key_point(tc_kem, point);
     assert_ok(authority_require_keys(authority, private_key_spki(tc_sign), VIEW_OF_ARRAY(point)));
 }
 
-static void another_seeds_keys_are_not_accepted(void **state)
+TEST(another_seeds_keys_are_not_accepted)
 {
     OWN(authority) struct authority *authority = authority_of(1, 7);
     OWN(authority) struct authority *other_epoch = authority_of(1, 8);
     OWN(authority) struct authority *other_perimeter = authority_of(2, 7);
 
-    (void)state;
     assert_status(authority_require_keys(authority, authority_tc_sign_public(other_epoch),
                                          authority_tc_kem_point(authority)),
                   STATUS_UNTRUSTED);
@@ -129,7 +127,7 @@ static void another_seeds_keys_are_not_accepted(void **state)
                   STATUS_UNTRUSTED);
 }
 
-static void only_canonical_inputs_of_its_scope_are_signed(void **state)
+TEST(only_canonical_inputs_of_its_scope_are_signed)
 {
     OWN(authority) struct authority *authority = authority_of(1, 7);
     const struct {
@@ -144,7 +142,6 @@ static void only_canonical_inputs_of_its_scope_are_signed(void **state)
     };
     OWN(bytes) struct bytes none = {0};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct canonical canonical = canonical_begin(cases[i].tag, &cases[i].scope);
         OWN(bytes) struct bytes message = {0};
@@ -166,7 +163,7 @@ static void only_canonical_inputs_of_its_scope_are_signed(void **state)
                   STATUS_DENIED);
 }
 
-static void certificates_are_of_its_own_scope(void **state)
+TEST(certificates_are_of_its_own_scope)
 {
     OWN(authority) struct authority *authority = authority_of(1, 7);
     OWN(private_key) struct private_key *key = NULL;
@@ -183,7 +180,6 @@ static void certificates_are_of_its_own_scope(void **state)
     struct certificate read;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(private_key_generate(KEY_ECDSA_P256, &key));
     memcpy(content.spki, private_key_spki(key).data, private_key_spki(key).size);
     content.spki_size = private_key_spki(key).size;
@@ -194,7 +190,7 @@ static void certificates_are_of_its_own_scope(void **state)
     assert_int_equal(read.registration_id, 5);
 }
 
-static void the_seed_opens_only_for_whom_and_where_it_was_sealed(void **state)
+TEST(the_seed_opens_only_for_whom_and_where_it_was_sealed)
 {
     OWN(authority) struct authority *authority = authority_of(1, 7);
     OWN(private_key) struct private_key *tk_kem = NULL;
@@ -206,7 +202,6 @@ static void the_seed_opens_only_for_whom_and_where_it_was_sealed(void **state)
     struct authority *none;
     uint8_t point[P256_POINT_SIZE];
 
-    (void)state;
     assert_ok(private_key_generate(KEY_ECDSA_P256, &tk_kem));
     assert_ok(private_key_generate(KEY_ECDSA_P256, &other));
     private_key_point(tk_kem, point);
@@ -244,7 +239,7 @@ static void opening_take(void *argument, enum status status, struct secret *plai
     }
 }
 
-static void a_ticket_opens_only_with_its_manifest_in_its_perimeter_and_epoch(void **state)
+TEST(a_ticket_opens_only_with_its_manifest_in_its_perimeter_and_epoch)
 {
     OWN(authority) struct authority *authority = authority_of(1, 7);
     struct digest manifest = sha256(view_string("manifest"));
@@ -261,7 +256,6 @@ static void a_ticket_opens_only_with_its_manifest_in_its_perimeter_and_epoch(voi
         {scope_of(2, 7), &manifest, STATUS_UNTRUSTED},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(bytes) struct bytes info = {0};
         OWN(bytes) struct bytes sealed = {0};
@@ -282,21 +276,20 @@ static void a_ticket_opens_only_with_its_manifest_in_its_perimeter_and_epoch(voi
 }
 
 /* A text that was sealed as a seed is no ticket, and the other way round. */
-static void a_sealed_seed_is_no_ticket(void **state)
+TEST(a_sealed_seed_is_no_ticket)
 {
     OWN(authority) struct authority *authority = authority_of(1, 7);
     struct digest manifest = sha256(view_string("manifest"));
     OWN(bytes) struct bytes sealed = {0};
     struct opening opening = {0};
 
-    (void)state;
     assert_ok(authority_seal_seed_for(authority, authority_tc_kem_point(authority),
                                       digest_view(&manifest), VIEW_OF_ARRAY(fresh), &sealed));
     authority_open_ticket(authority, bytes_view(&sealed), &manifest, opening_take, &opening);
     assert_status(opening.status, STATUS_UNTRUSTED);
 }
 
-static void a_stored_seed_survives_a_reboot(void **state)
+TEST_WITH(a_stored_seed_survives_a_reboot, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(authority) struct authority *authority = authority_of(1, 7);
@@ -312,7 +305,7 @@ static void a_stored_seed_survives_a_reboot(void **state)
                                      authority_tc_kem_point(authority)));
 }
 
-static void a_stored_seed_does_not_open_after_the_cap_or_other_software(void **state)
+TEST_WITH(a_stored_seed_does_not_open_after_the_cap_or_other_software, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(authority) struct authority *authority = authority_of(1, 7);
@@ -331,7 +324,7 @@ static void a_stored_seed_does_not_open_after_the_cap_or_other_software(void **s
                   STATUS_REFUSED);
 }
 
-static void a_stored_seed_is_of_one_perimeter_and_epoch(void **state)
+TEST_WITH(a_stored_seed_is_of_one_perimeter_and_epoch, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(authority) struct authority *authority = authority_of(1, 7);
@@ -367,7 +360,7 @@ static void a_stored_seed_is_of_one_perimeter_and_epoch(void **state)
                   STATUS_MALFORMED);
 }
 
-static void a_damaged_file_is_reported(void **state)
+TEST_WITH(a_damaged_file_is_reported, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(authority) struct authority *authority = authority_of(1, 7);
@@ -390,7 +383,7 @@ static void a_damaged_file_is_reported(void **state)
 }
 
 /* RLIMIT_FSIZE stands for a full disk: the write fails in the middle. */
-static void a_write_that_fails_leaves_the_old_file(void **state)
+TEST_WITH(a_write_that_fails_leaves_the_old_file, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(authority) struct authority *authority = authority_of(1, 7);
@@ -452,7 +445,7 @@ static void assert_nowhere_in(const char *folder, const uint8_t needle[32])
     assert_true(files > 0);
 }
 
-static void neither_seed_nor_key_is_in_any_file(void **state)
+TEST_WITH(neither_seed_nor_key_is_in_any_file, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(authority) struct authority *authority = authority_of(1, 7);
@@ -465,26 +458,4 @@ static void neither_seed_nor_key_is_in_any_file(void **state)
     assert_nowhere_in(fixture->store, seed_bytes);
     assert_nowhere_in(fixture->store, tc_sign);
     assert_nowhere_in(fixture->store, tc_kem);
-}
-
-int main(void)
-{
-#define WITH_TPM(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(another_seeds_keys_are_not_accepted),
-        cmocka_unit_test(only_canonical_inputs_of_its_scope_are_signed),
-        cmocka_unit_test(the_seed_opens_only_for_whom_and_where_it_was_sealed),
-        cmocka_unit_test(a_ticket_opens_only_with_its_manifest_in_its_perimeter_and_epoch),
-        cmocka_unit_test(a_sealed_seed_is_no_ticket),
-        cmocka_unit_test(keys_are_derived_as_documented),
-        cmocka_unit_test(certificates_are_of_its_own_scope),
-        WITH_TPM(a_stored_seed_does_not_open_after_the_cap_or_other_software),
-        WITH_TPM(a_stored_seed_is_of_one_perimeter_and_epoch),
-        WITH_TPM(a_damaged_file_is_reported),
-        WITH_TPM(a_write_that_fails_leaves_the_old_file),
-        WITH_TPM(neither_seed_nor_key_is_in_any_file),
-        WITH_TPM(a_stored_seed_survives_a_reboot),
-    };
-
-    return cmocka_run_group_tests_name("tcd/authority", tests, NULL, NULL);
 }

@@ -82,6 +82,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static enum refusal_code check(bool is_endorsement)
 {
     struct refusal refusal = {0};
@@ -93,24 +95,21 @@ static enum refusal_code check(bool is_endorsement)
 
 /* --- refusals --- */
 
-static void a_new_epoch_would_end_it(void **state)
+TEST(a_new_epoch_would_end_it)
 {
-    (void)state;
     world.manifest.epoch = EPOCH + 1;
     assert_int_equal(check(true), REFUSAL_OTHER_SEED);
     assert_int_equal(check(false), REFUSAL_OTHER_SEED);
 }
 
-static void an_endorsement_of_another_seed_would_end_it(void **state)
+TEST(an_endorsement_of_another_seed_would_end_it)
 {
-    (void)state;
     world.after.endorsement.tc_kem[0] = 2;
     assert_int_equal(check(true), REFUSAL_OTHER_SEED);
 }
 
-static void an_endorsement_that_does_not_hold_now_brings_nothing(void **state)
+TEST(an_endorsement_that_does_not_hold_now_brings_nothing)
 {
-    (void)state;
     world.after.endorsed = false;
     world.after.unendorsed.code = REFUSAL_NOT_YET_VALID;
     assert_int_equal(check(true), REFUSAL_NOT_YET_VALID);
@@ -118,11 +117,10 @@ static void an_endorsement_that_does_not_hold_now_brings_nothing(void **state)
     assert_int_equal(check(false), REFUSAL_NONE);
 }
 
-static void a_word_that_older_members_cannot_read_waits_for_the_level(void **state)
+TEST(a_word_that_older_members_cannot_read_waits_for_the_level)
 {
     struct manifest_node node = {.accept_expired_ek = true};
 
-    (void)state;
     world.members[1].accept_expired_ek = true;
     assert_int_equal(check(false), REFUSAL_VERSION);
     world.members[1].accept_expired_ek = false;
@@ -133,9 +131,8 @@ static void a_word_that_older_members_cannot_read_waits_for_the_level(void **sta
     assert_int_equal(check(false), REFUSAL_NONE);
 }
 
-static void members_go_one_by_one(void **state)
+TEST(members_go_one_by_one)
 {
-    (void)state;
     world.manifest.member_count = 2;
     assert_int_equal(check(false), REFUSAL_NONE);
     world.manifest.member_count = 1;
@@ -148,12 +145,11 @@ static void members_go_one_by_one(void **state)
     assert_int_equal(check(false), REFUSAL_MEMBERS_DROPPED);
 }
 
-static void somebody_has_to_be_left_who_applies_the_next_manifest(void **state)
+TEST(somebody_has_to_be_left_who_applies_the_next_manifest)
 {
     struct command command = fixture_command(&world.fixture, COMMAND_USER_ADDED);
     uint8_t key[CORE_KEY_SIZE_MAX];
 
-    (void)state;
     world.people[0].role = OPERATOR_ROLE_AUDITOR;
     assert_int_equal(check(false), REFUSAL_NO_OPERATOR);
     world.manifest.operator_count = 0;
@@ -168,13 +164,12 @@ static void somebody_has_to_be_left_who_applies_the_next_manifest(void **state)
     assert_int_equal(check(false), REFUSAL_NO_OPERATOR);
 }
 
-static void the_last_operator_is_not_removed(void **state)
+TEST(the_last_operator_is_not_removed)
 {
     struct command command = fixture_command(&world.fixture, COMMAND_USER_ADDED);
     struct refusal refusal = {0};
     uint8_t key[CORE_KEY_SIZE_MAX];
 
-    (void)state;
     (void)snprintf(command.user_added.name.text, sizeof command.user_added.name.text, "zoe");
     command.user_added.role = USER_OPERATOR;
     command.user_added.key = fixture_key(7, key);
@@ -188,23 +183,21 @@ static void the_last_operator_is_not_removed(void **state)
     assert_int_equal(refusal.code, REFUSAL_NO_OPERATOR);
 }
 
-static void members_without_locked_memory_would_halt(void **state)
+TEST(members_without_locked_memory_would_halt)
 {
-    (void)state;
     world.manifest.development = false;
     assert_int_equal(check(false), REFUSAL_DEVELOPMENT);
     world.tcd.memory_is_locked = true;
     assert_int_equal(check(false), REFUSAL_NONE);
 }
 
-static void a_leader_that_the_new_policy_shuts_out_says_so(void **state)
+TEST(a_leader_that_the_new_policy_shuts_out_says_so)
 {
     struct manifest_policy policy = {.name = "members"};
     struct host_evidence evidence = {0};
     struct digest value = {{3}}, other = {{4}};
     struct refusal refusal = {0};
 
-    (void)state;
     world.manifest.member_policy = &policy;
     assert_ok(pcr_policy_allow(&policy.pcrs, 7, &other));
     assert_ok(bytes_copy(digest_view(&value), &evidence.pcr_values));
@@ -215,21 +208,4 @@ static void a_leader_that_the_new_policy_shuts_out_says_so(void **state)
     assert_ok(change_check_leader(&world.tcd, &world.after, &evidence, &refusal));
     bytes_free(&evidence.pcr_values);
     pcr_policy_free(&policy.pcrs);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_new_epoch_would_end_it),
-        TEST(an_endorsement_of_another_seed_would_end_it),
-        TEST(an_endorsement_that_does_not_hold_now_brings_nothing),
-        TEST(members_go_one_by_one),
-        TEST(a_word_that_older_members_cannot_read_waits_for_the_level),
-        TEST(somebody_has_to_be_left_who_applies_the_next_manifest),
-        TEST(the_last_operator_is_not_removed),
-        TEST(members_without_locked_memory_would_halt),
-        TEST(a_leader_that_the_new_policy_shuts_out_says_so),
-    };
-    return cmocka_run_group_tests_name("change_check", tests, NULL, NULL);
 }

@@ -53,11 +53,10 @@ static void delete_vm(unsigned vm, uint64_t ticket_expiry_s)
 }
 
 /* Else they would count among the VMs for ever, until none could be launched. */
-static void deleted_vms_are_forgotten_when_their_tickets_have_expired(void **state)
+TEST(deleted_vms_are_forgotten_when_their_tickets_have_expired)
 {
     uint64_t now_s = time_wall_s(), now_ms = time_boot_ms();
 
-    (void)state;
     fixture_start(&world.fixture, 1);
     fixture_register(&world.fixture, 0);
     assert_ok(leases_new(&world.tcd.leases));
@@ -77,12 +76,4 @@ static void deleted_vms_are_forgotten_when_their_tickets_have_expired(void **sta
     assert_in_range(world.purged_until_s, now_s - 3600, now_s - 1);
     leases_free(world.tcd.leases);
     fixture_stop(&world.fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(deleted_vms_are_forgotten_when_their_tickets_have_expired),
-    };
-    return cmocka_run_group_tests_name("chores", tests, NULL, NULL);
 }

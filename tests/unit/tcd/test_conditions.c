@@ -50,11 +50,10 @@ static uint64_t successor(struct world *world)
     return conditions_successor(&conditions, false);
 }
 
-static void who_has_no_room_hands_over_to_who_has_or_stays(void **state)
+TEST(who_has_no_room_hands_over_to_who_has_or_stays)
 {
     struct world world;
 
-    (void)state;
     world_start(&world);
     assert_int_equal(successor(&world), 0);
     report_at(&world, 1)->is_disk_low = true;
@@ -65,11 +64,10 @@ static void who_has_no_room_hands_over_to_who_has_or_stays(void **state)
     assert_int_equal(successor(&world), 0);
 }
 
-static void all_reasons_are_weighed_together(void **state)
+TEST(all_reasons_are_weighed_together)
 {
     struct world world;
 
-    (void)state;
     world_start(&world);
     report_at(&world, 1)->is_disk_low = true;
     report_at(&world, 2)->is_tpm_well = report_at(&world, 2)->can_lead = false;
@@ -82,13 +80,12 @@ static void all_reasons_are_weighed_together(void **state)
     assert_int_equal(successor(&world), 0);
 }
 
-static void a_clock_is_wrong_by_the_median_of_a_majority(void **state)
+TEST(a_clock_is_wrong_by_the_median_of_a_majority)
 {
     static const int64_t offs[] = {40 * DAY_S, 366 * DAY_S, -2 * DAY_S};
     struct conditions conditions;
     struct world world;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_SIZE(offs); i++) {
         world_start(&world);
         world.own.wall_s = (uint64_t)(WALL_S + offs[i]);
@@ -102,12 +99,11 @@ static void a_clock_is_wrong_by_the_median_of_a_majority(void **state)
     assert_int_equal(successor(&world), 0);
 }
 
-static void two_clocks_do_not_tell_which_is_wrong(void **state)
+TEST(two_clocks_do_not_tell_which_is_wrong)
 {
     struct conditions conditions;
     struct world world;
 
-    (void)state;
     world_start(&world);
     world.own.wall_s += 40 * DAY_S;
     world.peers.count = 1; /* Member 3 was never heard. */
@@ -117,12 +113,11 @@ static void two_clocks_do_not_tell_which_is_wrong(void **state)
     assert_int_equal(conditions_successor(&conditions, false), 0);
 }
 
-static void what_was_said_a_moment_ago_has_moved_on(void **state)
+TEST(what_was_said_a_moment_ago_has_moved_on)
 {
     struct conditions conditions;
     struct world world;
 
-    (void)state;
     world_start(&world);
     world.source.now_ms += 2000;
     world.own.wall_s += 2;
@@ -131,12 +126,11 @@ static void what_was_said_a_moment_ago_has_moved_on(void **state)
     assert_int_equal(conditions.members[2].clock_ahead_s, 0);
 }
 
-static void the_dead_are_seen_and_count_no_more(void **state)
+TEST(the_dead_are_seen_and_count_no_more)
 {
     struct conditions conditions;
     struct world world;
 
-    (void)state;
     world_start(&world);
     conditions = conditions_make(&world.source);
     assert_int_equal(conditions_tolerance(&conditions), 1);
@@ -155,12 +149,11 @@ static void the_dead_are_seen_and_count_no_more(void **state)
     assert_int_equal(conditions.members[2].contact, CONTACT_UNKNOWN);
 }
 
-static void members_of_the_first_release_may_lead(void **state)
+TEST(members_of_the_first_release_may_lead)
 {
     struct conditions conditions;
     struct world world;
 
-    (void)state;
     world_start(&world);
     world.peers.peers[0].reported_ms = world.peers.peers[1].reported_ms = 0;
     conditions = conditions_make(&world.source);
@@ -168,18 +161,4 @@ static void members_of_the_first_release_may_lead(void **state)
     assert_int_not_equal(conditions_successor(&conditions, true), 0);
     world.own.is_disk_low = true;
     assert_int_not_equal(successor(&world), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_has_no_room_hands_over_to_who_has_or_stays),
-        cmocka_unit_test(all_reasons_are_weighed_together),
-        cmocka_unit_test(a_clock_is_wrong_by_the_median_of_a_majority),
-        cmocka_unit_test(two_clocks_do_not_tell_which_is_wrong),
-        cmocka_unit_test(what_was_said_a_moment_ago_has_moved_on),
-        cmocka_unit_test(the_dead_are_seen_and_count_no_more),
-        cmocka_unit_test(members_of_the_first_release_may_lead),
-    };
-    return cmocka_run_group_tests_name("conditions", tests, NULL, NULL);
 }

@@ -24,12 +24,11 @@ enum status host_send(struct host *host, const struct host_work *errand, host_do
     return STATUS_OK;
 }
 
-static void a_seed_stays_as_the_first_release_reads_it_until_there_is_no_way_back(void **state)
+TEST(a_seed_stays_as_the_first_release_reads_it_until_there_is_no_way_back)
 {
     struct tcd tcd = {.raft_id = 1};
     struct in_force in_force = {.references = 1};
 
-    (void)state;
     fixture_start(&world.fixture, 1);
     custody_follow(&tcd, &in_force);
     assert_int_equal(world.sent, 0);
@@ -38,13 +37,4 @@ static void a_seed_stays_as_the_first_release_reads_it_until_there_is_no_way_bac
     assert_int_equal(world.sent, 1);
     assert_int_equal(in_force.references, 1);
     fixture_stop(&world.fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_seed_stays_as_the_first_release_reads_it_until_there_is_no_way_back),
-    };
-
-    return cmocka_run_group_tests_name("custody", tests, NULL, NULL);
 }

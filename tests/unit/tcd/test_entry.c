@@ -30,13 +30,12 @@ static enum status read_status(struct view view)
     return entry_read(view, &header, &commands);
 }
 
-static void what_is_not_exactly_an_entry_is_refused(void **state)
+TEST(what_is_not_exactly_an_entry_is_refused)
 {
     OWN(bytes) struct bytes entry = sample_entry();
     uint8_t longer[256] = {0};
     size_t content = ENTRY_HEADER_SIZE + 2 * ENTRY_COMMAND_HEADER_SIZE + 5;
 
-    (void)state;
     assert_ok(read_status(bytes_view(&entry)));
     for (size_t size = 0; size < entry.size; size++) {
         assert_status(read_status((struct view){entry.data, size}), STATUS_MALFORMED);
@@ -50,22 +49,20 @@ static void what_is_not_exactly_an_entry_is_refused(void **state)
     assert_status(read_status(bytes_view(&entry)), STATUS_MALFORMED);
 }
 
-static void another_format_is_told_from_damage(void **state)
+TEST(another_format_is_told_from_damage)
 {
     OWN(bytes) struct bytes entry = sample_entry();
 
-    (void)state;
     entry.data[3] = ENTRY_FORMAT + 1;
     assert_status(read_status(bytes_view(&entry)), STATUS_UNSUPPORTED);
 }
 
-static void no_commands_and_empty_commands_are_refused(void **state)
+TEST(no_commands_and_empty_commands_are_refused)
 {
     OWN(bytes) struct bytes entry = sample_entry();
     uint8_t empty[ENTRY_HEADER_SIZE + 8] = {0};
     struct entry_header none = sample;
 
-    (void)state;
     none.count = 0;
     (void)entry_write_header(empty, &none);
     assert_status(read_status((struct view){empty, entry_size(0, 0)}), STATUS_MALFORMED);
@@ -73,24 +70,22 @@ static void no_commands_and_empty_commands_are_refused(void **state)
     assert_status(read_status(bytes_view(&entry)), STATUS_MALFORMED);
 }
 
-static void an_entry_above_the_limit_is_refused(void **state)
+TEST(an_entry_above_the_limit_is_refused)
 {
     uint8_t *large = calloc(1, ENTRY_SIZE_MAX + ENTRY_ALIGNMENT);
 
-    (void)state;
     assert_non_null(large);
     assert_status(read_status((struct view){large, ENTRY_SIZE_MAX + ENTRY_ALIGNMENT}),
                   STATUS_TOO_LARGE);
     free(large);
 }
 
-static void what_is_written_is_read_back(void **state)
+TEST(what_is_written_is_read_back)
 {
     OWN(bytes) struct bytes entry = sample_entry();
     struct entry_header header;
     struct reader commands;
 
-    (void)state;
     assert_int_equal(entry.size % ENTRY_ALIGNMENT, 0);
     assert_ok(entry_read(bytes_view(&entry), &header, &commands));
     assert_int_equal(header.raft_id, 7);
@@ -103,7 +98,7 @@ static void what_is_written_is_read_back(void **state)
 }
 
 /* Logs keep for ever: this is what format 1 looks like. */
-static void the_format_is_this(void **state)
+TEST(the_format_is_this)
 {
     static const uint8_t expected[] = {
         0, 0, 0, 1,                                            /* format */
@@ -120,20 +115,6 @@ static void the_format_is_this(void **state)
     };
     OWN(bytes) struct bytes entry = sample_entry();
 
-    (void)state;
     assert_int_equal(entry.size, sizeof expected);
     assert_memory_equal(entry.data, expected, sizeof expected);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_not_exactly_an_entry_is_refused),
-        cmocka_unit_test(another_format_is_told_from_damage),
-        cmocka_unit_test(no_commands_and_empty_commands_are_refused),
-        cmocka_unit_test(an_entry_above_the_limit_is_refused),
-        cmocka_unit_test(what_is_written_is_read_back),
-        cmocka_unit_test(the_format_is_this),
-    };
-    return cmocka_run_group_tests_name("entry", tests, NULL, NULL);
 }

@@ -8,12 +8,11 @@
 
 enum { TOTAL = 100, PLACE_COUNT = 16, ROUND_COUNT = 100000 };
 
-static void who_does_not_fit_waits(void **state)
+TEST(who_does_not_fit_waits)
 {
     struct evidence_budget budget;
     struct evidence_place first = {0}, second = {0};
 
-    (void)state;
     evidence_budget_init(&budget, TOTAL);
     assert_null(evidence_budget_grant(&budget));
     evidence_budget_ask(&budget, &first, 60);
@@ -26,23 +25,21 @@ static void who_does_not_fit_waits(void **state)
     assert_int_equal(budget.used, 41);
 }
 
-static void all_of_it_may_be_one_s(void **state)
+TEST(all_of_it_may_be_one_s)
 {
     struct evidence_budget budget;
     struct evidence_place place = {0};
 
-    (void)state;
     evidence_budget_init(&budget, TOTAL);
     evidence_budget_ask(&budget, &place, TOTAL);
     assert_ptr_equal(evidence_budget_grant(&budget), &place);
 }
 
-static void nobody_overtakes_who_came_first(void **state)
+TEST(nobody_overtakes_who_came_first)
 {
     struct evidence_budget budget;
     struct evidence_place holder = {0}, large = {0}, small = {0};
 
-    (void)state;
     evidence_budget_init(&budget, TOTAL);
     evidence_budget_ask(&budget, &holder, 50);
     assert_ptr_equal(evidence_budget_grant(&budget), &holder);
@@ -54,12 +51,11 @@ static void nobody_overtakes_who_came_first(void **state)
     assert_ptr_equal(evidence_budget_grant(&budget), &small);
 }
 
-static void who_leaves_the_line_lets_the_next_ones_in(void **state)
+TEST(who_leaves_the_line_lets_the_next_ones_in)
 {
     struct evidence_budget budget;
     struct evidence_place holder = {0}, large = {0}, small = {0};
 
-    (void)state;
     evidence_budget_init(&budget, TOTAL);
     evidence_budget_ask(&budget, &holder, 50);
     assert_ptr_equal(evidence_budget_grant(&budget), &holder);
@@ -70,12 +66,11 @@ static void who_leaves_the_line_lets_the_next_ones_in(void **state)
     assert_ptr_equal(evidence_budget_grant(&budget), &small);
 }
 
-static void room_is_given_back_once(void **state)
+TEST(room_is_given_back_once)
 {
     struct evidence_budget budget;
     struct evidence_place place = {0};
 
-    (void)state;
     evidence_budget_init(&budget, TOTAL);
     evidence_budget_release(&budget, &place); /* neither in line nor with room */
     evidence_budget_ask(&budget, &place, 10);
@@ -88,14 +83,13 @@ static void room_is_given_back_once(void **state)
 }
 
 /* What a place is in after each step, by a model that knows nothing of lines. */
-static void whatever_happens_no_room_is_lost_and_none_is_given_twice(void **state)
+TEST(whatever_happens_no_room_is_lost_and_none_is_given_twice)
 {
     struct evidence_budget budget;
     struct evidence_place places[PLACE_COUNT] = {0};
     unsigned long asked[PLACE_COUNT] = {0}, clock = 0;
     unsigned seed = 1;
 
-    (void)state;
     evidence_budget_init(&budget, TOTAL);
     for (unsigned round = 0; round < ROUND_COUNT; round++) {
         size_t i = (size_t)rand_r(&seed) % PLACE_COUNT, used = 0;
@@ -127,17 +121,4 @@ static void whatever_happens_no_room_is_lost_and_none_is_given_twice(void **stat
     assert_int_equal(budget.used, 0);
     assert_null(budget.waiting.first);
     assert_null(budget.granted.first);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_does_not_fit_waits),
-        cmocka_unit_test(all_of_it_may_be_one_s),
-        cmocka_unit_test(nobody_overtakes_who_came_first),
-        cmocka_unit_test(who_leaves_the_line_lets_the_next_ones_in),
-        cmocka_unit_test(room_is_given_back_once),
-        cmocka_unit_test(whatever_happens_no_room_is_lost_and_none_is_given_twice),
-    };
-    return cmocka_run_group_tests_name("evidence_budget", tests, NULL, NULL);
 }

@@ -26,6 +26,8 @@ static int world_end(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = world_begin, .after_each = world_end);
+
 struct token {
     uint8_t bytes[EVIDENCE_TOKEN_SIZE];
 };
@@ -69,7 +71,7 @@ static enum status read_tap(struct world *world, const struct token *token, uint
                              ret_piece, &size);
 }
 
-static void evidence_that_nobody_asked_for_is_not_kept(void **state)
+TEST(evidence_that_nobody_asked_for_is_not_kept)
 {
     struct world *world = *state;
     struct token token = {{0}};
@@ -83,7 +85,7 @@ static void evidence_that_nobody_asked_for_is_not_kept(void **state)
     assert_status(read_tap(world, &token, 0, 100, 0, &piece), STATUS_NOT_READY);
 }
 
-static void without_its_token_nobody_reads_it(void **state)
+TEST(without_its_token_nobody_reads_it)
 {
     struct world *world = *state;
     struct token token = open_tap(world, "n1", 0), other = {{0}};
@@ -100,7 +102,7 @@ static void without_its_token_nobody_reads_it(void **state)
     assert_ok(read_tap(world, &token, 0, 100, 0, &piece));
 }
 
-static void it_is_read_in_pieces_and_not_beyond_its_end(void **state)
+TEST(it_is_read_in_pieces_and_not_beyond_its_end)
 {
     struct world *world = *state;
     struct token token = open_tap(world, "n1", 0);
@@ -117,7 +119,7 @@ static void it_is_read_in_pieces_and_not_beyond_its_end(void **state)
     assert_status(read_tap(world, &token, UINT64_MAX, 5, 0, &piece), STATUS_MALFORMED);
 }
 
-static void what_comes_first_is_what_is_read(void **state)
+TEST(what_comes_first_is_what_is_read)
 {
     struct world *world = *state;
     struct token token = open_tap(world, "n1", 0);
@@ -129,7 +131,7 @@ static void what_comes_first_is_what_is_read(void **state)
     assert_true(view_equal(piece, view_string("one")));
 }
 
-static void who_asks_for_the_same_node_shares_it_until_it_was_read(void **state)
+TEST(who_asks_for_the_same_node_shares_it_until_it_was_read)
 {
     struct world *world = *state;
     struct token one = open_tap(world, "n1", 0), other = open_tap(world, "n1", 0);
@@ -148,7 +150,7 @@ static void who_asks_for_the_same_node_shares_it_until_it_was_read(void **state)
     assert_status(read_tap(world, &one, 0, 100, 0, &piece), STATUS_NOT_FOUND);
 }
 
-static void there_are_few_and_what_was_read_makes_room(void **state)
+TEST(there_are_few_and_what_was_read_makes_room)
 {
     static const char *const nodes[EVIDENCE_TAP_COUNT_MAX] = {"n0", "n1", "n2", "n3"};
     struct world *world = *state;
@@ -168,7 +170,7 @@ static void there_are_few_and_what_was_read_makes_room(void **state)
     assert_true(evidence_tap_wants(world->tap, "n0"));
 }
 
-static void one_that_nobody_asks_about_any_more_is_closed(void **state)
+TEST(one_that_nobody_asks_about_any_more_is_closed)
 {
     struct world *world = *state;
     struct token token = open_tap(world, "n1", 0);
@@ -184,7 +186,7 @@ static void one_that_nobody_asks_about_any_more_is_closed(void **state)
     assert_status(read_tap(world, &token, 0, 100, 0, &piece), STATUS_NOT_FOUND);
 }
 
-static void evidence_that_nobody_reads_is_freed(void **state)
+TEST(evidence_that_nobody_reads_is_freed)
 {
     struct world *world = *state;
     struct token token = open_tap(world, "n1", 0);
@@ -197,7 +199,7 @@ static void evidence_that_nobody_reads_is_freed(void **state)
     assert_status(read_tap(world, &token, 0, 1, 1000, &piece), STATUS_NOT_FOUND);
 }
 
-static void who_does_not_lead_any_more_keeps_none(void **state)
+TEST(who_does_not_lead_any_more_keeps_none)
 {
     struct world *world = *state;
     struct token token = open_tap(world, "n1", 0);
@@ -212,28 +214,4 @@ static void who_does_not_lead_any_more_keeps_none(void **state)
     cursor = 0;
     assert_null(evidence_tap_next(world->tap, &cursor));
     assert_status(read_tap(world, &token, 0, 100, 0, &piece), STATUS_NOT_FOUND);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(evidence_that_nobody_asked_for_is_not_kept, world_begin,
-                                        world_end),
-        cmocka_unit_test_setup_teardown(without_its_token_nobody_reads_it, world_begin, world_end),
-        cmocka_unit_test_setup_teardown(it_is_read_in_pieces_and_not_beyond_its_end, world_begin,
-                                        world_end),
-        cmocka_unit_test_setup_teardown(what_comes_first_is_what_is_read, world_begin, world_end),
-        cmocka_unit_test_setup_teardown(who_asks_for_the_same_node_shares_it_until_it_was_read,
-                                        world_begin, world_end),
-        cmocka_unit_test_setup_teardown(there_are_few_and_what_was_read_makes_room, world_begin,
-                                        world_end),
-        cmocka_unit_test_setup_teardown(one_that_nobody_asks_about_any_more_is_closed, world_begin,
-                                        world_end),
-        cmocka_unit_test_setup_teardown(evidence_that_nobody_reads_is_freed, world_begin,
-                                        world_end),
-        cmocka_unit_test_setup_teardown(who_does_not_lead_any_more_keeps_none, world_begin,
-                                        world_end),
-    };
-
-    return cmocka_run_group_tests_name("evidence_tap", tests, NULL, NULL);
 }

@@ -70,21 +70,11 @@ static bool ends_after(enum tcd_phase phase, uint64_t since_ms)
     return false;
 }
 
-static void a_former_member_that_nobody_admits_looks_at_its_state_again(void **state)
+TEST(a_former_member_that_nobody_admits_looks_at_its_state_again)
 {
     enum { MINUTE_MS = 60 * 1000 };
 
-    (void)state;
     assert_false(ends_after(PHASE_JOINING_AGAIN, MINUTE_MS));
     assert_true(ends_after(PHASE_JOINING_AGAIN, 6 * MINUTE_MS));
     assert_false(ends_after(PHASE_EMPTY, 6 * MINUTE_MS));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_former_member_that_nobody_admits_looks_at_its_state_again),
-    };
-
-    return cmocka_run_group_tests_name("joining", tests, NULL, NULL);
 }

@@ -106,9 +106,8 @@ static void says(uint64_t raft_id, bool is_disk_low)
     };
 }
 
-static void who_is_to_be_removed_hands_over_and_gets_nothing_back(void **state)
+TEST(who_is_to_be_removed_hands_over_and_gets_nothing_back)
 {
-    (void)state;
     fixture_start(&world.fixture, 1);
     for (unsigned i = 0; i < MEMBERS; i++) {
         join(i);
@@ -128,13 +127,4 @@ static void who_is_to_be_removed_hands_over_and_gets_nothing_back(void **state)
     assert_int_not_equal(world.successor, 0);
     assert_false(world.tcd.own_report.can_lead);
     fixture_stop(&world.fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_is_to_be_removed_hands_over_and_gets_nothing_back),
-    };
-
-    return cmocka_run_group_tests_name("leadership", tests, NULL, NULL);
 }

@@ -76,25 +76,23 @@ static unsigned count_expired(struct watch *watch, uint64_t now_ms, struct lease
     return count;
 }
 
-static void a_lease_expires_once_it_is_old_and_not_before(void **state)
+TEST(a_lease_expires_once_it_is_old_and_not_before)
 {
     OWN(watch) struct watch watch = watch_new();
     struct lease_expiry expiry;
     uint64_t id = register_node(&watch, 0, 1000);
 
-    (void)state;
     assert_int_equal(count_expired(&watch, 1000 + LEASE_MS - 1, &expiry), 0);
     assert_int_equal(count_expired(&watch, 1000 + LEASE_MS, &expiry), 1);
     assert_int_equal(expiry.registration, id);
     assert_int_equal(expiry.renewal, 0);
 }
 
-static void what_is_left_of_a_lease_counts_from_its_last_renewal(void **state)
+TEST(what_is_left_of_a_lease_counts_from_its_last_renewal)
 {
     OWN(watch) struct watch watch = watch_new();
     uint64_t id = register_node(&watch, 0, 1000);
 
-    (void)state;
     assert_int_equal(leases_left_ms(watch.leases, id + 1, 1000), 0);
     assert_int_equal(leases_left_ms(watch.leases, id, 1000), LEASE_MS);
     assert_int_equal(leases_left_ms(watch.leases, id, 11000), LEASE_MS - 10000);
@@ -103,12 +101,11 @@ static void what_is_left_of_a_lease_counts_from_its_last_renewal(void **state)
     assert_int_equal(leases_left_ms(watch.leases, id, 21500), LEASE_MS - 500);
 }
 
-static void a_renewal_that_was_committed_begins_the_lease_anew(void **state)
+TEST(a_renewal_that_was_committed_begins_the_lease_anew)
 {
     OWN(watch) struct watch watch = watch_new();
     struct lease_expiry expiry;
 
-    (void)state;
     (void)register_node(&watch, 0, 0);
     renew(&watch, 0, 1, 20000);
     assert_int_equal(count_expired(&watch, LEASE_MS + 1, &expiry), 0);
@@ -116,37 +113,34 @@ static void a_renewal_that_was_committed_begins_the_lease_anew(void **state)
     assert_int_equal(expiry.renewal, 1);
 }
 
-static void a_renewal_that_was_refused_does_not(void **state)
+TEST(a_renewal_that_was_refused_does_not)
 {
     OWN(watch) struct watch watch = watch_new();
     struct lease_expiry expiry;
 
-    (void)state;
     (void)register_node(&watch, 0, 0);
     renew(&watch, 0, 7, 20000);
     assert_int_equal(count_expired(&watch, LEASE_MS, &expiry), 1);
     assert_int_equal(expiry.renewal, 0);
 }
 
-static void an_expiry_is_asked_for_again_only_after_a_while(void **state)
+TEST(an_expiry_is_asked_for_again_only_after_a_while)
 {
     OWN(watch) struct watch watch = watch_new();
     struct lease_expiry expiry;
 
-    (void)state;
     (void)register_node(&watch, 0, 0);
     assert_int_equal(count_expired(&watch, LEASE_MS, &expiry), 1);
     assert_int_equal(count_expired(&watch, LEASE_MS + 200, &expiry), 0);
     assert_int_equal(count_expired(&watch, LEASE_MS + 2000, &expiry), 1);
 }
 
-static void what_ended_is_forgotten(void **state)
+TEST(what_ended_is_forgotten)
 {
     OWN(watch) struct watch watch = watch_new();
     struct command command;
     struct lease_expiry expiry;
 
-    (void)state;
     (void)register_node(&watch, 0, 0);
     leases_forget(watch.leases, register_node(&watch, 1, 0));
     command = fixture_node_command(&watch.fixture, COMMAND_LEASE_EXPIRED, 0);
@@ -157,12 +151,11 @@ static void what_ended_is_forgotten(void **state)
 }
 
 /* A new leader does not know how old the leases are: it begins all of them anew. */
-static void a_new_leader_expires_nothing_within_a_lease_of_its_own(void **state)
+TEST(a_new_leader_expires_nothing_within_a_lease_of_its_own)
 {
     OWN(watch) struct watch watch = watch_new();
     struct lease_expiry expiry;
 
-    (void)state;
     (void)register_node(&watch, 0, 0);
     leases_restart(watch.leases, watch.fixture.registry, LEASE_MS - 1);
     assert_int_equal(count_expired(&watch, 2 * LEASE_MS - 2, &expiry), 0);
@@ -170,12 +163,11 @@ static void a_new_leader_expires_nothing_within_a_lease_of_its_own(void **state)
 }
 
 /* A node goes by the lease that it was given, and so do the grants of its VMs. */
-static void a_manifest_that_shortens_leases_ends_none_early(void **state)
+TEST(a_manifest_that_shortens_leases_ends_none_early)
 {
     OWN(watch) struct watch watch = watch_new();
     struct lease_expiry expiry;
 
-    (void)state;
     (void)register_node(&watch, 0, 0);
     lease_change(&watch, FIXTURE_LEASE_S / 3);
     assert_int_equal(count_expired(&watch, LEASE_MS - 1, &expiry), 0);
@@ -191,12 +183,11 @@ static void a_manifest_that_shortens_leases_ends_none_early(void **state)
                      LEASE_MS / 3);
 }
 
-static void a_manifest_that_lengthens_leases_does_so_from_the_next_renewal_on(void **state)
+TEST(a_manifest_that_lengthens_leases_does_so_from_the_next_renewal_on)
 {
     OWN(watch) struct watch watch = watch_new();
     struct lease_expiry expiry;
 
-    (void)state;
     (void)register_node(&watch, 0, 0);
     lease_change(&watch, 2 * FIXTURE_LEASE_S);
     assert_int_equal(count_expired(&watch, LEASE_MS, &expiry), 1);
@@ -205,13 +196,12 @@ static void a_manifest_that_lengthens_leases_does_so_from_the_next_renewal_on(vo
     assert_int_equal(count_expired(&watch, 3 * LEASE_MS, &expiry), 1);
 }
 
-static void who_comes_back_too_often_waits_for_a_tenth_of_the_lease(void **state)
+TEST(who_comes_back_too_often_waits_for_a_tenth_of_the_lease)
 {
     OWN(watch) struct watch watch = watch_new();
     const uint64_t pace_ms = LEASE_MS / LEASE_RENEWAL_COUNT_MAX;
     uint64_t id = register_node(&watch, 0, 1000), other = register_node(&watch, 1, 1000);
 
-    (void)state;
     for (unsigned i = 0; i < LEASE_RENEWAL_COUNT_MAX; i++) {
         assert_int_equal(leases_resume_wait_ms(watch.leases, id, 1000), 0);
         leases_count_renewal(watch.leases, id, 1000);
@@ -228,12 +218,11 @@ static void who_comes_back_too_often_waits_for_a_tenth_of_the_lease(void **state
 }
 
 /* Its turns alone, with the most that they are early: nothing is ever held against it. */
-static void a_node_that_keeps_its_turns_may_always_come_back(void **state)
+TEST(a_node_that_keeps_its_turns_may_always_come_back)
 {
     OWN(watch) struct watch watch = watch_new();
     uint64_t now_ms = 1000, id = register_node(&watch, 0, now_ms);
 
-    (void)state;
     for (unsigned i = 0; i < 100; i++) {
         now_ms += LEASE_MS / 3 - LEASE_MS / 30;
         leases_count_renewal(watch.leases, id, now_ms);
@@ -246,35 +235,15 @@ static void a_node_that_keeps_its_turns_may_always_come_back(void **state)
 }
 
 /* As on a member that follows: nobody expires the leases of registrations that were replaced. */
-static void replaced_registrations_do_not_pile_up(void **state)
+TEST(replaced_registrations_do_not_pile_up)
 {
     OWN(watch) struct watch watch = watch_new();
     struct lease_expiry expiry;
     uint64_t id = 0;
 
-    (void)state;
     for (unsigned i = 0; i < 1000; i++) {
         id = register_node(&watch, 0, 1000);
     }
     assert_in_range(count_expired(&watch, 1000 + LEASE_MS, &expiry), 1, 100);
     assert_int_equal(leases_left_ms(watch.leases, id, 1000), LEASE_MS);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lease_expires_once_it_is_old_and_not_before),
-        cmocka_unit_test(what_is_left_of_a_lease_counts_from_its_last_renewal),
-        cmocka_unit_test(a_renewal_that_was_committed_begins_the_lease_anew),
-        cmocka_unit_test(a_renewal_that_was_refused_does_not),
-        cmocka_unit_test(an_expiry_is_asked_for_again_only_after_a_while),
-        cmocka_unit_test(what_ended_is_forgotten),
-        cmocka_unit_test(replaced_registrations_do_not_pile_up),
-        cmocka_unit_test(a_new_leader_expires_nothing_within_a_lease_of_its_own),
-        cmocka_unit_test(a_manifest_that_shortens_leases_ends_none_early),
-        cmocka_unit_test(a_manifest_that_lengthens_leases_does_so_from_the_next_renewal_on),
-        cmocka_unit_test(who_comes_back_too_often_waits_for_a_tenth_of_the_lease),
-        cmocka_unit_test(a_node_that_keeps_its_turns_may_always_come_back),
-    };
-    return cmocka_run_group_tests_name("leases", tests, NULL, NULL);
 }

@@ -72,6 +72,8 @@ static int teardown(void **state)
     return rmdir(world.directory);
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 /* The other member says so. */
 static void says(unsigned level, bool is_held)
 {
@@ -91,9 +93,8 @@ static uint32_t tick(void)
     return world.proposed;
 }
 
-static void it_rises_once_every_member_said_that_it_knows_the_next_one(void **state)
+TEST(it_rises_once_every_member_said_that_it_knows_the_next_one)
 {
-    (void)state;
     assert_int_equal(tick(), 0); /* Nothing was heard of the other one. */
     says(LEVEL_FIRST, false);
     assert_int_equal(tick(), 0);
@@ -104,9 +105,8 @@ static void it_rises_once_every_member_said_that_it_knows_the_next_one(void **st
     assert_int_equal(tick(), 0); /* We do not know that one ourselves. */
 }
 
-static void whoever_holds_it_keeps_it_where_it_is_over_a_restart(void **state)
+TEST(whoever_holds_it_keeps_it_where_it_is_over_a_restart)
 {
-    (void)state;
     says(LEVEL_LATEST, true);
     assert_int_equal(tick(), 0);
     says(LEVEL_LATEST, false);
@@ -118,16 +118,4 @@ static void whoever_holds_it_keeps_it_where_it_is_over_a_restart(void **state)
     assert_int_equal(tick(), 0);
     fixture_raise_level(world.fixture.registry);
     assert_false(levels_is_held(&world.tcd));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(it_rises_once_every_member_said_that_it_knows_the_next_one,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(whoever_holds_it_keeps_it_where_it_is_over_a_restart, setup,
-                                        teardown),
-    };
-
-    return cmocka_run_group_tests_name("levels", tests, NULL, NULL);
 }

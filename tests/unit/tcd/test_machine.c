@@ -87,6 +87,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static void apply(struct fixture *fixture, struct command *command)
 {
     OWN(bytes) struct bytes bytes = {0};
@@ -123,7 +125,7 @@ static void apply_manifest(struct fixture *fixture, unsigned signers)
     apply(fixture, &command);
 }
 
-static void documents_that_the_ete_signed_are_in_force(void **state)
+TEST(documents_that_the_ete_signed_are_in_force)
 {
     struct fixture *fixture = *state;
 
@@ -137,7 +139,7 @@ static void documents_that_the_ete_signed_are_in_force(void **state)
 
 /* Whoever leads may have been made to lie: a committed manifest without its signatures stops the
  * member. */
-static void a_committed_manifest_with_too_few_signatures_halts_the_member(void **state)
+TEST(a_committed_manifest_with_too_few_signatures_halts_the_member)
 {
     struct fixture *fixture = *state;
     unsigned applied;
@@ -153,7 +155,7 @@ static void a_committed_manifest_with_too_few_signatures_halts_the_member(void *
     assert_int_equal(fixture->applied_count, applied);
 }
 
-static void a_root_of_another_perimeter_halts_the_member(void **state)
+TEST(a_root_of_another_perimeter_halts_the_member)
 {
     struct fixture *fixture = *state;
     struct perimeter_test *other = perimeter_test_new();
@@ -167,7 +169,7 @@ static void a_root_of_another_perimeter_halts_the_member(void **state)
     perimeter_test_free(other);
 }
 
-static void a_command_that_is_not_understood_halts_the_member(void **state)
+TEST(a_command_that_is_not_understood_halts_the_member)
 {
     struct fixture *fixture = *state;
 
@@ -184,7 +186,7 @@ static enum status check(const struct fixture *fixture, const struct command *co
 }
 
 /* An entry that none can decode would halt all members. */
-static void a_text_that_no_member_would_decode_is_not_proposed(void **state)
+TEST(a_text_that_no_member_would_decode_is_not_proposed)
 {
     static const char *const texts[] = {"one\ntwo", "bell\a", "delete\x7f", "tab\tbed"};
     struct command good = {.kind = COMMAND_AUDIT_NOTE, .audit_note = {.text = "näher, my God"}};
@@ -218,7 +220,7 @@ static struct bytes joined(const struct replica_snapshot *snapshot)
     return bytes;
 }
 
-static void a_snapshot_brings_state_and_documents_back(void **state)
+TEST(a_snapshot_brings_state_and_documents_back)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes bytes = {0};
@@ -237,23 +239,4 @@ static void a_snapshot_brings_state_and_documents_back(void **state)
     assert_int_equal(revision_before, revision_after);
     assert_true(digest_equal(&before, &after));
     assert_int_equal(fixture->in_force_count, 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(documents_that_the_ete_signed_are_in_force, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(
-            a_committed_manifest_with_too_few_signatures_halts_the_member, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_root_of_another_perimeter_halts_the_member, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_command_that_is_not_understood_halts_the_member, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_text_that_no_member_would_decode_is_not_proposed, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_snapshot_brings_state_and_documents_back, setup,
-                                        teardown),
-    };
-    return cmocka_run_group_tests_name("machine", tests, NULL, NULL);
 }

@@ -273,10 +273,11 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 /* The manifest changed meanwhile, and names sets that are not open yet. */
-static void whole_evidence_that_cannot_be_asked_for_yet_is_asked_for_later(void **state)
+TEST(whole_evidence_that_cannot_be_asked_for_yet_is_asked_for_later)
 {
-    (void)state;
     world.session.task->status = STATUS_CONFLICT;
     world.references = STATUS_NOT_READY;
     world.done(&world.session);
@@ -289,11 +290,10 @@ static void whole_evidence_that_cannot_be_asked_for_yet_is_asked_for_later(void 
     assert_true(world.session.is_whole);
 }
 
-static void node_that_was_found_bad_meanwhile_is_neither_renewed_nor_asked_again(void **state)
+TEST(node_that_was_found_bad_meanwhile_is_neither_renewed_nor_asked_again)
 {
     static const enum status ends[] = {STATUS_OK, STATUS_REFUSED, STATUS_CONFLICT};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
         world.session.state = NODE_SESSION_HELD;
         world.session.task->status = ends[i];
@@ -306,12 +306,11 @@ static void node_that_was_found_bad_meanwhile_is_neither_renewed_nor_asked_again
 }
 
 /* Neither is the node quarantined for what the new policy may accept, nor sent away. */
-static void verdict_of_a_policy_that_has_moved_is_not_committed(void **state)
+TEST(verdict_of_a_policy_that_has_moved_is_not_committed)
 {
     static const enum status ends[] = {STATUS_OK, STATUS_REFUSED};
     struct bytes evidence = {0};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_SIZE(ends); i++) {
         world.session.task->status = ends[i];
         world.node.policy.bytes[0] = world.policy.digest.bytes[0] + 1;
@@ -325,11 +324,10 @@ static void verdict_of_a_policy_that_has_moved_is_not_committed(void **state)
     }
 }
 
-static void renewal_whose_policy_moved_before_the_commit_is_asked_for_again(void **state)
+TEST(renewal_whose_policy_moved_before_the_commit_is_asked_for_again)
 {
     enum refusal_code item = REFUSAL_STALE_VERSION;
 
-    (void)state;
     world.done(&world.session);
     node_renewal_flush(&world.server);
     assert_int_equal(world.proposals, 1);
@@ -340,11 +338,10 @@ static void renewal_whose_policy_moved_before_the_commit_is_asked_for_again(void
 
 /* Whoever has the longest logs must not be put off for ever, nor take the others' room by showing
  * what nobody counted. */
-static void whole_evidence_takes_room_and_waits_for_it_an_hour_at_most(void **state)
+TEST(whole_evidence_takes_room_and_waits_for_it_an_hour_at_most)
 {
     struct registration *registration = &world.node.registration;
 
-    (void)state;
     world.policy.pcrs.needs_ima_log = true;
     registration->progress.ima_count = IMA_ENTRY_COUNT_MAX;
     world.session.task->status = STATUS_CONFLICT;
@@ -372,9 +369,8 @@ static void whole_evidence_takes_room_and_waits_for_it_an_hour_at_most(void **st
 
 /* A quote for the old epoch would be a reason for quarantine, and the node's VMs would be paused.
  */
-static void node_of_an_older_epoch_registers_anew(void **state)
+TEST(node_of_an_older_epoch_registers_anew)
 {
-    (void)state;
     world.perimeter.epoch++;
     world.session.state = NODE_SESSION_LIVE;
     node_renewal_challenge(&world.session);
@@ -382,9 +378,8 @@ static void node_of_an_older_epoch_registers_anew(void **state)
     assert_int_equal(world.challenges, 1);
 }
 
-static void bad_evidence_puts_the_node_into_quarantine(void **state)
+TEST(bad_evidence_puts_the_node_into_quarantine)
 {
-    (void)state;
     world.session.task->status = STATUS_REFUSED;
     world.done(&world.session);
     assert_int_equal(world.proposals, 1);
@@ -393,12 +388,11 @@ static void bad_evidence_puts_the_node_into_quarantine(void **state)
 }
 
 /* The node would hold its lease for longer than the coordinators do. */
-static void node_is_told_no_longer_lease_than_was_committed(void **state)
+TEST(node_is_told_no_longer_lease_than_was_committed)
 {
     static const uint32_t cases[][3] = {{5, 30, 5000}, {30, 5, 5000}};
     enum refusal_code item = REFUSAL_NONE;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct bytes evidence = {0};
 
@@ -415,29 +409,26 @@ static void node_is_told_no_longer_lease_than_was_committed(void **state)
 }
 
 /* The host would be refused for not showing what nobody asked for. */
-static void renewal_asks_for_what_the_verdict_rests_on(void **state)
+TEST(renewal_asks_for_what_the_verdict_rests_on)
 {
-    (void)state;
     world.node.registration.progress.boot_pcr_mask = 1u << 15;
     node_renewal_challenge(&world.session);
     assert_false(world.session.is_whole);
     assert_int_equal(world.demand.pcr_mask, 1u << 15 | 1u << 0);
 }
 
-static void set_that_has_said_nothing_yet_is_shown_everything(void **state)
+TEST(set_that_has_said_nothing_yet_is_shown_everything)
 {
-    (void)state;
     world.staged_count = 1;
     node_renewal_challenge(&world.session);
     assert_true(world.session.is_whole);
 }
 
 /* Nothing new may begin on a host that nobody has judged by the policy of now. */
-static void older_verdict_is_not_committed_as_one_by_the_new_policy(void **state)
+TEST(older_verdict_is_not_committed_as_one_by_the_new_policy)
 {
     struct node_task *task = world.session.task;
 
-    (void)state;
     world.policy.digest = world.node.policy = (struct digest){{7}};
     task->keeps_verdict = true;
     world.done(&world.session);
@@ -449,9 +440,8 @@ static void older_verdict_is_not_committed_as_one_by_the_new_policy(void **state
     node_renewal_drop(&world.server);
 }
 
-static void node_whose_policy_has_ended_is_told_so(void **state)
+TEST(node_whose_policy_has_ended_is_told_so)
 {
-    (void)state;
     world.references = STATUS_EXPIRED;
     world.session.state = NODE_SESSION_LIVE;
     node_renewal_challenge(&world.session);
@@ -472,14 +462,13 @@ static enum refusal_code resume(const struct node_identity *identity)
     return world.refused;
 }
 
-static void only_the_registered_key_goes_on_with_its_registration(void **state)
+TEST(only_the_registered_key_goes_on_with_its_registration)
 {
     struct registration *registration = &world.node.registration;
     const struct node_identity good = {
         .role = ROLE_NODE, .registration_id = 5, .key_id = sha256(view_string("key"))};
     struct node_identity other_role = good, other_registration = good, other_key = good;
 
-    (void)state;
     memcpy(registration->tk_sign, "key", 3);
     registration->tk_sign_size = 3;
     other_role.role = ROLE_MEMBER;
@@ -494,35 +483,4 @@ static void only_the_registered_key_goes_on_with_its_registration(void **state)
     assert_int_equal(world.challenges, 1);
     assert_int_equal(resume(&good), REFUSAL_NONE);
     assert_int_equal(world.challenges, 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            whole_evidence_that_cannot_be_asked_for_yet_is_asked_for_later, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            node_that_was_found_bad_meanwhile_is_neither_renewed_nor_asked_again, setup, teardown),
-        cmocka_unit_test_setup_teardown(verdict_of_a_policy_that_has_moved_is_not_committed, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(node_of_an_older_epoch_registers_anew, setup, teardown),
-        cmocka_unit_test_setup_teardown(bad_evidence_puts_the_node_into_quarantine, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(node_is_told_no_longer_lease_than_was_committed, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(renewal_asks_for_what_the_verdict_rests_on, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(set_that_has_said_nothing_yet_is_shown_everything, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(older_verdict_is_not_committed_as_one_by_the_new_policy,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(node_whose_policy_has_ended_is_told_so, setup, teardown),
-        cmocka_unit_test_setup_teardown(only_the_registered_key_goes_on_with_its_registration,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(whole_evidence_takes_room_and_waits_for_it_an_hour_at_most,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            renewal_whose_policy_moved_before_the_commit_is_asked_for_again, setup, teardown),
-    };
-    return cmocka_run_group_tests_name("node_renewal", tests, NULL, NULL);
 }

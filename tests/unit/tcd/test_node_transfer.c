@@ -133,6 +133,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static void announce(struct node_session *session, uint64_t size)
 {
     struct evidence_announcement announcement = {
@@ -155,11 +157,10 @@ static void part(struct node_session *session, size_t size)
 
 /* --- refusals --- */
 
-static void an_announcement_that_does_not_hold_takes_no_room(void **state)
+TEST(an_announcement_that_does_not_hold_takes_no_room)
 {
     struct node_session *session = &world->sessions[0];
 
-    (void)state;
     world->announced_badly = true;
     announce(session, SIZE);
     assert_int_equal(world->refusals, 1);
@@ -167,25 +168,23 @@ static void an_announcement_that_does_not_hold_takes_no_room(void **state)
     assert_int_equal(session->task->transfer.place.state, EVIDENCE_PLACE_NONE);
 }
 
-static void evidence_larger_than_any_may_be_takes_no_room(void **state)
+TEST(evidence_larger_than_any_may_be_takes_no_room)
 {
     struct node_session *session = &world->sessions[0];
 
-    (void)state;
     announce(session, EVIDENCE_MESSAGE_SIZE_MAX + 1ULL);
     assert_int_equal(world->refusals, 1);
     assert_int_equal(session->refusal.code, REFUSAL_TOO_LARGE);
     assert_int_equal(session->task->transfer.place.state, EVIDENCE_PLACE_NONE);
 }
 
-static void large_evidence_that_was_not_announced_is_refused(void **state)
+TEST(large_evidence_that_was_not_announced_is_refused)
 {
     OWN(bytes)
     struct bytes most = {calloc(1, EVIDENCE_DIRECT_SIZE_MAX), EVIDENCE_DIRECT_SIZE_MAX};
     OWN(bytes)
     struct bytes more = {calloc(1, EVIDENCE_DIRECT_SIZE_MAX + 1), EVIDENCE_DIRECT_SIZE_MAX + 1};
 
-    (void)state;
     world->sessions[0].registration_id = 7;
     world->sessions[0].state = NODE_SESSION_RENEWING;
     node_transfer_direct(&world->sessions[0], &more);
@@ -196,12 +195,11 @@ static void large_evidence_that_was_not_announced_is_refused(void **state)
     assert_int_equal(world->registrations, 1);
 }
 
-static void a_host_takes_room_on_one_connection_only(void **state)
+TEST(a_host_takes_room_on_one_connection_only)
 {
     struct node_session *first = &world->sessions[0], *second = &world->sessions[1];
     struct node_session *third = &world->sessions[2];
 
-    (void)state;
     second->task->verifier = third->task->verifier = first->task->verifier;
     announce(first, SIZE);
     announce(second, SIZE);
@@ -217,9 +215,8 @@ static void a_host_takes_room_on_one_connection_only(void **state)
     assert_int_equal(world->refusals, 2);
 }
 
-static void a_part_that_does_not_fit_gives_the_room_to_the_next(void **state)
+TEST(a_part_that_does_not_fit_gives_the_room_to_the_next)
 {
-    (void)state;
     announce(&world->sessions[0], SIZE);
     announce(&world->sessions[1], SIZE);
     assert_int_equal(world->goes, 1);
@@ -231,9 +228,8 @@ static void a_part_that_does_not_fit_gives_the_room_to_the_next(void **state)
     assert_int_equal(world->registrations, 0);
 }
 
-static void who_sends_nothing_is_cut_off(void **state)
+TEST(who_sends_nothing_is_cut_off)
 {
-    (void)state;
     announce(&world->sessions[0], SIZE);
     node_transfer_expire(&world->server, world->now_ms + 9999);
     assert_int_equal(world->aborts, 0);
@@ -245,11 +241,10 @@ static void who_sends_nothing_is_cut_off(void **state)
     assert_int_equal(world->aborts, 1);
 }
 
-static void who_sends_a_part_now_and_then_is_cut_off_too(void **state)
+TEST(who_sends_a_part_now_and_then_is_cut_off_too)
 {
     unsigned parts = 0;
 
-    (void)state;
     evidence_budget_init(&world->server.evidence_budget, 32 * PART);
     announce(&world->sessions[0], 20 * PART);
     while (world->sessions[0].state == NODE_SESSION_RECEIVING) {
@@ -264,9 +259,8 @@ static void who_sends_a_part_now_and_then_is_cut_off_too(void **state)
     assert_int_equal(parts, 6); /* a minute */
 }
 
-static void who_waits_is_not_cut_off_for_it(void **state)
+TEST(who_waits_is_not_cut_off_for_it)
 {
-    (void)state;
     announce(&world->sessions[0], SIZE);
     announce(&world->sessions[1], SIZE);
     world->now_ms += 9000;
@@ -284,9 +278,8 @@ static void who_waits_is_not_cut_off_for_it(void **state)
 
 /* --- room --- */
 
-static void room_outlasts_the_transfer_until_it_was_appraised(void **state)
+TEST(room_outlasts_the_transfer_until_it_was_appraised)
 {
-    (void)state;
     announce(&world->sessions[0], SIZE);
     announce(&world->sessions[1], SIZE);
     part(&world->sessions[0], PART);
@@ -302,9 +295,8 @@ static void room_outlasts_the_transfer_until_it_was_appraised(void **state)
     assert_ptr_equal(world->went, &world->sessions[1]);
 }
 
-static void a_connection_that_dies_at_any_step_leaves_its_room_to_the_next(void **state)
+TEST(a_connection_that_dies_at_any_step_leaves_its_room_to_the_next)
 {
-    (void)state;
     for (unsigned step = 0; step < 4; step++) {
         struct node_session *session = &world->sessions[0];
         size_t used = world->server.evidence_budget.used;
@@ -328,9 +320,8 @@ static void a_connection_that_dies_at_any_step_leaves_its_room_to_the_next(void 
     }
 }
 
-static void who_left_the_line_is_passed_over(void **state)
+TEST(who_left_the_line_is_passed_over)
 {
-    (void)state;
     announce(&world->sessions[0], TOTAL);
     announce(&world->sessions[1], SIZE);
     announce(&world->sessions[2], SIZE);
@@ -343,11 +334,10 @@ static void who_left_the_line_is_passed_over(void **state)
     assert_int_equal(world->server.evidence_budget.used, PART + 1);
 }
 
-static void a_renewal_waits_and_goes_like_a_registration(void **state)
+TEST(a_renewal_waits_and_goes_like_a_registration)
 {
     struct node_session *session = &world->sessions[0];
 
-    (void)state;
     session->registration_id = 7;
     session->state = NODE_SESSION_RENEWING;
     session->task->verifier = NULL;
@@ -358,24 +348,4 @@ static void a_renewal_waits_and_goes_like_a_registration(void **state)
     assert_int_equal(world->renewals, 1);
     assert_int_equal(world->registrations, 0);
     assert_int_equal(world->taken_size, SIZE);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(an_announcement_that_does_not_hold_takes_no_room),
-        TEST(evidence_larger_than_any_may_be_takes_no_room),
-        TEST(large_evidence_that_was_not_announced_is_refused),
-        TEST(a_host_takes_room_on_one_connection_only),
-        TEST(a_part_that_does_not_fit_gives_the_room_to_the_next),
-        TEST(who_sends_nothing_is_cut_off),
-        TEST(who_sends_a_part_now_and_then_is_cut_off_too),
-        TEST(who_waits_is_not_cut_off_for_it),
-        TEST(room_outlasts_the_transfer_until_it_was_appraised),
-        TEST(a_connection_that_dies_at_any_step_leaves_its_room_to_the_next),
-        TEST(who_left_the_line_is_passed_over),
-        TEST(a_renewal_waits_and_goes_like_a_registration),
-    };
-    return cmocka_run_group_tests_name("node_transfer", tests, NULL, NULL);
 }

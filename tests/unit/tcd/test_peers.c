@@ -32,13 +32,12 @@ static enum status take(struct peers *peers, uint64_t from, const struct peer_re
     return peers_take_report(peers, from, bytes_view(&bytes), now_ms);
 }
 
-static void what_a_member_says_arrives_whole(void **state)
+TEST(what_a_member_says_arrives_whole)
 {
     struct peer_report report = report_of(3);
     struct peers peers = {0};
     const struct peer_report *heard;
 
-    (void)state;
     assert_ok(take(&peers, 3, &report, NOW_MS));
     heard = peer_report(peers_find(&peers, 3), NOW_MS);
     assert_non_null(heard);
@@ -54,12 +53,11 @@ static void what_a_member_says_arrives_whole(void **state)
     assert_string_equal(heard->version, "0.8");
 }
 
-static void nobody_speaks_for_another_or_what_no_member_says(void **state)
+TEST(nobody_speaks_for_another_or_what_no_member_says)
 {
     struct peers peers = {0};
     struct peer_report report = report_of(3);
 
-    (void)state;
     assert_status(take(&peers, 2, &report, NOW_MS), STATUS_MALFORMED);
     report.raft_id = 0;
     assert_status(take(&peers, 0, &report, NOW_MS), STATUS_MALFORMED);
@@ -73,12 +71,11 @@ static void nobody_speaks_for_another_or_what_no_member_says(void **state)
     assert_int_equal(peers.count, 0);
 }
 
-static void who_says_nothing_knows_level_1_and_who_is_silent_none(void **state)
+TEST(who_says_nothing_knows_level_1_and_who_is_silent_none)
 {
     struct peer_report report = report_of(3);
     struct peers peers = {0};
 
-    (void)state;
     assert_false(peer_answers(peers_find(&peers, 2), NOW_MS));
     assert_int_equal(peer_command_level(peers_find(&peers, 2), NOW_MS), 0);
     peers_heard(&peers, 2, NOW_MS); /* of the first release */
@@ -94,11 +91,10 @@ static void who_says_nothing_knows_level_1_and_who_is_silent_none(void **state)
     assert_int_equal(peer_command_level(peers_find(&peers, 3), NOW_MS + PEER_SILENT_MS), 1);
 }
 
-static void former_members_make_room(void **state)
+TEST(former_members_make_room)
 {
     struct peers peers = {0};
 
-    (void)state;
     for (uint64_t raft_id = 1; raft_id <= 3 * PEER_COUNT_MAX; raft_id++) {
         peers_heard(&peers, 1, NOW_MS + raft_id);
         peers_heard(&peers, raft_id, NOW_MS + raft_id);
@@ -107,15 +103,4 @@ static void former_members_make_room(void **state)
     assert_non_null(peers_find(&peers, 1));
     assert_non_null(peers_find(&peers, 3 * PEER_COUNT_MAX));
     assert_null(peers_find(&peers, 2));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_a_member_says_arrives_whole),
-        cmocka_unit_test(nobody_speaks_for_another_or_what_no_member_says),
-        cmocka_unit_test(who_says_nothing_knows_level_1_and_who_is_silent_none),
-        cmocka_unit_test(former_members_make_room),
-    };
-    return cmocka_run_group_tests_name("peers", tests, NULL, NULL);
 }

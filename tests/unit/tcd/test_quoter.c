@@ -67,6 +67,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = setup, .after_all = teardown);
+
 static void answered(void *argument, enum status status,
                      const struct coordinator_evidence *evidence, struct quote *quote)
 {
@@ -117,7 +119,7 @@ static void request_free(struct request *request)
     bytes_free(&request->signature);
 }
 
-static void few_quotes_serve_all_who_wait(void **state)
+TEST(few_quotes_serve_all_who_wait)
 {
     struct fixture *fixture = *state;
     struct request requests[REQUESTS];
@@ -162,7 +164,7 @@ static void looked(void *argument, enum status status, struct host_evidence *evi
 }
 
 /* Among batches, over what was asked for, and one at a time. */
-static void who_appraises_the_member_alone_gets_a_quote_of_his_own(void **state)
+TEST(who_appraises_the_member_alone_gets_a_quote_of_his_own)
 {
     struct fixture *fixture = *state;
     struct look look = {.fixture = fixture, .qualifying = {{9}}};
@@ -184,7 +186,7 @@ static void who_appraises_the_member_alone_gets_a_quote_of_his_own(void **state)
     }
 }
 
-static void one_that_is_gone_is_not_answered_and_the_others_are(void **state)
+TEST(one_that_is_gone_is_not_answered_and_the_others_are)
 {
     struct fixture *fixture = *state;
     struct request requests[3];
@@ -203,7 +205,7 @@ static void one_that_is_gone_is_not_answered_and_the_others_are(void **state)
     request_free(&requests[2]);
 }
 
-static void another_epoch_does_not_join_a_batch(void **state)
+TEST(another_epoch_does_not_join_a_batch)
 {
     struct fixture *fixture = *state;
     struct scope next = {.perimeter_id = scope.perimeter_id, .epoch = 4};
@@ -220,7 +222,7 @@ static void another_epoch_does_not_join_a_batch(void **state)
     request_free(&requests[1]);
 }
 
-static void nobody_waits_for_a_tpm_in_trouble_and_it_quotes_again_afterwards(void **state)
+TEST(nobody_waits_for_a_tpm_in_trouble_and_it_quotes_again_afterwards)
 {
     struct fixture *fixture = *state;
     struct request requests[3];
@@ -245,16 +247,4 @@ static void nobody_waits_for_a_tpm_in_trouble_and_it_quotes_again_afterwards(voi
     (void)uv_run(&fixture->loop, UV_RUN_DEFAULT);
     check_covered(fixture, &requests[2]);
     request_free(&requests[2]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(few_quotes_serve_all_who_wait),
-        cmocka_unit_test(who_appraises_the_member_alone_gets_a_quote_of_his_own),
-        cmocka_unit_test(one_that_is_gone_is_not_answered_and_the_others_are),
-        cmocka_unit_test(another_epoch_does_not_join_a_batch),
-        cmocka_unit_test(nobody_waits_for_a_tpm_in_trouble_and_it_quotes_again_afterwards),
-    };
-    return cmocka_run_group_tests_name("quoter", tests, setup, teardown);
 }

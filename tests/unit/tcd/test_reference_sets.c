@@ -153,7 +153,7 @@ static struct open_reference *get(const struct bench *bench, unsigned set)
     return reference_sets_get(bench->sets, &digest);
 }
 
-static void a_set_is_opened_once_and_only_when_it_is_complete(void **state)
+TEST(a_set_is_opened_once_and_only_when_it_is_complete)
 {
     OWN(manifest) struct manifest *manifest = manifest_with(" reference %SET-1% = staged\n");
     uint8_t storage[FIXTURE_SET_SIZE];
@@ -161,7 +161,6 @@ static void a_set_is_opened_once_and_only_when_it_is_complete(void **state)
     struct command half;
     struct bench bench;
 
-    (void)state;
     bench_open(&bench);
     follow(&bench, manifest);
     assert_true(reference_sets_is_waiting(bench.sets));
@@ -187,12 +186,11 @@ static void a_set_is_opened_once_and_only_when_it_is_complete(void **state)
     assert_int_equal(atomic_load(&freed_count), 1);
 }
 
-static void what_nobody_names_is_not_opened(void **state)
+TEST(what_nobody_names_is_not_opened)
 {
     OWN(manifest) struct manifest *manifest = manifest_with(" reference %SET-1% = staged\n");
     struct bench bench;
 
-    (void)state;
     bench_open(&bench);
     fixture_upload(&bench.fixture, 2);
     follow(&bench, manifest);
@@ -202,12 +200,11 @@ static void what_nobody_names_is_not_opened(void **state)
     bench_close(&bench);
 }
 
-static void what_is_no_reference_set_is_never_open(void **state)
+TEST(what_is_no_reference_set_is_never_open)
 {
     OWN(manifest) struct manifest *manifest = manifest_with(" reference %SET-9% = enforced\n");
     struct bench bench;
 
-    (void)state;
     bench_open(&bench);
     fixture_upload(&bench.fixture, BAD_SET);
     for (unsigned i = 0; i < 3; i++) {
@@ -221,12 +218,11 @@ static void what_is_no_reference_set_is_never_open(void **state)
     bench_close(&bench);
 }
 
-static void own_trouble_is_tried_again(void **state)
+TEST(own_trouble_is_tried_again)
 {
     OWN(manifest) struct manifest *manifest = manifest_with(" reference %SET-1% = enforced\n");
     struct bench bench;
 
-    (void)state;
     bench_open(&bench);
     atomic_store(&failures_left, 1);
     fixture_upload(&bench.fixture, 1);
@@ -240,14 +236,13 @@ static void own_trouble_is_tried_again(void **state)
     bench_close(&bench);
 }
 
-static void who_holds_a_set_keeps_it_when_it_is_named_no_more(void **state)
+TEST(who_holds_a_set_keeps_it_when_it_is_named_no_more)
 {
     OWN(manifest) struct manifest *manifest = manifest_with(" reference %SET-1% = enforced\n");
     OWN(manifest) struct manifest *other = manifest_with(" reference %SET-2% = enforced\n");
     struct open_reference *held;
     struct bench bench;
 
-    (void)state;
     bench_open(&bench);
     fixture_upload(&bench.fixture, 1);
     follow(&bench, manifest);
@@ -262,13 +257,12 @@ static void who_holds_a_set_keeps_it_when_it_is_named_no_more(void **state)
     assert_int_equal(atomic_load(&freed_count), 1);
 }
 
-static void a_set_that_is_named_no_more_while_it_is_opened_is_freed(void **state)
+TEST(a_set_that_is_named_no_more_while_it_is_opened_is_freed)
 {
     OWN(manifest) struct manifest *manifest = manifest_with(" reference %SET-1% = enforced\n");
     OWN(manifest) struct manifest *other = manifest_with("");
     struct bench bench;
 
-    (void)state;
     bench_open(&bench);
     fixture_upload(&bench.fixture, 1);
     follow(&bench, manifest);
@@ -281,12 +275,11 @@ static void a_set_that_is_named_no_more_while_it_is_opened_is_freed(void **state
 }
 
 /* A snapshot may replace the whole state meanwhile. */
-static void the_state_may_go_while_a_set_is_opened(void **state)
+TEST(the_state_may_go_while_a_set_is_opened)
 {
     OWN(manifest) struct manifest *manifest = manifest_with(" reference %SET-1% = enforced\n");
     struct bench bench;
 
-    (void)state;
     bench_open(&bench);
     fixture_upload(&bench.fixture, 1);
     follow(&bench, manifest);
@@ -296,14 +289,13 @@ static void the_state_may_go_while_a_set_is_opened(void **state)
     bench_close(&bench);
 }
 
-static void closing_in_the_middle_leaves_nothing_behind(void **state)
+TEST(closing_in_the_middle_leaves_nothing_behind)
 {
     OWN(manifest)
     struct manifest *manifest =
         manifest_with(" reference %SET-1% = enforced\n reference %SET-2% = staged\n");
     struct bench bench;
 
-    (void)state;
     bench_open(&bench);
     fixture_upload(&bench.fixture, 1);
     fixture_upload(&bench.fixture, 2);
@@ -354,7 +346,7 @@ static enum status references(const struct hand *hand, uint64_t now_s, struct re
     return in_force_references(&hand->in_force, policy, now_s, ret);
 }
 
-static void a_policy_whose_sets_are_not_open_is_not_ready(void **state)
+TEST(a_policy_whose_sets_are_not_open_is_not_ready)
 {
     OWN(manifest)
     struct manifest *manifest =
@@ -362,7 +354,6 @@ static void a_policy_whose_sets_are_not_open_is_not_ready(void **state)
     struct references found;
     struct hand hand;
 
-    (void)state;
     hand_open(&hand, manifest, 1);
     assert_status(references(&hand, NOW_S, &found), STATUS_NOT_READY);
     fixture_upload(&hand.bench.fixture, 2);
@@ -376,7 +367,7 @@ static void a_policy_whose_sets_are_not_open_is_not_ready(void **state)
 }
 
 /* An empty list would mean that the values of PCRs are enough. */
-static void a_policy_whose_sets_have_all_ended_accepts_nobody(void **state)
+TEST(a_policy_whose_sets_have_all_ended_accepts_nobody)
 {
     OWN(manifest)
     struct manifest *manifest =
@@ -385,7 +376,6 @@ static void a_policy_whose_sets_have_all_ended_accepts_nobody(void **state)
     struct references found;
     struct hand hand;
 
-    (void)state;
     hand_open(&hand, manifest, 3);
     assert_ok(references(&hand, 1767225600, &found)); /* the last second of set 1 */
     assert_int_equal(found.enforced.count, 2);
@@ -396,13 +386,12 @@ static void a_policy_whose_sets_have_all_ended_accepts_nobody(void **state)
     hand_close(&hand);
 }
 
-static void staged_sets_are_not_waited_for(void **state)
+TEST(staged_sets_are_not_waited_for)
 {
     OWN(manifest) struct manifest *manifest = manifest_with(" reference %SET-1% = staged\n");
     struct references found;
     struct hand hand;
 
-    (void)state;
     hand_open(&hand, manifest, 0);
     assert_ok(references(&hand, NOW_S, &found));
     assert_int_equal(found.enforced.count, 0);
@@ -410,7 +399,7 @@ static void staged_sets_are_not_waited_for(void **state)
 }
 
 /* The refusal that a node is told is that of the last one: the one that is there to stay. */
-static void what_ends_first_comes_first(void **state)
+TEST(what_ends_first_comes_first)
 {
     OWN(manifest)
     struct manifest *manifest =
@@ -420,7 +409,6 @@ static void what_ends_first_comes_first(void **state)
     struct references found;
     struct hand hand;
 
-    (void)state;
     hand_open(&hand, manifest, 4);
     assert_ok(references(&hand, NOW_S, &found));
     assert_int_equal(found.enforced.count, ARRAY_SIZE(expected));
@@ -430,23 +418,4 @@ static void what_ends_first_comes_first(void **state)
         assert_true(digest_equal(&found.enforced.sets[i]->digest, &digest));
     }
     hand_close(&hand);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_set_is_opened_once_and_only_when_it_is_complete),
-        cmocka_unit_test(what_nobody_names_is_not_opened),
-        cmocka_unit_test(what_is_no_reference_set_is_never_open),
-        cmocka_unit_test(own_trouble_is_tried_again),
-        cmocka_unit_test(who_holds_a_set_keeps_it_when_it_is_named_no_more),
-        cmocka_unit_test(a_set_that_is_named_no_more_while_it_is_opened_is_freed),
-        cmocka_unit_test(the_state_may_go_while_a_set_is_opened),
-        cmocka_unit_test(closing_in_the_middle_leaves_nothing_behind),
-        cmocka_unit_test(a_policy_whose_sets_are_not_open_is_not_ready),
-        cmocka_unit_test(a_policy_whose_sets_have_all_ended_accepts_nobody),
-        cmocka_unit_test(staged_sets_are_not_waited_for),
-        cmocka_unit_test(what_ends_first_comes_first),
-    };
-    return cmocka_run_group_tests_name("reference_sets", tests, NULL, NULL);
 }

@@ -23,21 +23,19 @@ static void note(struct refusals *refusals, const char *name, enum refusal_code 
     note_of(refusals, &node, code, is_proven, now_s);
 }
 
-static void nothing_is_known_before_somebody_was_refused(void **state)
+TEST(nothing_is_known_before_somebody_was_refused)
 {
     OWN(refusals) struct refusals *refusals = NULL;
 
-    (void)state;
     assert_ok(refusals_new(&refusals));
     assert_null(refusals_find(refusals, "n1"));
 }
 
-static void the_last_refusal_of_a_host_is_kept_and_counted(void **state)
+TEST(the_last_refusal_of_a_host_is_kept_and_counted)
 {
     OWN(refusals) struct refusals *refusals = NULL;
     const struct refusal_record *record;
 
-    (void)state;
     assert_ok(refusals_new(&refusals));
     note(refusals, "n1", REFUSAL_RESET, true, 10);
     note(refusals, "n1", REFUSAL_PCR_NOT_ALLOWED, true, 20);
@@ -54,11 +52,10 @@ static void the_last_refusal_of_a_host_is_kept_and_counted(void **state)
 }
 
 /* Anybody knows the public half of a host's EK. */
-static void who_has_not_shown_the_tpm_hides_no_fresh_refusal_of_who_has(void **state)
+TEST(who_has_not_shown_the_tpm_hides_no_fresh_refusal_of_who_has)
 {
     OWN(refusals) struct refusals *refusals = NULL;
 
-    (void)state;
     assert_ok(refusals_new(&refusals));
     note(refusals, "n1", REFUSAL_PCR_NOT_ALLOWED, true, 100);
     note(refusals, "n1", REFUSAL_CREDENTIAL, false, 100 + REFUSAL_FRESH_S - 1);
@@ -70,13 +67,12 @@ static void who_has_not_shown_the_tpm_hides_no_fresh_refusal_of_who_has(void **s
     assert_int_equal(refusals_find(refusals, "n1")->refusal.code, REFUSAL_RESET);
 }
 
-static void a_registration_ends_it_and_a_refused_one_does_not(void **state)
+TEST(a_registration_ends_it_and_a_refused_one_does_not)
 {
     OWN(refusals) struct refusals *refusals = NULL;
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     assert_ok(refusals_new(&refusals));
     fixture_start(&fixture, 2);
     note(refusals, "node-0", REFUSAL_RESET, true, 1);
@@ -94,7 +90,7 @@ static void a_registration_ends_it_and_a_refused_one_does_not(void **state)
     fixture_stop(&fixture);
 }
 
-static void who_leaves_the_manifest_or_is_replaced_in_it_is_forgotten(void **state)
+TEST(who_leaves_the_manifest_or_is_replaced_in_it_is_forgotten)
 {
     OWN(refusals) struct refusals *refusals = NULL;
     struct fixture fixture;
@@ -102,7 +98,6 @@ static void who_leaves_the_manifest_or_is_replaced_in_it_is_forgotten(void **sta
     struct command command;
     struct bytes document;
 
-    (void)state;
     assert_ok(refusals_new(&refusals));
     fixture_start(&fixture, 3);
     note_of(refusals, fixture_node(&fixture, 0), REFUSAL_RESET, true, 1);
@@ -122,17 +117,4 @@ static void who_leaves_the_manifest_or_is_replaced_in_it_is_forgotten(void **sta
     assert_null(refusals_find(refusals, "node-2"));
     bytes_free(&document);
     fixture_stop(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_is_known_before_somebody_was_refused),
-        cmocka_unit_test(who_has_not_shown_the_tpm_hides_no_fresh_refusal_of_who_has),
-        cmocka_unit_test(the_last_refusal_of_a_host_is_kept_and_counted),
-        cmocka_unit_test(a_registration_ends_it_and_a_refused_one_does_not),
-        cmocka_unit_test(who_leaves_the_manifest_or_is_replaced_in_it_is_forgotten),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

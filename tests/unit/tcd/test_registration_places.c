@@ -32,6 +32,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 /* Takes the place with this number for a host; false: it was sent away. */
 static bool comes_from(struct crowd *crowd, size_t number, const char *host, const char *address)
 {
@@ -53,7 +55,7 @@ static bool comes(struct crowd *crowd, size_t number, const char *host)
 }
 
 /* Certificates of endorsement keys are no secret. */
-static void one_who_says_anothers_name_does_not_keep_it_out(void **state)
+TEST(one_who_says_anothers_name_does_not_keep_it_out)
 {
     struct crowd *crowd = *state;
     size_t taken = 0;
@@ -64,7 +66,7 @@ static void one_who_says_anothers_name_does_not_keep_it_out(void **state)
     assert_true(comes_from(crowd, taken, "n1", "[2001:db8::1]:4000"));
 }
 
-static void one_host_does_not_keep_out_the_others(void **state)
+TEST(one_host_does_not_keep_out_the_others)
 {
     struct crowd *crowd = *state;
     size_t taken = 0;
@@ -84,14 +86,4 @@ static void one_host_does_not_keep_out_the_others(void **state)
     /* Its own places are free again when it leaves them. */
     registration_place_leave(&crowd->places, &crowd->all[0]);
     assert_true(comes(crowd, 0, "late"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(one_host_does_not_keep_out_the_others, setup, teardown),
-        cmocka_unit_test_setup_teardown(one_who_says_anothers_name_does_not_keep_it_out, setup,
-                                        teardown),
-    };
-    return cmocka_run_group_tests_name("registration_places", tests, NULL, NULL);
 }

@@ -262,12 +262,11 @@ static void propose_and_wait(struct fixture *fixture, struct view command)
     assert_int_equal(answer.revision, fixture->revision);
 }
 
-static void a_member_of_no_cluster_takes_nothing(void **state)
+TEST(a_member_of_no_cluster_takes_nothing)
 {
     struct fixture *fixture = fixture_new();
     struct answer answer = {0};
 
-    (void)state;
     fixture_start(fixture, false);
     loop_for(&fixture->loop, 700); /* more than an election would take */
     assert_false(fixture->leads);
@@ -282,12 +281,11 @@ static void a_member_of_no_cluster_takes_nothing(void **state)
     fixture_free(fixture);
 }
 
-static void nothing_is_taken_before_all_is_applied(void **state)
+TEST(nothing_is_taken_before_all_is_applied)
 {
     struct fixture *fixture = fixture_new();
     struct answer answer = {0};
 
-    (void)state;
     fixture_start(fixture, true);
     /* It elected itself, but has committed nothing in its term. */
     assert_status(replica_propose(fixture->replica, view_string("x"), NULL, on_answer, &answer),
@@ -305,13 +303,12 @@ static void nothing_is_taken_before_all_is_applied(void **state)
     fixture_free(fixture);
 }
 
-static void a_command_above_the_limit_is_refused_and_one_at_the_limit_is_not(void **state)
+TEST(a_command_above_the_limit_is_refused_and_one_at_the_limit_is_not)
 {
     struct fixture *fixture = fixture_leading();
     struct view command = {calloc(1, REPLICA_COMMAND_SIZE_MAX + 1), REPLICA_COMMAND_SIZE_MAX + 1};
     struct answer answer = {0};
 
-    (void)state;
     assert_non_null(command.data);
     assert_status(replica_propose(fixture->replica, command, NULL, on_answer, &answer),
                   STATUS_TOO_LARGE);
@@ -321,12 +318,11 @@ static void a_command_above_the_limit_is_refused_and_one_at_the_limit_is_not(voi
     fixture_free(fixture);
 }
 
-static void the_queue_has_an_end(void **state)
+TEST(the_queue_has_an_end)
 {
     struct fixture *fixture = fixture_new();
     static struct answer answers[11];
 
-    (void)state;
     fixture->config.queue_max = 10;
     fixture_start(fixture, true);
     assert_true(loop_until(&fixture->loop, &fixture->leads, WAIT_MS));
@@ -343,14 +339,13 @@ static void the_queue_has_an_end(void **state)
     fixture_free(fixture);
 }
 
-static void commands_are_grouped_and_keep_their_order(void **state)
+TEST(commands_are_grouped_and_keep_their_order)
 {
     enum { COUNT = 1000 };
     struct fixture *fixture = fixture_leading();
     static struct answer answers[COUNT];
     struct replica_statistics statistics;
 
-    (void)state;
     memset(answers, 0, sizeof answers);
     for (size_t i = 0; i < COUNT; i++) {
         assert_ok(replica_propose(fixture->replica, view_string("command"), &answers[i], on_answer,
@@ -369,12 +364,11 @@ static void commands_are_grouped_and_keep_their_order(void **state)
     fixture_free(fixture);
 }
 
-static void a_read_sees_what_was_proposed_before_it(void **state)
+TEST(a_read_sees_what_was_proposed_before_it)
 {
     struct fixture *fixture = fixture_leading();
     struct answer command = {0}, read = {.fixture = fixture};
 
-    (void)state;
     assert_ok(replica_propose(fixture->replica, view_string("x"), &command, on_answer, &command));
     assert_ok(replica_read(fixture->replica, on_answer, &read));
     assert_true(loop_until(&fixture->loop, &read.is_done, WAIT_MS));
@@ -388,12 +382,11 @@ static void a_read_sees_what_was_proposed_before_it(void **state)
     fixture_free(fixture);
 }
 
-static void who_waits_at_the_close_is_told_the_truth(void **state)
+TEST(who_waits_at_the_close_is_told_the_truth)
 {
     struct fixture *fixture = fixture_leading();
     struct answer in_flight = {0}, waiting = {0}, read = {0};
 
-    (void)state;
     assert_ok(
         replica_propose(fixture->replica, view_string("a"), &in_flight, on_answer, &in_flight));
     (void)uv_run(&fixture->loop, UV_RUN_NOWAIT); /* It is being written now. */
@@ -431,13 +424,12 @@ static void keep(void *argument, void (*done)(void *done_argument), void *done_a
     *keeper = (struct keeper){true, done, done_argument};
 }
 
-static void what_matters_is_acknowledged_when_it_is_kept_and_the_rest_waits_behind_it(void **state)
+TEST(what_matters_is_acknowledged_when_it_is_kept_and_the_rest_waits_behind_it)
 {
     struct fixture *fixture = fixture_new();
     struct keeper keeper = {0};
     struct answer before = {0}, revoke = {0}, again = {0};
 
-    (void)state;
     fixture->config.memory = (struct replica_memory){matters, keep, &keeper};
     fixture_start(fixture, true);
     assert_true(loop_until(&fixture->loop, &fixture->leads, WAIT_MS));
@@ -464,12 +456,11 @@ static void what_matters_is_acknowledged_when_it_is_kept_and_the_rest_waits_behi
     fixture_free(fixture);
 }
 
-static void a_restart_brings_everything_back_and_acts_on_nothing(void **state)
+TEST(a_restart_brings_everything_back_and_acts_on_nothing)
 {
     struct fixture *fixture = fixture_leading();
     struct digest digest;
 
-    (void)state;
     for (unsigned i = 0; i < 20; i++) {
         propose_and_wait(fixture, view_string("command"));
     }
@@ -485,13 +476,12 @@ static void a_restart_brings_everything_back_and_acts_on_nothing(void **state)
     fixture_free(fixture);
 }
 
-static void snapshots_come_by_bytes_and_are_restored(void **state)
+TEST(snapshots_come_by_bytes_and_are_restored)
 {
     struct fixture *fixture = fixture_new();
     static const uint8_t command[10000] = {1};
     struct replica_statistics statistics;
 
-    (void)state;
     fixture->config.snapshot_bytes = 50000;
     fixture->config.trailing_bytes = 20000;
     fixture_start(fixture, true);
@@ -520,12 +510,11 @@ static void snapshots_come_by_bytes_and_are_restored(void **state)
     fixture_free(fixture);
 }
 
-static void a_second_bootstrap_is_refused(void **state)
+TEST(a_second_bootstrap_is_refused)
 {
     struct fixture *fixture = fixture_leading();
     char error[REPLICA_ERROR_SIZE] = "";
 
-    (void)state;
     fixture_stop(fixture);
     assert_ok(replica_open(&fixture->config, &fixture->replica, error));
     assert_status(replica_bootstrap(fixture->replica, error), STATUS_EXISTS);
@@ -533,12 +522,11 @@ static void a_second_bootstrap_is_refused(void **state)
     fixture_free(fixture);
 }
 
-static void a_start_that_fails_can_be_closed(void **state)
+TEST(a_start_that_fails_can_be_closed)
 {
     struct fixture *first = fixture_leading(), *second = fixture_new();
     char error[REPLICA_ERROR_SIZE] = "";
 
-    (void)state;
     second->config.address = first->address;
     assert_ok(replica_open(&second->config, &second->replica, error));
     assert_status(replica_start(second->replica, error), STATUS_EXISTS);
@@ -554,13 +542,12 @@ static void a_start_that_fails_can_be_closed(void **state)
     fixture_free(second);
 }
 
-static void nobody_to_hand_over_to_is_told(void **state)
+TEST(nobody_to_hand_over_to_is_told)
 {
     struct fixture *fixture = fixture_leading();
     struct answer answer = {0};
     struct replica_member members[REPLICA_MEMBER_MAX];
 
-    (void)state;
     assert_status(replica_step_down(fixture->replica, 0, on_answer, &answer), STATUS_NOT_FOUND);
     assert_int_equal(replica_members(fixture->replica, members), 1);
     assert_int_equal(members[0].raft_id, 1);
@@ -571,12 +558,11 @@ static void nobody_to_hand_over_to_is_told(void **state)
     fixture_free(fixture);
 }
 
-static void a_leader_that_slept_reports_its_commands_as_unknown(void **state)
+TEST(a_leader_that_slept_reports_its_commands_as_unknown)
 {
     struct fixture *fixture = fixture_leading();
     struct answer answer = {0}, read = {0};
 
-    (void)state;
     assert_ok(replica_propose(fixture->replica, view_string("x"), &answer, on_answer, &answer));
     (void)uv_run(&fixture->loop, UV_RUN_NOWAIT);
     if (!answer.is_done && fixture->revision == 0) {
@@ -595,12 +581,11 @@ static void a_leader_that_slept_reports_its_commands_as_unknown(void **state)
     fixture_free(fixture);
 }
 
-static void what_is_applied_may_propose_and_change_no_members(void **state)
+TEST(what_is_applied_may_propose_and_change_no_members)
 {
     struct fixture *fixture = fixture_leading();
     struct answer answer = {0};
 
-    (void)state;
     fixture->orders_from_apply = true;
     assert_ok(replica_propose(fixture->replica, view_string("x"), NULL, on_answer, &answer));
     assert_true(loop_until(&fixture->loop, &answer.is_done, WAIT_MS));
@@ -658,7 +643,7 @@ static enum status identify_second(void *argument, struct view certificate, uint
     return STATUS_OK;
 }
 
-static void silent_strangers_keep_no_member_out(void **state)
+TEST(silent_strangers_keep_no_member_out)
 {
     enum { STRANGERS = 200 };
     struct fixture *fixture = fixture_new();
@@ -666,7 +651,6 @@ static void silent_strangers_keep_no_member_out(void **state)
     struct address address;
     int fds[STRANGERS];
 
-    (void)state;
     fixture->config.identify = identify_second;
     fixture_start(fixture, true);
     peer_dial(fixture, &early);
@@ -704,6 +688,8 @@ static int free_credentials(void **state)
     credentials_free(&credentials);
     return 0;
 }
+
+TESTS_HAVE(.before_all = make_credentials, .after_all = free_credentials);
 
 /* --- one flipped bit --- */
 
@@ -863,7 +849,7 @@ static void folder_make(struct fixture *fixture, struct kept_folder *ret_kept)
 
 /* Of term and vote each bit, of the others one in each byte at least: the member refuses to start
  * and says why, or nothing is lost. */
-static void no_flipped_bit_passes_unnoticed(void **state)
+TEST(no_flipped_bit_passes_unnoticed)
 {
     enum { EVERY = 41, STEP = 7 }; /* of those that are let pass, so many are tried */
     struct fixture *fixture = fixture_new();
@@ -873,7 +859,6 @@ static void no_flipped_bit_passes_unnoticed(void **state)
     size_t refused = 0, passed = 0;
     char error[REPLICA_ERROR_SIZE];
 
-    (void)state;
     folder_make(fixture, &kept);
     revision = fixture->revision;
     digest = fixture->digest;
@@ -913,14 +898,13 @@ static void no_flipped_bit_passes_unnoticed(void **state)
 }
 
 /* libraft writes the first term, and then the log. */
-static void a_bootstrap_that_was_cut_off_is_done_again(void **state)
+TEST(a_bootstrap_that_was_cut_off_is_done_again)
 {
     uint8_t metadata[RAFT_METADATA_SIZE] = {[0] = 1, [8] = 1, [16] = 1};
     struct kept_file file = {"metadata1", {metadata, sizeof metadata}};
     struct fixture *fixture = fixture_new();
     char error[REPLICA_ERROR_SIZE] = "";
 
-    (void)state;
     file_put(fixture->folder, &file);
     assert_ok(replica_clear_founding(fixture->folder, error));
     fixture_start(fixture, true);
@@ -935,12 +919,11 @@ static void a_bootstrap_that_was_cut_off_is_done_again(void **state)
 }
 
 /* As a crash leaves it while libraft removes entries, file after file. */
-static void a_log_with_a_gap_is_refused_before_libraft_sees_it(void **state)
+TEST(a_log_with_a_gap_is_refused_before_libraft_sees_it)
 {
     struct fixture *fixture = fixture_new();
     char path[KEPT_PATH_SIZE], error[REPLICA_ERROR_SIZE] = "";
 
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         fixture->revision = 0;
         memset(&fixture->digest, 0, sizeof fixture->digest);
@@ -955,30 +938,4 @@ static void a_log_with_a_gap_is_refused_before_libraft_sees_it(void **state)
     assert_status(replica_check_files(fixture->folder, error), STATUS_MALFORMED);
     assert_non_null(strstr(error, "does not follow"));
     fixture_free(fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_member_of_no_cluster_takes_nothing),
-        cmocka_unit_test(nothing_is_taken_before_all_is_applied),
-        cmocka_unit_test(a_command_above_the_limit_is_refused_and_one_at_the_limit_is_not),
-        cmocka_unit_test(the_queue_has_an_end),
-        cmocka_unit_test(commands_are_grouped_and_keep_their_order),
-        cmocka_unit_test(a_read_sees_what_was_proposed_before_it),
-        cmocka_unit_test(who_waits_at_the_close_is_told_the_truth),
-        cmocka_unit_test(what_matters_is_acknowledged_when_it_is_kept_and_the_rest_waits_behind_it),
-        cmocka_unit_test(a_restart_brings_everything_back_and_acts_on_nothing),
-        cmocka_unit_test(snapshots_come_by_bytes_and_are_restored),
-        cmocka_unit_test(a_second_bootstrap_is_refused),
-        cmocka_unit_test(a_start_that_fails_can_be_closed),
-        cmocka_unit_test(nobody_to_hand_over_to_is_told),
-        cmocka_unit_test(what_is_applied_may_propose_and_change_no_members),
-        cmocka_unit_test(silent_strangers_keep_no_member_out),
-        cmocka_unit_test(a_leader_that_slept_reports_its_commands_as_unknown),
-        cmocka_unit_test(a_bootstrap_that_was_cut_off_is_done_again),
-        cmocka_unit_test(a_log_with_a_gap_is_refused_before_libraft_sees_it),
-        cmocka_unit_test(no_flipped_bit_passes_unnoticed),
-    };
-    return cmocka_run_group_tests_name("replica", tests, make_credentials, free_credentials);
 }

@@ -62,12 +62,11 @@ static struct segment parsed(const uint8_t *data, size_t size)
     return segment;
 }
 
-static void what_was_written_is_counted_with_and_without_room_behind_it(void **state)
+TEST(what_was_written_is_counted_with_and_without_room_behind_it)
 {
     const struct written all = written();
     const size_t end = all.starts[BATCHES], sizes[] = {end, end + 1, end + 8, SIZE};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
         struct segment segment = parsed(all.data, sizes[i]);
 
@@ -79,11 +78,10 @@ static void what_was_written_is_counted_with_and_without_room_behind_it(void **s
     assert_int_equal(parsed(all.data, 0).end, SEGMENT_WHOLE);
 }
 
-static void one_flipped_bit_before_whole_batches_is_damage(void **state)
+TEST(one_flipped_bit_before_whole_batches_is_damage)
 {
     struct written all = written();
 
-    (void)state;
     for (size_t bit = 0; bit < 8 * all.starts[BATCHES - 1]; bit++) {
         all.data[bit / 8] ^= (uint8_t)(1 << bit % 8);
         assert_int_equal(parsed(all.data, SIZE).end, SEGMENT_DAMAGED);
@@ -92,13 +90,12 @@ static void one_flipped_bit_before_whole_batches_is_damage(void **state)
 }
 
 /* The last batch may have been cut off, and the ones before it count. */
-static void a_last_write_that_was_cut_off_is_no_damage(void **state)
+TEST(a_last_write_that_was_cut_off_is_no_damage)
 {
     enum { SECTOR = 8 };
     const struct written all = written();
     const size_t start = all.starts[BATCHES - 1], end = all.starts[BATCHES];
 
-    (void)state;
     for (size_t at = start; at < end; at += SECTOR) {
         struct written cut = all, hole = all;
         struct segment segment;
@@ -114,11 +111,10 @@ static void a_last_write_that_was_cut_off_is_no_damage(void **state)
     }
 }
 
-static void a_number_that_no_write_leaves_is_damage(void **state)
+TEST(a_number_that_no_write_leaves_is_damage)
 {
     struct written all = written();
 
-    (void)state;
     put(all.data + all.starts[BATCHES - 1] + 8, SIZE, 8);
     assert_int_equal(parsed(all.data, SIZE).end, SEGMENT_DAMAGED);
     put(all.data, 2, 8);
@@ -127,12 +123,11 @@ static void a_number_that_no_write_leaves_is_damage(void **state)
 }
 
 /* What looks like a header at every place costs no more than reading the file a few times. */
-static void a_search_through_anything_ends(void **state)
+TEST(a_search_through_anything_ends)
 {
     enum { LARGE = 8 * 1024 * 1024 };
     uint8_t *data = calloc(1, LARGE);
 
-    (void)state;
     assert_non_null(data);
     put(data, 1, 8);
     for (size_t at = 8; at < LARGE; at += 8) {
@@ -140,16 +135,4 @@ static void a_search_through_anything_ends(void **state)
     }
     assert_int_equal(parsed(data, LARGE).end, SEGMENT_DAMAGED);
     free(data);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_written_is_counted_with_and_without_room_behind_it),
-        cmocka_unit_test(one_flipped_bit_before_whole_batches_is_damage),
-        cmocka_unit_test(a_last_write_that_was_cut_off_is_no_damage),
-        cmocka_unit_test(a_number_that_no_write_leaves_is_damage),
-        cmocka_unit_test(a_search_through_anything_ends),
-    };
-    return cmocka_run_group_tests_name("segment", tests, NULL, NULL);
 }

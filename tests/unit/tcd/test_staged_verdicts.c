@@ -34,12 +34,11 @@ static enum refusal_code verdict_of(const struct staged_verdicts *verdicts, cons
     return found->verdicts[index].refusal ? found->verdicts[index].refusal->code : REFUSAL_NONE;
 }
 
-static void evidence_that_was_no_good_says_nothing_of_a_set(void **state)
+TEST(evidence_that_was_no_good_says_nothing_of_a_set)
 {
     OWN(staged_verdicts) struct staged_verdicts *verdicts = NULL;
     struct asked asked;
 
-    (void)state;
     assert_ok(staged_verdicts_new(&verdicts));
     staged_verdicts_note(verdicts, "n1", &ask(&asked, REFUSAL_NOT_READY, REFUSAL_NONE)->references,
                          true, 1);
@@ -52,12 +51,11 @@ static void evidence_that_was_no_good_says_nothing_of_a_set(void **state)
 }
 
 /* A renewal looks at new entries only: those of before are not good by that. */
-static void what_is_new_can_only_make_it_worse(void **state)
+TEST(what_is_new_can_only_make_it_worse)
 {
     OWN(staged_verdicts) struct staged_verdicts *verdicts = NULL;
     struct asked asked;
 
-    (void)state;
     assert_ok(staged_verdicts_new(&verdicts));
     staged_verdicts_note(verdicts, "n1", &ask(&asked, REFUSAL_NONE, REFUSAL_NONE)->references,
                          false, 1);
@@ -74,13 +72,12 @@ static void what_is_new_can_only_make_it_worse(void **state)
     assert_int_equal(verdict_of(verdicts, "n1", 1), REFUSAL_NONE);
 }
 
-static void nodes_are_counted_by_what_a_set_says(void **state)
+TEST(nodes_are_counted_by_what_a_set_says)
 {
     OWN(staged_verdicts) struct staged_verdicts *verdicts = NULL;
     uint64_t accepted, refused;
     struct asked asked;
 
-    (void)state;
     assert_ok(staged_verdicts_new(&verdicts));
     staged_verdicts_note(verdicts, "n1",
                          &ask(&asked, REFUSAL_NONE, REFUSAL_SECURE_BOOT)->references, true, 1);
@@ -95,7 +92,7 @@ static void nodes_are_counted_by_what_a_set_says(void **state)
 }
 
 /* The test's manifest stages nothing. */
-static void what_the_manifest_does_not_stage_is_forgotten(void **state)
+TEST(what_the_manifest_does_not_stage_is_forgotten)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes bytes = perimeter_test_manifest(perimeter, 1, 1);
@@ -103,7 +100,6 @@ static void what_the_manifest_does_not_stage_is_forgotten(void **state)
     OWN(staged_verdicts) struct staged_verdicts *verdicts = NULL;
     struct asked asked;
 
-    (void)state;
     assert_ok(manifest_parse(bytes_view(&bytes), &manifest, NULL));
     assert_ok(staged_verdicts_new(&verdicts));
     staged_verdicts_note(verdicts, "n1", &ask(&asked, REFUSAL_NONE, REFUSAL_RESET)->references,
@@ -112,15 +108,4 @@ static void what_the_manifest_does_not_stage_is_forgotten(void **state)
     staged_verdicts_follow(verdicts, manifest);
     assert_null(staged_verdicts_find(verdicts, "n1"));
     assert_null(staged_verdicts_find(verdicts, "stranger"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(evidence_that_was_no_good_says_nothing_of_a_set),
-        cmocka_unit_test(what_is_new_can_only_make_it_worse),
-        cmocka_unit_test(nodes_are_counted_by_what_a_set_says),
-        cmocka_unit_test(what_the_manifest_does_not_stage_is_forgotten),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -114,11 +114,10 @@ static unsigned restarts_after(struct fixture_orders *fixture, uint64_t passed_m
     return fixture->restarts;
 }
 
-static void a_vm_that_breaks_its_nodes_rests_between_its_starts(void **state)
+TEST(a_vm_that_breaks_its_nodes_rests_between_its_starts)
 {
     struct fixture_orders fixture = {.tcd = {.replica = (struct replica *)&fixture}};
 
-    (void)state;
     played = &fixture;
     fixture.now_ms = time_boot_ms();
     fixture_start(&fixture.core, 4);
@@ -140,13 +139,4 @@ static void a_vm_that_breaks_its_nodes_rests_between_its_starts(void **state)
     }
     vm_orders_free(fixture.orders);
     fixture_stop(&fixture.core);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_vm_that_breaks_its_nodes_rests_between_its_starts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

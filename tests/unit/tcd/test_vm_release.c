@@ -160,6 +160,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
+
 static void release(struct fixture_release *fixture)
 {
     vm_orders_release(&fixture->orders, &fixture->vm->vm, ORDER_LAUNCH);
@@ -194,7 +196,7 @@ static void expect_nothing_sent(struct fixture_release *fixture)
     assert_int_equal(fixture->state.released_generation, 0);
 }
 
-static void a_leader_that_leads_no_more_releases_no_key(void **state)
+TEST(a_leader_that_leads_no_more_releases_no_key)
 {
     static const enum status answers[] = {STATUS_NOT_LEADER, STATUS_NOT_READY, STATUS_CLOSED};
     struct fixture_release *fixture = *state;
@@ -206,7 +208,7 @@ static void a_leader_that_leads_no_more_releases_no_key(void **state)
     }
 }
 
-static void a_node_that_was_revoked_meanwhile_gets_no_key(void **state)
+TEST(a_node_that_was_revoked_meanwhile_gets_no_key)
 {
     struct fixture_release *fixture = *state;
     struct command command = fixture_node_command(&fixture->core, COMMAND_NODE_REVOKED, 0);
@@ -217,7 +219,7 @@ static void a_node_that_was_revoked_meanwhile_gets_no_key(void **state)
     expect_nothing_sent(fixture);
 }
 
-static void a_node_that_was_quarantined_meanwhile_gets_no_key(void **state)
+TEST(a_node_that_was_quarantined_meanwhile_gets_no_key)
 {
     struct fixture_release *fixture = *state;
     struct command command = fixture_node_command(&fixture->core, COMMAND_NODE_QUARANTINED, 0);
@@ -228,7 +230,7 @@ static void a_node_that_was_quarantined_meanwhile_gets_no_key(void **state)
     expect_nothing_sent(fixture);
 }
 
-static void a_node_whose_lease_expired_meanwhile_gets_no_key(void **state)
+TEST(a_node_whose_lease_expired_meanwhile_gets_no_key)
 {
     struct fixture_release *fixture = *state;
 
@@ -238,7 +240,7 @@ static void a_node_whose_lease_expired_meanwhile_gets_no_key(void **state)
     expect_nothing_sent(fixture);
 }
 
-static void a_node_that_registered_anew_meanwhile_gets_no_key(void **state)
+TEST(a_node_that_registered_anew_meanwhile_gets_no_key)
 {
     struct fixture_release *fixture = *state;
     struct command command = fixture_registration(&fixture->core, 0);
@@ -250,7 +252,7 @@ static void a_node_that_registered_anew_meanwhile_gets_no_key(void **state)
     expect_nothing_sent(fixture);
 }
 
-static void a_vm_that_was_decided_on_meanwhile_is_not_released(void **state)
+TEST(a_vm_that_was_decided_on_meanwhile_is_not_released)
 {
     struct fixture_release *fixture = *state;
 
@@ -260,7 +262,7 @@ static void a_vm_that_was_decided_on_meanwhile_is_not_released(void **state)
     expect_nothing_sent(fixture);
 }
 
-static void a_node_that_is_not_connected_has_nothing_released_to_it(void **state)
+TEST(a_node_that_is_not_connected_has_nothing_released_to_it)
 {
     struct fixture_release *fixture = *state;
 
@@ -272,7 +274,7 @@ static void a_node_that_is_not_connected_has_nothing_released_to_it(void **state
     assert_true(digest_is_zero(&fixture->state.order));
 }
 
-static void the_owner_gets_the_key_once_a_majority_has_confirmed(void **state)
+TEST(the_owner_gets_the_key_once_a_majority_has_confirmed)
 {
     struct fixture_release *fixture = *state;
     const struct vm_fixture *vm = fixture->vm;
@@ -298,22 +300,4 @@ static void the_owner_gets_the_key_once_a_majority_has_confirmed(void **state)
     assert_ok(
         launch_order_open(&order, &expectation.scope, 0, vm->tk_kem, &secret, &policy, &refusal));
     assert_true(view_equal(secret.key, VIEW_OF_ARRAY(vm->key)));
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        CASE(a_leader_that_leads_no_more_releases_no_key),
-        CASE(a_node_that_was_revoked_meanwhile_gets_no_key),
-        CASE(a_node_that_was_quarantined_meanwhile_gets_no_key),
-        CASE(a_node_whose_lease_expired_meanwhile_gets_no_key),
-        CASE(a_node_that_registered_anew_meanwhile_gets_no_key),
-        CASE(a_vm_that_was_decided_on_meanwhile_is_not_released),
-        CASE(a_node_that_is_not_connected_has_nothing_released_to_it),
-        CASE(the_owner_gets_the_key_once_a_majority_has_confirmed),
-    };
-#undef CASE
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

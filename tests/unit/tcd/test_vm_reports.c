@@ -139,11 +139,10 @@ static void report(struct fixture_reports *fixture, Tccp__VmEvent event, uint64_
     vm_orders_report(&fixture->orders, fixture_node(&fixture->core, 0), bytes_view(&bytes));
 }
 
-static void a_report_about_another_generation_is_ignored(void **state)
+TEST(a_report_about_another_generation_is_ignored)
 {
     struct fixture_reports fixture;
 
-    (void)state;
     start(&fixture);
     report(&fixture, TCCP__VM_EVENT__VM_EVENT_FAILED, 2, "QEMU ended");
     report(&fixture, TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED, 2, "QEMU ended");
@@ -153,12 +152,11 @@ static void a_report_about_another_generation_is_ignored(void **state)
 }
 
 /* What QEMU said may have line ends in it. */
-static void a_detail_with_control_characters_is_not_the_end_of_the_report(void **state)
+TEST(a_detail_with_control_characters_is_not_the_end_of_the_report)
 {
     struct fixture_reports fixture;
     char longest[400];
 
-    (void)state;
     start(&fixture);
     report(&fixture, TCCP__VM_EVENT__VM_EVENT_FAILED, 1, "one\ntwo\x7f three\t");
     assert_int_equal(fixture.proposals, 1);
@@ -174,11 +172,10 @@ static void a_detail_with_control_characters_is_not_the_end_of_the_report(void *
     fixture_stop(&fixture.core);
 }
 
-static void a_vm_that_is_lost_or_failed_has_a_reason(void **state)
+TEST(a_vm_that_is_lost_or_failed_has_a_reason)
 {
     struct fixture_reports fixture;
 
-    (void)state;
     start(&fixture);
     report(&fixture, TCCP__VM_EVENT__VM_EVENT_FAILED, 1, "");
     assert_int_equal(fixture.command.vm.cause, STOP_FAILED);
@@ -193,9 +190,8 @@ static void a_vm_that_is_lost_or_failed_has_a_reason(void **state)
 }
 
 /* Whether it is still there matters only where it could be started anew. */
-static void a_vm_that_had_ended_is_not_lost_again_with_each_registration(void **state)
+TEST(a_vm_that_had_ended_is_not_lost_again_with_each_registration)
 {
-    (void)state;
     for (unsigned with_node = 0; with_node < 2; with_node++) {
         struct fixture_reports fixture;
         struct command command;
@@ -218,14 +214,13 @@ static void a_vm_that_had_ended_is_not_lost_again_with_each_registration(void **
 }
 
 /* An agent that somebody starts by hand beside the launcher's holds nothing, while the VM runs. */
-static void a_vm_is_not_lost_with_its_node_for_an_agent_without_a_launcher(void **state)
+TEST(a_vm_is_not_lost_with_its_node_for_an_agent_without_a_launcher)
 {
     struct fixture_reports fixture;
     Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
     Tccp__HostReport host = TCCP__HOST_REPORT__INIT;
     OWN(bytes) struct bytes bytes = {0};
 
-    (void)state;
     start(&fixture);
     host.accelerator = protobuf_string("none");
     inventory.host = &host;
@@ -257,13 +252,12 @@ static void show_inventory(struct fixture_reports *fixture, const struct digest 
 }
 
 /* Its coordinator lost its state: the VM is all that there is. */
-static void a_vm_that_the_state_does_not_know_is_frozen_until_people_decide(void **state)
+TEST(a_vm_that_the_state_does_not_know_is_frozen_until_people_decide)
 {
     const struct digest vm = fixture_digest("vm", 77);
     struct fixture_reports fixture;
     size_t cursor = 0;
 
-    (void)state;
     start(&fixture);
     TABLE_INIT(&fixture.orders.unknown, struct unknown_vm, copy);
     show_inventory(&fixture, &vm);
@@ -283,7 +277,7 @@ static void a_vm_that_the_state_does_not_know_is_frozen_until_people_decide(void
 
 /* What a node says that it has waits until all members understand it, and is proposed until the
  * state has it. */
-static void what_a_node_has_is_brought_into_the_state(void **state)
+TEST(what_a_node_has_is_brought_into_the_state)
 {
     struct fixture_reports fixture;
     Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
@@ -291,7 +285,6 @@ static void what_a_node_has_is_brought_into_the_state(void **state)
     OWN(bytes) struct bytes bytes = {0};
     char model[200];
 
-    (void)state;
     start(&fixture);
     memset(model, 'm', sizeof model);
     model[1] = '\n';
@@ -319,7 +312,7 @@ static void what_a_node_has_is_brought_into_the_state(void **state)
 }
 
 /* It would keep the coordinator from everything else while it is compared. */
-static void an_inventory_of_more_copies_than_a_node_can_hold_is_ignored(void **state)
+TEST(an_inventory_of_more_copies_than_a_node_can_hold_is_ignored)
 {
     enum { COPIES = 4097 };
     static Tccp__VmCopy copies[COPIES], *list[COPIES];
@@ -327,7 +320,6 @@ static void an_inventory_of_more_copies_than_a_node_can_hold_is_ignored(void **s
     struct fixture_reports fixture;
     Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
 
-    (void)state;
     start(&fixture);
     TABLE_INIT(&fixture.orders.unknown, struct unknown_vm, copy);
     for (unsigned i = 0; i < COPIES; i++) {
@@ -349,20 +341,4 @@ static void an_inventory_of_more_copies_than_a_node_can_hold_is_ignored(void **s
     vm_unknown_clear(&fixture.orders);
     table_free(&fixture.orders.unknown);
     fixture_stop(&fixture.core);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_report_about_another_generation_is_ignored),
-        cmocka_unit_test(a_detail_with_control_characters_is_not_the_end_of_the_report),
-        cmocka_unit_test(a_vm_that_is_lost_or_failed_has_a_reason),
-        cmocka_unit_test(a_vm_that_had_ended_is_not_lost_again_with_each_registration),
-        cmocka_unit_test(a_vm_is_not_lost_with_its_node_for_an_agent_without_a_launcher),
-        cmocka_unit_test(a_vm_that_the_state_does_not_know_is_frozen_until_people_decide),
-        cmocka_unit_test(an_inventory_of_more_copies_than_a_node_can_hold_is_ignored),
-        cmocka_unit_test(what_a_node_has_is_brought_into_the_state),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

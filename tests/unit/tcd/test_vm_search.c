@@ -115,6 +115,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
+
 /* Each state on the way goes through a snapshot. */
 static void pass(uint64_t duration_ms)
 {
@@ -172,7 +174,7 @@ static void assert_goes_on_at(unsigned node)
     assert_int_equal(era_of(the_vm()->generation), registry_perimeter(world.core.registry)->era);
 }
 
-static void nothing_of_the_era_before_is_prolonged_or_given_out_again(void **state)
+TEST(nothing_of_the_era_before_is_prolonged_or_given_out_again)
 {
     struct command open = {.kind = COMMAND_SESSION_OPENED,
                            .actor = fixture_key_id(FIXTURE_OPERATOR)};
@@ -180,7 +182,6 @@ static void nothing_of_the_era_before_is_prolonged_or_given_out_again(void **sta
     struct command again = fixture_recovery(&world.core);
     size_t cursor = 0;
 
-    (void)state;
     assert_int_equal(apply(open), REFUSAL_NONE);
     note.session = world.core.outcome.id;
     recover();
@@ -200,11 +201,10 @@ static void nothing_of_the_era_before_is_prolonged_or_given_out_again(void **sta
     assert_int_equal(era_of(fixture_vm(&world.core, 2)->migration), 1);
 }
 
-static void nobody_registers_under_an_older_manifest_than_the_order_names(void **state)
+TEST(nobody_registers_under_an_older_manifest_than_the_order_names)
 {
     struct command command = fixture_recovery(&world.core);
 
-    (void)state;
     command.recovered.manifest_version += 2;
     assert_int_equal(apply(command), REFUSAL_NONE);
     for (unsigned i = 0; i < 2; i++) {
@@ -217,9 +217,8 @@ static void nobody_registers_under_an_older_manifest_than_the_order_names(void *
     assert_true(recovery_doubts(world.core.registry, the_vm()));
 }
 
-static void a_vm_waits_for_a_silent_node_until_no_grant_can_be_left(void **state)
+TEST(a_vm_waits_for_a_silent_node_until_no_grant_can_be_left)
 {
-    (void)state;
     recover();
     comes_back(0, COPY(1, 1));
     comes_back(1, NULL);
@@ -231,9 +230,8 @@ static void a_vm_waits_for_a_silent_node_until_no_grant_can_be_left(void **state
     assert_int_equal(apply_to_vm(COMMAND_VM_LOCATED), REFUSAL_WRONG_STATE);
 }
 
-static void the_copy_that_was_granted_last_goes_on_and_then_the_other_is_destroyed(void **state)
+TEST(the_copy_that_was_granted_last_goes_on_and_then_the_other_is_destroyed)
 {
-    (void)state;
     fixture_migrate(&world.core, 1, 1);
     recover();
     comes_back(0, COPY(3, 1, .was_handed_on = true));
@@ -247,9 +245,8 @@ static void the_copy_that_was_granted_last_goes_on_and_then_the_other_is_destroy
     assert_int_equal(world.commanded, fixture_node(&world.core, 0)->registration.id);
 }
 
-static void a_source_goes_on_only_where_its_destination_never_ran(void **state)
+TEST(a_source_goes_on_only_where_its_destination_never_ran)
 {
-    (void)state;
     recover();
     comes_back(0, COPY(2, 1, .was_handed_on = true));
     pass(DAY_MS);
@@ -259,9 +256,8 @@ static void a_source_goes_on_only_where_its_destination_never_ran(void **state)
     assert_goes_on_at(0);
 }
 
-static void a_vm_that_was_started_anew_is_found_late_and_after_another_recovery(void **state)
+TEST(a_vm_that_was_started_anew_is_found_late_and_after_another_recovery)
 {
-    (void)state;
     assert_int_equal(apply_to_vm(COMMAND_VM_STOPPED), REFUSAL_NONE);
     recover();
     comes_back(0, COPY(1, 1));
@@ -275,9 +271,8 @@ static void a_vm_that_was_started_anew_is_found_late_and_after_another_recovery(
     assert_int_equal(the_vm()->start_generation, 3);
 }
 
-static void between_copies_that_older_agents_cannot_tell_apart_nobody_guesses(void **state)
+TEST(between_copies_that_older_agents_cannot_tell_apart_nobody_guesses)
 {
-    (void)state;
     recover();
     comes_back(0, &(struct sighting){.generation = 3});
     comes_back(1, &(struct sighting){.generation = 3});
@@ -285,21 +280,4 @@ static void between_copies_that_older_agents_cannot_tell_apart_nobody_guesses(vo
     assert_int_equal(the_vm()->state, VM_LOST);
     comes_back(0, COPY(3, 1));
     assert_goes_on_at(1);
-}
-
-#define CLAIM(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CLAIM(nothing_of_the_era_before_is_prolonged_or_given_out_again),
-        CLAIM(nobody_registers_under_an_older_manifest_than_the_order_names),
-        CLAIM(a_vm_waits_for_a_silent_node_until_no_grant_can_be_left),
-        CLAIM(the_copy_that_was_granted_last_goes_on_and_then_the_other_is_destroyed),
-        CLAIM(a_source_goes_on_only_where_its_destination_never_ran),
-        CLAIM(a_vm_that_was_started_anew_is_found_late_and_after_another_recovery),
-        CLAIM(between_copies_that_older_agents_cannot_tell_apart_nobody_guesses),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,12 +11,11 @@ static const struct witness sample = {
     .snapshots = {{4, 250, 1000, 77}, {3, 120, 900, 66}},
 };
 
-static void what_was_written_is_read_and_nothing_else(void **state)
+TEST(what_was_written_is_read_and_nothing_else)
 {
     uint8_t bytes[WITNESS_SIZE + 1] = {0};
     struct witness witness;
 
-    (void)state;
     witness_encode(&sample, bytes);
     assert_ok(witness_parse((struct view){bytes, WITNESS_SIZE}, &witness));
     assert_memory_equal(&witness, &sample, sizeof sample);
@@ -34,7 +33,7 @@ static void what_was_written_is_read_and_nothing_else(void **state)
     assert_null(witness_snapshot(&sample, 3, 250));
 }
 
-static void a_vote_that_was_given_is_not_taken_back(void **state)
+TEST(a_vote_that_was_given_is_not_taken_back)
 {
     static const struct {
         struct raft_metadata metadata;
@@ -51,7 +50,6 @@ static void a_vote_that_was_given_is_not_taken_back(void **state)
         {{24, 3, 1}, false}, {{10, 4, 3}, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_int_equal(witness_agrees(&sample, &cases[i].metadata), cases[i].is_right);
     }
@@ -67,13 +65,12 @@ static uint64_t sum_in_parts(const uint8_t *data, size_t size, size_t part)
     return content_sum_end(&sum);
 }
 
-static void a_sum_is_that_of_the_bytes_however_they_come(void **state)
+TEST(a_sum_is_that_of_the_bytes_however_they_come)
 {
     enum { SIZE = 301 };
     uint8_t data[SIZE + 1];
     uint64_t whole;
 
-    (void)state;
     for (size_t i = 0; i < sizeof data; i++) {
         data[i] = (uint8_t)(i * 7 % 5 * 50);
     }
@@ -93,14 +90,4 @@ static void a_sum_is_that_of_the_bytes_however_they_come(void **state)
         data[other / 8] ^= (uint8_t)(1 << other % 8);
         data[bit / 8] ^= (uint8_t)(1 << bit % 8);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_written_is_read_and_nothing_else),
-        cmocka_unit_test(a_vote_that_was_given_is_not_taken_back),
-        cmocka_unit_test(a_sum_is_that_of_the_bytes_however_they_come),
-    };
-    return cmocka_run_group_tests_name("witness", tests, NULL, NULL);
 }

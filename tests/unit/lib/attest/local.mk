@@ -24,11 +24,9 @@ TESTS += $(UNIT_ATTEST)
 
 tests_unit_lib_attest_test_appraisal_SOURCES = %D%/test_appraisal.c %D%/evidence_files.h
 tests_unit_lib_attest_test_appraisal_LDADD = $(LINK_SOFT_TPM)
-tests_unit_lib_attest_test_credential_SOURCES = %D%/test_credential.c
 tests_unit_lib_attest_test_credential_LDADD = $(LINK_SOFT_TPM)
 tests_unit_lib_attest_test_ek_certificate_SOURCES = %D%/test_ek_certificate.c %D%/evidence_files.h
 tests_unit_lib_attest_test_ek_certificate_LDADD = $(LINK_SOFT_TPM)
-tests_unit_lib_attest_test_ek_chain_SOURCES = %D%/test_ek_chain.c
 tests_unit_lib_attest_test_ek_chain_LDADD = $(LINK_SOFT_TPM)
 tests_unit_lib_attest_test_event_description_SOURCES = %D%/test_event_description.c %D%/evidence_files.h \
 	%D%/log_pieces.h %D%/log_writer.h
@@ -37,11 +35,8 @@ tests_unit_lib_attest_test_event_log_SOURCES = %D%/test_event_log.c %D%/evidence
 tests_unit_lib_attest_test_event_log_LDADD = $(LINK_SOFT_TPM)
 tests_unit_lib_attest_test_ima_SOURCES = %D%/test_ima.c %D%/evidence_files.h %D%/log_writer.h
 tests_unit_lib_attest_test_ima_LDADD = $(LINK_SOFT_TPM)
-tests_unit_lib_attest_test_pcr_policy_SOURCES = %D%/test_pcr_policy.c
 tests_unit_lib_attest_test_pcr_policy_LDADD = $(LINK_SOFT_TPM) $(LINK_PROTO)
-tests_unit_lib_attest_test_quote_SOURCES = %D%/test_quote.c
 tests_unit_lib_attest_test_quote_LDADD = $(LINK_SOFT_TPM)
-tests_unit_lib_attest_test_tpm_structures_SOURCES = %D%/test_tpm_structures.c
 tests_unit_lib_attest_test_tpm_structures_LDADD = $(LINK_SOFT_TPM)
 tests_unit_lib_attest_test_event_sequence_SOURCES = %D%/test_event_sequence.c %D%/evidence_files.h %D%/log_writer.h
 tests_unit_lib_attest_test_event_sequence_LDADD = $(LINK_SOFT_TPM)

@@ -67,24 +67,22 @@ static void assert_accepted(const struct bench *bench)
     }
 }
 
-static void certificate_of_another_ca_is_refused(void **state)
+TEST(certificate_of_another_ca_is_refused)
 {
     OWN(bench) struct bench *bench = bench_new("good", "good", EVIDENCE_MASK);
 
-    (void)state;
     bench->inputs.ca_count = 1; /* the root without the issuer */
     assert_bench_refused(bench, REFUSAL_EK_CHAIN);
     bench->inputs.ca_count = 0;
     assert_bench_refused(bench, REFUSAL_EK_CHAIN);
 }
 
-static void another_tpm_than_the_manifest_names_is_refused(void **state)
+TEST(another_tpm_than_the_manifest_names_is_refused)
 {
     OWN(bench) struct bench *bench = bench_new("other-node", "good", EVIDENCE_MASK);
     OWN(evidence_files) struct evidence_files good = evidence_load("good");
     struct tpm_public ek, ak;
 
-    (void)state;
     assert_ok(tpm_public_parse(bytes_view(&good.ek_public), &ek));
     assert_ok(tpm_public_parse(bytes_view(&good.ak_public), &ak));
     bench->inputs.expected_ek = &ek.name;
@@ -95,22 +93,20 @@ static void another_tpm_than_the_manifest_names_is_refused(void **state)
 }
 
 /* The EK of one TPM with the certificate of another. */
-static void endorsement_key_of_another_certificate_is_refused(void **state)
+TEST(endorsement_key_of_another_certificate_is_refused)
 {
     OWN(bench) struct bench *bench = bench_new("good", "good", EVIDENCE_MASK);
     OWN(evidence_files) struct evidence_files other = evidence_load("other-node");
 
-    (void)state;
     bench->evidence.ek_public = bytes_view(&other.ek_public);
     assert_bench_refused(bench, REFUSAL_EK_MISMATCH);
 }
 
-static void endorsement_key_is_not_read_where_the_name_decides(void **state)
+TEST(endorsement_key_is_not_read_where_the_name_decides)
 {
     OWN(bench) struct bench *bench = bench_new("good", "good", EVIDENCE_MASK);
     struct tpm_public ak;
 
-    (void)state;
     assert_ok(tpm_public_parse(bench->evidence.ak_public, &ak));
     bench->evidence.ek_certificate = bench->evidence.ek_public = (struct view){0};
     assert_bench_refused(bench, REFUSAL_EK_MISMATCH);
@@ -121,14 +117,13 @@ static void endorsement_key_is_not_read_where_the_name_decides(void **state)
     assert_bench_refused(bench, REFUSAL_AK_NAME);
 }
 
-static void key_that_was_kept_serves_for_the_public_area(void **state)
+TEST(key_that_was_kept_serves_for_the_public_area)
 {
     OWN(bench) struct bench *bench = bench_new("good", "good", EVIDENCE_MASK);
     OWN(bench) struct bench *other = bench_new("other-node", "good", EVIDENCE_MASK);
     OWN(attestation_key) struct attestation_key *key = NULL;
     struct tpm_public ak;
 
-    (void)state;
     assert_ok(tpm_public_parse(bench->evidence.ak_public, &ak));
     assert_ok(attestation_key_new(&ak, &key, NULL));
     bench->evidence.ak_public = (struct view){0};
@@ -139,44 +134,40 @@ static void key_that_was_kept_serves_for_the_public_area(void **state)
     assert_bench_refused(other, REFUSAL_QUOTE_SIGNATURE);
 }
 
-static void attestation_key_that_may_sign_anything_is_refused(void **state)
+TEST(attestation_key_that_may_sign_anything_is_refused)
 {
     OWN(bench) struct bench *bench = bench_new("good", "good", EVIDENCE_MASK);
 
-    (void)state;
     bench->files.ak_public.data[5] &= (uint8_t)~0x01; /* restricted */
     assert_bench_refused(bench, REFUSAL_AK_ATTRIBUTES);
     bench->evidence.ak_public = (struct view){0};
     assert_bench_refused(bench, REFUSAL_AK_ATTRIBUTES);
 }
 
-static void quote_of_another_boot_or_for_another_nonce_is_refused(void **state)
+TEST(quote_of_another_boot_or_for_another_nonce_is_refused)
 {
     OWN(bench) struct bench *bench = bench_new("good", "good", EVIDENCE_MASK);
     OWN(evidence_files) struct evidence_files again = evidence_load("good-reboot");
 
-    (void)state;
     bench->evidence.quote = bytes_view(&again.quote);
     assert_bench_refused(bench, REFUSAL_QUOTE_SIGNATURE);
     bench->evidence.signature = bytes_view(&again.signature);
     assert_bench_refused(bench, REFUSAL_QUOTE_BINDING);
 }
 
-static void quote_over_other_pcrs_than_the_policy_lists_is_refused(void **state)
+TEST(quote_over_other_pcrs_than_the_policy_lists_is_refused)
 {
     OWN(bench) struct bench *bench = bench_new("good", "good", EVIDENCE_MASK);
 
-    (void)state;
     assert_ok(pcr_policy_list(&bench->policy, 11));
     assert_bench_refused(bench, REFUSAL_QUOTE_SELECTION);
 }
 
-static void policy_that_lists_nothing_is_refused(void **state)
+TEST(policy_that_lists_nothing_is_refused)
 {
     OWN(bench) struct bench *bench = bench_new("good", "good", EVIDENCE_MASK);
     struct reference_set nothing = {.name = "nothing"};
 
-    (void)state;
     pcr_policy_free(&bench->policy);
     assert_bench_refused(bench, REFUSAL_POLICY_MISSING);
     bench->policy.needs_ima_log = true;
@@ -186,13 +177,12 @@ static void policy_that_lists_nothing_is_refused(void **state)
     assert_bench_refused(bench, REFUSAL_POLICY_MISSING);
 }
 
-static void values_that_do_not_hash_to_the_quote_are_refused(void **state)
+TEST(values_that_do_not_hash_to_the_quote_are_refused)
 {
     OWN(bench) struct bench *bench = bench_new("cmdline", "good", EVIDENCE_MASK);
     OWN(evidence_files) struct evidence_files good = evidence_load("good");
     struct pcr_bank bank;
 
-    (void)state;
     /* The values that the policy wants to see, under the quote of what really is; without logs,
      * which would tell. */
     assert_ok(pcr_bank_of_view(bytes_view(&good.pcr_values), EVIDENCE_MASK, &bank));
@@ -204,12 +194,11 @@ static void values_that_do_not_hash_to_the_quote_are_refused(void **state)
     assert_bench_refused(bench, REFUSAL_QUOTE_DIGEST);
 }
 
-static void logs_of_another_boot_are_refused(void **state)
+TEST(logs_of_another_boot_are_refused)
 {
     OWN(bench) struct bench *bench = bench_new("cmdline", "cmdline", EVIDENCE_MASK);
     OWN(evidence_files) struct evidence_files good = evidence_load("good");
 
-    (void)state;
     assert_accepted(bench);
     bench->evidence.event_log = bytes_view(&good.event_log);
     assert_bench_refused(bench, REFUSAL_QUOTE_DIGEST);
@@ -223,12 +212,11 @@ static void logs_of_another_boot_are_refused(void **state)
 }
 
 /* What the policy does not ask for is not even parsed. */
-static void log_that_is_not_needed_is_not_read(void **state)
+TEST(log_that_is_not_needed_is_not_read)
 {
     OWN(bench) struct bench *bench = bench_new("good", "good", EVIDENCE_MASK);
     struct pcr_bank bank;
 
-    (void)state;
     assert_ok(pcr_bank_of_view(bench->evidence.pcr_values, EVIDENCE_MASK, &bank));
     bench->policy.needs_event_log = bench->policy.needs_ima_log = false;
     bench->evidence.event_log = bench->evidence.ima_log = view_string("nonsense");
@@ -236,14 +224,13 @@ static void log_that_is_not_needed_is_not_read(void **state)
     assert_accepted(bench);
 }
 
-static void changed_boot_is_refused_under_the_policy_of_the_good_one(void **state)
+TEST(changed_boot_is_refused_under_the_policy_of_the_good_one)
 {
     OWN(bench) struct bench *cmdline = bench_new("cmdline", "good", EVIDENCE_MASK);
     OWN(bench) struct bench *secureboot = bench_new("secureboot", "good", EVIDENCE_MASK);
     struct appraisal appraisal;
     struct refusal refusal;
 
-    (void)state;
     assert_bench_refused(cmdline, REFUSAL_PCR_NOT_ALLOWED);
     assert_refused(bench_run(cmdline, &appraisal, &refusal), refusal, REFUSAL_PCR_NOT_ALLOWED);
     assert_non_null(strstr(refusal.detail, "PCR 9"));
@@ -251,23 +238,21 @@ static void changed_boot_is_refused_under_the_policy_of_the_good_one(void **stat
 }
 
 /* A changed program shows in PCR 10, where the policy pins it. */
-static void changed_program_is_refused_where_pcr_10_is_pinned(void **state)
+TEST(changed_program_is_refused_where_pcr_10_is_pinned)
 {
     OWN(bench) struct bench *bench = bench_new("tampered", "good", EVIDENCE_MASK);
     OWN(evidence_files) struct evidence_files good = evidence_load("good");
     struct pcr_bank bank;
 
-    (void)state;
     assert_ok(pcr_bank_of_view(bytes_view(&good.pcr_values), EVIDENCE_MASK, &bank));
     assert_ok(pcr_policy_allow(&bench->policy, PCR_IMA, &bank.values[PCR_IMA]));
     assert_bench_refused(bench, REFUSAL_PCR_NOT_ALLOWED);
 }
 
-static void violations_are_refused(void **state)
+TEST(violations_are_refused)
 {
     OWN(bench) struct bench *bench = bench_new("violation", "violation", EVIDENCE_MASK);
 
-    (void)state;
     assert_bench_refused(bench, REFUSAL_IMA_VIOLATION);
 }
 
@@ -346,14 +331,13 @@ static struct pcr_bank soft_bench_begin(struct soft_bench *soft)
     return bank;
 }
 
-static void renewal_after_a_reset_or_with_a_clock_that_stands_is_refused(void **state)
+TEST(renewal_after_a_reset_or_with_a_clock_that_stands_is_refused)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
     struct soft_quote later = soft_quote_of(&soft), quote;
     struct appraisal appraisal;
 
-    (void)state;
     assert_ok(bench_run(soft.bench, &appraisal, NULL));
     assert_int_equal(appraisal.boot.ima.count, 21);
     soft.previous = appraisal.boot;
@@ -390,7 +374,7 @@ static void renewal_after_a_reset_or_with_a_clock_that_stands_is_refused(void **
 
 /* What an earlier appraisal found does not hold for a boot that went on changing, nor under other
  * reference sets: all has to be shown again. */
-static void renewal_that_rests_on_what_has_moved_needs_whole_evidence(void **state)
+TEST(renewal_that_rests_on_what_has_moved_needs_whole_evidence)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
@@ -400,7 +384,6 @@ static void renewal_that_rests_on_what_has_moved_needs_whole_evidence(void **sta
     struct boot_state without_4;
     struct appraisal appraisal;
 
-    (void)state;
     assert_ok(bench_run(soft.bench, &appraisal, NULL));
     soft.previous = appraisal.boot;
     soft.bench->inputs.previous = &soft.previous;
@@ -434,7 +417,7 @@ static void renewal_that_rests_on_what_has_moved_needs_whole_evidence(void **sta
 }
 
 /* For a while, and for no other boot than the one that was judged. */
-static void older_verdict_stands_while_the_boot_is_what_it_was(void **state)
+TEST(older_verdict_stands_while_the_boot_is_what_it_was)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
@@ -442,7 +425,6 @@ static void older_verdict_stands_while_the_boot_is_what_it_was(void **state)
     struct reference_set set = {.name = "newer"};
     struct appraisal appraisal;
 
-    (void)state;
     assert_ok(bench_run(soft.bench, &appraisal, NULL));
     soft.previous = appraisal.boot;
     soft.bench->inputs.previous = &soft.previous;
@@ -472,7 +454,7 @@ static void older_verdict_stands_while_the_boot_is_what_it_was(void **state)
 
 /* It does not say which of the sets of now would accept the boot: one that judges no files must not
  * speak for one that does, and whoever starts what that one does not know shows everything. */
-static void file_that_an_older_verdict_does_not_cover_needs_whole_evidence(void **state)
+TEST(file_that_an_older_verdict_does_not_cover_needs_whole_evidence)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
@@ -486,7 +468,6 @@ static void file_that_an_older_verdict_does_not_cover_needs_whole_evidence(void 
     struct ima_entry entry;
     struct digest digest;
 
-    (void)state;
     assert_ok(bench_run(soft.bench, &appraisal, NULL));
     soft.previous = appraisal.boot;
     soft.bench->inputs.previous = &soft.previous;
@@ -516,14 +497,13 @@ static void file_that_an_older_verdict_does_not_cover_needs_whole_evidence(void 
 }
 
 /* The state takes no progress that is less than before, whatever the policy asks for now. */
-static void policy_that_asks_for_no_files_any_more_keeps_what_is_known_of_them(void **state)
+TEST(policy_that_asks_for_no_files_any_more_keeps_what_is_known_of_them)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
     struct soft_quote later = soft_quote_of(&soft);
     struct appraisal appraisal;
 
-    (void)state;
     assert_ok(bench_run(soft.bench, &appraisal, NULL));
     soft.previous = appraisal.boot;
     soft.bench->inputs.previous = &soft.previous;
@@ -538,7 +518,7 @@ static void policy_that_asks_for_no_files_any_more_keeps_what_is_known_of_them(v
 }
 
 /* PCR 10 grows, and no digest of the boot covers it: a set that lists its value looks each time. */
-static void renewal_with_another_pcr_10_than_a_set_lists_is_refused(void **state)
+TEST(renewal_with_another_pcr_10_than_a_set_lists_is_refused)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
@@ -546,7 +526,6 @@ static void renewal_with_another_pcr_10_than_a_set_lists_is_refused(void **state
     struct reference_set set = {.name = "nothing more may run"};
     struct appraisal appraisal;
 
-    (void)state;
     pcr_policy_free(&soft.bench->policy);
     assert_ok(pcr_policy_allow(&set.pcrs, PCR_IMA, &bank.values[PCR_IMA]));
     soft.bench->inputs.references.enforced = (struct reference_list){1, {&set}};
@@ -568,7 +547,7 @@ static void renewal_with_another_pcr_10_than_a_set_lists_is_refused(void **state
 
 /* One set knows a boot and lets run anything, the other knows files and takes any boot: a host that
  * neither would accept is not accepted by both together. */
-static void host_that_each_of_two_sets_refuses_is_refused_by_both(void **state)
+TEST(host_that_each_of_two_sets_refuses_is_refused_by_both)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
@@ -579,7 +558,6 @@ static void host_that_each_of_two_sets_refuses_is_refused_by_both(void **state)
         {1, {&boot}}, {1, {&files}}, {2, {&boot, &files}}, {2, {&files, &boot}}};
     uint32_t mask = 1u << PCR_IMA | 1u << 15;
 
-    (void)state;
     pcr_policy_free(&soft.bench->policy);
     soft.bench->inputs.more_pcrs = mask;
     assert_ok(pcr_policy_allow(&boot.pcrs, 15, &bank.values[4]));
@@ -611,13 +589,12 @@ static void host_that_each_of_two_sets_refuses_is_refused_by_both(void **state)
 }
 
 /* An IMA log says on which firmware PCRs it rests. */
-static void boot_aggregate_of_other_firmware_is_refused(void **state)
+TEST(boot_aggregate_of_other_firmware_is_refused)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
     struct soft_quote quote = soft_quote_of(&soft);
 
-    (void)state;
     /* No event log is asked for, so that nothing else shows that PCR 8 was extended after boot. */
     soft.bench->policy.needs_event_log = false;
     assert_accepted(soft.bench);
@@ -627,13 +604,12 @@ static void boot_aggregate_of_other_firmware_is_refused(void **state)
     assert_bench_refused(soft.bench, REFUSAL_IMA_LOG);
 }
 
-static void boot_aggregate_says_nothing_where_not_all_of_its_pcrs_are_quoted(void **state)
+TEST(boot_aggregate_says_nothing_where_not_all_of_its_pcrs_are_quoted)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
     struct soft_quote quote = soft_quote_of(&soft);
 
-    (void)state;
     pcr_policy_free(&soft.bench->policy);
     soft.bench->policy.needs_ima_log = true;
     assert_ok(pcr_policy_allow(&soft.bench->policy, 7, &bank.values[7]));
@@ -642,7 +618,7 @@ static void boot_aggregate_says_nothing_where_not_all_of_its_pcrs_are_quoted(voi
 }
 
 /* Above PCR 9 only those whose events are judged have to be explained by the log. */
-static void firmware_pcr_without_an_explanation_is_refused(void **state)
+TEST(firmware_pcr_without_an_explanation_is_refused)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
@@ -650,7 +626,6 @@ static void firmware_pcr_without_an_explanation_is_refused(void **state)
     struct reference_set set = {.name = "boot", .has_events = true, .events.covered = 1u << 5};
     uint32_t with_15 = EVIDENCE_MASK | 1u << 15;
 
-    (void)state;
     bank.values[15].bytes[0] = 1; /* extended by the host itself */
     assert_ok(pcr_policy_allow(&soft.bench->policy, 15, &bank.values[15]));
     soft_quote_take(&soft, &bank, with_15, &quote);
@@ -668,14 +643,13 @@ static void firmware_pcr_without_an_explanation_is_refused(void **state)
     pcr_policy_free(&set.pcrs);
 }
 
-static void good_boots_are_accepted(void **state)
+TEST(good_boots_are_accepted)
 {
     OWN(bench) struct bench *good = bench_new("good", "good", EVIDENCE_MASK);
     OWN(bench) struct bench *again = bench_new("good-reboot", "good", EVIDENCE_MASK);
     OWN(bench) struct bench *other = bench_new("other-node", "good", EVIDENCE_MASK);
     OWN(bench) struct bench *uki = bench_new("uki-sb", "uki-sb", EVIDENCE_MASK_UKI);
 
-    (void)state;
     assert_accepted(good);
     assert_accepted(again);
     assert_accepted(other);
@@ -683,7 +657,7 @@ static void good_boots_are_accepted(void **state)
 }
 
 /* systemd extends PCR 11 while it starts the system, and no log of the firmware explains that. */
-static void pcr_that_a_staged_set_alone_asks_for_refuses_nobody(void **state)
+TEST(pcr_that_a_staged_set_alone_asks_for_refuses_nobody)
 {
     enum { ENFORCED = 1 << 4, STAGED = 1 << 2 | 1 << 11 };
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
@@ -695,7 +669,6 @@ static void pcr_that_a_staged_set_alone_asks_for_refuses_nobody(void **state)
     struct soft_quote quote;
     struct pcr_bank bank;
 
-    (void)state;
     (void)soft_bench_begin(&soft);
     quote = soft_quote_of(&soft);
     assert_ok(pcr_bank_of_view(bytes_view(&uki.pcr_values), EVIDENCE_MASK_UKI, &bank));
@@ -716,7 +689,7 @@ static void pcr_that_a_staged_set_alone_asks_for_refuses_nobody(void **state)
 
 /* Each set asks for itself what the log has to lead to: one that judges PCR 11 must not get a host
  * refused that the other one accepts. */
-static void pcr_that_another_set_asks_for_refuses_nobody(void **state)
+TEST(pcr_that_another_set_asks_for_refuses_nobody)
 {
     OWN(soft_bench) struct soft_bench soft = soft_bench_new();
     struct pcr_bank bank = soft_bench_begin(&soft);
@@ -726,7 +699,6 @@ static void pcr_that_another_set_asks_for_refuses_nobody(void **state)
     struct soft_quote quote = soft_quote_of(&soft);
     uint32_t mask = 1u << 4 | 1u << 11;
 
-    (void)state;
     pcr_policy_free(&soft.bench->policy);
     soft.bench->policy = (struct pcr_policy){0};
     assert_ok(pcr_policy_allow(&old.pcrs, 4, &bank.values[4]));
@@ -738,39 +710,4 @@ static void pcr_that_another_set_asks_for_refuses_nobody(void **state)
     soft.bench->inputs.more_pcrs = mask;
     assert_bench_refused(soft.bench, REFUSAL_QUOTE_DIGEST);
     pcr_policy_free(&old.pcrs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(certificate_of_another_ca_is_refused),
-        cmocka_unit_test(another_tpm_than_the_manifest_names_is_refused),
-        cmocka_unit_test(endorsement_key_of_another_certificate_is_refused),
-        cmocka_unit_test(endorsement_key_is_not_read_where_the_name_decides),
-        cmocka_unit_test(key_that_was_kept_serves_for_the_public_area),
-        cmocka_unit_test(attestation_key_that_may_sign_anything_is_refused),
-        cmocka_unit_test(quote_of_another_boot_or_for_another_nonce_is_refused),
-        cmocka_unit_test(quote_over_other_pcrs_than_the_policy_lists_is_refused),
-        cmocka_unit_test(policy_that_lists_nothing_is_refused),
-        cmocka_unit_test(values_that_do_not_hash_to_the_quote_are_refused),
-        cmocka_unit_test(logs_of_another_boot_are_refused),
-        cmocka_unit_test(log_that_is_not_needed_is_not_read),
-        cmocka_unit_test(changed_boot_is_refused_under_the_policy_of_the_good_one),
-        cmocka_unit_test(changed_program_is_refused_where_pcr_10_is_pinned),
-        cmocka_unit_test(violations_are_refused),
-        cmocka_unit_test(renewal_after_a_reset_or_with_a_clock_that_stands_is_refused),
-        cmocka_unit_test(renewal_that_rests_on_what_has_moved_needs_whole_evidence),
-        cmocka_unit_test(older_verdict_stands_while_the_boot_is_what_it_was),
-        cmocka_unit_test(file_that_an_older_verdict_does_not_cover_needs_whole_evidence),
-        cmocka_unit_test(policy_that_asks_for_no_files_any_more_keeps_what_is_known_of_them),
-        cmocka_unit_test(renewal_with_another_pcr_10_than_a_set_lists_is_refused),
-        cmocka_unit_test(host_that_each_of_two_sets_refuses_is_refused_by_both),
-        cmocka_unit_test(boot_aggregate_of_other_firmware_is_refused),
-        cmocka_unit_test(boot_aggregate_says_nothing_where_not_all_of_its_pcrs_are_quoted),
-        cmocka_unit_test(firmware_pcr_without_an_explanation_is_refused),
-        cmocka_unit_test(pcr_that_a_staged_set_alone_asks_for_refuses_nobody),
-        cmocka_unit_test(pcr_that_another_set_asks_for_refuses_nobody),
-        cmocka_unit_test(good_boots_are_accepted),
-    };
-    return cmocka_run_group_tests_name("appraisal", tests, NULL, NULL);
 }

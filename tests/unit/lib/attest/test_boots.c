@@ -87,18 +87,17 @@ static void check(const struct expected *expected, size_t count)
     }
 }
 
-static void files_that_no_boot_has_shown_are_refused_by_name(void **state)
+TEST(files_that_no_boot_has_shown_are_refused_by_name)
 {
     static const struct expected expected[] = {
         {"changed-file", 0, REFUSAL_FILE_NOT_ALLOWED, {"/usr/sbin/nodeagent"}},
         {"added-file", 0, REFUSAL_FILE_NOT_ALLOWED, {"/etc/rc.local"}},
     };
 
-    (void)state;
     check(expected, ARRAY_SIZE(expected));
 }
 
-static void other_firmware_and_what_it_found_is_refused_naming_the_event(void **state)
+TEST(other_firmware_and_what_it_found_is_refused_naming_the_event)
 {
     static const struct expected expected[] = {
         {"other-firmware", 0, REFUSAL_EVENT_UNEXPECTED, {"PCR 0", "FIRMWARE_BLOB"}},
@@ -108,12 +107,11 @@ static void other_firmware_and_what_it_found_is_refused_naming_the_event(void **
         {"second-option", 1 << 1, REFUSAL_EVENT_UNEXPECTED, {"PCR 4", "EFI_ACTION"}},
     };
 
-    (void)state;
     check(expected, ARRAY_SIZE(expected));
 }
 
 /* The image as a whole; and where nobody looks at that, what is in it. */
-static void other_kernel_image_is_refused_naming_what_differs_in_it(void **state)
+TEST(other_kernel_image_is_refused_naming_what_differs_in_it)
 {
     static const struct expected expected[] = {
         {"other-initrd", 0, REFUSAL_EVENT_UNEXPECTED, {"PCR 4", "APPLICATION"}},
@@ -127,12 +125,11 @@ static void other_kernel_image_is_refused_naming_what_differs_in_it(void **state
         {"other-load-options", 1 << 4 | 1 << 11, REFUSAL_EVENT_UNEXPECTED, {"PCR 9", "options"}},
     };
 
-    (void)state;
     check(expected, ARRAY_SIZE(expected));
 }
 
 /* A signature is no part of the image's digest: PCR 7 alone knows of another signer. */
-static void other_secure_boot_is_refused_naming_the_variable(void **state)
+TEST(other_secure_boot_is_refused_naming_the_variable)
 {
     static const struct expected expected[] = {
         {"secure-boot-off", 0, REFUSAL_SECURE_BOOT, {"off"}},
@@ -141,28 +138,14 @@ static void other_secure_boot_is_refused_naming_the_variable(void **state)
         {"larger-db", 0, REFUSAL_SECURE_BOOT, {"db"}},
     };
 
-    (void)state;
     check(expected, ARRAY_SIZE(expected));
 }
 
-static void the_machine_as_it_was_is_accepted(void **state)
+TEST(the_machine_as_it_was_is_accepted)
 {
     struct refusal refusal;
 
-    (void)state;
     assert_ok(boot_appraise("baseline", 0, &refusal));
     assert_ok(boot_appraise("baseline-reboot", 0, &refusal));
     assert_ok(boot_appraise("other-signer", 1 << 7, &refusal));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(files_that_no_boot_has_shown_are_refused_by_name),
-        cmocka_unit_test(other_firmware_and_what_it_found_is_refused_naming_the_event),
-        cmocka_unit_test(other_kernel_image_is_refused_naming_what_differs_in_it),
-        cmocka_unit_test(other_secure_boot_is_refused_naming_the_variable),
-        cmocka_unit_test(the_machine_as_it_was_is_accepted),
-    };
-    return cmocka_run_group_tests_name("boots", tests, NULL, NULL);
 }

@@ -39,11 +39,10 @@ static struct credential make(const struct soft_key *key, struct view entropy_vi
     return credential;
 }
 
-static void every_kind_of_endorsement_key_opens_the_secret(void **state)
+TEST(every_kind_of_endorsement_key_opens_the_secret)
 {
     struct tpm_name name = ak_name();
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         OWN(soft_key) struct soft_key key = soft_ek_new(kinds[i]);
         OWN(credential) struct credential credential = make(&key, VIEW_OF_ARRAY(entropy));
@@ -55,11 +54,10 @@ static void every_kind_of_endorsement_key_opens_the_secret(void **state)
     }
 }
 
-static void another_attestation_key_does_not_open_it(void **state)
+TEST(another_attestation_key_does_not_open_it)
 {
     struct tpm_name name = ak_name();
 
-    (void)state;
     name.bytes[5] ^= 1;
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         OWN(soft_key) struct soft_key key = soft_ek_new(kinds[i]);
@@ -72,11 +70,10 @@ static void another_attestation_key_does_not_open_it(void **state)
     }
 }
 
-static void another_endorsement_key_does_not_open_it(void **state)
+TEST(another_endorsement_key_does_not_open_it)
 {
     struct tpm_name name = ak_name();
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         OWN(soft_key) struct soft_key key = soft_ek_new(kinds[i]);
         OWN(soft_key) struct soft_key other = soft_ek_new(kinds[i]);
@@ -89,9 +86,8 @@ static void another_endorsement_key_does_not_open_it(void **state)
     }
 }
 
-static void entropy_decides_and_all_of_it_counts(void **state)
+TEST(entropy_decides_and_all_of_it_counts)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         OWN(soft_key) struct soft_key key = soft_ek_new(kinds[i]);
         OWN(credential) struct credential first = make(&key, VIEW_OF_ARRAY(entropy));
@@ -108,7 +104,7 @@ static void entropy_decides_and_all_of_it_counts(void **state)
     }
 }
 
-static void secret_of_a_wrong_size_is_refused(void **state)
+TEST(secret_of_a_wrong_size_is_refused)
 {
     static const uint8_t long_secret[CREDENTIAL_SECRET_SIZE + 1];
     OWN(soft_key) struct soft_key key = soft_ek_new(SOFT_P256);
@@ -116,7 +112,6 @@ static void secret_of_a_wrong_size_is_refused(void **state)
     struct tpm_name name = ak_name();
     struct tpm_public ek;
 
-    (void)state;
     assert_ok(tpm_public_parse(soft_key_public(&key), &ek));
     assert_status(credential_make(&ek, &name, VIEW_OF_ARRAY(long_secret), VIEW_OF_ARRAY(entropy),
                                   &credential.blob, &credential.encrypted),
@@ -126,14 +121,13 @@ static void secret_of_a_wrong_size_is_refused(void **state)
                   STATUS_MALFORMED);
 }
 
-static void point_that_is_not_on_its_curve_is_refused(void **state)
+TEST(point_that_is_not_on_its_curve_is_refused)
 {
     OWN(soft_key) struct soft_key key = soft_ek_new(SOFT_P256);
     OWN(credential) struct credential credential = {0};
     struct tpm_name name = ak_name();
     struct tpm_public ek;
 
-    (void)state;
     assert_ok(tpm_public_parse(soft_key_public(&key), &ek));
     ek.ecc.x[0] ^= 1;
     assert_status(credential_make(&ek, &name, VIEW_OF_ARRAY(secret), VIEW_OF_ARRAY(entropy),
@@ -141,14 +135,13 @@ static void point_that_is_not_on_its_curve_is_refused(void **state)
                   STATUS_MALFORMED);
 }
 
-static void signing_key_is_no_endorsement_key(void **state)
+TEST(signing_key_is_no_endorsement_key)
 {
     OWN(soft_key) struct soft_key key = soft_ak_new(SOFT_P256);
     OWN(credential) struct credential credential = {0};
     struct tpm_name name = ak_name();
     struct tpm_public ek;
 
-    (void)state;
     assert_ok(tpm_public_parse(soft_key_public(&key), &ek));
     assert_status(credential_make(&ek, &name, VIEW_OF_ARRAY(secret), VIEW_OF_ARRAY(entropy),
                                   &credential.blob, &credential.encrypted),
@@ -156,30 +149,14 @@ static void signing_key_is_no_endorsement_key(void **state)
 }
 
 /* A credential that a real TPM activated has the same shape: the layout is right to the byte. */
-static void shape_is_that_of_the_captured_credential(void **state)
+TEST(shape_is_that_of_the_captured_credential)
 {
     OWN(bytes) struct bytes blob = vector_load("evidence/good/mc_credblob.bin");
     OWN(bytes) struct bytes encrypted = vector_load("evidence/good/mc_encsecret.bin");
     OWN(soft_key) struct soft_key key = soft_ek_new(SOFT_RSA);
     OWN(credential) struct credential credential = make(&key, VIEW_OF_ARRAY(entropy));
 
-    (void)state;
     assert_int_equal(credential.blob.size, blob.size);
     assert_int_equal(credential.encrypted.size, encrypted.size);
     assert_memory_equal(credential.blob.data, blob.data, 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(another_attestation_key_does_not_open_it),
-        cmocka_unit_test(another_endorsement_key_does_not_open_it),
-        cmocka_unit_test(secret_of_a_wrong_size_is_refused),
-        cmocka_unit_test(point_that_is_not_on_its_curve_is_refused),
-        cmocka_unit_test(signing_key_is_no_endorsement_key),
-        cmocka_unit_test(entropy_decides_and_all_of_it_counts),
-        cmocka_unit_test(every_kind_of_endorsement_key_opens_the_secret),
-        cmocka_unit_test(shape_is_that_of_the_captured_credential),
-    };
-    return cmocka_run_group_tests_name("credential", tests, NULL, NULL);
 }

@@ -31,7 +31,7 @@ static enum status check(struct view certificate, const struct soft_key *ek, str
     return check_under(certificate, &public_area, &ca, 1, now_s, refusal);
 }
 
-static void certificate_outside_the_profile_is_refused(void **state)
+TEST(certificate_outside_the_profile_is_refused)
 {
     static const struct {
         const char *what;
@@ -73,7 +73,6 @@ static void certificate_outside_the_profile_is_refused(void **state)
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
     struct refusal refusal = {0};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         OWN(bytes) struct bytes der = soft_ca_issue(&wrong[i].recipe, &ek, &ca);
 
@@ -85,7 +84,7 @@ static void certificate_outside_the_profile_is_refused(void **state)
     }
 }
 
-static void certificate_of_another_ca_is_refused(void **state)
+TEST(certificate_of_another_ca_is_refused)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
@@ -94,7 +93,6 @@ static void certificate_of_another_ca_is_refused(void **state)
     OWN(bytes) struct bytes der = soft_ca_issue(&soft_recipe_rsa, &ek, &ca);
     struct refusal refusal;
 
-    (void)state;
     assert_ok(check(bytes_view(&der), &ek, bytes_view(&ca.der), EVIDENCE_NOW_S, &refusal));
     assert_refused(
         check(bytes_view(&der), &ek, bytes_view(&same_name.der), EVIDENCE_NOW_S, &refusal), refusal,
@@ -104,7 +102,7 @@ static void certificate_of_another_ca_is_refused(void **state)
         REFUSAL_EK_CHAIN);
 }
 
-static void certificate_without_any_ca_is_refused(void **state)
+TEST(certificate_without_any_ca_is_refused)
 {
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
@@ -112,14 +110,13 @@ static void certificate_without_any_ca_is_refused(void **state)
     struct tpm_public public_area;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(tpm_public_parse(soft_key_public(&ek), &public_area));
     assert_refused(check_under(bytes_view(&der), &public_area, NULL, 0, EVIDENCE_NOW_S, &refusal),
                    refusal, REFUSAL_EK_CHAIN);
 }
 
 /* Were an EK certificate listed as a CA by mistake, it would not vouch for itself. */
-static void certificate_does_not_vouch_for_itself(void **state)
+TEST(certificate_does_not_vouch_for_itself)
 {
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
@@ -127,7 +124,6 @@ static void certificate_does_not_vouch_for_itself(void **state)
     OWN(bytes) struct bytes der = {0};
     struct refusal refusal;
 
-    (void)state;
     self.self_signed = true;
     der = soft_ca_issue(&self, &ek, &ca);
     assert_refused(check(bytes_view(&der), &ek, bytes_view(&ca.der), EVIDENCE_NOW_S, &refusal),
@@ -136,7 +132,7 @@ static void certificate_does_not_vouch_for_itself(void **state)
                    refusal, REFUSAL_EK_CHAIN);
 }
 
-static void sha1_signature_is_refused(void **state)
+TEST(sha1_signature_is_refused)
 {
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
@@ -144,21 +140,19 @@ static void sha1_signature_is_refused(void **state)
     OWN(bytes) struct bytes der = {0};
     struct refusal refusal;
 
-    (void)state;
     weak.hash = EVP_sha1();
     der = soft_ca_issue(&weak, &ek, &ca);
     assert_refused(check(bytes_view(&der), &ek, bytes_view(&ca.der), EVIDENCE_NOW_S, &refusal),
                    refusal, REFUSAL_EK_CHAIN);
 }
 
-static void certificate_outside_its_dates_is_refused(void **state)
+TEST(certificate_outside_its_dates_is_refused)
 {
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
     OWN(bytes) struct bytes der = soft_ca_issue(&soft_recipe_rsa, &ek, &ca);
     struct refusal refusal;
 
-    (void)state;
     assert_refused(
         check(bytes_view(&der), &ek, bytes_view(&ca.der), EVIDENCE_NOW_S + 2 * 86400, &refusal),
         refusal, REFUSAL_CERTIFICATE_EXPIRED);
@@ -167,11 +161,10 @@ static void certificate_outside_its_dates_is_refused(void **state)
         refusal, REFUSAL_NOT_YET_VALID);
 }
 
-static void certificate_for_another_key_is_refused(void **state)
+TEST(certificate_for_another_key_is_refused)
 {
     static const enum soft_kind kinds[] = {SOFT_RSA, SOFT_P256, SOFT_P384};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         OWN(soft_key) struct soft_key ek = soft_ek_new(kinds[i]);
         OWN(soft_key) struct soft_key other = soft_ek_new(kinds[i]);
@@ -191,7 +184,7 @@ static void certificate_for_another_key_is_refused(void **state)
 }
 
 /* The same octets, said to be a key for RSASSA-PSS, or on another curve. */
-static void certificate_that_has_the_key_under_another_algorithm_is_refused(void **state)
+TEST(certificate_that_has_the_key_under_another_algorithm_is_refused)
 {
     static const struct {
         enum soft_kind kind;
@@ -201,7 +194,6 @@ static void certificate_that_has_the_key_under_another_algorithm_is_refused(void
         {SOFT_P256, {0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07}, 8, 0x01},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(soft_key) struct soft_key key = soft_ek_new(cases[i].kind);
         OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
@@ -220,13 +212,12 @@ static void certificate_that_has_the_key_under_another_algorithm_is_refused(void
     }
 }
 
-static void public_area_outside_the_templates_is_refused(void **state)
+TEST(public_area_outside_the_templates_is_refused)
 {
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
     struct tpm_public good, changed;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(tpm_public_parse(soft_key_public(&ek), &good));
     assert_ok(ek_template_check(&good, &refusal));
     changed = good;
@@ -260,20 +251,19 @@ static void public_area_outside_the_templates_is_refused(void **state)
 
 /* A key that may sign, too, could sign what looks like the TPM's word: its certificate does not
  * help. */
-static void certified_key_outside_the_templates_is_refused(void **state)
+TEST(certified_key_outside_the_templates_is_refused)
 {
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
     OWN(bytes) struct bytes der = soft_ca_issue(&soft_recipe_rsa, &ek, &ca);
     struct refusal refusal;
 
-    (void)state;
     ek.public_area[5] |= TPM_OBJECT_SIGN >> 16;
     assert_refused(check(bytes_view(&der), &ek, bytes_view(&ca.der), EVIDENCE_NOW_S, &refusal),
                    refusal, REFUSAL_EK_MISMATCH);
 }
 
-static void certificate_with_trailing_bytes_is_refused(void **state)
+TEST(certificate_with_trailing_bytes_is_refused)
 {
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
@@ -281,7 +271,6 @@ static void certificate_with_trailing_bytes_is_refused(void **state)
     OWN(bytes) struct bytes longer = {calloc(1, der.size + 1), der.size + 1};
     struct refusal refusal;
 
-    (void)state;
     memcpy(longer.data, der.data, der.size);
     assert_refused(check(bytes_view(&longer), &ek, bytes_view(&ca.der), EVIDENCE_NOW_S, &refusal),
                    refusal, REFUSAL_EK_CERTIFICATE);
@@ -290,14 +279,13 @@ static void certificate_with_trailing_bytes_is_refused(void **state)
                    refusal, REFUSAL_EK_CERTIFICATE);
 }
 
-static void captured_certificate_is_accepted_under_its_ca_alone(void **state)
+TEST(captured_certificate_is_accepted_under_its_ca_alone)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     struct view both[] = {bytes_view(&files.cas[0]), bytes_view(&files.cas[1])};
     struct refusal refusal;
     struct tpm_public ek;
 
-    (void)state;
     assert_ok(tpm_public_parse(bytes_view(&files.ek_public), &ek));
     assert_ok(
         check_under(bytes_view(&files.ek_certificate), &ek, both, 2, EVIDENCE_NOW_S, &refusal));
@@ -309,7 +297,7 @@ static void captured_certificate_is_accepted_under_its_ca_alone(void **state)
         refusal, REFUSAL_EK_CHAIN);
 }
 
-static void certificate_of_the_other_kind_of_the_same_tpm_is_refused(void **state)
+TEST(certificate_of_the_other_kind_of_the_same_tpm_is_refused)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     OWN(bytes) struct bytes p256 = vector_load("evidence/good/ek_p256.crt");
@@ -318,7 +306,6 @@ static void certificate_of_the_other_kind_of_the_same_tpm_is_refused(void **stat
     struct refusal refusal;
     struct tpm_public ek;
 
-    (void)state;
     assert_ok(tpm_public_parse(bytes_view(&files.ek_public), &ek));
     assert_refused(check_under(bytes_view(&p256), &ek, both, 2, EVIDENCE_NOW_S, &refusal), refusal,
                    REFUSAL_EK_CERTIFICATE);
@@ -326,7 +313,7 @@ static void certificate_of_the_other_kind_of_the_same_tpm_is_refused(void **stat
                    refusal, REFUSAL_EK_CERTIFICATE);
 }
 
-static void authorities_taken_apart_once_decide_as_those_that_were_not(void **state)
+TEST(authorities_taken_apart_once_decide_as_those_that_were_not)
 {
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
     OWN(soft_ca) struct soft_ca stranger = soft_ca_new(EVIDENCE_NOW_S);
@@ -338,7 +325,6 @@ static void authorities_taken_apart_once_decide_as_those_that_were_not(void **st
     struct tpm_public public_area;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(tpm_public_parse(soft_key_public(&ek), &public_area));
     assert_ok(ek_authorities_new(&der, 1, &authorities));
     /* The time is the check's, not the one at which they were taken apart. */
@@ -356,7 +342,7 @@ static void authorities_taken_apart_once_decide_as_those_that_were_not(void **st
     }
 }
 
-static void authorities_with_one_that_is_no_certificate_accept_nothing(void **state)
+TEST(authorities_with_one_that_is_no_certificate_accept_nothing)
 {
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_P256);
@@ -366,31 +352,8 @@ static void authorities_with_one_that_is_no_certificate_accept_nothing(void **st
     struct tpm_public public_area;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(tpm_public_parse(soft_key_public(&ek), &public_area));
     assert_ok(ek_authorities_new(cas, 2, &authorities));
     assert_refused(check_by(bytes_view(&good), &public_area, authorities, EVIDENCE_NOW_S, &refusal),
                    refusal, REFUSAL_EK_CHAIN);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(authorities_taken_apart_once_decide_as_those_that_were_not),
-        cmocka_unit_test(authorities_with_one_that_is_no_certificate_accept_nothing),
-        cmocka_unit_test(certificate_outside_the_profile_is_refused),
-        cmocka_unit_test(certificate_of_another_ca_is_refused),
-        cmocka_unit_test(certificate_without_any_ca_is_refused),
-        cmocka_unit_test(certificate_does_not_vouch_for_itself),
-        cmocka_unit_test(sha1_signature_is_refused),
-        cmocka_unit_test(certificate_outside_its_dates_is_refused),
-        cmocka_unit_test(certificate_for_another_key_is_refused),
-        cmocka_unit_test(certificate_that_has_the_key_under_another_algorithm_is_refused),
-        cmocka_unit_test(public_area_outside_the_templates_is_refused),
-        cmocka_unit_test(certified_key_outside_the_templates_is_refused),
-        cmocka_unit_test(certificate_with_trailing_bytes_is_refused),
-        cmocka_unit_test(captured_certificate_is_accepted_under_its_ca_alone),
-        cmocka_unit_test(certificate_of_the_other_kind_of_the_same_tpm_is_refused),
-    };
-    return cmocka_run_group_tests_name("ek_certificate", tests, NULL, NULL);
 }

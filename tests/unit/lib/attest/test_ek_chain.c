@@ -92,6 +92,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static enum refusal_code verdict(struct view leaf, struct view issuers, struct view trusted)
 {
     OWN(certificate_list) struct certificate_list cas = {0};
@@ -108,32 +110,29 @@ static enum refusal_code verdict(struct view leaf, struct view issuers, struct v
     return status == STATUS_OK ? REFUSAL_NONE : world.refusal.code;
 }
 
-static void cas_that_a_host_brings_are_trusted_with_nothing(void **state)
+TEST(cas_that_a_host_brings_are_trusted_with_nothing)
 {
     struct view both = join(world.low, world.middle);
     struct view other_root = issue(world.low, "root", "root", world.low_ca.key, 400);
     struct view forged = issue(world.middle, "middle", "root", world.middle_ca.key, 300);
 
-    (void)state;
     assert_int_equal(verdict(world.leaf, join(both, world.root), other_root), REFUSAL_EK_CHAIN);
     assert_int_equal(verdict(world.leaf, join(world.low, forged), world.root), REFUSAL_EK_CHAIN);
     /* Nor do they make a chain of a certificate that is listed as a CA by mistake. */
     assert_int_equal(verdict(world.leaf, both, world.leaf), REFUSAL_EK_CHAIN);
 }
 
-static void what_is_no_ca_issues_nothing(void **state)
+TEST(what_is_no_ca_issues_nothing)
 {
     struct view leaf = issue(world.leaf, "another", "ek", world.ek.key, 100);
 
-    (void)state;
     assert_int_equal(verdict(leaf, world.leaf, world.low), REFUSAL_EK_CHAIN);
 }
 
-static void too_many_cas_and_other_bytes_are_refused(void **state)
+TEST(too_many_cas_and_other_bytes_are_refused)
 {
     struct view many = {0};
 
-    (void)state;
     for (int i = 0; i < EK_ISSUER_COUNT_MAX; i++) {
         many = join(many, world.low);
     }
@@ -144,19 +143,17 @@ static void too_many_cas_and_other_bytes_are_refused(void **state)
                      REFUSAL_EK_CERTIFICATE);
 }
 
-static void the_ca_that_is_missing_is_named(void **state)
+TEST(the_ca_that_is_missing_is_named)
 {
-    (void)state;
     assert_int_equal(verdict(world.leaf, world.low, world.root), REFUSAL_EK_CHAIN);
     assert_non_null(strstr(world.refusal.detail, "issued by /CN=middle"));
     assert_int_equal(verdict(world.leaf, join(world.middle, world.low), world.root), REFUSAL_NONE);
 }
 
-static void a_chain_ends_with_its_first_certificate_that_is_not_renewed(void **state)
+TEST(a_chain_ends_with_its_first_certificate_that_is_not_renewed)
 {
     struct view old = issue(world.middle, "middle", "root", world.root_ca.key, 10);
 
-    (void)state;
     assert_int_equal(verdict(world.leaf, world.low, old), REFUSAL_NONE);
     assert_int_equal(world.end_s, NOW_S + 10 * DAY_S);
     assert_int_equal(verdict(world.leaf, world.low, join(old, world.middle)), REFUSAL_NONE);
@@ -167,14 +164,13 @@ static void a_chain_ends_with_its_first_certificate_that_is_not_renewed(void **s
     assert_true(ek_ends_soon(world.end_s, NOW_S + 10 * DAY_S));
 }
 
-static void the_key_holders_forgive_an_end_and_nothing_else(void **state)
+TEST(the_key_holders_forgive_an_end_and_nothing_else)
 {
     struct view leaf = issue(world.leaf, "ek", "low", world.low_ca.key, -1);
     struct view low = issue(world.low, "low", "middle", world.middle_ca.key, -2);
     struct view middle = issue(world.middle, "middle", "root", world.root_ca.key, -3);
     struct view forged = issue(world.leaf, "ek", "low", world.ek.key, -1);
 
-    (void)state;
     assert_int_equal(verdict(leaf, world.low, world.middle), REFUSAL_CERTIFICATE_EXPIRED);
     assert_non_null(strstr(world.refusal.detail, "2026-11-30T00:00:00Z"));
     assert_int_equal(verdict(world.leaf, low, world.middle), REFUSAL_CERTIFICATE_EXPIRED);
@@ -186,7 +182,7 @@ static void the_key_holders_forgive_an_end_and_nothing_else(void **state)
     assert_int_equal(verdict(leaf, low, world.root), REFUSAL_EK_CHAIN);
 }
 
-static void an_rsa_key_may_be_called_oaep(void **state)
+TEST(an_rsa_key_may_be_called_oaep)
 {
     static const uint8_t rsa_encryption[] = {0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01};
     OWN(certificate_list) struct certificate_list list = {0};
@@ -194,7 +190,6 @@ static void an_rsa_key_may_be_called_oaep(void **state)
     struct view leaf;
     uint8_t *oid;
 
-    (void)state;
     soft_key_free(&world.ek);
     world.ek = soft_ek_new(SOFT_RSA);
     der = soft_ca_issue(&soft_recipe_rsa, &world.ek, &world.low_ca);
@@ -209,7 +204,7 @@ static void an_rsa_key_may_be_called_oaep(void **state)
     assert_int_equal(verdict(leaf, world.low, world.middle), REFUSAL_EK_CHAIN);
 }
 
-static void a_host_sends_its_newest_certificate_and_what_stands_above_it(void **state)
+TEST(a_host_sends_its_newest_certificate_and_what_stands_above_it)
 {
     struct view old = issue(world.leaf, "ek", "low", world.low_ca.key, -1);
     const struct view all[] = {old,        world.middle, bytes_view(&world.root_ca.der),
@@ -217,31 +212,10 @@ static void a_host_sends_its_newest_certificate_and_what_stands_above_it(void **
     OWN(certificate_list) struct certificate_list list = {0};
     OWN(bytes) struct bytes issuers = {0};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         assert_ok(certificate_list_parse(&list, all[i]));
     }
     assert_true(view_equal(ek_certificate_find(&list, soft_key_public(&world.ek)), world.leaf));
     assert_ok(ek_issuers_select(world.leaf, &list, &issuers));
     assert_true(view_equal(bytes_view(&issuers), join(world.low, world.middle)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(cas_that_a_host_brings_are_trusted_with_nothing, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(what_is_no_ca_issues_nothing, setup, teardown),
-        cmocka_unit_test_setup_teardown(too_many_cas_and_other_bytes_are_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_ca_that_is_missing_is_named, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_chain_ends_with_its_first_certificate_that_is_not_renewed,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(the_key_holders_forgive_an_end_and_nothing_else, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(an_rsa_key_may_be_called_oaep, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_host_sends_its_newest_certificate_and_what_stands_above_it, setup, teardown),
-    };
-
-    return cmocka_run_group_tests_name("ek_chain", tests, NULL, NULL);
 }

@@ -56,7 +56,7 @@ static struct event event_of(uint32_t type, struct view measured, struct view da
 #define assert_described(event, previous, expected)                                                \
     assert_string_equal(event_describe((event), (previous)).text, (expected))
 
-static void claims_that_the_digest_does_not_vouch_for_are_not_repeated(void **state)
+TEST(claims_that_the_digest_does_not_vouch_for_are_not_repeated)
 {
     static const uint32_t types[] = {EVENT_EFI_ACTION,
                                      EVENT_IPL,
@@ -69,7 +69,6 @@ static void claims_that_the_digest_does_not_vouch_for_are_not_repeated(void **st
     OWN(writer) struct writer variable = writer_new(DATA_SIZE_MAX);
     OWN(writer) struct writer section = writer_new(DATA_SIZE_MAX);
 
-    (void)state;
     option_write(&option, "debian", "\\shim.efi");
     variable_write(&variable, "Boot0001", written(&option));
     wide_write(&section, ".linux");
@@ -91,7 +90,7 @@ static void claims_that_the_digest_does_not_vouch_for_are_not_repeated(void **st
                      NULL, "");
 }
 
-static void what_cannot_be_printed_is_not_shown(void **state)
+TEST(what_cannot_be_printed_is_not_shown)
 {
     static const char section[] = ".\033[2J";
     OWN(writer) struct writer name = writer_new(DATA_SIZE_MAX);
@@ -99,7 +98,6 @@ static void what_cannot_be_printed_is_not_shown(void **state)
     OWN(writer) struct writer variable = writer_new(DATA_SIZE_MAX);
     struct event event;
 
-    (void)state;
     wide_write(&name, section);
     event = event_of(EVENT_IPL, (struct view){(const uint8_t *)section, sizeof section},
                      written(&name));
@@ -113,11 +111,10 @@ static void what_cannot_be_printed_is_not_shown(void **state)
     assert_described(&event, NULL, "boot option \"a?[2J\"\" \\b?");
 }
 
-static void boot_options_that_are_cut_short_are_read_as_far_as_they_go(void **state)
+TEST(boot_options_that_are_cut_short_are_read_as_far_as_they_go)
 {
     OWN(writer) struct writer option = writer_new(DATA_SIZE_MAX);
 
-    (void)state;
     option_write(&option, "debian", "\\shim.efi");
     for (size_t size = 0; size < option.size; size++) {
         OWN(writer) struct writer variable = writer_new(DATA_SIZE_MAX);
@@ -131,12 +128,11 @@ static void boot_options_that_are_cut_short_are_read_as_far_as_they_go(void **st
     }
 }
 
-static void long_texts_are_cut(void **state)
+TEST(long_texts_are_cut)
 {
     char text[3 * EVENT_DESCRIPTION_SIZE];
     struct event event;
 
-    (void)state;
     memset(text, 'x', sizeof text);
     event = event_of(EVENT_EFI_ACTION, VIEW_OF_ARRAY(text), VIEW_OF_ARRAY(text));
     assert_int_equal(strlen(event_describe(&event, NULL).text), EVENT_DESCRIPTION_SIZE - 1);
@@ -145,23 +141,21 @@ static void long_texts_are_cut(void **state)
 }
 
 /* GRUB: the label is not measured. */
-static void command_of_grub_is_named(void **state)
+TEST(command_of_grub_is_named)
 {
     static const char data[] = "grub_cmd: linux /vmlinuz quiet";
     struct event event =
         event_of(EVENT_IPL, view_string("linux /vmlinuz quiet"), VIEW_OF_ARRAY(data));
 
-    (void)state;
     assert_described(&event, NULL, "\"linux /vmlinuz quiet\"");
 }
 
-static void file_of_a_boot_option_is_named(void **state)
+TEST(file_of_a_boot_option_is_named)
 {
     OWN(writer) struct writer option = writer_new(DATA_SIZE_MAX);
     OWN(writer) struct writer variable = writer_new(DATA_SIZE_MAX);
     struct event event;
 
-    (void)state;
     option_write(&option, "debian", "\\EFI\\debian\\shimx64.efi");
     variable_write(&variable, "Boot0001", written(&option));
     event = event_of(EVENT_EFI_VARIABLE_BOOT, written(&option), written(&variable));
@@ -169,7 +163,7 @@ static void file_of_a_boot_option_is_named(void **state)
 }
 
 /* A boot of OVMF, systemd-stub and Linux. */
-static void events_of_a_captured_boot_are_named(void **state)
+TEST(events_of_a_captured_boot_are_named)
 {
     static const struct {
         size_t number;
@@ -191,25 +185,10 @@ static void events_of_a_captured_boot_are_named(void **state)
     };
     OWN(pieces) struct pieces *log = events_load("uki-sb");
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(expected); i++) {
         const struct event *event = &log->events[expected[i].number - 1];
 
         assert_string_equal(event_subject(event, event > log->events ? event - 1 : NULL).text,
                             expected[i].subject);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(claims_that_the_digest_does_not_vouch_for_are_not_repeated),
-        cmocka_unit_test(what_cannot_be_printed_is_not_shown),
-        cmocka_unit_test(boot_options_that_are_cut_short_are_read_as_far_as_they_go),
-        cmocka_unit_test(long_texts_are_cut),
-        cmocka_unit_test(command_of_grub_is_named),
-        cmocka_unit_test(file_of_a_boot_option_is_named),
-        cmocka_unit_test(events_of_a_captured_boot_are_named),
-    };
-    return cmocka_run_group_tests_name("event_description", tests, NULL, NULL);
 }

@@ -13,12 +13,11 @@ static const struct digest some = {{0xaa, 0xbb}};
                        (expected));                                                                \
     } while (0)
 
-static void any_truncation_is_refused(void **state)
+TEST(any_truncation_is_refused)
 {
     OWN(bytes) struct bytes log = vector_load("evidence/uki-sb/eventlog.bin");
     struct pcr_bank bank;
 
-    (void)state;
     /* A log that was cut between two events is whole, but lacks what the quote covers. */
     assert_ok(event_log_replay(bytes_view(&log), &bank, NULL));
     for (size_t size = 0; size < log.size; size++) {
@@ -31,25 +30,23 @@ static void any_truncation_is_refused(void **state)
     }
 }
 
-static void log_with_trailing_bytes_is_refused(void **state)
+TEST(log_with_trailing_bytes_is_refused)
 {
     OWN(bytes) struct bytes log = vector_load("evidence/good/eventlog.bin");
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     writer_view(&writer, bytes_view(&log));
     writer_u8(&writer, 0);
     assert_replay_refused(&writer, REFUSAL_EVENT_LOG);
 }
 
-static void log_above_its_limit_is_refused(void **state)
+TEST(log_above_its_limit_is_refused)
 {
     OWN(bytes) struct bytes log = vector_load("evidence/good/eventlog.bin");
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     OWN(writer) struct writer many = writer_new(LOG_SIZE_MAX);
     struct pcr_bank bank;
 
-    (void)state;
     /* Filled up with one big event to the limit exactly, and then one byte more. */
     for (unsigned more = 0; more < 2; more++) {
         OWN(bytes) struct bytes filler = {0};
@@ -76,7 +73,7 @@ static void log_above_its_limit_is_refused(void **state)
     assert_replay_refused(&many, REFUSAL_TOO_LARGE);
 }
 
-static void log_that_does_not_begin_with_spec_id_03_is_refused(void **state)
+TEST(log_that_does_not_begin_with_spec_id_03_is_refused)
 {
     OWN(bytes) struct bytes log = vector_load("evidence/good/eventlog.bin");
     static const size_t offsets[] = {0 /* PCR */,
@@ -86,7 +83,6 @@ static void log_that_does_not_begin_with_spec_id_03_is_refused(void **state)
                                      28 + 4 + 21 /* major version */,
                                      28 + 4 + 30 /* length of SHA-256 */};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(offsets); i++) {
         OWN(bytes) struct bytes changed = copy_of(bytes_view(&log));
         struct refusal refusal;
@@ -119,7 +115,7 @@ static void separators_write_as(struct writer *writer, const uint16_t *algorithm
     }
 }
 
-static void event_without_sha256_or_with_a_stray_digest_is_refused(void **state)
+TEST(event_without_sha256_or_with_a_stray_digest_is_refused)
 {
     enum { SHA1 = TPM_ALGORITHM_SHA1, SHA256 = TPM_ALGORITHM_SHA256 };
     static const struct {
@@ -142,7 +138,6 @@ static void event_without_sha256_or_with_a_stray_digest_is_refused(void **state)
         {1, {SHA256}, 1, {SHA1}, false},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
@@ -156,46 +151,42 @@ static void event_without_sha256_or_with_a_stray_digest_is_refused(void **state)
     }
 }
 
-static void header_without_sha256_is_refused_at_once(void **state)
+TEST(header_without_sha256_is_refused_at_once)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct refusal refusal;
     struct event_log log;
 
-    (void)state;
     event_header_write(&writer, (const uint16_t[]){TPM_ALGORITHM_SHA1}, 1);
     assert_refused(event_log_open(written(&writer), &log, &refusal), refusal, REFUSAL_EVENT_LOG);
 }
 
-static void header_with_more_than_it_announces_is_refused(void **state)
+TEST(header_with_more_than_it_announces_is_refused)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct refusal refusal;
     struct event_log log;
 
-    (void)state;
     /* The second of two algorithms, number 1, is vendor information of one byte, and three more. */
     event_header_write(&writer, (const uint16_t[]){TPM_ALGORITHM_SHA256, 1}, 2);
     writer.data[28 + 4 + 24] = 1;
     assert_refused(event_log_open(written(&writer), &log, &refusal), refusal, REFUSAL_EVENT_LOG);
 }
 
-static void event_of_a_pcr_above_23_is_refused(void **state)
+TEST(event_of_a_pcr_above_23_is_refused)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     event_log_begin(&writer);
     separators_write(&writer);
     event_write(&writer, 24, EVENT_IPL, &some, (struct view){0});
     assert_replay_refused(&writer, REFUSAL_EVENT_LOG);
 }
 
-static void event_longer_than_the_log_is_refused(void **state)
+TEST(event_longer_than_the_log_is_refused)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     event_log_begin(&writer);
     separators_write(&writer);
     event_write(&writer, 4, EVENT_IPL, &some, (struct view){0});
@@ -203,13 +194,12 @@ static void event_longer_than_the_log_is_refused(void **state)
     assert_replay_refused(&writer, REFUSAL_EVENT_LOG);
 }
 
-static void separator_that_marks_an_error_is_refused(void **state)
+TEST(separator_that_marks_an_error_is_refused)
 {
     static const uint8_t error[4] = {1}, zeroes[4];
     struct digest digest = sha256(VIEW_OF_ARRAY(error));
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     event_log_begin(&writer);
     for (uint32_t pcr = 0; pcr < 7; pcr++) {
         separator_write(&writer, pcr);
@@ -221,12 +211,11 @@ static void separator_that_marks_an_error_is_refused(void **state)
     assert_replay_refused(&writer, REFUSAL_EVENT_LOG);
 }
 
-static void no_action_extends_nothing(void **state)
+TEST(no_action_extends_nothing)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct pcr_bank with, without;
 
-    (void)state;
     event_log_begin(&writer);
     separators_write(&writer);
     assert_ok(event_log_replay(written(&writer), &without, NULL));
@@ -244,14 +233,13 @@ static void locality_write(struct writer *writer, uint8_t locality)
     event_write(writer, 0, EVENT_NO_ACTION, &(struct digest){{0}}, VIEW_OF_ARRAY(data));
 }
 
-static void startup_locality_sets_where_pcr_0_starts(void **state)
+TEST(startup_locality_sets_where_pcr_0_starts)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     static const uint8_t zeroes[4];
     struct digest separator = sha256(VIEW_OF_ARRAY(zeroes)), expected = {{0}};
     struct pcr_bank bank;
 
-    (void)state;
     event_log_begin(&writer);
     locality_write(&writer, 3);
     separators_write(&writer);
@@ -261,11 +249,10 @@ static void startup_locality_sets_where_pcr_0_starts(void **state)
     assert_true(digest_equal(&bank.values[0], &expected));
 }
 
-static void startup_locality_that_comes_late_or_twice_is_refused(void **state)
+TEST(startup_locality_that_comes_late_or_twice_is_refused)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     event_log_begin(&writer);
     separators_write(&writer);
     locality_write(&writer, 3);
@@ -278,7 +265,7 @@ static void startup_locality_that_comes_late_or_twice_is_refused(void **state)
     assert_replay_refused(&writer, REFUSAL_EVENT_LOG);
 }
 
-static void malformed_startup_locality_is_refused(void **state)
+TEST(malformed_startup_locality_is_refused)
 {
     static const struct {
         uint32_t pcr;
@@ -291,7 +278,6 @@ static void malformed_startup_locality_is_refused(void **state)
                  {0, 18, 3, false},
                  {1, 17, 3, false}};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
         uint8_t data[18] = "StartupLocality";
@@ -310,12 +296,11 @@ static void malformed_startup_locality_is_refused(void **state)
     }
 }
 
-static void events_in_another_order_lead_elsewhere(void **state)
+TEST(events_in_another_order_lead_elsewhere)
 {
     static const struct digest first = {{1}}, second = {{2}};
     struct pcr_bank banks[2];
 
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
@@ -329,7 +314,7 @@ static void events_in_another_order_lead_elsewhere(void **state)
     assert_true(digest_equal(&banks[0].values[5], &banks[1].values[5]));
 }
 
-static void captured_logs_lead_to_the_quoted_values(void **state)
+TEST(captured_logs_lead_to_the_quoted_values)
 {
     static const struct {
         const char *folder;
@@ -338,7 +323,6 @@ static void captured_logs_lead_to_the_quoted_values(void **state)
                    {"tampered", EVIDENCE_MASK},   {"other-node", EVIDENCE_MASK},
                    {"secureboot", EVIDENCE_MASK}, {"uki-sb", EVIDENCE_MASK_UKI}};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
         OWN(evidence_files) struct evidence_files files = evidence_load(folders[i].folder);
         struct pcr_bank quoted, replayed;
@@ -351,27 +335,4 @@ static void captured_logs_lead_to_the_quoted_values(void **state)
             }
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_truncation_is_refused),
-        cmocka_unit_test(log_with_trailing_bytes_is_refused),
-        cmocka_unit_test(log_above_its_limit_is_refused),
-        cmocka_unit_test(log_that_does_not_begin_with_spec_id_03_is_refused),
-        cmocka_unit_test(event_without_sha256_or_with_a_stray_digest_is_refused),
-        cmocka_unit_test(header_without_sha256_is_refused_at_once),
-        cmocka_unit_test(header_with_more_than_it_announces_is_refused),
-        cmocka_unit_test(event_of_a_pcr_above_23_is_refused),
-        cmocka_unit_test(event_longer_than_the_log_is_refused),
-        cmocka_unit_test(separator_that_marks_an_error_is_refused),
-        cmocka_unit_test(startup_locality_that_comes_late_or_twice_is_refused),
-        cmocka_unit_test(malformed_startup_locality_is_refused),
-        cmocka_unit_test(startup_locality_sets_where_pcr_0_starts),
-        cmocka_unit_test(no_action_extends_nothing),
-        cmocka_unit_test(events_in_another_order_lead_elsewhere),
-        cmocka_unit_test(captured_logs_lead_to_the_quoted_values),
-    };
-    return cmocka_run_group_tests_name("event_log", tests, NULL, NULL);
 }

@@ -52,13 +52,12 @@ static void assert_sequence_refused(const struct event_sequence *sequence, struc
     writer_free(writer);
 }
 
-static void unknown_event_is_refused_and_named(void **state)
+TEST(unknown_event_is_refused_and_named)
 {
     OWN(event_sequence) struct event_sequence sequence = sequence_new();
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct refusal refusal;
 
-    (void)state;
     log_write(&writer, &extra, &initrd);
     assert_refused(event_sequence_check(&sequence, written(&writer), &refusal), refusal,
                    REFUSAL_EVENT_UNEXPECTED);
@@ -70,7 +69,7 @@ static void unknown_event_is_refused_and_named(void **state)
     assert_non_null(strstr(refusal.detail, "load options"));
 }
 
-static void extra_event_is_refused(void **state)
+TEST(extra_event_is_refused)
 {
     static const uint32_t types[] = {EVENT_POST_CODE,
                                      EVENT_SEPARATOR,
@@ -85,7 +84,6 @@ static void extra_event_is_refused(void **state)
     OWN(event_sequence) struct event_sequence sequence = sequence_new();
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     log_write(&writer, &options, &initrd);
     assert_ok(event_sequence_check(&sequence, written(&writer), NULL));
     event_write(&writer, 9, EVENT_TAG, &initrd, (struct view){0});
@@ -102,12 +100,11 @@ static void extra_event_is_refused(void **state)
     assert_ok(event_sequence_check(&sequence, written(&writer), NULL));
 }
 
-static void missing_event_is_refused(void **state)
+TEST(missing_event_is_refused)
 {
     OWN(event_sequence) struct event_sequence sequence = sequence_new();
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     log_write(&writer, &options, NULL);
     assert_sequence_refused(&sequence, &writer, REFUSAL_EVENT_MISSING);
     /* Missing in the middle: the next one comes where it was expected. */
@@ -115,22 +112,20 @@ static void missing_event_is_refused(void **state)
     assert_sequence_refused(&sequence, &writer, REFUSAL_EVENT_UNEXPECTED);
 }
 
-static void events_in_another_order_are_refused(void **state)
+TEST(events_in_another_order_are_refused)
 {
     OWN(event_sequence) struct event_sequence sequence = sequence_new();
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     log_write(&writer, &initrd, &options);
     assert_sequence_refused(&sequence, &writer, REFUSAL_EVENT_UNEXPECTED);
 }
 
-static void step_without_a_digest_accepts_nothing(void **state)
+TEST(step_without_a_digest_accepts_nothing)
 {
     OWN(event_sequence) struct event_sequence sequence = sequence_new();
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     assert_ok(event_sequence_add(&sequence, 5, EVENT_ACTION, EVENT_ROLE_NONE, "exit", NULL));
     log_write(&writer, &options, &initrd);
     event_write(&writer, 5, EVENT_ACTION, &extra, (struct view){0});
@@ -139,13 +134,12 @@ static void step_without_a_digest_accepts_nothing(void **state)
     assert_sequence_refused(&sequence, &writer, REFUSAL_EVENT_MISSING);
 }
 
-static void optional_step_may_be_missing_but_not_twice(void **state)
+TEST(optional_step_may_be_missing_but_not_twice)
 {
     OWN(event_sequence) struct event_sequence sequence = sequence_new();
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct event_step *step;
 
-    (void)state;
     assert_ok(event_sequence_add(&sequence, 9, EVENT_TAG, EVENT_ROLE_NONE, "more", &step));
     assert_ok(event_step_allow(step, &extra));
     step->optional = true;
@@ -158,7 +152,7 @@ static void optional_step_may_be_missing_but_not_twice(void **state)
 }
 
 /* So that whoever mends the policy is not sent to an event that decides nothing. */
-static void what_has_to_come_is_expected_not_the_option_before_it(void **state)
+TEST(what_has_to_come_is_expected_not_the_option_before_it)
 {
     static const struct digest last = {{0xaa}}, unknown = {{0xbb}};
     OWN(event_sequence) struct event_sequence sequence = sequence_new();
@@ -166,7 +160,6 @@ static void what_has_to_come_is_expected_not_the_option_before_it(void **state)
     struct refusal refusal;
     struct event_step *step;
 
-    (void)state;
     assert_ok(event_sequence_add(&sequence, 9, EVENT_TAG, EVENT_ROLE_NONE, "more", &step));
     assert_ok(event_step_allow(step, &extra));
     step->optional = true;
@@ -179,12 +172,11 @@ static void what_has_to_come_is_expected_not_the_option_before_it(void **state)
     assert_string_equal(refusal.finding.expected, hex_digest(&last).text);
 }
 
-static void covered_pcr_without_steps_allows_no_event(void **state)
+TEST(covered_pcr_without_steps_allows_no_event)
 {
     OWN(event_sequence) struct event_sequence sequence = sequence_new();
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     log_write(&writer, &options, &initrd);
     event_write(&writer, 12, EVENT_IPL, &extra, (struct view){0});
     assert_ok(event_sequence_check(&sequence, written(&writer), NULL));
@@ -192,9 +184,8 @@ static void covered_pcr_without_steps_allows_no_event(void **state)
     assert_sequence_refused(&sequence, &writer, REFUSAL_EVENT_UNEXPECTED);
 }
 
-static void policy_that_does_not_insist_on_kernel_options_and_initrd_is_refused(void **state)
+TEST(policy_that_does_not_insist_on_kernel_options_and_initrd_is_refused)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         OWN(event_sequence) struct event_sequence sequence = sequence_new();
         struct refusal refusal;
@@ -206,12 +197,11 @@ static void policy_that_does_not_insist_on_kernel_options_and_initrd_is_refused(
     }
 }
 
-static void limits_are_kept(void **state)
+TEST(limits_are_kept)
 {
     OWN(event_sequence) struct event_sequence sequence = {0};
     struct event_step *step;
 
-    (void)state;
     assert_status(event_sequence_add(&sequence, 24, 0, EVENT_ROLE_NONE, "x", NULL),
                   STATUS_MALFORMED);
     for (unsigned i = 0; i < EVENT_STEP_COUNT_MAX; i++) {
@@ -225,14 +215,13 @@ static void limits_are_kept(void **state)
     assert_status(event_step_allow(step, &extra), STATUS_TOO_LARGE);
 }
 
-static void learned_sequence_accepts_its_boot_and_names_what_differs(void **state)
+TEST(learned_sequence_accepts_its_boot_and_names_what_differs)
 {
     OWN(bytes) struct bytes good = vector_load("evidence/good/eventlog.bin");
     OWN(bytes) struct bytes cmdline = vector_load("evidence/cmdline/eventlog.bin");
     OWN(event_sequence) struct event_sequence sequence = {0};
     struct refusal refusal;
 
-    (void)state;
     assert_ok(event_sequence_learn(bytes_view(&good), 0x3ff, &sequence, NULL));
     assert_ok(event_sequence_check(&sequence, bytes_view(&good), NULL));
     assert_refused(event_sequence_check(&sequence, bytes_view(&cmdline), &refusal), refusal,
@@ -241,12 +230,11 @@ static void learned_sequence_accepts_its_boot_and_names_what_differs(void **stat
     assert_non_null(strstr(refusal.detail, "load options"));
 }
 
-static void roles_are_learned_from_grub_too(void **state)
+TEST(roles_are_learned_from_grub_too)
 {
     OWN(event_sequence) struct event_sequence sequence = {0};
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     event_log_begin(&writer);
     event_write(&writer, 4, EVENT_EFI_BOOT_SERVICES_APPLICATION, &kernel, (struct view){0});
     event_write(&writer, 8, EVENT_IPL, &extra, view_string("grub_cmd: set kernel_cmdline:"));
@@ -260,34 +248,13 @@ static void roles_are_learned_from_grub_too(void **state)
 
 /* A kernel that was started past the firmware under Secure Boot left no trace in PCR 4: even its
  * own log makes no policy. */
-static void silent_bypass_makes_no_policy(void **state)
+TEST(silent_bypass_makes_no_policy)
 {
     OWN(bytes) struct bytes log = vector_load("evidence/secureboot/eventlog.bin");
     OWN(event_sequence) struct event_sequence sequence = {0};
     struct refusal refusal;
 
-    (void)state;
     assert_ok(event_sequence_learn(bytes_view(&log), 0x3ff, &sequence, NULL));
     assert_refused(event_sequence_check(&sequence, bytes_view(&log), &refusal), refusal,
                    REFUSAL_POLICY_MISSING);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(unknown_event_is_refused_and_named),
-        cmocka_unit_test(extra_event_is_refused),
-        cmocka_unit_test(missing_event_is_refused),
-        cmocka_unit_test(events_in_another_order_are_refused),
-        cmocka_unit_test(step_without_a_digest_accepts_nothing),
-        cmocka_unit_test(optional_step_may_be_missing_but_not_twice),
-        cmocka_unit_test(what_has_to_come_is_expected_not_the_option_before_it),
-        cmocka_unit_test(covered_pcr_without_steps_allows_no_event),
-        cmocka_unit_test(policy_that_does_not_insist_on_kernel_options_and_initrd_is_refused),
-        cmocka_unit_test(limits_are_kept),
-        cmocka_unit_test(learned_sequence_accepts_its_boot_and_names_what_differs),
-        cmocka_unit_test(roles_are_learned_from_grub_too),
-        cmocka_unit_test(silent_bypass_makes_no_policy),
-    };
-    return cmocka_run_group_tests_name("event_sequence", tests, NULL, NULL);
 }

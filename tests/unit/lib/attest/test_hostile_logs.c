@@ -35,12 +35,11 @@ static enum status entries_appraise(struct view log, const struct pcr_bank *quot
 
 /* --- logs that somebody worked on --- */
 
-static void event_log_cut_anywhere_is_refused(void **state)
+TEST(event_log_cut_anywhere_is_refused)
 {
     OWN(pieces) struct pieces *pieces = events_load("uki-sb");
     struct pcr_bank quoted = quoted_by("uki-sb");
 
-    (void)state;
     assert_ok(events_appraise(bytes_view(&pieces->log), &quoted));
     for (size_t size = 0; size < pieces->log.size; size++) {
         OWN(bytes) struct bytes cut = copy_of((struct view){pieces->log.data, size});
@@ -50,14 +49,13 @@ static void event_log_cut_anywhere_is_refused(void **state)
 }
 
 /* What follows the last entry that the quote covers may be missing. */
-static void ima_log_cut_anywhere_within_the_quote_is_refused(void **state)
+TEST(ima_log_cut_anywhere_within_the_quote_is_refused)
 {
     OWN(pieces) struct pieces *pieces = entries_load("good");
     struct pcr_bank quoted = quoted_by("good");
     size_t covered = pieces->log.size - pieces->items[pieces->count - 1].size;
     struct refusal refusal;
 
-    (void)state;
     for (size_t size = 0; size <= pieces->log.size; size++) {
         OWN(bytes) struct bytes cut = copy_of((struct view){pieces->log.data, size});
 
@@ -66,14 +64,13 @@ static void ima_log_cut_anywhere_within_the_quote_is_refused(void **state)
     }
 }
 
-static void log_in_another_order_is_refused(void **state)
+TEST(log_in_another_order_is_refused)
 {
     OWN(pieces) struct pieces *events = events_load("uki-sb");
     OWN(pieces) struct pieces *entries = entries_load("good");
     struct pcr_bank uki = quoted_by("uki-sb"), good = quoted_by("good");
     unsigned swapped = 0;
 
-    (void)state;
     for (size_t i = 0; i + 1 < events->count; i++) {
         OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
         size_t j = i + 1;
@@ -130,7 +127,7 @@ static bool same_digests(const struct pieces *pieces, const struct pieces *other
 
 /* The beginning of one boot's log with the rest of another's, cut at each place: accepted only
  * where it says what one of them said. */
-static void spliced_log_is_refused_under_either_quote(void **state)
+TEST(spliced_log_is_refused_under_either_quote)
 {
     static const struct {
         const char *head, *tail;
@@ -143,7 +140,6 @@ static void spliced_log_is_refused_under_either_quote(void **state)
         {"cmdline", "good", true, false},    {"good", "violation", true, true},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         bool is_ima = cases[i].is_ima;
         OWN(pieces)
@@ -177,13 +173,12 @@ static void spliced_log_is_refused_under_either_quote(void **state)
 }
 
 /* The logs of each boot under the quote of each other: accepted only where they say the same. */
-static void logs_of_another_node_are_refused(void **state)
+TEST(logs_of_another_node_are_refused)
 {
     static const char *const folders[] = {"good",     "good-reboot", "other-node", "cmdline",
                                           "tampered", "violation",   "secureboot"};
     unsigned refused_events = 0, refused_entries = 0;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
         struct pcr_bank quoted = quoted_by(folders[i]);
 
@@ -209,14 +204,13 @@ static void logs_of_another_node_are_refused(void **state)
 }
 
 /* Each event or entry a second time, and an event that never was, at each place. */
-static void inflated_log_is_refused(void **state)
+TEST(inflated_log_is_refused)
 {
     static const struct digest extra = {{0xee}};
     OWN(pieces) struct pieces *events = events_load("uki-sb");
     OWN(pieces) struct pieces *entries = entries_load("good");
     struct pcr_bank uki = quoted_by("uki-sb"), good = quoted_by("good");
 
-    (void)state;
     for (size_t i = 0; i < events->count; i++) {
         OWN(writer) struct writer twice = writer_new(LOG_SIZE_MAX);
         OWN(writer) struct writer more = writer_new(LOG_SIZE_MAX);
@@ -252,14 +246,13 @@ static void inflated_log_is_refused(void **state)
 /* --- events whose parts do not belong together --- */
 
 /* Data are believed only where somebody held them against the digest: the variables of PCR 7. */
-static void data_under_another_digest_are_not_believed(void **state)
+TEST(data_under_another_digest_are_not_believed)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("uki-sb");
     OWN(pieces) struct pieces *events = events_load("uki-sb");
     OWN(learned) struct learned uki = learn("uki-sb", WITH_STUB);
     struct references references = {.enforced = {1, {uki.set}}};
 
-    (void)state;
     for (size_t i = 0; i < events->count; i++) {
         const struct event *event = &events->events[i];
         size_t at = (size_t)(event->data.data - events->log.data);
@@ -282,12 +275,11 @@ static void data_under_another_digest_are_not_believed(void **state)
     }
 }
 
-static void digest_over_other_data_is_refused(void **state)
+TEST(digest_over_other_data_is_refused)
 {
     OWN(pieces) struct pieces *events = events_load("uki-sb");
     struct pcr_bank quoted = quoted_by("uki-sb");
 
-    (void)state;
     for (size_t i = 0; i < events->count; i++) {
         const struct event *event = &events->events[i];
         /* PCR, type, count, algorithm. */
@@ -303,7 +295,7 @@ static void digest_over_other_data_is_refused(void **state)
 
 /* No type makes an event one that nobody looks at: EV_NO_ACTION would, but then it does not extend
  * what the quote shows. */
-static void event_under_another_type_still_counts(void **state)
+TEST(event_under_another_type_still_counts)
 {
     static const uint32_t types[] = {EVENT_NO_ACTION, EVENT_SEPARATOR, EVENT_IPL, EVENT_ACTION,
                                      0x12345678};
@@ -314,7 +306,6 @@ static void event_under_another_type_still_counts(void **state)
     struct pcr_bank quoted = quoted_by("uki-sb");
     struct refusal refusal;
 
-    (void)state;
     for (size_t i = 0; i < events->count; i++) {
         size_t at = (size_t)(events->items[i].data - events->log.data) + 4;
         uint8_t before[4];
@@ -347,7 +338,7 @@ static void event_under_another_type_still_counts(void **state)
 }
 
 /* A PCR that was quoted, and of which the log knows nothing. */
-static void pcr_that_is_absent_from_the_log_is_refused(void **state)
+TEST(pcr_that_is_absent_from_the_log_is_refused)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("uki-sb");
     OWN(pieces) struct pieces *events = events_load("uki-sb");
@@ -355,7 +346,6 @@ static void pcr_that_is_absent_from_the_log_is_refused(void **state)
     struct references references = {.enforced = {1, {uki.set}}};
     unsigned absent = 0;
 
-    (void)state;
     for (uint32_t pcr = 0; pcr < PCR_COUNT; pcr++) {
         OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
         bool was_there = false;
@@ -383,7 +373,7 @@ static void pcr_that_is_absent_from_the_log_is_refused(void **state)
 
 /* What would be refused is refused where the quote covers it, and says nothing where it does not.
  */
-static void only_entries_within_the_quote_carry_weight(void **state)
+TEST(only_entries_within_the_quote_carry_weight)
 {
     static const struct digest evil = {{0xee}}, zero;
     static const struct {
@@ -399,7 +389,6 @@ static void only_entries_within_the_quote_carry_weight(void **state)
     OWN(learned) struct learned good = learn("good", FIRMWARE_AND_KERNEL);
     OWN(bytes) struct bytes log = vector_load("evidence/good/ima.bin");
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
         struct pcr_bank quoted = quoted_by("good");
@@ -413,22 +402,4 @@ static void only_entries_within_the_quote_carry_weight(void **state)
         assert_refused(entries_appraise(written(&writer), &quoted, good.set, &refusal), refusal,
                        cases[i].code);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(event_log_cut_anywhere_is_refused),
-        cmocka_unit_test(ima_log_cut_anywhere_within_the_quote_is_refused),
-        cmocka_unit_test(log_in_another_order_is_refused),
-        cmocka_unit_test(spliced_log_is_refused_under_either_quote),
-        cmocka_unit_test(logs_of_another_node_are_refused),
-        cmocka_unit_test(inflated_log_is_refused),
-        cmocka_unit_test(data_under_another_digest_are_not_believed),
-        cmocka_unit_test(digest_over_other_data_is_refused),
-        cmocka_unit_test(event_under_another_type_still_counts),
-        cmocka_unit_test(pcr_that_is_absent_from_the_log_is_refused),
-        cmocka_unit_test(only_entries_within_the_quote_carry_weight),
-    };
-    return cmocka_run_group_tests_name("hostile_logs", tests, NULL, NULL);
 }

@@ -36,14 +36,13 @@ static void assert_log_refused(struct writer *writer)
     writer_free(writer);
 }
 
-static void log_that_does_not_lead_to_the_quoted_value_is_refused(void **state)
+TEST(log_that_does_not_lead_to_the_quoted_value_is_refused)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     static const struct digest never_extended;
     struct ima_state ima = {0};
     struct refusal refusal;
 
-    (void)state;
     log_begin(&writer);
     assert_refused(replay(written(&writer), &file, &ima, &refusal), refusal, REFUSAL_IMA_LOG);
     assert_refused(replay((struct view){0}, &file, &ima, &refusal), refusal, REFUSAL_IMA_LOG);
@@ -56,12 +55,11 @@ static void log_that_does_not_lead_to_the_quoted_value_is_refused(void **state)
     assert_int_equal(ima.count, 0);
 }
 
-static void truncated_or_reordered_log_is_refused(void **state)
+TEST(truncated_or_reordered_log_is_refused)
 {
     OWN(bytes) struct bytes log = vector_load("evidence/good/ima.bin");
     struct digest quoted = ima_value(bytes_view(&log));
 
-    (void)state;
     for (size_t size = 0; size < log.size; size++) {
         OWN(bytes) struct bytes cut = copy_of((struct view){log.data, size});
         struct ima_state ima = {0};
@@ -85,12 +83,11 @@ static void truncated_or_reordered_log_is_refused(void **state)
     }
 }
 
-static void any_flipped_bit_before_the_quoted_end_is_refused(void **state)
+TEST(any_flipped_bit_before_the_quoted_end_is_refused)
 {
     OWN(bytes) struct bytes log = vector_load("evidence/good/ima.bin");
     struct digest quoted = ima_value(bytes_view(&log));
 
-    (void)state;
     for (size_t i = 0; i < log.size; i++) {
         struct ima_state ima = {0};
         enum status status;
@@ -115,12 +112,11 @@ static void any_flipped_bit_before_the_quoted_end_is_refused(void **state)
     }
 }
 
-static void malformed_entries_are_refused(void **state)
+TEST(malformed_entries_are_refused)
 {
     static const struct view no_signature = {0};
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     /* Another PCR. */
     log_begin(&writer);
     ima_write(&writer, 11, &file, "/x", NULL, false);
@@ -163,14 +159,13 @@ static void malformed_entries_are_refused(void **state)
 }
 
 /* Each length within the template data, changed under a quote that covers the change. */
-static void template_data_of_wrong_lengths_are_refused(void **state)
+TEST(template_data_of_wrong_lengths_are_refused)
 {
     static const int64_t changes[] = {-1, 1, 4, -4, INT32_MAX, -INT32_MAX};
     /* From the end of the entry: signature 4 + 3, path 4 + 3, digest 4 + 40. */
     static const size_t fields[] = {7, 7 + 7, 7 + 7 + 44};
     struct view signature = view_string("sig");
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
         for (size_t j = 0; j < ARRAY_SIZE(changes); j++) {
             OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
@@ -199,7 +194,7 @@ static void template_data_of_wrong_lengths_are_refused(void **state)
 }
 
 /* Well-formed but for the digest, which is not as long as its hash says. */
-static void file_digest_of_another_length_is_refused(void **state)
+TEST(file_digest_of_another_length_is_refused)
 {
     static const struct {
         const char *name;
@@ -226,7 +221,6 @@ static void file_digest_of_another_length_is_refused(void **state)
     };
     static const uint8_t content[64] = {0xf2}, nothing[64], header[20] = {0x5a};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
         uint32_t field_size = (uint32_t)strlen(cases[i].name) + 2 + cases[i].digest_size;
@@ -254,7 +248,7 @@ static void file_digest_of_another_length_is_refused(void **state)
 }
 
 /* Sound logs of kernels that were told to write them so: the refusal says what to tell them. */
-static void entry_of_an_unsupported_kind_is_refused_naming_the_kernel_option(void **state)
+TEST(entry_of_an_unsupported_kind_is_refused_naming_the_kernel_option)
 {
     static const struct {
         const char *template, *hash, *option;
@@ -265,7 +259,6 @@ static void entry_of_an_unsupported_kind_is_refused_naming_the_kernel_option(voi
     };
     static const uint8_t content[32] = {0xf2}, header[20] = {0x5a};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
         uint32_t field_size = (uint32_t)strlen(cases[i].hash) + 2 + cases[i].digest_size;
@@ -290,28 +283,26 @@ static void entry_of_an_unsupported_kind_is_refused_naming_the_kernel_option(voi
     }
 }
 
-static void log_that_does_not_begin_with_boot_aggregate_is_refused(void **state)
+TEST(log_that_does_not_begin_with_boot_aggregate_is_refused)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     entry_write(&writer, "/init");
     assert_log_refused(&writer);
     ima_write(&writer, PCR_IMA, &(struct digest){{0}}, "boot_aggregate", NULL, true);
     assert_log_refused(&writer);
 }
 
-static void second_boot_aggregate_is_refused(void **state)
+TEST(second_boot_aggregate_is_refused)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     log_begin(&writer);
     entry_write(&writer, "boot_aggregate");
     assert_log_refused(&writer);
 }
 
-static void log_above_its_limit_is_refused(void **state)
+TEST(log_above_its_limit_is_refused)
 {
     OWN(bytes) struct bytes log = {calloc(1, IMA_LOG_SIZE_MAX + 1), IMA_LOG_SIZE_MAX + 1};
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
@@ -319,7 +310,6 @@ static void log_above_its_limit_is_refused(void **state)
     struct refusal refusal;
     struct ima_state ima = {0};
 
-    (void)state;
     log_begin(&writer);
     quoted = ima_value(written(&writer));
     memcpy(log.data, writer.data, writer.size);
@@ -328,37 +318,34 @@ static void log_above_its_limit_is_refused(void **state)
     assert_ok(replay(bytes_view(&log), &quoted, &ima, &refusal));
 }
 
-static void entries_above_their_count_are_refused(void **state)
+TEST(entries_above_their_count_are_refused)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct ima_state ima = {.count = IMA_ENTRY_COUNT_MAX};
     struct refusal refusal;
 
-    (void)state;
     entry_write(&writer, "/x");
     assert_refused(replay(written(&writer), &file, &ima, &refusal), refusal, REFUSAL_TOO_LARGE);
 }
 
-static void violation_is_counted_and_extends_ones(void **state)
+TEST(violation_is_counted_and_extends_ones)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("violation");
     struct ima_state ima = {0};
     struct pcr_bank quoted;
 
-    (void)state;
     assert_ok(pcr_bank_of_view(bytes_view(&files.pcr_values), EVIDENCE_MASK, &quoted));
     assert_ok(replay(bytes_view(&files.ima_log), &quoted.values[PCR_IMA], &ima, NULL));
 }
 
 /* What follows the quoted prefix was measured after the quote, or made up: neither counts. */
-static void entries_after_the_quote_carry_no_weight(void **state)
+TEST(entries_after_the_quote_carry_no_weight)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct ima_state ima = {0}, more = {0};
     struct pcr_bank quoted;
 
-    (void)state;
     assert_ok(pcr_bank_of_view(bytes_view(&files.pcr_values), EVIDENCE_MASK, &quoted));
     assert_ok(replay(bytes_view(&files.ima_log), &quoted.values[PCR_IMA], &ima, NULL));
     assert_int_equal(ima.count, 21); /* of 22 */
@@ -369,7 +356,7 @@ static void entries_after_the_quote_carry_no_weight(void **state)
     assert_int_equal(more.count, 21);
 }
 
-static void renewal_continues_where_the_last_one_ended(void **state)
+TEST(renewal_continues_where_the_last_one_ended)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct ima_state ima = {0}, before;
@@ -377,7 +364,6 @@ static void renewal_continues_where_the_last_one_ended(void **state)
     struct refusal refusal;
     size_t known;
 
-    (void)state;
     log_begin(&writer);
     known = writer.size;
     first = ima_value(written(&writer));
@@ -411,7 +397,7 @@ static enum status see(void *context, uint64_t number, const struct ima_entry *e
     return number == seen->refuse_at ? refuse(refusal, REFUSAL_IMA_LOG, "not this one") : STATUS_OK;
 }
 
-static void visitor_sees_each_quoted_entry_and_may_refuse(void **state)
+TEST(visitor_sees_each_quoted_entry_and_may_refuse)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     struct ima_state ima = {0};
@@ -419,7 +405,6 @@ static void visitor_sees_each_quoted_entry_and_may_refuse(void **state)
     struct pcr_bank quoted;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(pcr_bank_of_view(bytes_view(&files.pcr_values), EVIDENCE_MASK, &quoted));
     assert_refused(
         ima_replay(&ima, bytes_view(&files.ima_log), &quoted.values[PCR_IMA], see, &seen, &refusal),
@@ -432,25 +417,23 @@ static void visitor_sees_each_quoted_entry_and_may_refuse(void **state)
 }
 
 /* To judge an entry may take a signature: a made-up log of them would keep a verifier busy. */
-static void entry_that_the_quote_does_not_cover_is_not_visited(void **state)
+TEST(entry_that_the_quote_does_not_cover_is_not_visited)
 {
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct ima_state ima = {0};
     struct seen seen = {0};
     struct refusal refusal;
 
-    (void)state;
     log_begin(&writer);
     assert_refused(ima_replay(&ima, written(&writer), &file, see, &seen, &refusal), refusal,
                    REFUSAL_IMA_LOG);
     assert_int_equal(seen.count, 0);
 }
 
-static void boot_aggregate_follows_from_the_firmware_pcrs(void **state)
+TEST(boot_aggregate_follows_from_the_firmware_pcrs)
 {
     static const char *const folders[] = {"good", "cmdline", "secureboot"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
         OWN(evidence_files) struct evidence_files files = evidence_load(folders[i]);
         struct ima_state ima = {0};
@@ -462,28 +445,4 @@ static void boot_aggregate_follows_from_the_firmware_pcrs(void **state)
         expected = ima_boot_aggregate(&quoted);
         assert_true(digest_equal(&ima.boot_aggregate, &expected));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(log_that_does_not_lead_to_the_quoted_value_is_refused),
-        cmocka_unit_test(truncated_or_reordered_log_is_refused),
-        cmocka_unit_test(any_flipped_bit_before_the_quoted_end_is_refused),
-        cmocka_unit_test(malformed_entries_are_refused),
-        cmocka_unit_test(template_data_of_wrong_lengths_are_refused),
-        cmocka_unit_test(file_digest_of_another_length_is_refused),
-        cmocka_unit_test(entry_of_an_unsupported_kind_is_refused_naming_the_kernel_option),
-        cmocka_unit_test(log_that_does_not_begin_with_boot_aggregate_is_refused),
-        cmocka_unit_test(second_boot_aggregate_is_refused),
-        cmocka_unit_test(log_above_its_limit_is_refused),
-        cmocka_unit_test(entries_above_their_count_are_refused),
-        cmocka_unit_test(violation_is_counted_and_extends_ones),
-        cmocka_unit_test(entries_after_the_quote_carry_no_weight),
-        cmocka_unit_test(renewal_continues_where_the_last_one_ended),
-        cmocka_unit_test(visitor_sees_each_quoted_entry_and_may_refuse),
-        cmocka_unit_test(entry_that_the_quote_does_not_cover_is_not_visited),
-        cmocka_unit_test(boot_aggregate_follows_from_the_firmware_pcrs),
-    };
-    return cmocka_run_group_tests_name("ima", tests, NULL, NULL);
 }

@@ -32,12 +32,11 @@ static struct bytes set_bytes(unsigned count)
     return bytes;
 }
 
-static void malformed_set_is_refused(void **state)
+TEST(malformed_set_is_refused)
 {
     OWN(bytes) struct bytes good = set_bytes(3);
     struct file_set set;
 
-    (void)state;
     assert_ok(file_set_open(bytes_view(&good), &set));
     for (size_t size = 0; size < good.size; size++) {
         assert_status(file_set_open((struct view){good.data, size}, &set), STATUS_MALFORMED);
@@ -49,25 +48,23 @@ static void malformed_set_is_refused(void **state)
     assert_status(file_set_open(bytes_view(&good), &set), STATUS_TOO_LARGE);
 }
 
-static void set_that_is_not_sorted_or_repeats_is_refused(void **state)
+TEST(set_that_is_not_sorted_or_repeats_is_refused)
 {
     OWN(bytes) struct bytes good = set_bytes(1), swapped = copy_of(bytes_view(&good));
     struct file_set set;
 
-    (void)state;
     memcpy(swapped.data + 24, good.data + 64, 40);
     assert_status(file_set_open(bytes_view(&swapped), &set), STATUS_MALFORMED);
     memcpy(swapped.data + 64, good.data + 24, 40);
     assert_status(file_set_open(bytes_view(&swapped), &set), STATUS_MALFORMED);
 }
 
-static void set_has_one_form_whatever_the_order(void **state)
+TEST(set_has_one_form_whatever_the_order)
 {
     OWN(file_set_builder) struct file_set_builder builder = {0};
     OWN(bytes) struct bytes expected = set_bytes(1), bytes = {0};
     struct digest zero = {{0}};
 
-    (void)state;
     assert_ok(file_set_builder_add(&builder, view_string("/f0"), &zero));
     assert_ok(file_set_builder_add(&builder, view_string("/bin/x"), &file));
     assert_ok(file_set_builder_add(&builder, view_string("/f0"), &zero));
@@ -75,11 +72,10 @@ static void set_has_one_form_whatever_the_order(void **state)
     assert_true(view_equal(bytes_view(&bytes), bytes_view(&expected)));
 }
 
-static void every_file_of_a_set_is_found_and_no_other(void **state)
+TEST(every_file_of_a_set_is_found_and_no_other)
 {
     static const unsigned counts[] = {0, 1, 2, 7, 1000, 20000};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
         OWN(bytes) struct bytes bytes = set_bytes(counts[i]);
         struct file_set set;
@@ -102,11 +98,10 @@ static void every_file_of_a_set_is_found_and_no_other(void **state)
     }
 }
 
-static void empty_set_knows_nothing(void **state)
+TEST(empty_set_knows_nothing)
 {
     struct file_set set = {0};
 
-    (void)state;
     assert_int_equal(file_set_find(&set, view_string("/bin/x"), &file, NULL), FILE_UNKNOWN);
 }
 
@@ -143,13 +138,12 @@ static enum status check(const struct ima_policy *policy, const char *path,
     return ima_policy_check(policy, 2, &one.entry, refusal);
 }
 
-static void changed_or_unknown_file_is_refused_and_named(void **state)
+TEST(changed_or_unknown_file_is_refused_and_named)
 {
     OWN(bytes) struct bytes bytes = set_bytes(3);
     OWN(ima_policy) struct ima_policy policy = {0};
     struct refusal refusal;
 
-    (void)state;
     assert_refused(check(&policy, "/bin/x", &file, NULL, false, &refusal), refusal,
                    REFUSAL_FILE_NOT_ALLOWED);
     assert_ok(file_set_open(bytes_view(&bytes), &policy.files));
@@ -167,14 +161,13 @@ static void changed_or_unknown_file_is_refused_and_named(void **state)
 
 /* What was opened with O_DIRECT first is not measured again when it is run: zeroes are no digest,
  * though a set lists them. */
-static void file_that_ima_could_not_read_is_refused_unless_excepted(void **state)
+TEST(file_that_ima_could_not_read_is_refused_unless_excepted)
 {
     static const struct digest zero;
     OWN(bytes) struct bytes bytes = set_bytes(1); /* "/f0" has zeroes */
     OWN(ima_policy) struct ima_policy policy = {0};
     struct refusal refusal;
 
-    (void)state;
     assert_ok(file_set_open(bytes_view(&bytes), &policy.files));
     assert_refused(check(&policy, "/f0", &zero, NULL, false, &refusal), refusal,
                    REFUSAL_FILE_NOT_ALLOWED);
@@ -182,14 +175,13 @@ static void file_that_ima_could_not_read_is_refused_unless_excepted(void **state
     assert_ok(check(&policy, "/f0", &zero, NULL, false, &refusal));
 }
 
-static void violation_is_refused_unless_its_path_is_excepted(void **state)
+TEST(violation_is_refused_unless_its_path_is_excepted)
 {
     static const struct digest zero;
     OWN(bytes) struct bytes bytes = set_bytes(3);
     OWN(ima_policy) struct ima_policy policy = {0};
     struct refusal refusal;
 
-    (void)state;
     assert_ok(file_set_open(bytes_view(&bytes), &policy.files));
     assert_refused(check(&policy, "/var/log/x", &zero, NULL, true, &refusal), refusal,
                    REFUSAL_IMA_VIOLATION);
@@ -248,11 +240,10 @@ static void pin(struct ima_policy *policy, EVP_PKEY *key, enum status expected)
     OPENSSL_free(spki);
 }
 
-static void signed_file_is_accepted_under_a_pinned_key_alone(void **state)
+TEST(signed_file_is_accepted_under_a_pinned_key_alone)
 {
     static const char *const groups[] = {"P-256", "P-384", NULL};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(groups); i++) {
         EVP_PKEY *key = groups[i] ? EVP_PKEY_Q_keygen(NULL, NULL, "EC", groups[i])
                                   : EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)2048);
@@ -277,13 +268,12 @@ static void signed_file_is_accepted_under_a_pinned_key_alone(void **state)
     }
 }
 
-static void weak_signer_is_not_pinned(void **state)
+TEST(weak_signer_is_not_pinned)
 {
     EVP_PKEY *rsa = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)1024);
     EVP_PKEY *curve = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "secp256k1");
     OWN(ima_policy) struct ima_policy policy = {0};
 
-    (void)state;
     pin(&policy, rsa, STATUS_UNSUPPORTED);
     pin(&policy, curve, STATUS_UNSUPPORTED);
     assert_int_equal(policy.signer_count, 0);
@@ -291,13 +281,12 @@ static void weak_signer_is_not_pinned(void **state)
     EVP_PKEY_free(curve);
 }
 
-static void malformed_signatures_are_refused(void **state)
+TEST(malformed_signatures_are_refused)
 {
     static const uint8_t good[] = {3, 2, 4, 1, 2, 3, 4, 0, 2, 0xaa, 0xbb, 0xcc};
     uint8_t changed[sizeof good];
     struct ima_signature signature;
 
-    (void)state;
     assert_ok(ima_signature_parse((struct view){good, 11}, &signature));
     assert_string_equal(signature.hash_name, "sha256");
     assert_int_equal(signature.key_id, 0x01020304);
@@ -313,22 +302,4 @@ static void malformed_signatures_are_refused(void **state)
         assert_status(ima_signature_parse((struct view){changed, 11}, &signature),
                       STATUS_UNSUPPORTED);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(malformed_set_is_refused),
-        cmocka_unit_test(set_that_is_not_sorted_or_repeats_is_refused),
-        cmocka_unit_test(empty_set_knows_nothing),
-        cmocka_unit_test(every_file_of_a_set_is_found_and_no_other),
-        cmocka_unit_test(set_has_one_form_whatever_the_order),
-        cmocka_unit_test(changed_or_unknown_file_is_refused_and_named),
-        cmocka_unit_test(file_that_ima_could_not_read_is_refused_unless_excepted),
-        cmocka_unit_test(violation_is_refused_unless_its_path_is_excepted),
-        cmocka_unit_test(malformed_signatures_are_refused),
-        cmocka_unit_test(weak_signer_is_not_pinned),
-        cmocka_unit_test(signed_file_is_accepted_under_a_pinned_key_alone),
-    };
-    return cmocka_run_group_tests_name("ima_policy", tests, NULL, NULL);
 }

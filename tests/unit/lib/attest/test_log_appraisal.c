@@ -5,35 +5,32 @@
 #include "tests/unit/lib/attest/learned.h"
 #include "tests/unit/lib/attest/log_writer.h"
 
-static void other_command_line_is_refused_naming_the_event(void **state)
+TEST(other_command_line_is_refused_naming_the_event)
 {
     OWN(learned) struct learned good = learn("good", FIRMWARE_AND_KERNEL);
     struct refusal refusal;
 
-    (void)state;
     assert_refused(appraise("cmdline", &good, &refusal), refusal, REFUSAL_EVENT_UNEXPECTED);
     assert_non_null(strstr(refusal.detail, "PCR 9"));
     assert_non_null(strstr(refusal.detail, "load options"));
 }
 
-static void changed_program_is_refused_naming_the_file(void **state)
+TEST(changed_program_is_refused_naming_the_file)
 {
     OWN(learned) struct learned good = learn("good", FIRMWARE_AND_KERNEL);
     struct refusal refusal;
 
-    (void)state;
     assert_refused(appraise("tampered", &good, &refusal), refusal, REFUSAL_FILE_NOT_ALLOWED);
     assert_non_null(strstr(refusal.detail, "/payload/agent"));
     assert_non_null(strstr(refusal.detail, "known is 8539b81d"));
 }
 
-static void violation_is_refused_naming_the_path_unless_excepted(void **state)
+TEST(violation_is_refused_naming_the_path_unless_excepted)
 {
     OWN(learned) struct learned boot = learn("violation", FIRMWARE_AND_KERNEL);
     struct refusal refusal;
     unsigned exceptions = 0;
 
-    (void)state;
     while (appraise("violation", &boot, &refusal) != STATUS_OK) {
         char path[REFUSAL_DETAIL_SIZE];
 
@@ -45,13 +42,12 @@ static void violation_is_refused_naming_the_path_unless_excepted(void **state)
     assert_true(exceptions > 0);
 }
 
-static void kernel_past_secure_boot_is_refused(void **state)
+TEST(kernel_past_secure_boot_is_refused)
 {
     OWN(learned) struct learned uki = learn("uki-sb", WITH_STUB);
     OWN(learned) struct learned good = learn("good", FIRMWARE_AND_KERNEL);
     struct refusal refusal;
 
-    (void)state;
     assert_refused(appraise("secureboot", &good, &refusal), refusal, REFUSAL_EVENT_UNEXPECTED);
     /* The capture quotes fewer PCRs than the other policy covers: look at PCRs 0 to 9. */
     uki.set->events.covered &= FIRMWARE_AND_KERNEL;
@@ -63,13 +59,12 @@ static void kernel_past_secure_boot_is_refused(void **state)
     assert_non_null(strstr(refusal.detail, "no image was verified"));
 }
 
-static void boot_without_secure_boot_is_refused_where_it_is_wanted(void **state)
+TEST(boot_without_secure_boot_is_refused_where_it_is_wanted)
 {
     OWN(learned) struct learned good = learn("good", FIRMWARE_AND_KERNEL);
     OWN(learned) struct learned uki = learn("uki-sb", WITH_STUB);
     struct refusal refusal;
 
-    (void)state;
     good.set->secure_boot = TAKE(uki.set->secure_boot);
     good.set->has_secure_boot = true;
     assert_refused(appraise("good", &good, &refusal), refusal, REFUSAL_SECURE_BOOT);
@@ -78,12 +73,11 @@ static void boot_without_secure_boot_is_refused_where_it_is_wanted(void **state)
 
 /* The events of the log are believed for a PCR only if they lead to its quoted value, be there no
  * events at all. */
-static void covered_pcr_that_the_log_does_not_explain_is_refused(void **state)
+TEST(covered_pcr_that_the_log_does_not_explain_is_refused)
 {
     OWN(bytes) struct bytes log = vector_load("evidence/good/eventlog.bin");
     struct pcr_bank quoted;
 
-    (void)state;
     assert_ok(event_log_replay(bytes_view(&log), &quoted, NULL));
     quoted.mask = 0xffff;
     quoted.values[12].bytes[0] = 1;
@@ -92,7 +86,7 @@ static void covered_pcr_that_the_log_does_not_explain_is_refused(void **state)
 }
 
 /* A log that does not lead to the quote accuses no file. */
-static void file_that_the_quote_does_not_cover_is_not_named(void **state)
+TEST(file_that_the_quote_does_not_cover_is_not_named)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     OWN(learned) struct learned good = learn("good", FIRMWARE_AND_KERNEL);
@@ -102,7 +96,6 @@ static void file_that_the_quote_does_not_cover_is_not_named(void **state)
     struct pcr_bank quoted;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(pcr_bank_of_view(bytes_view(&files.pcr_values), EVIDENCE_MASK, &quoted));
     assert_refused(ima_log_appraise(bytes_view(&tampered), &quoted, &judge, 1, &ima, &refusal),
                    refusal, REFUSAL_IMA_LOG);
@@ -110,14 +103,13 @@ static void file_that_the_quote_does_not_cover_is_not_named(void **state)
 }
 
 /* During an upgrade: a boot of either version is good, and files of both. */
-static void sets_valid_side_by_side_accept_what_one_of_them_accepts(void **state)
+TEST(sets_valid_side_by_side_accept_what_one_of_them_accepts)
 {
     OWN(learned) struct learned good = learn("good", FIRMWARE_AND_KERNEL);
     OWN(learned) struct learned cmdline = learn("cmdline", FIRMWARE_AND_KERNEL);
     struct references references = {.enforced = {2, {cmdline.set, good.set}}};
     struct refusal refusal;
 
-    (void)state;
     assert_ok(appraise_by("good", &references, &refusal));
     assert_ok(appraise_by("cmdline", &references, &refusal));
     assert_refused(appraise_by("tampered", &references, &refusal), refusal,
@@ -127,7 +119,7 @@ static void sets_valid_side_by_side_accept_what_one_of_them_accepts(void **state
                    REFUSAL_EVENT_UNEXPECTED);
 }
 
-static void staged_set_is_reported_and_not_enforced(void **state)
+TEST(staged_set_is_reported_and_not_enforced)
 {
     OWN(learned) struct learned good = learn("good", FIRMWARE_AND_KERNEL);
     OWN(learned) struct learned tampered = learn("tampered", FIRMWARE_AND_KERNEL);
@@ -137,7 +129,6 @@ static void staged_set_is_reported_and_not_enforced(void **state)
                                     .staged = {2, {good.set, tampered.set}},
                                     .staged_refusals = staged};
 
-    (void)state;
     assert_ok(appraise_by("tampered", &references, &refusal));
     assert_int_equal(staged[0].code, REFUSAL_FILE_NOT_ALLOWED);
     assert_string_equal(staged[0].finding.subject, "/payload/agent");
@@ -156,7 +147,7 @@ static void staged_set_is_reported_and_not_enforced(void **state)
 }
 
 /* Hosts have no such log yet, or none that holds, when a set that wants one is staged. */
-static void staged_set_that_wants_a_log_refuses_nobody(void **state)
+TEST(staged_set_that_wants_a_log_refuses_nobody)
 {
     static const struct view none = {0};
     OWN(evidence_files) struct evidence_files files = evidence_load("violation");
@@ -171,7 +162,6 @@ static void staged_set_that_wants_a_log_refuses_nobody(void **state)
     struct evidence_demand demand = appraisal_demand(&nothing_more, &references);
     struct pcr_bank bank;
 
-    (void)state;
     assert_true(demand.event_log && demand.event_log_optional);
     assert_true(demand.ima_log && demand.ima_log_optional);
     assert_ok(pcr_bank_of_view(bytes_view(&files.pcr_values), EVIDENCE_MASK, &bank));
@@ -217,42 +207,21 @@ static void staged_set_that_wants_a_log_refuses_nobody(void **state)
     pcr_policy_free(&values.pcrs);
 }
 
-static void good_boots_are_accepted(void **state)
+TEST(good_boots_are_accepted)
 {
     OWN(learned) struct learned good = learn("good", FIRMWARE_AND_KERNEL);
     struct refusal refusal;
 
-    (void)state;
     assert_ok(appraise("good", &good, &refusal));
     assert_ok(appraise("good-reboot", &good, &refusal));
     assert_ok(appraise("other-node", &good, &refusal));
 }
 
-static void signed_unified_kernel_image_is_accepted(void **state)
+TEST(signed_unified_kernel_image_is_accepted)
 {
     OWN(learned) struct learned uki = learn("uki-sb", WITH_STUB);
     struct refusal refusal;
 
-    (void)state;
     assert_true(uki.set->has_secure_boot);
     assert_ok(appraise("uki-sb", &uki, &refusal));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(other_command_line_is_refused_naming_the_event),
-        cmocka_unit_test(changed_program_is_refused_naming_the_file),
-        cmocka_unit_test(violation_is_refused_naming_the_path_unless_excepted),
-        cmocka_unit_test(kernel_past_secure_boot_is_refused),
-        cmocka_unit_test(boot_without_secure_boot_is_refused_where_it_is_wanted),
-        cmocka_unit_test(covered_pcr_that_the_log_does_not_explain_is_refused),
-        cmocka_unit_test(file_that_the_quote_does_not_cover_is_not_named),
-        cmocka_unit_test(sets_valid_side_by_side_accept_what_one_of_them_accepts),
-        cmocka_unit_test(staged_set_is_reported_and_not_enforced),
-        cmocka_unit_test(staged_set_that_wants_a_log_refuses_nobody),
-        cmocka_unit_test(good_boots_are_accepted),
-        cmocka_unit_test(signed_unified_kernel_image_is_accepted),
-    };
-    return cmocka_run_group_tests_name("log_appraisal", tests, NULL, NULL);
 }

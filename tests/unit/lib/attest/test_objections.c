@@ -78,13 +78,12 @@ static void assert_objection(const struct hearing *hearing, size_t at, enum refu
 }
 
 /* Everything comes, in the order of the checks, not only what an appraisal would stop at. */
-static void all_that_is_wrong_is_named(void **state)
+TEST(all_that_is_wrong_is_named)
 {
     OWN(hearing) struct hearing *hearing = hearing_new("cmdline", "good");
     OWN(hearing) struct hearing *violation = hearing_new("violation", "good");
     struct digest other = {{0xee}};
 
-    (void)state;
     assert_int_equal(hear(hearing), 1);
     assert_objection(hearing, 0, REFUSAL_EVENT_UNEXPECTED, "PCR 9");
 
@@ -111,7 +110,7 @@ static void all_that_is_wrong_is_named(void **state)
 }
 
 /* Each value of Secure Boot, so that whoever mends the policy need not come again and again. */
-static void every_value_of_secure_boot_is_named(void **state)
+TEST(every_value_of_secure_boot_is_named)
 {
     static const char *const subjects[] = {"PK", "KEK", "db", "dbx",
                                            "what an image was verified with"};
@@ -123,7 +122,6 @@ static void every_value_of_secure_boot_is_named(void **state)
     struct noted noted = {0};
     struct refusal refusal;
 
-    (void)state;
     assert_ok(secure_boot_check_all(policy, bytes_view(&log), note, &noted, &refusal));
     assert_int_equal(noted.count, 0);
     /* What no value can mend ends it. */
@@ -144,11 +142,10 @@ static void every_value_of_secure_boot_is_named(void **state)
     assert_string_equal(refusal.finding.subject, "PK");
 }
 
-static void policy_without_a_kernel_is_named(void **state)
+TEST(policy_without_a_kernel_is_named)
 {
     OWN(hearing) struct hearing *hearing = hearing_new("good", "good");
 
-    (void)state;
     for (size_t i = 0; i < hearing->set->events.step_count; i++) {
         hearing->set->events.steps[i].role = EVENT_ROLE_NONE;
     }
@@ -157,13 +154,12 @@ static void policy_without_a_kernel_is_named(void **state)
 }
 
 /* Entries beyond the quoted prefix accuse nobody. */
-static void file_that_the_quote_does_not_cover_is_not_named(void **state)
+TEST(file_that_the_quote_does_not_cover_is_not_named)
 {
     OWN(hearing) struct hearing *hearing = hearing_new("good", "good");
     OWN(writer) struct writer log = writer_new(LOG_SIZE_MAX);
     static const struct digest evil = {{0xee}};
 
-    (void)state;
     writer_view(&log, bytes_view(&hearing->files.ima_log));
     ima_write(&log, PCR_IMA, &evil, "/usr/bin/evil", NULL, false);
     bytes_free(&hearing->files.ima_log);
@@ -171,13 +167,12 @@ static void file_that_the_quote_does_not_cover_is_not_named(void **state)
     assert_int_equal(hear(hearing), 0);
 }
 
-static void no_more_than_the_limit_are_visited(void **state)
+TEST(no_more_than_the_limit_are_visited)
 {
     OWN(hearing) struct hearing *hearing = hearing_new("good", "good");
     OWN(writer) struct writer log = writer_new(LOG_SIZE_MAX);
     static const struct digest evil = {{0xee}};
 
-    (void)state;
     ima_write(&log, PCR_IMA, &evil, "boot_aggregate", NULL, false);
     for (unsigned i = 0; i < OBJECTION_COUNT_MAX + 5; i++) {
         ima_write(&log, PCR_IMA, &evil, "/usr/bin/evil", NULL, false);
@@ -189,27 +184,13 @@ static void no_more_than_the_limit_are_visited(void **state)
     assert_int_equal(hearing->noted.count, OBJECTION_COUNT_MAX);
 }
 
-static void good_boot_has_no_objections(void **state)
+TEST(good_boot_has_no_objections)
 {
     static const char *const folders[] = {"good", "good-reboot", "other-node"};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
         OWN(hearing) struct hearing *hearing = hearing_new(folders[i], "good");
 
         assert_int_equal(hear(hearing), 0);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_that_is_wrong_is_named),
-        cmocka_unit_test(every_value_of_secure_boot_is_named),
-        cmocka_unit_test(policy_without_a_kernel_is_named),
-        cmocka_unit_test(file_that_the_quote_does_not_cover_is_not_named),
-        cmocka_unit_test(no_more_than_the_limit_are_visited),
-        cmocka_unit_test(good_boot_has_no_objections),
-    };
-    return cmocka_run_group_tests_name("objections", tests, NULL, NULL);
 }

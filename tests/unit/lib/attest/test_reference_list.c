@@ -79,13 +79,12 @@ static enum status check_file(const struct reference_list *list, const struct di
 }
 
 /* What a person mends is the newest version: its objection is the one that is told. */
-static void boot_that_no_set_accepts_is_refused_for_the_last_ones_reason(void **state)
+TEST(boot_that_no_set_accepts_is_refused_for_the_last_ones_reason)
 {
     OWN(versions) struct versions *versions = versions_new();
     const struct reference_set *set = NULL;
     struct refusal refusal;
 
-    (void)state;
     assert_refused(check_boot(&versions->list, &unknown, &set, &refusal), refusal,
                    REFUSAL_PCR_NOT_ALLOWED);
     assert_null(set);
@@ -96,12 +95,11 @@ static void boot_that_no_set_accepts_is_refused_for_the_last_ones_reason(void **
     assert_null(set);
 }
 
-static void file_that_no_set_knows_is_refused(void **state)
+TEST(file_that_no_set_knows_is_refused)
 {
     OWN(versions) struct versions *versions = versions_new();
     struct refusal refusal;
 
-    (void)state;
     assert_refused(check_file(&versions->list, &unknown, false, &refusal), refusal,
                    REFUSAL_FILE_NOT_ALLOWED);
     assert_string_equal(refusal.finding.expected, hex_digest(&second).text);
@@ -112,13 +110,12 @@ static void file_that_no_set_knows_is_refused(void **state)
                    REFUSAL_FILE_NOT_ALLOWED);
 }
 
-static void tpm_whose_firmware_no_set_allows_is_refused(void **state)
+TEST(tpm_whose_firmware_no_set_allows_is_refused)
 {
     OWN(versions) struct versions *versions = versions_new();
     const struct reference_set *set = NULL;
     struct refusal refusal;
 
-    (void)state;
     versions->sets[0]->firmware[versions->sets[0]->firmware_count++] = 6;
     assert_refused(check_boot(&versions->list, &first, &set, &refusal), refusal,
                    REFUSAL_PCR_NOT_ALLOWED); /* of the new one */
@@ -129,14 +126,13 @@ static void tpm_whose_firmware_no_set_allows_is_refused(void **state)
 }
 
 /* Not even where another set has the quote brought along that it does not look at. */
-static void set_that_judges_no_pcr_accepts_no_boot(void **state)
+TEST(set_that_judges_no_pcr_accepts_no_boot)
 {
     OWN(versions) struct versions *versions = versions_new();
     struct reference_set empty = {.name = "empty"};
     const struct reference_set *set;
     struct refusal refusal;
 
-    (void)state;
     versions->list.sets[0] = &empty;
     assert_refused(check_boot(&versions->list, &first, &set, &refusal), refusal,
                    REFUSAL_PCR_NOT_ALLOWED);
@@ -145,12 +141,11 @@ static void set_that_judges_no_pcr_accepts_no_boot(void **state)
                    REFUSAL_POLICY_MISSING);
 }
 
-static void log_of_files_is_needed_where_one_set_judges_them(void **state)
+TEST(log_of_files_is_needed_where_one_set_judges_them)
 {
     OWN(versions) struct versions *versions = versions_new();
     struct reference_list none = {0}, judges;
 
-    (void)state;
     assert_int_equal(reference_list_of_files(&versions->list).count, 2);
     assert_int_equal(reference_list_mask(&versions->list), PCR_MASK_BOOT | 1u << PCR_IMA);
     versions->sets[0]->has_files = false;
@@ -167,13 +162,12 @@ static void log_of_files_is_needed_where_one_set_judges_them(void **state)
 }
 
 /* It would accept the host by itself, whatever runs there. */
-static void set_that_judges_no_files_is_preferred(void **state)
+TEST(set_that_judges_no_files_is_preferred)
 {
     OWN(versions) struct versions *versions = versions_new();
     const struct reference_set *set;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(pcr_policy_allow(&versions->sets[1]->pcrs, 0, &first));
     assert_ok(check_boot(&versions->list, &first, &set, &refusal));
     assert_ptr_equal(set, versions->sets[0]);
@@ -184,7 +178,7 @@ static void set_that_judges_no_files_is_preferred(void **state)
 
 /* A renewal rests on the sets by which the boot was accepted: on these, in this order, and on the
  * one of them that did. */
-static void every_list_has_a_digest_of_its_own(void **state)
+TEST(every_list_has_a_digest_of_its_own)
 {
     static const struct digest zero;
     OWN(versions) struct versions *versions = versions_new();
@@ -199,7 +193,6 @@ static void every_list_has_a_digest_of_its_own(void **state)
     };
     const struct reference_set *set;
 
-    (void)state;
     assert_true(digest_equal(&digests[0], &zero));
     for (size_t i = 0; i < ARRAY_SIZE(digests); i++) {
         for (size_t j = 0; j < i; j++) {
@@ -211,13 +204,12 @@ static void every_list_has_a_digest_of_its_own(void **state)
     }
 }
 
-static void boot_and_files_of_either_version_are_accepted(void **state)
+TEST(boot_and_files_of_either_version_are_accepted)
 {
     OWN(versions) struct versions *versions = versions_new();
     const struct reference_set *set = NULL;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(check_boot(&versions->list, &first, &set, &refusal));
     assert_ptr_equal(set, versions->sets[0]);
     assert_ok(check_boot(&versions->list, &second, &set, &refusal));
@@ -227,19 +219,4 @@ static void boot_and_files_of_either_version_are_accepted(void **state)
     assert_ok(ima_policy_except(&versions->sets[1]->files, IMA_EXCEPTION_VIOLATION,
                                 view_string("/bin/")));
     assert_ok(check_file(&versions->list, &second, true, &refusal));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(boot_that_no_set_accepts_is_refused_for_the_last_ones_reason),
-        cmocka_unit_test(file_that_no_set_knows_is_refused),
-        cmocka_unit_test(tpm_whose_firmware_no_set_allows_is_refused),
-        cmocka_unit_test(set_that_judges_no_pcr_accepts_no_boot),
-        cmocka_unit_test(log_of_files_is_needed_where_one_set_judges_them),
-        cmocka_unit_test(set_that_judges_no_files_is_preferred),
-        cmocka_unit_test(every_list_has_a_digest_of_its_own),
-        cmocka_unit_test(boot_and_files_of_either_version_are_accepted),
-    };
-    return cmocka_run_group_tests_name("reference_list", tests, NULL, NULL);
 }

@@ -171,11 +171,10 @@ static void assert_malformed(const struct draft *draft)
         (place) = before_;                                                                         \
     } while (0)
 
-static void set_of_another_format_is_refused(void **state)
+TEST(set_of_another_format_is_refused)
 {
     OWN(draft) struct draft *draft = draft_new();
 
-    (void)state;
     assert_draft(draft, STATUS_OK, REFUSAL_NONE);
     draft->message.format = 2;
     assert_draft(draft, STATUS_REFUSED, REFUSAL_VERSION);
@@ -183,13 +182,12 @@ static void set_of_another_format_is_refused(void **state)
     assert_draft(draft, STATUS_REFUSED, REFUSAL_VERSION);
 }
 
-static void any_truncation_and_any_trailing_byte_is_refused(void **state)
+TEST(any_truncation_and_any_trailing_byte_is_refused)
 {
     OWN(draft) struct draft *draft = draft_new();
     OWN(bytes) struct bytes good = draft_pack(draft), longer = {0};
     struct refusal refusal;
 
-    (void)state;
     for (size_t size = 0; size < good.size; size++) {
         OWN(bytes) struct bytes cut = copy_of((struct view){good.data, size});
         enum status status = open(bytes_view(&cut), &refusal);
@@ -211,7 +209,7 @@ static void any_truncation_and_any_trailing_byte_is_refused(void **state)
 }
 
 /* Two encodings of one set would be two names for it. */
-static void other_encodings_of_the_same_set_are_refused(void **state)
+TEST(other_encodings_of_the_same_set_are_refused)
 {
     static const uint8_t unknown_field[] = {0x78, 0x01};     /* field 15 = 1 */
     static const uint8_t format_again[] = {0x08, 0x01};      /* field 1 = 1, once more */
@@ -229,7 +227,6 @@ static void other_encodings_of_the_same_set_are_refused(void **state)
         {0, {0}, VIEW_OF_ARRAY(default_value)},
     };
 
-    (void)state;
     assert_memory_equal(good.data, format_again, 2);
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer writer = writer_new(REFERENCE_SET_SIZE_MAX);
@@ -243,24 +240,22 @@ static void other_encodings_of_the_same_set_are_refused(void **state)
     }
 }
 
-static void set_above_its_size_is_refused(void **state)
+TEST(set_above_its_size_is_refused)
 {
     uint8_t byte = 0;
     struct refusal refusal;
 
-    (void)state;
     /* Not a byte of it may be read: there is only one. */
     assert_refused(open((struct view){&byte, REFERENCE_SET_SIZE_MAX + 1}, &refusal), refusal,
                    REFUSAL_TOO_LARGE);
 }
 
-static void name_that_is_none_is_refused(void **state)
+TEST(name_that_is_none_is_refused)
 {
     OWN(draft) struct draft *draft = draft_new();
     char longest[REFERENCE_SET_NAME_LENGTH_MAX + 2];
     char empty[] = "", blank[] = "a b", escape[] = "a\033[2J", umlaut[] = "\xc3\xa4";
 
-    (void)state;
     memset(longest, 'x', sizeof longest);
     longest[sizeof longest - 1] = '\0';
     assert_malformed_with(draft, draft->message.name, longest);
@@ -273,11 +268,10 @@ static void name_that_is_none_is_refused(void **state)
     assert_malformed_with(draft, draft->message.name, umlaut);
 }
 
-static void pcr_values_that_are_unsorted_or_repeated_are_refused(void **state)
+TEST(pcr_values_that_are_unsorted_or_repeated_are_refused)
 {
     OWN(draft) struct draft *draft = draft_new();
 
-    (void)state;
     assert_malformed_with(draft, draft->pcrs[1].pcr, 24);
     assert_malformed_with(draft, draft->pcrs[1].pcr, 1);            /* the same PCR */
     assert_malformed_with(draft, draft->pcrs[1].pcr, 0);            /* before the first */
@@ -290,11 +284,10 @@ static void pcr_values_that_are_unsorted_or_repeated_are_refused(void **state)
     assert_malformed(draft);
 }
 
-static void events_that_are_unsorted_or_not_judged_are_refused(void **state)
+TEST(events_that_are_unsorted_or_not_judged_are_refused)
 {
     OWN(draft) struct draft *draft = draft_new();
 
-    (void)state;
     assert_malformed_with(draft, draft->message.judged_pcrs, 1u << 4);
     assert_malformed_with(draft, draft->message.judged_pcrs, 1u << 4 | 1u << 9 | 1u << 24);
     /* Nothing holds the events of PCR 10 against the quote. */
@@ -308,7 +301,7 @@ static void events_that_are_unsorted_or_not_judged_are_refused(void **state)
     assert_malformed_with(draft, draft->digests[1], data_of(a, 31));
 }
 
-static void secure_boot_lists_that_are_unsorted_or_cut_are_refused(void **state)
+TEST(secure_boot_lists_that_are_unsorted_or_cut_are_refused)
 {
     static uint8_t ba[64] = {[0] = 0xbb, [32] = 0xaa}, aa[64] = {[0] = 0xaa, [32] = 0xaa};
     OWN(draft) struct draft *draft = draft_new();
@@ -316,7 +309,6 @@ static void secure_boot_lists_that_are_unsorted_or_cut_are_refused(void **state)
                                           &draft->secure_boot.db,    &draft->secure_boot.authority,
                                           &draft->secure_boot.other, &draft->secure_boot.dbx};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         assert_malformed_with(draft, *lists[i], data_of(ba, 64));
         assert_malformed_with(draft, *lists[i], data_of(aa, 64));
@@ -325,12 +317,11 @@ static void secure_boot_lists_that_are_unsorted_or_cut_are_refused(void **state)
     }
 }
 
-static void files_that_are_malformed_are_refused(void **state)
+TEST(files_that_are_malformed_are_refused)
 {
     OWN(draft) struct draft *draft = draft_new();
     Tccp__FilePolicy *files = &draft->file_policy;
 
-    (void)state;
     assert_malformed_with(draft, files->allowed.len, files->allowed.len - 1);
     assert_malformed_with(draft, files->allowed.len, 0);
     assert_malformed_with(draft, draft->signers[0].len, draft->signers[0].len - 1);
@@ -345,11 +336,10 @@ static void files_that_are_malformed_are_refused(void **state)
     assert_malformed_with(draft, draft->violations[0], data_of_text("/z"));
 }
 
-static void firmware_versions_that_are_unsorted_or_repeated_are_refused(void **state)
+TEST(firmware_versions_that_are_unsorted_or_repeated_are_refused)
 {
     OWN(draft) struct draft *draft = draft_new();
 
-    (void)state;
     assert_malformed_with(draft, draft->firmware[1], 1);
     assert_malformed_with(draft, draft->firmware[1], 0);
 }
@@ -370,7 +360,7 @@ static ProtobufCBinaryData *many(size_t count, uint8_t (**ret_bytes)[32])
     return list;
 }
 
-static void more_of_anything_than_its_limit_is_refused(void **state)
+TEST(more_of_anything_than_its_limit_is_refused)
 {
     enum { MANY = DIGEST_SET_COUNT_MAX + 1 };
     OWN(draft) struct draft *draft = draft_new();
@@ -394,7 +384,6 @@ static void more_of_anything_than_its_limit_is_refused(void **state)
         {&draft->message.n_firmware, REFERENCE_SET_FIRMWARE_COUNT_MAX},
     };
 
-    (void)state;
     assert_true(paths && texts && steps);
     for (unsigned i = 0; i <= IMA_EXCEPTION_COUNT_MAX; i++) {
         (void)snprintf(texts[i], sizeof texts[i], "/%04x", i);
@@ -428,14 +417,13 @@ static void more_of_anything_than_its_limit_is_refused(void **state)
     free(list);
 }
 
-static void weak_signer_is_refused(void **state)
+TEST(weak_signer_is_refused)
 {
     OWN(draft) struct draft *draft = draft_new();
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)1024);
     uint8_t *spki = NULL;
     int size = i2d_PUBKEY(key, &spki);
 
-    (void)state;
     assert_true(size > 0);
     draft->file_policy.n_signers = 1;
     assert_malformed_with(draft, draft->signers[0], data_of(spki, (size_t)size));
@@ -443,14 +431,13 @@ static void weak_signer_is_refused(void **state)
     EVP_PKEY_free(key);
 }
 
-static void firmware_that_is_not_listed_is_refused_and_named(void **state)
+TEST(firmware_that_is_not_listed_is_refused_and_named)
 {
     OWN(draft) struct draft *draft = draft_new();
     OWN(bytes) struct bytes bytes = draft_pack(draft);
     OWN(reference_set) struct reference_set *set = NULL;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(reference_set_open(bytes_view(&bytes), &set, NULL));
     assert_ok(reference_set_check_firmware(set, 1, &refusal));
     assert_ok(reference_set_check_firmware(set, 2, &refusal));
@@ -461,14 +448,13 @@ static void firmware_that_is_not_listed_is_refused_and_named(void **state)
     assert_ok(reference_set_check_firmware(set, 3, &refusal));
 }
 
-static void good_set_holds_what_it_says_under_the_digest_of_its_bytes(void **state)
+TEST(good_set_holds_what_it_says_under_the_digest_of_its_bytes)
 {
     OWN(draft) struct draft *draft = draft_new();
     OWN(bytes) struct bytes bytes = draft_pack(draft);
     OWN(reference_set) struct reference_set *set = NULL;
     struct digest digest = sha256(bytes_view(&bytes));
 
-    (void)state;
     assert_ok(reference_set_open(bytes_view(&bytes), &set, NULL));
     memset(bytes.data, 0xff, bytes.size); /* it does not lie there any more */
     assert_true(digest_equal(&set->digest, &digest));
@@ -483,25 +469,4 @@ static void good_set_holds_what_it_says_under_the_digest_of_its_bytes(void **sta
     assert_int_equal(file_set_find(&set->files.files, view_string("/usr/bin/true"),
                                    &(struct digest){{0xf1}}, NULL),
                      FILE_ALLOWED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(set_of_another_format_is_refused),
-        cmocka_unit_test(any_truncation_and_any_trailing_byte_is_refused),
-        cmocka_unit_test(other_encodings_of_the_same_set_are_refused),
-        cmocka_unit_test(set_above_its_size_is_refused),
-        cmocka_unit_test(name_that_is_none_is_refused),
-        cmocka_unit_test(pcr_values_that_are_unsorted_or_repeated_are_refused),
-        cmocka_unit_test(events_that_are_unsorted_or_not_judged_are_refused),
-        cmocka_unit_test(secure_boot_lists_that_are_unsorted_or_cut_are_refused),
-        cmocka_unit_test(files_that_are_malformed_are_refused),
-        cmocka_unit_test(firmware_versions_that_are_unsorted_or_repeated_are_refused),
-        cmocka_unit_test(more_of_anything_than_its_limit_is_refused),
-        cmocka_unit_test(weak_signer_is_refused),
-        cmocka_unit_test(firmware_that_is_not_listed_is_refused_and_named),
-        cmocka_unit_test(good_set_holds_what_it_says_under_the_digest_of_its_bytes),
-    };
-    return cmocka_run_group_tests_name("reference_set", tests, NULL, NULL);
 }

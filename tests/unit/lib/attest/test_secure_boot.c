@@ -174,11 +174,10 @@ static struct secure_boot_policy policy_new(void)
     return policy;
 }
 
-static void every_deviation_is_refused(void **state)
+TEST(every_deviation_is_refused)
 {
     OWN(secure_boot_policy) struct secure_boot_policy policy = policy_new();
 
-    (void)state;
     for (unsigned fault = 0; fault <= 17; fault++) {
         OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
         struct refusal refusal = {0};
@@ -191,36 +190,33 @@ static void every_deviation_is_refused(void **state)
     }
 }
 
-static void policy_is_not_learned_from_a_boot_without_secure_boot(void **state)
+TEST(policy_is_not_learned_from_a_boot_without_secure_boot)
 {
     OWN(bytes) struct bytes log = vector_load("evidence/good/eventlog.bin");
     struct secure_boot_policy policy;
     struct refusal refusal;
 
-    (void)state;
     assert_refused(secure_boot_learn(bytes_view(&log), &policy, &refusal), refusal,
                    REFUSAL_SECURE_BOOT);
     assert_non_null(strstr(refusal.detail, "off"));
 }
 
-static void empty_policy_accepts_nothing(void **state)
+TEST(empty_policy_accepts_nothing)
 {
     OWN(secure_boot_policy) struct secure_boot_policy policy = {0};
     OWN(writer) struct writer writer = writer_new(LOG_SIZE_MAX);
     struct refusal refusal;
 
-    (void)state;
     log_make(&writer, 0);
     assert_refused(secure_boot_check(&policy, written(&writer), &refusal), refusal,
                    REFUSAL_SECURE_BOOT);
 }
 
-static void newer_dbx_is_accepted(void **state)
+TEST(newer_dbx_is_accepted)
 {
     OWN(secure_boot_policy) struct secure_boot_policy policy = {0};
     OWN(writer) struct writer old = writer_new(LOG_SIZE_MAX), new = writer_new(LOG_SIZE_MAX);
 
-    (void)state;
     log_make(&old, FAULT_OLD_DBX);
     assert_ok(secure_boot_learn(written(&old), &policy, NULL));
     assert_int_equal(policy.dbx_required.count, 3);
@@ -250,14 +246,13 @@ static void authority_write(struct writer *writer)
                    view_string("signer"));
 }
 
-static void what_else_the_firmware_measures_is_refused_unless_it_is_pinned(void **state)
+TEST(what_else_the_firmware_measures_is_refused_unless_it_is_pinned)
 {
     static const char dma[] = "DMA Protection Disabled";
     OWN(secure_boot_policy) struct secure_boot_policy policy = policy_new(), learned = {0};
     OWN(writer) struct writer log = writer_new(LOG_SIZE_MAX), bypass = writer_new(LOG_SIZE_MAX);
     struct refusal refusal;
 
-    (void)state;
     firmware_log_make(&log, dma, EVENT_EFI_ACTION);
     authority_write(&log);
     assert_refused(secure_boot_check(&policy, written(&log), &refusal), refusal,
@@ -272,14 +267,13 @@ static void what_else_the_firmware_measures_is_refused_unless_it_is_pinned(void 
                    REFUSAL_SECURE_BOOT);
 }
 
-static void debug_mode_is_never_learned(void **state)
+TEST(debug_mode_is_never_learned)
 {
     OWN(secure_boot_policy) struct secure_boot_policy learned = {0};
     OWN(writer) struct writer log = writer_new(LOG_SIZE_MAX);
     struct digest debug_mode = sha256(view_string("UEFI Debug Mode"));
     struct refusal refusal;
 
-    (void)state;
     firmware_log_make(&log, "UEFI Debug Mode", EVENT_EFI_ACTION);
     authority_write(&log);
     assert_ok(secure_boot_learn(written(&log), &learned, NULL));
@@ -290,14 +284,13 @@ static void debug_mode_is_never_learned(void **state)
 }
 
 /* The silent bypass: Secure Boot is on, but nothing was verified. */
-static void captured_bypass_is_refused(void **state)
+TEST(captured_bypass_is_refused)
 {
     OWN(bytes) struct bytes uki = vector_load("evidence/uki-sb/eventlog.bin");
     OWN(bytes) struct bytes bypass = vector_load("evidence/secureboot/eventlog.bin");
     OWN(secure_boot_policy) struct secure_boot_policy policy = {0};
     struct refusal refusal;
 
-    (void)state;
     assert_ok(secure_boot_learn(bytes_view(&uki), &policy, NULL));
     assert_ok(secure_boot_check(&policy, bytes_view(&uki), NULL));
     assert_refused(secure_boot_check(&policy, bytes_view(&bypass), &refusal), refusal,
@@ -305,12 +298,11 @@ static void captured_bypass_is_refused(void **state)
     assert_non_null(strstr(refusal.detail, "no image was verified"));
 }
 
-static void malformed_variables_are_refused(void **state)
+TEST(malformed_variables_are_refused)
 {
     OWN(bytes) struct bytes good = variable_bytes(global_guid, "PK", view_string("content"));
     struct efi_variable variable;
 
-    (void)state;
     assert_ok(efi_variable_parse(bytes_view(&good), &variable));
     assert_string_equal(variable.name, "PK");
     assert_true(efi_variable_is_global(&variable, "PK"));
@@ -336,12 +328,11 @@ static void count(void *context, const struct efi_signature *signature)
     assert_int_equal(efi_signature_digest(signature).bytes[0], ++*counted);
 }
 
-static void malformed_signature_lists_are_refused(void **state)
+TEST(malformed_signature_lists_are_refused)
 {
     OWN(bytes) struct bytes good = dbx_bytes(3);
     size_t counted = 0;
 
-    (void)state;
     assert_ok(efi_signatures_walk(bytes_view(&good), count, &counted));
     assert_int_equal(counted, 3);
     for (size_t size = 1; size < good.size; size++) {
@@ -358,20 +349,4 @@ static void malformed_signature_lists_are_refused(void **state)
         assert_status(efi_signatures_walk(bytes_view(&good), count, &counted), STATUS_MALFORMED);
         good.data[i] = before;
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_deviation_is_refused),
-        cmocka_unit_test(policy_is_not_learned_from_a_boot_without_secure_boot),
-        cmocka_unit_test(empty_policy_accepts_nothing),
-        cmocka_unit_test(what_else_the_firmware_measures_is_refused_unless_it_is_pinned),
-        cmocka_unit_test(debug_mode_is_never_learned),
-        cmocka_unit_test(captured_bypass_is_refused),
-        cmocka_unit_test(malformed_variables_are_refused),
-        cmocka_unit_test(malformed_signature_lists_are_refused),
-        cmocka_unit_test(newer_dbx_is_accepted),
-    };
-    return cmocka_run_group_tests_name("secure_boot", tests, NULL, NULL);
 }

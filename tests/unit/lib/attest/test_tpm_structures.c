@@ -20,30 +20,28 @@
         assert_ok(parse(bytes_view(&(whole)), &result_));                                          \
     } while (0)
 
-static void truncated_or_longer_structures_are_refused(void **state)
+TEST(truncated_or_longer_structures_are_refused)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
 
-    (void)state;
     assert_exact_length_matters(files.ak_public, tpm_public_parse, struct tpm_public);
     assert_exact_length_matters(files.ek_public, tpm_public_parse, struct tpm_public);
     assert_exact_length_matters(files.quote, tpm_quote_info_parse, struct tpm_quote_info);
     assert_exact_length_matters(files.signature, tpm_signature_parse, struct tpm_signature);
 }
 
-static void attestation_of_another_type_is_not_a_quote(void **state)
+TEST(attestation_of_another_type_is_not_a_quote)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     struct tpm_quote_info info;
 
-    (void)state;
     files.quote.data[5] = 0x17; /* TPM_ST_ATTEST_CERTIFY */
     assert_status(tpm_quote_info_parse(bytes_view(&files.quote), &info), STATUS_UNSUPPORTED);
     files.quote.data[0] = 0xfe;
     assert_status(tpm_quote_info_parse(bytes_view(&files.quote), &info), STATUS_MALFORMED);
 }
 
-static void selection_of_a_pcr_above_23_is_refused(void **state)
+TEST(selection_of_a_pcr_above_23_is_refused)
 {
     const struct digest digest = {{0}};
     struct soft_quote quote = soft_quote_new(VIEW_OF_ARRAY(digest.bytes), 0x7ff, &digest);
@@ -53,7 +51,6 @@ static void selection_of_a_pcr_above_23_is_refused(void **state)
     /* The selection lies before the digest: count, hash, size, three octets. */
     size_t at = bytes.size - 34 - 4;
 
-    (void)state;
     assert_ok(tpm_quote_info_parse(bytes_view(&bytes), &info));
     writer_view(&writer, (struct view){bytes.data, at});
     writer_u8(&writer, 4);
@@ -67,24 +64,22 @@ static void selection_of_a_pcr_above_23_is_refused(void **state)
     assert_int_equal(info.selections[0].pcr_mask, 0x7ff);
 }
 
-static void rsa_modulus_of_another_length_than_it_says_is_refused(void **state)
+TEST(rsa_modulus_of_another_length_than_it_says_is_refused)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     struct tpm_public public_area;
 
-    (void)state;
     /* keyBits lies 6 bytes (exponent, size) before the modulus. */
     files.ek_public.data[files.ek_public.size - 256 - 8] = 0x04;
     assert_status(tpm_public_parse(bytes_view(&files.ek_public), &public_area), STATUS_MALFORMED);
 }
 
-static void unknown_algorithms_are_not_guessed_at(void **state)
+TEST(unknown_algorithms_are_not_guessed_at)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     struct tpm_public public_area;
     struct tpm_signature signature;
 
-    (void)state;
     files.ak_public.data[1] = 0x08; /* KEYEDHASH */
     assert_status(tpm_public_parse(bytes_view(&files.ak_public), &public_area), STATUS_UNSUPPORTED);
     files.ek_public.data[3] = 0x04; /* name algorithm SHA-1 */
@@ -94,12 +89,11 @@ static void unknown_algorithms_are_not_guessed_at(void **state)
                   STATUS_UNSUPPORTED);
 }
 
-static void name_of_another_size_or_algorithm_is_refused(void **state)
+TEST(name_of_another_size_or_algorithm_is_refused)
 {
     OWN(bytes) struct bytes name = vector_load("evidence/good/ak.name");
     struct tpm_name parsed;
 
-    (void)state;
     assert_ok(tpm_name_of_view(bytes_view(&name), &parsed));
     assert_status(tpm_name_of_view((struct view){name.data, name.size - 1}, &parsed),
                   STATUS_MALFORMED);
@@ -108,13 +102,12 @@ static void name_of_another_size_or_algorithm_is_refused(void **state)
     assert_status(tpm_name_of_view(bytes_view(&name), &parsed), STATUS_MALFORMED);
 }
 
-static void computed_name_is_the_one_the_tpm_gave(void **state)
+TEST(computed_name_is_the_one_the_tpm_gave)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     OWN(bytes) struct bytes name = vector_load("evidence/good/ak.name");
     struct tpm_public ak;
 
-    (void)state;
     assert_ok(tpm_public_parse(bytes_view(&files.ak_public), &ak));
     assert_true(view_equal(tpm_name_view(&ak.name), bytes_view(&name)));
     assert_int_equal(ak.scheme, TPM_ALGORITHM_ECDSA);
@@ -124,12 +117,11 @@ static void computed_name_is_the_one_the_tpm_gave(void **state)
     assert_false(view_equal(tpm_name_view(&ak.name), bytes_view(&name)));
 }
 
-static void quote_says_what_was_captured(void **state)
+TEST(quote_says_what_was_captured)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     struct tpm_quote_info info;
 
-    (void)state;
     assert_ok(tpm_quote_info_parse(bytes_view(&files.quote), &info));
     assert_true(view_equal((struct view){info.extra_data.bytes, info.extra_data.size},
                            bytes_view(&files.qualifying)));
@@ -137,19 +129,4 @@ static void quote_says_what_was_captured(void **state)
     assert_int_equal(info.selections[0].hash, TPM_ALGORITHM_SHA256);
     assert_int_equal(info.selections[0].pcr_mask, EVIDENCE_MASK);
     assert_int_equal(info.pcr_digest.size, SHA256_SIZE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(truncated_or_longer_structures_are_refused),
-        cmocka_unit_test(attestation_of_another_type_is_not_a_quote),
-        cmocka_unit_test(selection_of_a_pcr_above_23_is_refused),
-        cmocka_unit_test(rsa_modulus_of_another_length_than_it_says_is_refused),
-        cmocka_unit_test(unknown_algorithms_are_not_guessed_at),
-        cmocka_unit_test(name_of_another_size_or_algorithm_is_refused),
-        cmocka_unit_test(computed_name_is_the_one_the_tpm_gave),
-        cmocka_unit_test(quote_says_what_was_captured),
-    };
-    return cmocka_run_group_tests_name("tpm_structures", tests, NULL, NULL);
 }

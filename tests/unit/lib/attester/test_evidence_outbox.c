@@ -162,6 +162,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static struct bytes evidence_new(size_t size)
 {
     struct bytes evidence = {malloc(size), size};
@@ -189,7 +191,7 @@ static void send_large(struct fixture *fixture, struct digest *ret_digest)
     assert_ok(evidence_receiver_open(&fixture->receiver, LARGE));
 }
 
-static void evidence_larger_than_any_may_be_is_not_announced(void **state)
+TEST(evidence_larger_than_any_may_be_is_not_announced)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes evidence = evidence_new(EVIDENCE_MESSAGE_SIZE_MAX + 1);
@@ -204,7 +206,7 @@ static void evidence_larger_than_any_may_be_is_not_announced(void **state)
     assert_false(fixture->is_announced);
 }
 
-static void nothing_is_sent_unless_there_is_room(void **state)
+TEST(nothing_is_sent_unless_there_is_room)
 {
     struct fixture *fixture = *state;
     struct digest digest;
@@ -216,7 +218,7 @@ static void nothing_is_sent_unless_there_is_room(void **state)
     assert_int_equal(fixture->parts, 0);
 }
 
-static void what_is_not_read_is_not_sent(void **state)
+TEST(what_is_not_read_is_not_sent)
 {
     struct fixture *fixture = *state;
     struct digest digest;
@@ -231,7 +233,7 @@ static void what_is_not_read_is_not_sent(void **state)
     assert_true(connection_is_congested(client_connection(fixture->client)));
 }
 
-static void evidence_ends_with_its_connection(void **state)
+TEST(evidence_ends_with_its_connection)
 {
     struct fixture *fixture = *state;
     struct digest digest;
@@ -247,7 +249,7 @@ static void evidence_ends_with_its_connection(void **state)
     assert_ok(evidence_outbox_drained(&fixture->outbox, fixture->client));
 }
 
-static void small_evidence_is_sent_at_once(void **state)
+TEST(small_evidence_is_sent_at_once)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes evidence = evidence_new(EVIDENCE_DIRECT_SIZE_MAX);
@@ -263,7 +265,7 @@ static void small_evidence_is_sent_at_once(void **state)
     assert_false(fixture->is_announced);
 }
 
-static void large_evidence_arrives_whole(void **state)
+TEST(large_evidence_arrives_whole)
 {
     struct fixture *fixture = *state;
     struct digest digest, received;
@@ -282,17 +284,8 @@ static void large_evidence_arrives_whole(void **state)
     assert_int_equal(fixture->parts, LARGE / EVIDENCE_PART_SIZE_MAX);
 }
 
-int main(void)
+/* As every daemon of ours does. */
+BEFORE_MAIN(ignore_broken_pipes)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(evidence_larger_than_any_may_be_is_not_announced, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(nothing_is_sent_unless_there_is_room, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_is_not_read_is_not_sent, setup, teardown),
-        cmocka_unit_test_setup_teardown(evidence_ends_with_its_connection, setup, teardown),
-        cmocka_unit_test_setup_teardown(small_evidence_is_sent_at_once, setup, teardown),
-        cmocka_unit_test_setup_teardown(large_evidence_arrives_whole, setup, teardown),
-    };
-    (void)signal(SIGPIPE, SIG_IGN); /* as a daemon does */
-    return cmocka_run_group_tests_name("evidence_outbox", tests, NULL, NULL);
+    (void)signal(SIGPIPE, SIG_IGN);
 }

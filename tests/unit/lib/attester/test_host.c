@@ -114,6 +114,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static void on_report(void *argument, struct host_report *report)
 {
     struct fixture *fixture = argument;
@@ -209,7 +211,7 @@ static void disturb_next(struct fixture *fixture, unsigned number)
                       command == RELAY_ANY ? number % 13 : number % 2, 1 + number % 3);
 }
 
-static void ten_thousand_quotes_with_failures_leave_nothing_behind(void **state)
+TEST(ten_thousand_quotes_with_failures_leave_nothing_behind)
 {
     struct fixture *fixture = *state;
     unsigned disturbances = 0, hits = 0;
@@ -259,7 +261,7 @@ static void log_grow(void *argument)
 }
 
 /* The log grows while the TPM quotes: what it quoted may rest on that. */
-static void the_logs_are_read_after_the_quote(void **state)
+TEST(the_logs_are_read_after_the_quote)
 {
     struct fixture *fixture = *state;
     char path[SWTPM_PATH_SIZE + 8], error[HOST_ERROR_SIZE];
@@ -287,7 +289,7 @@ static void the_logs_are_read_after_the_quote(void **state)
 }
 
 /* Staged sets ask for logs, and must not shut out a host that has none. */
-static void a_log_that_is_not_there_is_missed_only_where_it_is_needed(void **state)
+TEST(a_log_that_is_not_there_is_missed_only_where_it_is_needed)
 {
     struct fixture *fixture = *state;
     char error[HOST_ERROR_SIZE];
@@ -322,7 +324,7 @@ static void count(void *argument)
 }
 
 /* Nor does it cost more than the attestation key, which goes with the connection. */
-static void a_reset_between_two_tasks_is_no_trouble(void **state)
+TEST(a_reset_between_two_tasks_is_no_trouble)
 {
     struct fixture *fixture = *state;
     unsigned keys_made = 0;
@@ -339,7 +341,7 @@ static void a_reset_between_two_tasks_is_no_trouble(void **state)
     assert_int_equal(lines.all, 0);
 }
 
-static void a_tpm_that_vanished_is_told_once_and_comes_back_by_itself(void **state)
+TEST(a_tpm_that_vanished_is_told_once_and_comes_back_by_itself)
 {
     struct fixture *fixture = *state;
     uint64_t began_ms;
@@ -368,7 +370,7 @@ static void a_tpm_that_vanished_is_told_once_and_comes_back_by_itself(void **sta
     assert_int_equal(lines.all, 2);
 }
 
-static void a_tpm_that_comes_back_in_time_answers_what_was_asked(void **state)
+TEST(a_tpm_that_comes_back_in_time_answers_what_was_asked)
 {
     struct fixture *fixture = *state;
 
@@ -384,7 +386,7 @@ static void a_tpm_that_comes_back_in_time_answers_what_was_asked(void **state)
 }
 
 /* Nothing is wrong with it: it was given too little time. */
-static void a_task_that_is_late_does_not_make_a_tpm_ill(void **state)
+TEST(a_task_that_is_late_does_not_make_a_tpm_ill)
 {
     struct fixture *fixture = *state;
     struct swtpm *swtpm = tpm_relay_swtpm(fixture->relay);
@@ -400,7 +402,7 @@ static void a_task_that_is_late_does_not_make_a_tpm_ill(void **state)
 }
 
 /* The loop goes on, the task ends at its deadline, and what comes later is nobody's. */
-static void a_tpm_that_hangs_stops_neither_loop_nor_tasks(void **state)
+TEST(a_tpm_that_hangs_stops_neither_loop_nor_tasks)
 {
     struct fixture *fixture = *state;
     struct swtpm *swtpm = tpm_relay_swtpm(fixture->relay);
@@ -424,7 +426,7 @@ static void a_tpm_that_hangs_stops_neither_loop_nor_tasks(void **state)
     assert_int_equal(lines.all, 2);
 }
 
-static void who_asks_anew_gets_the_answer_and_the_one_before_is_told(void **state)
+TEST(who_asks_anew_gets_the_answer_and_the_one_before_is_told)
 {
     struct fixture *fixture = *state;
 
@@ -438,7 +440,7 @@ static void who_asks_anew_gets_the_answer_and_the_one_before_is_told(void **stat
     assert_int_equal(fixture->answers, 2);
 }
 
-static void what_is_forgotten_is_not_answered(void **state)
+TEST(what_is_forgotten_is_not_answered)
 {
     struct fixture *fixture = *state;
 
@@ -448,7 +450,7 @@ static void what_is_forgotten_is_not_answered(void **state)
     assert_int_equal(fixture->answers, 1);
 }
 
-static void another_tpm_in_its_place_is_not_this_host(void **state)
+TEST(another_tpm_in_its_place_is_not_this_host)
 {
     struct fixture *fixture = *state;
     struct swtpm other = {0};
@@ -505,7 +507,7 @@ static void errand_done(void *argument, struct host_report *report)
     errand->is_done = true;
 }
 
-static void work_of_a_caller_is_begun_again_after_a_trouble(void **state)
+TEST(work_of_a_caller_is_begun_again_after_a_trouble)
 {
     struct fixture *fixture = *state;
     struct errand errand = {.fixture = fixture};
@@ -551,7 +553,7 @@ static void failing_done(void *argument, struct host_report *report)
     task->is_done = true;
 }
 
-static void a_tpm_in_trouble_is_asked_after_growing_pauses(void **state)
+TEST(a_tpm_in_trouble_is_asked_after_growing_pauses)
 {
     struct fixture *fixture = *state;
     struct failing_task task = {0};
@@ -596,7 +598,7 @@ static void host_open_judged(struct fixture *fixture, struct judge *judge)
 }
 
 /* As with the kernel's resource manager: nothing fails that would have us look. */
-static void a_restart_that_the_connection_outlives_is_noticed(void **state)
+TEST(a_restart_that_the_connection_outlives_is_noticed)
 {
     struct fixture *fixture = *state;
     struct judge judge = {.verdict = STATUS_OK};
@@ -611,7 +613,7 @@ static void a_restart_that_the_connection_outlives_is_noticed(void **state)
     assert_int_equal(lines.all, 0);
 }
 
-static void a_boot_that_is_not_accepted_quotes_nothing(void **state)
+TEST(a_boot_that_is_not_accepted_quotes_nothing)
 {
     struct fixture *fixture = *state;
     struct judge judge = {.verdict = STATUS_OK};
@@ -638,7 +640,7 @@ static void a_boot_that_is_not_accepted_quotes_nothing(void **state)
 }
 
 /* A disk that cannot be read in that moment, say. */
-static void a_reset_that_could_not_be_judged_is_judged_again(void **state)
+TEST(a_reset_that_could_not_be_judged_is_judged_again)
 {
     struct fixture *fixture = *state;
     struct judge judge = {.verdict = STATUS_OK, .trouble = STATUS_IO};
@@ -650,7 +652,7 @@ static void a_reset_that_could_not_be_judged_is_judged_again(void **state)
     assert_true(host_is_well(fixture->host));
 }
 
-static void without_a_tpm_a_host_says_why_in_one_line(void **state)
+TEST(without_a_tpm_a_host_says_why_in_one_line)
 {
     struct fixture *fixture = *state;
     char error[HOST_ERROR_SIZE];
@@ -665,30 +667,8 @@ static void without_a_tpm_a_host_says_why_in_one_line(void **state)
     assert_int_equal(lines.all, 0);
 }
 
-int main(void)
+/* As every daemon of ours does. */
+BEFORE_MAIN(ignore_broken_pipes)
 {
-#define WITH(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        WITH(without_a_tpm_a_host_says_why_in_one_line),
-        WITH(another_tpm_in_its_place_is_not_this_host),
-        WITH(work_of_a_caller_is_begun_again_after_a_trouble),
-        WITH(a_tpm_in_trouble_is_asked_after_growing_pauses),
-        WITH(a_boot_that_is_not_accepted_quotes_nothing),
-        WITH(a_reset_that_could_not_be_judged_is_judged_again),
-        WITH(a_restart_that_the_connection_outlives_is_noticed),
-        WITH(a_tpm_that_vanished_is_told_once_and_comes_back_by_itself),
-        WITH(a_task_that_is_late_does_not_make_a_tpm_ill),
-        WITH(a_tpm_that_hangs_stops_neither_loop_nor_tasks),
-        WITH(a_tpm_that_comes_back_in_time_answers_what_was_asked),
-        WITH(who_asks_anew_gets_the_answer_and_the_one_before_is_told),
-        WITH(what_is_forgotten_is_not_answered),
-        WITH(the_logs_are_read_after_the_quote),
-        WITH(a_log_that_is_not_there_is_missed_only_where_it_is_needed),
-        WITH(a_reset_between_two_tasks_is_no_trouble),
-        WITH(ten_thousand_quotes_with_failures_leave_nothing_behind),
-    };
-
-    /* As every daemon of ours does: tss2 writes into sockets that nobody reads any more. */
     (void)signal(SIGPIPE, SIG_IGN);
-    return cmocka_run_group_tests_name("lib/attester/host", tests, NULL, NULL);
 }

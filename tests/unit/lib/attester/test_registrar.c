@@ -89,6 +89,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static void start_in(struct fixture *fixture, const struct digest *perimeter_id)
 {
     const char *const addresses[] = {fixture->coordinator.address};
@@ -120,7 +122,7 @@ static void wait_for(struct fixture *fixture, bool *flag)
     *flag = false;
 }
 
-static void the_coordinator_of_another_perimeter_is_told_nothing(void **state)
+TEST(the_coordinator_of_another_perimeter_is_told_nothing)
 {
     struct fixture *fixture = *state;
     struct digest other = sha256(view_string("another perimeter"));
@@ -130,7 +132,7 @@ static void the_coordinator_of_another_perimeter_is_told_nothing(void **state)
     assert_int_equal(fixture->coordinator.hellos, 0);
 }
 
-static void a_coordinator_with_a_changed_pcr_is_refused(void **state)
+TEST(a_coordinator_with_a_changed_pcr_is_refused)
 {
     struct fixture *fixture = *state;
     struct digest digest = sha256(view_string("other software"));
@@ -143,7 +145,7 @@ static void a_coordinator_with_a_changed_pcr_is_refused(void **state)
     assert_int_equal(fixture->coordinator.evidences, 0);
 }
 
-static void a_host_whose_memory_is_not_locked_tells_a_real_perimeter_nothing(void **state)
+TEST(a_host_whose_memory_is_not_locked_tells_a_real_perimeter_nothing)
 {
     struct fixture *fixture = *state;
 
@@ -155,7 +157,7 @@ static void a_host_whose_memory_is_not_locked_tells_a_real_perimeter_nothing(voi
     assert_int_equal(fixture->coordinator.evidences, 0);
 }
 
-static void a_host_with_a_changed_pcr_is_refused(void **state)
+TEST(a_host_with_a_changed_pcr_is_refused)
 {
     struct fixture *fixture = *state;
     struct digest digest = sha256(view_string("other software"));
@@ -168,7 +170,7 @@ static void a_host_with_a_changed_pcr_is_refused(void **state)
     assert_int_equal(fixture->coordinator.registrations, 0);
 }
 
-static void a_wrong_answer_ends_the_attempt_and_another_follows(void **state)
+TEST(a_wrong_answer_ends_the_attempt_and_another_follows)
 {
     struct fixture *fixture = *state;
 
@@ -185,7 +187,7 @@ static void set(void *argument)
 }
 
 /* The TPM's job outlives the registrar: nothing of it may be touched afterwards. */
-static void it_may_be_closed_while_the_tpm_works(void **state)
+TEST(it_may_be_closed_while_the_tpm_works)
 {
     struct fixture *fixture = *state;
 
@@ -196,7 +198,7 @@ static void it_may_be_closed_while_the_tpm_works(void **state)
     fixture->is_closed = true;
 }
 
-static void a_host_registers(void **state)
+TEST(a_host_registers)
 {
     struct fixture *fixture = *state;
     struct digest key;
@@ -210,7 +212,7 @@ static void a_host_registers(void **state)
     assert_true(digest_equal(&key, &fixture->coordinator.tk_sign));
 }
 
-static void a_lost_connection_means_a_new_registration_with_a_new_key(void **state)
+TEST(a_lost_connection_means_a_new_registration_with_a_new_key)
 {
     struct fixture *fixture = *state;
     struct digest old_key;
@@ -223,21 +225,4 @@ static void a_lost_connection_means_a_new_registration_with_a_new_key(void **sta
     wait_for(fixture, &fixture->registered);
     assert_int_equal(fixture->coordinator.registrations, 2);
     assert_false(digest_equal(&old_key, &fixture->coordinator.tk_sign));
-}
-
-int main(void)
-{
-#define WITH(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        WITH(the_coordinator_of_another_perimeter_is_told_nothing),
-        WITH(a_coordinator_with_a_changed_pcr_is_refused),
-        WITH(a_host_whose_memory_is_not_locked_tells_a_real_perimeter_nothing),
-        WITH(a_host_with_a_changed_pcr_is_refused),
-        WITH(a_wrong_answer_ends_the_attempt_and_another_follows),
-        WITH(it_may_be_closed_while_the_tpm_works),
-        WITH(a_host_registers),
-        WITH(a_lost_connection_means_a_new_registration_with_a_new_key),
-    };
-
-    return cmocka_run_group_tests_name("lib/attester/registrar", tests, NULL, NULL);
 }

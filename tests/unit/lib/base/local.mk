@@ -10,17 +10,10 @@ UNIT_BASE = \
 check_PROGRAMS += $(UNIT_BASE)
 TESTS += $(UNIT_BASE)
 
-tests_unit_lib_base_test_merkle_SOURCES = %D%/test_merkle.c
 tests_unit_lib_base_test_merkle_LDADD = $(LINK_BASE) $(LINK_TEST)
-tests_unit_lib_base_test_text_SOURCES = %D%/test_text.c
 tests_unit_lib_base_test_text_LDADD = $(LINK_BASE) $(LINK_TEST)
-tests_unit_lib_base_test_bytes_SOURCES = %D%/test_bytes.c
 tests_unit_lib_base_test_bytes_LDADD = $(LINK_BASE) $(LINK_TEST)
-tests_unit_lib_base_test_time_text_SOURCES = %D%/test_time_text.c
 tests_unit_lib_base_test_time_text_LDADD = $(LINK_BASE) $(LINK_TEST)
-tests_unit_lib_base_test_table_SOURCES = %D%/test_table.c
 tests_unit_lib_base_test_table_LDADD = $(LINK_BASE) $(LINK_TEST)
-tests_unit_lib_base_test_log_limit_SOURCES = %D%/test_log_limit.c
 tests_unit_lib_base_test_log_limit_LDADD = $(LINK_BASE) $(LINK_TEST)
-tests_unit_lib_base_test_plain_text_SOURCES = %D%/test_plain_text.c
 tests_unit_lib_base_test_plain_text_LDADD = $(LINK_BASE) $(LINK_TEST)

@@ -31,12 +31,11 @@ static struct log_limit *limit_new(void)
     return limit;
 }
 
-static void what_comes_ten_times_a_second_is_written_a_few_times_a_minute_and_counted(void **state)
+TEST(what_comes_ten_times_a_second_is_written_a_few_times_a_minute_and_counted)
 {
     enum { MINUTES = 5, A_MINUTE = 600 };
     struct log_limit *limit = limit_new();
 
-    (void)state;
     for (unsigned i = 0; i < MINUTES * A_MINUTE; i++) {
         log_limit_pass(limit, BEGIN_MS + i * 100, LOG_WARNING, "peer-refused raft_id=3", see);
         if (i < LOG_LIMIT_TIMES) {
@@ -49,11 +48,10 @@ static void what_comes_ten_times_a_second_is_written_a_few_times_a_minute_and_co
     free(limit);
 }
 
-static void the_last_one_that_was_left_out_follows_with_its_level(void **state)
+TEST(the_last_one_that_was_left_out_follows_with_its_level)
 {
     struct log_limit *limit = limit_new();
 
-    (void)state;
     for (unsigned i = 0; i < LOG_LIMIT_TIMES + 3; i++) {
         log_limit_pass(limit, BEGIN_MS, LOG_ERROR, "disk-low free=1", see);
     }
@@ -66,13 +64,12 @@ static void the_last_one_that_was_left_out_follows_with_its_level(void **state)
     free(limit);
 }
 
-static void a_line_that_is_another_one_is_never_left_out(void **state)
+TEST(a_line_that_is_another_one_is_never_left_out)
 {
     enum { LINES = 20000 };
     struct log_limit *limit = limit_new();
     char line[64];
 
-    (void)state;
     for (unsigned i = 0; i < LINES; i++) {
         (void)snprintf(line, sizeof line, "registered role=node name=n%u", i);
         log_limit_pass(limit, BEGIN_MS, LOG_NOTICE, line, see);
@@ -83,13 +80,12 @@ static void a_line_that_is_another_one_is_never_left_out(void **state)
 }
 
 /* More lines at once than are remembered: none is lost, be it that one is written more often. */
-static void what_is_forgotten_was_counted(void **state)
+TEST(what_is_forgotten_was_counted)
 {
     enum { LINES = LOG_LIMIT_LINES * 2, EACH = 50 };
     struct log_limit *limit = limit_new();
     char line[64];
 
-    (void)state;
     for (unsigned i = 0; i < LINES * EACH; i++) {
         (void)snprintf(line, sizeof line, "lost node=%u", i / EACH);
         log_limit_pass(limit, BEGIN_MS + i, LOG_NOTICE, line, see);
@@ -100,7 +96,7 @@ static void what_is_forgotten_was_counted(void **state)
     free(limit);
 }
 
-static void the_port_of_a_peer_makes_no_other_warning_and_the_rest_does(void **state)
+TEST(the_port_of_a_peer_makes_no_other_warning_and_the_rest_does)
 {
     static const char *const others[] = {
         "refused peer=10.0.0.2:40000 node=n1",
@@ -114,7 +110,6 @@ static void the_port_of_a_peer_makes_no_other_warning_and_the_rest_does(void **s
     struct log_limit *limit = limit_new();
     char line[64];
 
-    (void)state;
     for (unsigned i = 0; i < 20; i++) {
         (void)snprintf(line, sizeof line, "refused peer=10.0.0.1:%u node=n1", 40000 + i);
         log_limit_pass(limit, BEGIN_MS, LOG_WARNING, line, see);
@@ -130,16 +125,4 @@ static void the_port_of_a_peer_makes_no_other_warning_and_the_rest_does(void **s
         assert_string_equal(seen.last, others[i]);
     }
     free(limit);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_comes_ten_times_a_second_is_written_a_few_times_a_minute_and_counted),
-        cmocka_unit_test(the_last_one_that_was_left_out_follows_with_its_level),
-        cmocka_unit_test(a_line_that_is_another_one_is_never_left_out),
-        cmocka_unit_test(what_is_forgotten_was_counted),
-        cmocka_unit_test(the_port_of_a_peer_makes_no_other_warning_and_the_rest_does),
-    };
-    return cmocka_run_group_tests_name("log_limit", tests, NULL, NULL);
 }

@@ -15,6 +15,8 @@ static int make_leaves(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = make_leaves);
+
 /* The recursive definition of RFC 9162, section 2.1.1, as an independent reference. */
 static struct digest reference_root(const struct digest *hashes, size_t count)
 {
@@ -37,11 +39,10 @@ static struct digest reference_root(const struct digest *hashes, size_t count)
     return sha256(VIEW_OF_ARRAY(node));
 }
 
-static void the_root_follows_the_rfc_at_every_size(void **state)
+TEST(the_root_follows_the_rfc_at_every_size)
 {
     struct merkle_frontier frontier = {0};
 
-    (void)state;
     for (size_t count = 1; count <= LEAVES; count++) {
         struct digest expected = reference_root(leaves, count), root;
 
@@ -51,9 +52,8 @@ static void the_root_follows_the_rfc_at_every_size(void **state)
     }
 }
 
-static void every_leaf_is_proved_and_no_other_passes(void **state)
+TEST(every_leaf_is_proved_and_no_other_passes)
 {
-    (void)state;
     for (size_t count = 1; count <= LEAVES; count++) {
         struct digest root = merkle_root_of(leaves, count);
         OWN(merkle_tree) struct merkle_tree tree = {0};
@@ -75,9 +75,8 @@ static void every_leaf_is_proved_and_no_other_passes(void **state)
     }
 }
 
-static void growth_is_proved_and_rewritten_history_is_not(void **state)
+TEST(growth_is_proved_and_rewritten_history_is_not)
 {
-    (void)state;
     for (size_t count = 1; count <= LEAVES; count++) {
         struct digest root = merkle_root_of(leaves, count);
 
@@ -92,14 +91,4 @@ static void growth_is_proved_and_rewritten_history_is_not(void **state)
             assert_false(merkle_consistency_holds(old, &old_root, count, &other, &proof));
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_root_follows_the_rfc_at_every_size),
-        cmocka_unit_test(every_leaf_is_proved_and_no_other_passes),
-        cmocka_unit_test(growth_is_proved_and_rewritten_history_is_not),
-    };
-    return cmocka_run_group_tests_name("merkle", tests, make_leaves, NULL);
 }

@@ -9,7 +9,7 @@
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
 
-static void what_is_no_text_is_refused_with_its_line(void **state)
+TEST(what_is_no_text_is_refused_with_its_line)
 {
     static const struct {
         struct view saved;
@@ -26,7 +26,6 @@ static void what_is_no_text_is_refused_with_its_line(void **state)
     struct text_error error;
     struct bytes text;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_status(plain_text_decode(cases[i].saved, &text, &error), STATUS_MALFORMED);
         assert_int_equal(error.line, cases[i].line);
@@ -34,7 +33,7 @@ static void what_is_no_text_is_refused_with_its_line(void **state)
     }
 }
 
-static void a_text_is_read_and_written_back_as_it_was_saved(void **state)
+TEST(a_text_is_read_and_written_back_as_it_was_saved)
 {
     static const struct {
         struct view saved;
@@ -52,7 +51,6 @@ static void a_text_is_read_and_written_back_as_it_was_saved(void **state)
     };
     struct text_error error;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(bytes) struct bytes text = {0}, again = {0};
 
@@ -63,17 +61,16 @@ static void a_text_is_read_and_written_back_as_it_was_saved(void **state)
     }
 }
 
-static void files_that_were_joined_are_one_text(void **state)
+TEST(files_that_were_joined_are_one_text)
 {
     OWN(bytes) struct bytes text = {0};
     struct text_error error;
 
-    (void)state;
     assert_ok(plain_text_decode(view_string("\xfc\n\ufeff\u00fc\r\r\nz\x1a"), &text, &error));
     assert_string_equal((char *)text.data, "\u00fc\n\u00fc\nz\n");
 }
 
-static void pem_has_any_blanks_and_nothing_else(void **state)
+TEST(pem_has_any_blanks_and_nothing_else)
 {
     const struct view text =
         view_string("title\n -----BEGIN\tA  B----- \n\n eH\n\u00a0l6\n-----END A B-----\n"
@@ -83,23 +80,10 @@ static void pem_has_any_blanks_and_nothing_else(void **state)
     struct pem_block block;
     size_t at = 0;
 
-    (void)state;
     assert_ok(pem_block_parse(text, &at, &block, &error));
     assert_string_equal(block.label, "A B");
     assert_ok(pem_block_decode(&block, 3, &der));
     assert_true(view_equal(bytes_view(&der), view_string("xyz")));
     assert_status(pem_block_parse(text, &at, &block, &error), STATUS_MALFORMED);
     assert_int_equal(error.line, 8);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_no_text_is_refused_with_its_line),
-        cmocka_unit_test(a_text_is_read_and_written_back_as_it_was_saved),
-        cmocka_unit_test(files_that_were_joined_are_one_text),
-        cmocka_unit_test(pem_has_any_blanks_and_nothing_else),
-    };
-
-    return cmocka_run_group_tests_name("plain_text", tests, NULL, NULL);
 }

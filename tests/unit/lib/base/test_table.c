@@ -22,13 +22,12 @@ static void fill(struct table *table)
     }
 }
 
-static void nothing_is_found_in_an_empty_table(void **state)
+TEST(nothing_is_found_in_an_empty_table)
 {
     struct table table;
     size_t cursor = 0;
     uint32_t id = 7;
 
-    (void)state;
     TABLE_INIT(&table, struct item, id);
     assert_null(table_find(&table, &id));
     assert_null(table_remove(&table, &id));
@@ -37,11 +36,10 @@ static void nothing_is_found_in_an_empty_table(void **state)
     table_free(&table);
 }
 
-static void a_removed_record_is_not_found(void **state)
+TEST(a_removed_record_is_not_found)
 {
     struct table table;
 
-    (void)state;
     fill(&table);
     for (uint32_t i = 0; i < ITEM_COUNT; i += 3) {
         assert_ptr_equal(table_remove(&table, &items[i].id), &items[i]);
@@ -53,7 +51,7 @@ static void a_removed_record_is_not_found(void **state)
     table_free(&table);
 }
 
-static void order_is_that_of_insertion_whatever_was_removed(void **state)
+TEST(order_is_that_of_insertion_whatever_was_removed)
 {
     struct table table;
     struct item *item;
@@ -61,7 +59,6 @@ static void order_is_that_of_insertion_whatever_was_removed(void **state)
     int last = -1;
     size_t count = 0;
 
-    (void)state;
     fill(&table);
     for (uint32_t i = 1; i < ITEM_COUNT; i += 2) {
         assert_non_null(table_remove(&table, &items[i].id));
@@ -85,13 +82,12 @@ static void order_is_that_of_insertion_whatever_was_removed(void **state)
     table_free(&table);
 }
 
-static void the_record_just_listed_may_be_removed(void **state)
+TEST(the_record_just_listed_may_be_removed)
 {
     struct table table;
     struct item *item;
     size_t cursor = 0;
 
-    (void)state;
     fill(&table);
     while ((item = table_next(&table, &cursor))) {
         assert_ptr_equal(table_remove(&table, &item->id), item);
@@ -101,12 +97,11 @@ static void the_record_just_listed_may_be_removed(void **state)
     table_free(&table);
 }
 
-static void a_queue_that_turns_over_stays_small(void **state)
+TEST(a_queue_that_turns_over_stays_small)
 {
     struct table table;
     struct item *item;
 
-    (void)state;
     TABLE_INIT(&table, struct item, id);
     for (uint32_t i = 0; i < 100 * ITEM_COUNT; i++) {
         item = &items[i % ITEM_COUNT];
@@ -121,17 +116,4 @@ static void a_queue_that_turns_over_stays_small(void **state)
     }
     assert_true(table.slot_capacity < 1000);
     table_free(&table);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_is_found_in_an_empty_table),
-        cmocka_unit_test(a_removed_record_is_not_found),
-        cmocka_unit_test(order_is_that_of_insertion_whatever_was_removed),
-        cmocka_unit_test(the_record_just_listed_may_be_removed),
-        cmocka_unit_test(a_queue_that_turns_over_stays_small),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

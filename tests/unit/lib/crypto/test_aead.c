@@ -6,7 +6,7 @@
 static const uint8_t key[AEAD_KEY_SIZE] = "an AES key of exactly 32 bytes..";
 static const uint8_t nonce[AEAD_NONCE_SIZE] = "twelve bytes";
 
-static void anything_changed_is_refused(void **state)
+TEST(anything_changed_is_refused)
 {
     struct view aad = view_string("context");
     OWN(bytes) struct bytes sealed = {0};
@@ -14,7 +14,6 @@ static void anything_changed_is_refused(void **state)
     OWN(secret) struct secret secret = {0};
     uint8_t other_key[AEAD_KEY_SIZE], other_nonce[AEAD_NONCE_SIZE];
 
-    (void)state;
     assert_ok(aead_seal(VIEW_OF_ARRAY(key), nonce, aad, view_string("plaintext"), &sealed));
     for (size_t i = 0; i < sealed.size; i++) {
         sealed.data[i] ^= 0x01;
@@ -48,12 +47,11 @@ static void anything_changed_is_refused(void **state)
     assert_null(secret.data);
 }
 
-static void secrets_are_neither_empty_nor_large(void **state)
+TEST(secrets_are_neither_empty_nor_large)
 {
     static const uint8_t large[SECRET_SIZE_MAX + 1];
     OWN(secret) struct secret secret = {0};
 
-    (void)state;
     for (size_t size = 0; size <= sizeof large; size += sizeof large) {
         OWN(bytes) struct bytes sealed = {0};
 
@@ -66,7 +64,7 @@ static void secrets_are_neither_empty_nor_large(void **state)
 }
 
 /* McGrew and Viega, "The Galois/Counter Mode of Operation", test case 16. */
-static void seals_as_the_published_vector(void **state)
+TEST(seals_as_the_published_vector)
 {
     OWN_HEX(vector_key, "feffe9928665731c6d6a8f9467308308feffe9928665731c6d6a8f9467308308");
     OWN_HEX(vector_nonce, "cafebabefacedbaddecaf888");
@@ -77,7 +75,6 @@ static void seals_as_the_published_vector(void **state)
     OWN(bytes) struct bytes opened = {0};
     OWN(secret) struct secret secret = {0};
 
-    (void)state;
     assert_ok(aead_seal(bytes_view(&vector_key), vector_nonce.data, bytes_view(&aad),
                         bytes_view(&plaintext), &sealed));
     assert_view_hex(bytes_view(&sealed),
@@ -90,15 +87,4 @@ static void seals_as_the_published_vector(void **state)
     assert_ok(aead_open_secret(bytes_view(&vector_key), vector_nonce.data, bytes_view(&aad),
                                bytes_view(&sealed), &secret));
     assert_true(view_equal(secret_view(&secret), bytes_view(&plaintext)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(anything_changed_is_refused),
-        cmocka_unit_test(secrets_are_neither_empty_nor_large),
-        cmocka_unit_test(seals_as_the_published_vector),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,9 +12,8 @@ static bool reads_value(const char *hex)
     return reader_done(&reader);
 }
 
-static void lengths_in_another_form_are_malformed(void **state)
+TEST(lengths_in_another_form_are_malformed)
 {
-    (void)state;
     assert_true(reads_value("0402aabb"));
     assert_true(reads_value("0400"));
     /* long form where the short one would do; a leading zero; indefinite; too long; missing */
@@ -27,9 +26,8 @@ static void lengths_in_another_form_are_malformed(void **state)
     assert_false(reads_value(""));
 }
 
-static void contents_cut_short_or_of_another_tag_are_malformed(void **state)
+TEST(contents_cut_short_or_of_another_tag_are_malformed)
 {
-    (void)state;
     assert_false(reads_value("0403aabb"));
     assert_false(reads_value("0401aabb"));
     assert_false(reads_value("0302aabb"));
@@ -44,9 +42,8 @@ static bool reads_number(const char *hex, uint64_t expected)
     return der_number(&reader, DER_INTEGER) == expected && reader_done(&reader);
 }
 
-static void numbers_in_another_form_are_malformed(void **state)
+TEST(numbers_in_another_form_are_malformed)
 {
-    (void)state;
     assert_true(reads_number("020100", 0));
     assert_true(reads_number("02017f", 127));
     assert_true(reads_number("02020080", 128));
@@ -60,12 +57,11 @@ static void numbers_in_another_form_are_malformed(void **state)
     assert_false(reads_number("020a00ffffffffffffffffff", 0));
 }
 
-static void a_reader_inside_a_bad_one_is_bad(void **state)
+TEST(a_reader_inside_a_bad_one_is_bad)
 {
     OWN_HEX(bytes, "3003020101");
     struct reader reader = reader_of(bytes_view(&bytes)), inner;
 
-    (void)state;
     reader_require(&reader, false);
     inner = der_enter(&reader, DER_SEQUENCE);
     assert_true(inner.bad);
@@ -74,12 +70,11 @@ static void a_reader_inside_a_bad_one_is_bad(void **state)
     assert_false(der_next_is(&reader, DER_SEQUENCE));
 }
 
-static void what_is_written_is_read_whatever_its_size(void **state)
+TEST(what_is_written_is_read_whatever_its_size)
 {
     static const size_t sizes[] = {0, 1, 0x7f, 0x80, 0xff, 0x100, 0xffff, 0x10000, 0x12345};
     static uint8_t contents[0x12345];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
         OWN(writer) struct writer writer = writer_new(1 << 20);
         size_t mark = der_begin(&writer, DER_SEQUENCE);
@@ -95,17 +90,4 @@ static void what_is_written_is_read_whatever_its_size(void **state)
         assert_true(der_number(&inner, DER_INTEGER) == UINT64_C(1) << (7 * i));
         assert_true(reader_done(&inner) && reader_done(&reader));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lengths_in_another_form_are_malformed),
-        cmocka_unit_test(contents_cut_short_or_of_another_tag_are_malformed),
-        cmocka_unit_test(numbers_in_another_form_are_malformed),
-        cmocka_unit_test(a_reader_inside_a_bad_one_is_bad),
-        cmocka_unit_test(what_is_written_is_read_whatever_its_size),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,7 +36,9 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void another_key_info_or_aad_does_not_open(void **state)
+TESTS_HAVE(.before_all = set_up, .after_all = tear_down);
+
+TEST(another_key_info_or_aad_does_not_open)
 {
     struct fixture *fixture = *state;
     OWN(secret) struct secret opened = {0};
@@ -55,7 +57,7 @@ static void another_key_info_or_aad_does_not_open(void **state)
     assert_null(opened.data);
 }
 
-static void no_changed_byte_opens(void **state)
+TEST(no_changed_byte_opens)
 {
     struct fixture *fixture = *state;
     OWN(secret) struct secret opened = {0};
@@ -79,7 +81,7 @@ static void no_changed_byte_opens(void **state)
     assert_null(opened.data);
 }
 
-static void secrets_are_neither_empty_nor_large(void **state)
+TEST(secrets_are_neither_empty_nor_large)
 {
     static uint8_t large[HPKE_SEALED_SIZE_MAX + 1];
     struct fixture *fixture = *state;
@@ -100,7 +102,7 @@ static void secrets_are_neither_empty_nor_large(void **state)
     assert_int_equal(opened.size, SECRET_SIZE_MAX);
 }
 
-static void nothing_is_sealed_to_what_is_no_point(void **state)
+TEST(nothing_is_sealed_to_what_is_no_point)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes sealed = {0};
@@ -116,7 +118,7 @@ static void nothing_is_sealed_to_what_is_no_point(void **state)
                   STATUS_MALFORMED);
 }
 
-static void what_was_sealed_opens(void **state)
+TEST(what_was_sealed_opens)
 {
     struct fixture *fixture = *state;
     OWN(secret) struct secret opened = {0};
@@ -126,9 +128,8 @@ static void what_was_sealed_opens(void **state)
     assert_true(view_equal(secret_view(&opened), view_string("a secret")));
 }
 
-static void seals_and_opens_as_the_published_vectors(void **state)
+TEST(seals_and_opens_as_the_published_vectors)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(hpke_vectors); i++) {
         const struct hpke_vector *vector = &hpke_vectors[i];
         OWN_HEX(info, vector->info);
@@ -152,18 +153,4 @@ static void seals_and_opens_as_the_published_vectors(void **state)
                                  bytes_view(&sealed), &opened));
         assert_true(view_equal(secret_view(&opened), bytes_view(&plaintext)));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(another_key_info_or_aad_does_not_open),
-        cmocka_unit_test(no_changed_byte_opens),
-        cmocka_unit_test(secrets_are_neither_empty_nor_large),
-        cmocka_unit_test(nothing_is_sealed_to_what_is_no_point),
-        cmocka_unit_test(what_was_sealed_opens),
-        cmocka_unit_test(seals_and_opens_as_the_published_vectors),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -3,13 +3,12 @@
 #include "lib/crypto/kdf.h"
 #include "tests/support/hex.h"
 
-static void hmac_gives_the_values_of_rfc_4231(void **state)
+TEST(hmac_gives_the_values_of_rfc_4231)
 {
     OWN_HEX(short_key, "0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b");
     uint8_t long_key[131];
     struct digest mac = hmac_sha256(bytes_view(&short_key), view_string("Hi There"));
 
-    (void)state;
     assert_view_hex(digest_view(&mac),
                     "b0344c61d8db38535ca8afceaf0bf12b881dc200c9833da726e9376c2e32cff7");
     memset(long_key, 0xaa, sizeof long_key);
@@ -19,18 +18,17 @@ static void hmac_gives_the_values_of_rfc_4231(void **state)
                     "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54");
 }
 
-static void hmac_of_pieces_is_the_hmac_of_their_whole(void **state)
+TEST(hmac_of_pieces_is_the_hmac_of_their_whole)
 {
     struct view key = view_string("key");
     struct digest whole = hmac_sha256(key, view_string("one two"));
     struct digest pieces =
         hmac_sha256_list(key, (struct view[]){view_string("one"), {0}, view_string(" two")}, 3);
 
-    (void)state;
     assert_true(digest_equal(&whole, &pieces));
 }
 
-static void hkdf_gives_the_values_of_rfc_5869(void **state)
+TEST(hkdf_gives_the_values_of_rfc_5869)
 {
     static const struct {
         const char *ikm, *salt, *info, *prk, *okm;
@@ -52,7 +50,6 @@ static void hkdf_gives_the_values_of_rfc_5869(void **state)
          "8da4e775a563c18f715f802a063c5a31b8a11f5c5ee1879ec3454e5f3c738d2d9d201395faa4b61a96c8"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(vectors); i++) {
         OWN_HEX(ikm, vectors[i].ikm);
         OWN_HEX(salt, vectors[i].salt);
@@ -65,15 +62,4 @@ static void hkdf_gives_the_values_of_rfc_5869(void **state)
                               strlen(vectors[i].okm) / 2, &okm));
         assert_view_hex(secret_view(&okm), vectors[i].okm);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(hmac_gives_the_values_of_rfc_4231),
-        cmocka_unit_test(hmac_of_pieces_is_the_hmac_of_their_whole),
-        cmocka_unit_test(hkdf_gives_the_values_of_rfc_5869),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,13 +18,12 @@ static struct secret pem_of(const struct private_key *key, struct view phrase)
     return pem;
 }
 
-static void a_wrong_or_missing_passphrase_is_denied(void **state)
+TEST(a_wrong_or_missing_passphrase_is_denied)
 {
     OWN(private_key) struct private_key *key = NULL;
     OWN(private_key) struct private_key *read = NULL;
     OWN(secret) struct secret pem = {0};
 
-    (void)state;
     assert_ok(private_key_generate(KEY_ECDSA_P256, &key));
     pem = pem_of(key, passphrase);
     assert_status(private_key_of_pem(secret_view(&pem), nothing, &read), STATUS_DENIED);
@@ -33,7 +32,7 @@ static void a_wrong_or_missing_passphrase_is_denied(void **state)
     assert_null(read);
 }
 
-static void what_is_no_key_file_is_malformed(void **state)
+TEST(what_is_no_key_file_is_malformed)
 {
     static const char *const texts[] = {
         "",
@@ -45,7 +44,6 @@ static void what_is_no_key_file_is_malformed(void **state)
     };
     OWN(private_key) struct private_key *read = NULL;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         assert_status(private_key_of_pem(view_string(texts[i]), passphrase, &read),
                       STATUS_MALFORMED);
@@ -53,14 +51,13 @@ static void what_is_no_key_file_is_malformed(void **state)
     }
 }
 
-static void text_after_the_key_is_malformed(void **state)
+TEST(text_after_the_key_is_malformed)
 {
     OWN(private_key) struct private_key *key = NULL;
     OWN(private_key) struct private_key *read = NULL;
     OWN(secret) struct secret pem = {0};
     char text[2048];
 
-    (void)state;
     assert_ok(private_key_generate(KEY_ED25519, &key));
     pem = pem_of(key, nothing);
     (void)snprintf(text, sizeof text, "%.*s%s", (int)pem.size, (const char *)pem.data, "x");
@@ -86,11 +83,10 @@ static struct bytes foreign_pem(EVP_PKEY *pkey, const EVP_CIPHER *cipher)
     return pem;
 }
 
-static void keys_of_other_kinds_are_malformed(void **state)
+TEST(keys_of_other_kinds_are_malformed)
 {
     EVP_PKEY *pkeys[] = {EVP_EC_gen("secp384r1"), EVP_PKEY_Q_keygen(NULL, NULL, "X25519")};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(pkeys); i++) {
         OWN(private_key) struct private_key *read = NULL;
         OWN(bytes) struct bytes pem = foreign_pem(pkeys[i], NULL);
@@ -100,19 +96,18 @@ static void keys_of_other_kinds_are_malformed(void **state)
     }
 }
 
-static void weaker_encryption_is_malformed(void **state)
+TEST(weaker_encryption_is_malformed)
 {
     EVP_PKEY *pkey = EVP_EC_gen("prime256v1");
     OWN(private_key) struct private_key *read = NULL;
     /* PBKDF2 with 2,048 rounds, which is what OpenSSL writes unless told otherwise */
     OWN(bytes) struct bytes pem = foreign_pem(pkey, EVP_aes_256_cbc());
 
-    (void)state;
     assert_status(private_key_of_pem(bytes_view(&pem), passphrase, &read), STATUS_MALFORMED);
     EVP_PKEY_free(pkey);
 }
 
-static void a_public_half_of_another_key_is_malformed(void **state)
+TEST(a_public_half_of_another_key_is_malformed)
 {
     OWN(private_key) struct private_key *key = NULL;
     OWN(private_key) struct private_key *read = NULL;
@@ -127,7 +122,6 @@ static void a_public_half_of_another_key_is_malformed(void **state)
     long text_size;
     PKCS8_PRIV_KEY_INFO *info;
 
-    (void)state;
     assert_ok(private_key_generate(KEY_ECDSA_P256, &key));
     assert_ok(private_key_generate(KEY_ECDSA_P256, &stranger));
     private_key_point(stranger, other);
@@ -147,9 +141,8 @@ static void a_public_half_of_another_key_is_malformed(void **state)
     PKCS8_PRIV_KEY_INFO_free(info);
 }
 
-static void a_key_comes_back_from_its_file(void **state)
+TEST(a_key_comes_back_from_its_file)
 {
-    (void)state;
     for (enum key_algorithm algorithm = KEY_ECDSA_P256; algorithm <= KEY_ED25519; algorithm++) {
         for (unsigned encrypted = 0; encrypted <= 1; encrypted++) {
             OWN(private_key) struct private_key *key = NULL;
@@ -164,19 +157,4 @@ static void a_key_comes_back_from_its_file(void **state)
             assert_true(view_equal(private_key_spki(read), private_key_spki(key)));
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wrong_or_missing_passphrase_is_denied),
-        cmocka_unit_test(what_is_no_key_file_is_malformed),
-        cmocka_unit_test(text_after_the_key_is_malformed),
-        cmocka_unit_test(keys_of_other_kinds_are_malformed),
-        cmocka_unit_test(weaker_encryption_is_malformed),
-        cmocka_unit_test(a_public_half_of_another_key_is_malformed),
-        cmocka_unit_test(a_key_comes_back_from_its_file),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

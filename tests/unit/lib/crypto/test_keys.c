@@ -27,9 +27,8 @@ static void assert_parse(const char *hex, enum status expected)
     }
 }
 
-static void other_encodings_of_a_key_are_malformed(void **state)
+TEST(other_encodings_of_a_key_are_malformed)
 {
-    (void)state;
     /* trailing byte; length in BER's long form; compressed and hybrid points */
     assert_parse(P256_SPKI "04" P256_X P256_Y "00", STATUS_MALFORMED);
     assert_parse("308159301306072a8648ce3d020106082a8648ce3d030107034200"
@@ -44,9 +43,8 @@ static void other_encodings_of_a_key_are_malformed(void **state)
     assert_parse(ED25519_SPKI ED25519_KEY "00", STATUS_MALFORMED);
 }
 
-static void keys_of_other_kinds_are_malformed(void **state)
+TEST(keys_of_other_kinds_are_malformed)
 {
-    (void)state;
     assert_parse("", STATUS_MALFORMED);
     /* secp256k1's curve; X25519 */
     assert_parse("3056301006072a8648ce3d020106052b8104000a034200"
@@ -55,9 +53,8 @@ static void keys_of_other_kinds_are_malformed(void **state)
     assert_parse("302a300506032b656e032100" ED25519_KEY, STATUS_MALFORMED);
 }
 
-static void a_point_off_the_curve_is_malformed(void **state)
+TEST(a_point_off_the_curve_is_malformed)
 {
-    (void)state;
     assert_parse(P256_SPKI "04" P256_X P256_X, STATUS_MALFORMED);
     /* x at and above the field's prime */
     assert_parse(P256_SPKI
@@ -70,7 +67,7 @@ static void a_point_off_the_curve_is_malformed(void **state)
                  STATUS_MALFORMED);
 }
 
-static void an_ed25519_key_of_small_order_is_malformed(void **state)
+TEST(an_ed25519_key_of_small_order_is_malformed)
 {
     static const char *const points[] = {
         "0000000000000000000000000000000000000000000000000000000000000000",
@@ -83,7 +80,6 @@ static void an_ed25519_key_of_small_order_is_malformed(void **state)
         "c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac03fa",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(points); i++) {
         char hex[128] = ED25519_SPKI;
 
@@ -92,23 +88,21 @@ static void an_ed25519_key_of_small_order_is_malformed(void **state)
     }
 }
 
-static void an_ed25519_key_not_below_the_prime_is_malformed(void **state)
+TEST(an_ed25519_key_not_below_the_prime_is_malformed)
 {
-    (void)state;
     assert_parse(ED25519_SPKI "edffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f",
                  STATUS_MALFORMED);
     assert_parse(ED25519_SPKI "f0ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff",
                  STATUS_MALFORMED);
 }
 
-static void a_good_key_keeps_its_bytes(void **state)
+TEST(a_good_key_keeps_its_bytes)
 {
     OWN_HEX(point, "04" P256_X P256_Y);
     OWN_HEX(spki, P256_SPKI "04" P256_X P256_Y);
     OWN(public_key) struct public_key *key = NULL;
     OWN(public_key) struct public_key *same = NULL;
 
-    (void)state;
     assert_parse(P256_SPKI "04" P256_X P256_Y, STATUS_OK);
     assert_parse(ED25519_SPKI ED25519_KEY, STATUS_OK);
     assert_ok(public_key_parse_point(bytes_view(&point), &key));
@@ -117,12 +111,11 @@ static void a_good_key_keeps_its_bytes(void **state)
     assert_true(view_equal(public_key_spki(key), public_key_spki(same)));
 }
 
-static void a_point_of_another_size_or_form_is_malformed(void **state)
+TEST(a_point_of_another_size_or_form_is_malformed)
 {
     OWN_HEX(point, "07" P256_X P256_Y "00");
     OWN(public_key) struct public_key *key = NULL;
 
-    (void)state;
     assert_status(public_key_parse_point((struct view){point.data, 65}, &key), STATUS_MALFORMED);
     point.data[0] = 0x04;
     assert_status(public_key_parse_point((struct view){point.data, 66}, &key), STATUS_MALFORMED);
@@ -131,13 +124,12 @@ static void a_point_of_another_size_or_form_is_malformed(void **state)
 }
 
 /* RFC 9180, A.3.1: ikmE and pkEm. */
-static void derives_the_key_of_the_rfc(void **state)
+TEST(derives_the_key_of_the_rfc)
 {
     OWN_HEX(ikm, "4270e54ffd08d79d5928020af4686d8f6b7d35dbe470265f1f5aa22816ce860e");
     OWN(private_key) struct private_key *key = NULL;
     uint8_t point[P256_POINT_SIZE];
 
-    (void)state;
     assert_ok(private_key_derive_p256(bytes_view(&ikm), &key));
     private_key_point(key, point);
     assert_view_hex(VIEW_OF_ARRAY(point),
@@ -145,9 +137,8 @@ static void derives_the_key_of_the_rfc(void **state)
                     "8536d7b61a1af4b78e5b7f951c0900be863c403ce65c9bfcb9382657222d18c4");
 }
 
-static void generated_keys_differ_and_know_their_public_half(void **state)
+TEST(generated_keys_differ_and_know_their_public_half)
 {
-    (void)state;
     for (enum key_algorithm algorithm = KEY_ECDSA_P256; algorithm <= KEY_ED25519; algorithm++) {
         OWN(private_key) struct private_key *first = NULL;
         OWN(private_key) struct private_key *second = NULL;
@@ -163,7 +154,7 @@ static void generated_keys_differ_and_know_their_public_half(void **state)
     }
 }
 
-static void both_sides_agree_on_one_secret(void **state)
+TEST(both_sides_agree_on_one_secret)
 {
     OWN(private_key) struct private_key *left = NULL;
     OWN(private_key) struct private_key *right = NULL;
@@ -172,7 +163,6 @@ static void both_sides_agree_on_one_secret(void **state)
     OWN(secret) struct secret from_left = {0};
     OWN(secret) struct secret from_right = {0};
 
-    (void)state;
     assert_ok(private_key_generate(KEY_ECDSA_P256, &left));
     assert_ok(private_key_generate(KEY_ECDSA_P256, &right));
     assert_ok(private_key_public(left, &left_public));
@@ -184,9 +174,8 @@ static void both_sides_agree_on_one_secret(void **state)
 }
 
 /* Last, since the heap stays. */
-static void private_keys_lie_in_the_secure_heap(void **state)
+TEST(private_keys_lie_in_the_secure_heap)
 {
-    (void)state;
     if (secret_heap_start(32 * 1024) != STATUS_OK) {
         skip(); /* this user may not lock memory */
     }
@@ -204,23 +193,4 @@ static void private_keys_lie_in_the_secure_heap(void **state)
         assert_ok(private_key_derive_p256(view_string("thirty-two bytes of key material"), &key));
         assert_true(CRYPTO_secure_used() >= before + 32);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(other_encodings_of_a_key_are_malformed),
-        cmocka_unit_test(keys_of_other_kinds_are_malformed),
-        cmocka_unit_test(a_point_off_the_curve_is_malformed),
-        cmocka_unit_test(an_ed25519_key_of_small_order_is_malformed),
-        cmocka_unit_test(an_ed25519_key_not_below_the_prime_is_malformed),
-        cmocka_unit_test(a_good_key_keeps_its_bytes),
-        cmocka_unit_test(a_point_of_another_size_or_form_is_malformed),
-        cmocka_unit_test(derives_the_key_of_the_rfc),
-        cmocka_unit_test(generated_keys_differ_and_know_their_public_half),
-        cmocka_unit_test(both_sides_agree_on_one_secret),
-        cmocka_unit_test(private_keys_lie_in_the_secure_heap),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -125,37 +125,34 @@ static bool open_header(struct view bytes, const char *with, uint8_t ret_key[KEY
 
 /* --- the claims --- */
 
-static void another_passphrase_does_not_give_the_volume_key(void **state)
+TEST(another_passphrase_does_not_give_the_volume_key)
 {
     struct luks1_entropy entropy = entropy_counting();
     OWN(bytes) struct bytes header = {0};
     uint8_t key[KEY_SIZE];
 
-    (void)state;
     format(passphrase, &entropy, &header);
     assert_false(open_header(bytes_view(&header), "0123456789abcdef0123456789abcdeg", key));
     assert_memory_not_equal(key, entropy.volume_key, KEY_SIZE);
 }
 
-static void the_passphrase_gives_the_volume_key(void **state)
+TEST(the_passphrase_gives_the_volume_key)
 {
     struct luks1_entropy entropy = entropy_counting();
     OWN(bytes) struct bytes header = {0};
     uint8_t key[KEY_SIZE];
 
-    (void)state;
     format(passphrase, &entropy, &header);
     assert_true(open_header(bytes_view(&header), passphrase, key));
     assert_memory_equal(key, entropy.volume_key, KEY_SIZE);
 }
 
-static void the_passphrase_is_stretched_as_little_as_luks_allows(void **state)
+TEST(the_passphrase_is_stretched_as_little_as_luks_allows)
 {
     struct luks1_entropy entropy = entropy_counting();
     OWN(bytes) struct bytes bytes = {0};
     struct header header;
 
-    (void)state;
     format(passphrase, &entropy, &bytes);
     header = header_read(bytes_view(&bytes));
     assert_int_equal(header.iterations, 1000);
@@ -166,14 +163,13 @@ static void the_passphrase_is_stretched_as_little_as_luks_allows(void **state)
     assert_string_equal((const char *)header.uuid.data, "a1a2a3a4-a5a6-47a8-a9aa-abacadaeafb0");
 }
 
-static void one_slot_is_enabled_and_none_overlaps_another(void **state)
+TEST(one_slot_is_enabled_and_none_overlaps_another)
 {
     struct luks1_entropy entropy = entropy_counting();
     OWN(bytes) struct bytes bytes = {0};
     struct reader reader;
     uint32_t end = HEADER_SIZE / LUKS1_SECTOR_SIZE + 1;
 
-    (void)state;
     format(passphrase, &entropy, &bytes);
     reader = reader_of(bytes_view(&bytes));
     (void)reader_view(&reader, 208);
@@ -191,12 +187,11 @@ static void one_slot_is_enabled_and_none_overlaps_another(void **state)
     assert_true(view_is_zero(reader_view(&reader, LUKS1_ALIGNMENT - HEADER_SIZE)));
 }
 
-static void nothing_secret_lies_in_the_header(void **state)
+TEST(nothing_secret_lies_in_the_header)
 {
     struct luks1_entropy entropy = entropy_counting();
     OWN(bytes) struct bytes header = {0};
 
-    (void)state;
     format(passphrase, &entropy, &header);
     assert_null(memmem(header.data, header.size, passphrase, 16));
     assert_null(memmem(header.data, header.size, entropy.volume_key, 16));
@@ -204,12 +199,11 @@ static void nothing_secret_lies_in_the_header(void **state)
     assert_null(memmem(header.data, header.size, entropy.stripe_seed, 16));
 }
 
-static void each_part_of_the_entropy_counts(void **state)
+TEST(each_part_of_the_entropy_counts)
 {
     struct luks1_entropy entropy = entropy_counting();
     OWN(bytes) struct bytes before = {0};
 
-    (void)state;
     format(passphrase, &entropy, &before);
     for (size_t i = 0; i < sizeof entropy; i += 16) {
         struct luks1_entropy other = entropy;
@@ -222,30 +216,14 @@ static void each_part_of_the_entropy_counts(void **state)
 }
 
 /* The digest comes from a second implementation, in another language. */
-static void the_bytes_are_these(void **state)
+TEST(the_bytes_are_these)
 {
     struct luks1_entropy entropy = entropy_counting();
     OWN(bytes) struct bytes header = {0};
     struct digest digest;
 
-    (void)state;
     format(passphrase, &entropy, &header);
     digest = sha256(bytes_view(&header));
     assert_view_hex(digest_view(&digest),
                     "16fa1c92059060b2a3424b418a9eda902e22ac55bcfea647388a1f94154efc7c");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(another_passphrase_does_not_give_the_volume_key),
-        cmocka_unit_test(the_passphrase_gives_the_volume_key),
-        cmocka_unit_test(the_passphrase_is_stretched_as_little_as_luks_allows),
-        cmocka_unit_test(one_slot_is_enabled_and_none_overlaps_another),
-        cmocka_unit_test(nothing_secret_lies_in_the_header),
-        cmocka_unit_test(each_part_of_the_entropy_counts),
-        cmocka_unit_test(the_bytes_are_these),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,7 +20,7 @@ static enum status check_hex(const char *key_hex, const char *message, const cha
     return signature_check(key, view_string(message), bytes_view(&signature));
 }
 
-static void ecdsa_signatures_in_other_encodings_are_untrusted(void **state)
+TEST(ecdsa_signatures_in_other_encodings_are_untrusted)
 {
     static const char *const signatures[] = {
         /* a trailing byte after, and inside */
@@ -39,7 +39,6 @@ static void ecdsa_signatures_in_other_encodings_are_untrusted(void **state)
         "30060201010201ff",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(signatures); i++) {
         assert_status(check_hex(RFC6979_KEY, "sample", signatures[i]), STATUS_UNTRUSTED);
     }
@@ -49,9 +48,8 @@ static void ecdsa_signatures_in_other_encodings_are_untrusted(void **state)
 }
 
 /* RFC 8032, 7.1, TEST 1 and 2. */
-static void ed25519_signatures_of_the_rfc_hold(void **state)
+TEST(ed25519_signatures_of_the_rfc_hold)
 {
-    (void)state;
     assert_ok(check_hex("302a300506032b6570032100"
                         "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a",
                         "",
@@ -64,9 +62,8 @@ static void ed25519_signatures_of_the_rfc_hold(void **state)
                         "085ac1e43e15996e458f3613d0f11d8c387b2eaeb4302aeeb00d291612bb0c00"));
 }
 
-static void no_changed_byte_leaves_a_signature_standing(void **state)
+TEST(no_changed_byte_leaves_a_signature_standing)
 {
-    (void)state;
     for (enum key_algorithm algorithm = KEY_ECDSA_P256; algorithm <= KEY_ED25519; algorithm++) {
         OWN(private_key) struct private_key *key = NULL;
         OWN(private_key) struct private_key *stranger = NULL;
@@ -102,15 +99,4 @@ static void no_changed_byte_leaves_a_signature_standing(void **state)
             message[i] ^= 0x80;
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(ecdsa_signatures_in_other_encodings_are_untrusted),
-        cmocka_unit_test(ed25519_signatures_of_the_rfc_hold),
-        cmocka_unit_test(no_changed_byte_leaves_a_signature_standing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

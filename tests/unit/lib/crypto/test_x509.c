@@ -71,6 +71,8 @@ static int tear_down(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = set_up, .after_all = tear_down);
+
 static enum status check_leaf(const struct fixture *fixture, struct view leaf,
                               struct certificate *ret_certificate, struct refusal *refusal)
 {
@@ -153,7 +155,7 @@ static void assert_leaf_refused(const struct fixture *fixture, X509 *x509)
 
 /* ---- leaves ---- */
 
-static void no_changed_byte_leaves_a_leaf_standing(void **state)
+TEST(no_changed_byte_leaves_a_leaf_standing)
 {
     struct fixture *fixture = *state;
     struct certificate certificate;
@@ -169,7 +171,7 @@ static void no_changed_byte_leaves_a_leaf_standing(void **state)
     }
 }
 
-static void a_leaf_cut_short_or_with_more_behind_is_refused(void **state)
+TEST(a_leaf_cut_short_or_with_more_behind_is_refused)
 {
     struct fixture *fixture = *state;
     struct certificate certificate;
@@ -187,7 +189,7 @@ static void a_leaf_cut_short_or_with_more_behind_is_refused(void **state)
         refusal, REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void a_leaf_by_another_key_is_refused(void **state)
+TEST(a_leaf_by_another_key_is_refused)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes forged = {0};
@@ -202,7 +204,7 @@ static void a_leaf_by_another_key_is_refused(void **state)
                    REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void a_leaf_of_another_perimeter_or_epoch_is_refused(void **state)
+TEST(a_leaf_of_another_perimeter_or_epoch_is_refused)
 {
     struct fixture *fixture = *state;
     struct scope other = fixture->scope;
@@ -220,7 +222,7 @@ static void a_leaf_of_another_perimeter_or_epoch_is_refused(void **state)
                    refusal, REFUSAL_OLD_EPOCH);
 }
 
-static void a_leaf_holds_only_within_its_dates(void **state)
+TEST(a_leaf_holds_only_within_its_dates)
 {
     static const struct {
         uint64_t now_s;
@@ -249,7 +251,7 @@ static void a_leaf_holds_only_within_its_dates(void **state)
                                         &fixture->scope, &certificate, NULL));
 }
 
-static void the_undated_check_is_no_weaker_otherwise(void **state)
+TEST(the_undated_check_is_no_weaker_otherwise)
 {
     struct fixture *fixture = *state;
     struct scope other = fixture->scope;
@@ -268,7 +270,7 @@ static void the_undated_check_is_no_weaker_otherwise(void **state)
                    refusal, REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void a_certificate_of_another_role_does_not_serve(void **state)
+TEST(a_certificate_of_another_role_does_not_serve)
 {
     struct fixture *fixture = *state;
     struct certificate certificate;
@@ -285,7 +287,7 @@ static void a_certificate_of_another_role_does_not_serve(void **state)
     }
 }
 
-static void a_leaf_without_a_role_is_refused(void **state)
+TEST(a_leaf_without_a_role_is_refused)
 {
     struct fixture *fixture = *state;
     X509 *x509 = x509_of(bytes_view(&fixture->leaf));
@@ -294,7 +296,7 @@ static void a_leaf_without_a_role_is_refused(void **state)
     assert_leaf_refused(fixture, x509);
 }
 
-static void a_role_that_is_not_critical_is_refused(void **state)
+TEST(a_role_that_is_not_critical_is_refused)
 {
     struct fixture *fixture = *state;
     X509 *x509 = x509_of(bytes_view(&fixture->leaf));
@@ -304,7 +306,7 @@ static void a_role_that_is_not_critical_is_refused(void **state)
     assert_leaf_refused(fixture, x509);
 }
 
-static void a_leaf_with_two_roles_is_refused(void **state)
+TEST(a_leaf_with_two_roles_is_refused)
 {
     struct fixture *fixture = *state;
     X509 *x509 = x509_of(bytes_view(&fixture->leaf));
@@ -315,7 +317,7 @@ static void a_leaf_with_two_roles_is_refused(void **state)
     assert_leaf_refused(fixture, x509);
 }
 
-static void a_role_that_does_not_exist_is_refused(void **state)
+TEST(a_role_that_does_not_exist_is_refused)
 {
     static const uint8_t roles[] = {0x00, 0x06, 0x7f, 0x81};
     struct fixture *fixture = *state;
@@ -332,7 +334,7 @@ static void a_role_that_does_not_exist_is_refused(void **state)
     }
 }
 
-static void an_identity_with_more_behind_is_refused(void **state)
+TEST(an_identity_with_more_behind_is_refused)
 {
     struct fixture *fixture = *state;
     X509 *x509 = x509_of(bytes_view(&fixture->leaf));
@@ -344,7 +346,7 @@ static void an_identity_with_more_behind_is_refused(void **state)
     assert_leaf_refused(fixture, x509);
 }
 
-static void unknown_extensions_are_refused_only_when_critical(void **state)
+TEST(unknown_extensions_are_refused_only_when_critical)
 {
     struct fixture *fixture = *state;
     struct certificate certificate;
@@ -363,7 +365,7 @@ static void unknown_extensions_are_refused_only_when_critical(void **state)
     }
 }
 
-static void a_leaf_that_may_sign_others_is_refused(void **state)
+TEST(a_leaf_that_may_sign_others_is_refused)
 {
     static const uint8_t authority_constraints[] = {0x30, 0x03, 0x01, 0x01, 0xff};
     static const uint8_t authority_usage[] = {0x03, 0x02, 0x02, 0x04};
@@ -380,7 +382,7 @@ static void a_leaf_that_may_sign_others_is_refused(void **state)
     assert_leaf_refused(fixture, x509);
 }
 
-static void other_forms_that_openssl_would_read_are_refused(void **state)
+TEST(other_forms_that_openssl_would_read_are_refused)
 {
     struct fixture *fixture = *state;
     X509 *x509 = x509_of(bytes_view(&fixture->leaf));
@@ -413,7 +415,7 @@ static void other_forms_that_openssl_would_read_are_refused(void **state)
     assert_leaf_refused(fixture, x509);
 }
 
-static void a_leaf_of_another_issuer_is_refused(void **state)
+TEST(a_leaf_of_another_issuer_is_refused)
 {
     struct fixture *fixture = *state;
     X509 *x509 = x509_of(bytes_view(&fixture->leaf)), *bare = x509_of(bytes_view(&fixture->bare));
@@ -424,7 +426,7 @@ static void a_leaf_of_another_issuer_is_refused(void **state)
 }
 
 /* Signed as we sign, but called another algorithm, inside and outside. */
-static void a_leaf_that_names_another_algorithm_is_refused(void **state)
+TEST(a_leaf_that_names_another_algorithm_is_refused)
 {
     static const uint8_t sha256_name[] = {0x30, 0x0a, 0x06, 0x08, 0x2a, 0x86,
                                           0x48, 0xce, 0x3d, 0x04, 0x03, 0x02};
@@ -470,7 +472,7 @@ static void a_leaf_that_names_another_algorithm_is_refused(void **state)
     }
 }
 
-static void an_authority_or_bare_certificate_is_no_leaf(void **state)
+TEST(an_authority_or_bare_certificate_is_no_leaf)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes bare = {0};
@@ -487,7 +489,7 @@ static void an_authority_or_bare_certificate_is_no_leaf(void **state)
                    REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void contents_beyond_the_profile_are_not_issued(void **state)
+TEST(contents_beyond_the_profile_are_not_issued)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes der = {0};
@@ -522,7 +524,7 @@ static void contents_beyond_the_profile_are_not_issued(void **state)
     assert_null(der.data);
 }
 
-static void a_leaf_says_what_was_put_into_it(void **state)
+TEST(a_leaf_says_what_was_put_into_it)
 {
     struct fixture *fixture = *state;
     OWN(private_key) struct private_key *user = NULL;
@@ -561,7 +563,7 @@ static void a_leaf_says_what_was_put_into_it(void **state)
     }
 }
 
-static void openssl_reads_our_certificates_the_same_way(void **state)
+TEST(openssl_reads_our_certificates_the_same_way)
 {
     static const uint64_t times[] = {
         0,
@@ -612,7 +614,7 @@ static void openssl_reads_our_certificates_the_same_way(void **state)
 
 /* ---- bare certificates ---- */
 
-static void no_changed_byte_leaves_a_bare_certificate_standing(void **state)
+TEST(no_changed_byte_leaves_a_bare_certificate_standing)
 {
     struct fixture *fixture = *state;
     struct certificate certificate;
@@ -625,7 +627,7 @@ static void no_changed_byte_leaves_a_bare_certificate_standing(void **state)
     }
 }
 
-static void a_bare_certificate_signed_by_another_key_is_refused(void **state)
+TEST(a_bare_certificate_signed_by_another_key_is_refused)
 {
     struct fixture *fixture = *state;
     OWN(bytes)
@@ -637,7 +639,7 @@ static void a_bare_certificate_signed_by_another_key_is_refused(void **state)
                    REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void a_bare_certificate_holds_only_within_its_dates(void **state)
+TEST(a_bare_certificate_holds_only_within_its_dates)
 {
     struct fixture *fixture = *state;
     struct certificate certificate;
@@ -650,7 +652,7 @@ static void a_bare_certificate_holds_only_within_its_dates(void **state)
                    REFUSAL_CERTIFICATE_EXPIRED);
 }
 
-static void a_bare_certificate_that_claims_a_role_is_refused(void **state)
+TEST(a_bare_certificate_that_claims_a_role_is_refused)
 {
     struct fixture *fixture = *state;
     X509 *leaf = x509_of(bytes_view(&fixture->leaf)), *bare = x509_of(bytes_view(&fixture->bare));
@@ -669,9 +671,8 @@ static void a_bare_certificate_that_claims_a_role_is_refused(void **state)
     X509_free(leaf);
 }
 
-static void a_bare_certificate_shows_its_key_and_no_role(void **state)
+TEST(a_bare_certificate_shows_its_key_and_no_role)
 {
-    (void)state;
     for (enum key_algorithm algorithm = KEY_ECDSA_P256; algorithm <= KEY_ED25519; algorithm++) {
         OWN(private_key) struct private_key *key = NULL;
         OWN(bytes) struct bytes der = {0};
@@ -687,7 +688,7 @@ static void a_bare_certificate_shows_its_key_and_no_role(void **state)
 
 /* ---- the authority ---- */
 
-static void no_changed_byte_leaves_an_authority_standing(void **state)
+TEST(no_changed_byte_leaves_an_authority_standing)
 {
     struct fixture *fixture = *state;
     struct certificate_authority authority;
@@ -701,7 +702,7 @@ static void no_changed_byte_leaves_an_authority_standing(void **state)
     }
 }
 
-static void an_authority_signed_by_another_key_is_refused(void **state)
+TEST(an_authority_signed_by_another_key_is_refused)
 {
     struct fixture *fixture = *state;
     OWN(bytes)
@@ -713,7 +714,7 @@ static void an_authority_signed_by_another_key_is_refused(void **state)
                    refusal, REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void an_authority_without_a_bundle_or_with_a_role_is_refused(void **state)
+TEST(an_authority_without_a_bundle_or_with_a_role_is_refused)
 {
     struct fixture *fixture = *state;
     X509 *x509 = x509_of(bytes_view(&fixture->authority));
@@ -739,7 +740,7 @@ static void an_authority_without_a_bundle_or_with_a_role_is_refused(void **state
     X509_free(leaf);
 }
 
-static void an_authority_of_another_kind_of_key_is_refused(void **state)
+TEST(an_authority_of_another_kind_of_key_is_refused)
 {
     struct fixture *fixture = *state;
     OWN(private_key) struct private_key *key = NULL;
@@ -755,7 +756,7 @@ static void an_authority_of_another_kind_of_key_is_refused(void **state)
                    refusal, REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void an_authority_holds_only_within_its_dates(void **state)
+TEST(an_authority_holds_only_within_its_dates)
 {
     struct fixture *fixture = *state;
     struct certificate_authority authority;
@@ -768,7 +769,7 @@ static void an_authority_holds_only_within_its_dates(void **state)
                    REFUSAL_CERTIFICATE_EXPIRED);
 }
 
-static void an_authority_carries_its_key_and_bundle(void **state)
+TEST(an_authority_carries_its_key_and_bundle)
 {
     static uint8_t large[CERTIFICATE_BUNDLE_SIZE_MAX + 1];
     struct fixture *fixture = *state;
@@ -791,44 +792,4 @@ static void an_authority_carries_its_key_and_bundle(void **state)
                                          NOT_BEFORE_S, NOT_AFTER_S, &der));
     assert_ok(certificate_check_authority(bytes_view(&der), NOW_S, &authority, NULL));
     assert_int_equal(authority.bundle.size, CERTIFICATE_BUNDLE_SIZE_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_changed_byte_leaves_a_leaf_standing),
-        cmocka_unit_test(a_leaf_cut_short_or_with_more_behind_is_refused),
-        cmocka_unit_test(a_leaf_by_another_key_is_refused),
-        cmocka_unit_test(a_leaf_of_another_perimeter_or_epoch_is_refused),
-        cmocka_unit_test(a_leaf_holds_only_within_its_dates),
-        cmocka_unit_test(the_undated_check_is_no_weaker_otherwise),
-        cmocka_unit_test(a_certificate_of_another_role_does_not_serve),
-        cmocka_unit_test(a_leaf_without_a_role_is_refused),
-        cmocka_unit_test(a_role_that_is_not_critical_is_refused),
-        cmocka_unit_test(a_leaf_with_two_roles_is_refused),
-        cmocka_unit_test(a_role_that_does_not_exist_is_refused),
-        cmocka_unit_test(an_identity_with_more_behind_is_refused),
-        cmocka_unit_test(unknown_extensions_are_refused_only_when_critical),
-        cmocka_unit_test(a_leaf_that_may_sign_others_is_refused),
-        cmocka_unit_test(other_forms_that_openssl_would_read_are_refused),
-        cmocka_unit_test(a_leaf_of_another_issuer_is_refused),
-        cmocka_unit_test(a_leaf_that_names_another_algorithm_is_refused),
-        cmocka_unit_test(an_authority_or_bare_certificate_is_no_leaf),
-        cmocka_unit_test(contents_beyond_the_profile_are_not_issued),
-        cmocka_unit_test(a_leaf_says_what_was_put_into_it),
-        cmocka_unit_test(openssl_reads_our_certificates_the_same_way),
-        cmocka_unit_test(no_changed_byte_leaves_a_bare_certificate_standing),
-        cmocka_unit_test(a_bare_certificate_signed_by_another_key_is_refused),
-        cmocka_unit_test(a_bare_certificate_holds_only_within_its_dates),
-        cmocka_unit_test(a_bare_certificate_that_claims_a_role_is_refused),
-        cmocka_unit_test(a_bare_certificate_shows_its_key_and_no_role),
-        cmocka_unit_test(no_changed_byte_leaves_an_authority_standing),
-        cmocka_unit_test(an_authority_signed_by_another_key_is_refused),
-        cmocka_unit_test(an_authority_without_a_bundle_or_with_a_role_is_refused),
-        cmocka_unit_test(an_authority_of_another_kind_of_key_is_refused),
-        cmocka_unit_test(an_authority_holds_only_within_its_dates),
-        cmocka_unit_test(an_authority_carries_its_key_and_bundle),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -34,7 +34,7 @@ static enum status read_text(const char *text, size_t size, struct config_file *
     return config_file_read(path, keys, ARRAY_SIZE(keys), ret_config, ret_error);
 }
 
-static void every_mistake_is_told_with_file_and_line(void **state)
+TEST(every_mistake_is_told_with_file_and_line)
 {
     static const struct {
         const char *text, *line, *what;
@@ -65,7 +65,6 @@ static void every_mistake_is_told_with_file_and_line(void **state)
     char error[CONFIG_ERROR_SIZE];
     struct config_file *config;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(mistakes); i++) {
         char expected[300];
 
@@ -79,23 +78,21 @@ static void every_mistake_is_told_with_file_and_line(void **state)
     }
 }
 
-static void a_nul_hides_nothing(void **state)
+TEST(a_nul_hides_nothing)
 {
     static const char text[] = "name = \"a\"\n\0nonsense = 3\n";
     char error[CONFIG_ERROR_SIZE];
     struct config_file *config;
 
-    (void)state;
     assert_status(read_text(text, sizeof text - 1, &config, error), STATUS_MALFORMED);
     assert_non_null(strstr(error, ":2: control character"));
 }
 
-static void a_file_that_cannot_be_read_is_told(void **state)
+TEST(a_file_that_cannot_be_read_is_told)
 {
     char error[CONFIG_ERROR_SIZE];
     struct config_file *config;
 
-    (void)state;
     assert_status(config_file_read("/nonexistent/tcd.conf", keys, ARRAY_SIZE(keys), &config, error),
                   STATUS_NOT_FOUND);
     assert_string_equal(error, "/nonexistent/tcd.conf: cannot open: No such file or directory");
@@ -103,14 +100,13 @@ static void a_file_that_cannot_be_read_is_told(void **state)
     assert_string_equal(error, "/tmp: is not a file");
 }
 
-static void values_are_typed_and_absent_ones_have_their_defaults(void **state)
+TEST(values_are_typed_and_absent_ones_have_their_defaults)
 {
     static const char text[] = "# a comment\nname = \"o#n//e\"\nsize = 7\ndevelopment = true\n"
                                "members = {\"a:1\", \"b:2\"}\n";
     char error[CONFIG_ERROR_SIZE];
     struct config_file *config;
 
-    (void)state;
     assert_ok(read_text(text, sizeof text - 1, &config, error));
     assert_string_equal(config_string(config, "name"), "o#n//e");
     assert_string_equal(config_string(config, "listen"), "127.0.0.1:1");
@@ -140,13 +136,4 @@ static int remove_file(void **state)
     return unlink(path);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_mistake_is_told_with_file_and_line),
-        cmocka_unit_test(a_nul_hides_nothing),
-        cmocka_unit_test(a_file_that_cannot_be_read_is_told),
-        cmocka_unit_test(values_are_typed_and_absent_ones_have_their_defaults),
-    };
-    return cmocka_run_group_tests_name("config_file", tests, make_file, remove_file);
-}
+TESTS_HAVE(.before_all = make_file, .after_all = remove_file);

@@ -76,9 +76,8 @@ static int hardened_child(void)
     return raise(SIGPIPE) == 0 ? 0 : 7;
 }
 
-static void a_hardened_process_dumps_nothing_and_inherits_nothing(void **state)
+TEST(a_hardened_process_dumps_nothing_and_inherits_nothing)
 {
-    (void)state;
     assert_int_equal(in_child(hardened_child), 0);
 }
 
@@ -98,9 +97,8 @@ static int unlockable_child(void)
     return strstr(error, "cannot lock memory") && !strchr(error, '\n') ? 0 : 2;
 }
 
-static void a_process_with_secrets_does_not_start_where_memory_cannot_be_locked(void **state)
+TEST(a_process_with_secrets_does_not_start_where_memory_cannot_be_locked)
 {
-    (void)state;
     assert_int_equal(in_child(unlockable_child), 0);
 }
 
@@ -127,9 +125,8 @@ static int unlocked_child(void)
     return memory ? 0 : 2;
 }
 
-static void a_process_that_may_do_without_goes_on_unlocked(void **state)
+TEST(a_process_that_may_do_without_goes_on_unlocked)
 {
-    (void)state;
     assert_int_equal(in_child(unlocked_child), 0);
 }
 
@@ -161,13 +158,12 @@ static void on_nothing(uv_timer_t *timer)
     (void)timer;
 }
 
-static void signals_reach_the_loop(void **state)
+TEST(signals_reach_the_loop)
 {
     struct stop stop = {0};
     uv_timer_t timer;
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(uv_timer_init(&loop, &timer), 0);
     assert_int_equal(uv_timer_start(&timer, on_nothing, 10000, 0), 0);
@@ -183,14 +179,13 @@ static void signals_reach_the_loop(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-static void the_service_manager_is_told(void **state)
+TEST(the_service_manager_is_told)
 {
     struct sockaddr_un name = {.sun_family = AF_UNIX};
     char folder[] = "/tmp/tccp-notify-XXXXXX", message[200];
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     ssize_t size;
 
-    (void)state;
     notify_ready(); /* Without a service manager: nothing. */
     assert_non_null(mkdtemp(folder));
     (void)snprintf(name.sun_path, sizeof name.sun_path, "%s/s", folder);
@@ -210,11 +205,10 @@ static void the_service_manager_is_told(void **state)
     (void)rmdir(folder);
 }
 
-static void the_watchdog_is_fed_twice_an_interval(void **state)
+TEST(the_watchdog_is_fed_twice_an_interval)
 {
     char pid[16];
 
-    (void)state;
     assert_int_equal(notify_watchdog_interval_ms(), 0);
     assert_int_equal(setenv("WATCHDOG_USEC", "3000000", 1), 0);
     assert_int_equal(notify_watchdog_interval_ms(), 1500);
@@ -258,12 +252,11 @@ static void logged_text(bool is_journal, char *ret_text, size_t size)
     assert_int_equal(waitpid(child, NULL, 0), child);
 }
 
-static void the_journal_gets_levels_and_others_get_the_time(void **state)
+TEST(the_journal_gets_levels_and_others_get_the_time)
 {
     enum log_level level;
     char text[300];
 
-    (void)state;
     logged_text(true, text, sizeof text);
     assert_string_equal(text, "<4>disk-low free=7\n");
     logged_text(false, text, sizeof text);
@@ -321,9 +314,8 @@ static int unread_socket_child(void)
     return socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0 ? log_unread(ends) : 100;
 }
 
-static void a_log_that_nobody_reads_holds_up_nobody(void **state)
+TEST(a_log_that_nobody_reads_holds_up_nobody)
 {
-    (void)state;
     assert_int_equal(in_child(unread_pipe_child), 0);
     assert_int_equal(in_child(unread_socket_child), 0);
 }
@@ -351,24 +343,7 @@ static int repeating_child(void)
     return lines > 0 && lines < 10 && strstr(text, "free=8\n") ? 0 : 1;
 }
 
-static void the_same_line_does_not_fill_the_log(void **state)
+TEST(the_same_line_does_not_fill_the_log)
 {
-    (void)state;
     assert_int_equal(in_child(repeating_child), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_hardened_process_dumps_nothing_and_inherits_nothing),
-        cmocka_unit_test(a_process_with_secrets_does_not_start_where_memory_cannot_be_locked),
-        cmocka_unit_test(a_process_that_may_do_without_goes_on_unlocked),
-        cmocka_unit_test(signals_reach_the_loop),
-        cmocka_unit_test(the_service_manager_is_told),
-        cmocka_unit_test(the_watchdog_is_fed_twice_an_interval),
-        cmocka_unit_test(the_journal_gets_levels_and_others_get_the_time),
-        cmocka_unit_test(a_log_that_nobody_reads_holds_up_nobody),
-        cmocka_unit_test(the_same_line_does_not_fill_the_log),
-    };
-    return cmocka_run_group_tests_name("daemon", tests, NULL, NULL);
 }

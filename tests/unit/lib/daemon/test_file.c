@@ -39,6 +39,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static void assert_content(const struct fixture *fixture, const char *expected)
 {
     OWN(bytes) struct bytes content = {0};
@@ -47,7 +49,7 @@ static void assert_content(const struct fixture *fixture, const char *expected)
     assert_true(view_equal(bytes_view(&content), view_string(expected)));
 }
 
-static void what_is_not_there_or_too_large_is_told_apart(void **state)
+TEST(what_is_not_there_or_too_large_is_told_apart)
 {
     struct fixture *fixture = *state;
     struct bytes content;
@@ -59,7 +61,7 @@ static void what_is_not_there_or_too_large_is_told_apart(void **state)
     assert_status(file_read("/dev/zero", 100, &content), STATUS_TOO_LARGE);
 }
 
-static void a_link_is_not_followed(void **state)
+TEST(a_link_is_not_followed)
 {
     struct fixture *fixture = *state;
     struct bytes content;
@@ -72,7 +74,7 @@ static void a_link_is_not_followed(void **state)
     assert_content(fixture, "mine");
 }
 
-static void a_write_that_fails_leaves_the_old_file(void **state)
+TEST(a_write_that_fails_leaves_the_old_file)
 {
     struct fixture *fixture = *state;
     char large[300];
@@ -94,7 +96,7 @@ static void a_write_that_fails_leaves_the_old_file(void **state)
     assert_status(file_replace("/nonexistent/file", view_string("x")), STATUS_IO);
 }
 
-static void a_file_is_replaced_and_only_its_owner_reads_it(void **state)
+TEST(a_file_is_replaced_and_only_its_owner_reads_it)
 {
     struct fixture *fixture = *state;
     struct stat about;
@@ -105,18 +107,4 @@ static void a_file_is_replaced_and_only_its_owner_reads_it(void **state)
     assert_int_equal(stat(fixture->path, &about), 0);
     assert_int_equal(about.st_mode & 07777, 0600);
     assert_int_equal(access(fixture->temporary, F_OK), -1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_is_not_there_or_too_large_is_told_apart, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_link_is_not_followed, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_write_that_fails_leaves_the_old_file, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_file_is_replaced_and_only_its_owner_reads_it, setup,
-                                        teardown),
-    };
-
-    return cmocka_run_group_tests_name("files", tests, NULL, NULL);
 }

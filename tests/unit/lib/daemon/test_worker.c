@@ -58,12 +58,11 @@ static void done(void *argument)
     }
 }
 
-static void one_thread_keeps_the_order_and_finishes_on_the_loop(void **state)
+TEST(one_thread_keeps_the_order_and_finishes_on_the_loop)
 {
     struct fixture fixture;
     struct job jobs[JOBS];
 
-    (void)state;
     fixture_open(&fixture, 1, JOBS);
     for (unsigned i = 0; i < JOBS; i++) {
         jobs[i] = (struct job){.fixture = &fixture, .loop_thread = uv_thread_self()};
@@ -77,12 +76,11 @@ static void one_thread_keeps_the_order_and_finishes_on_the_loop(void **state)
     fixture_close(&fixture);
 }
 
-static void a_full_queue_is_busy(void **state)
+TEST(a_full_queue_is_busy)
 {
     struct fixture fixture;
     struct job jobs[3];
 
-    (void)state;
     fixture_open(&fixture, 2, 2);
     for (unsigned i = 0; i < 3; i++) {
         jobs[i] = (struct job){.fixture = &fixture, .loop_thread = uv_thread_self()};
@@ -93,12 +91,11 @@ static void a_full_queue_is_busy(void **state)
     fixture_close(&fixture);
 }
 
-static void closing_finishes_every_job(void **state)
+TEST(closing_finishes_every_job)
 {
     struct fixture fixture;
     struct job jobs[JOBS];
 
-    (void)state;
     fixture_open(&fixture, 2, JOBS);
     for (unsigned i = 0; i < JOBS; i++) {
         jobs[i] = (struct job){.fixture = &fixture, .loop_thread = uv_thread_self()};
@@ -140,13 +137,12 @@ static void wait_until_held(unsigned count)
     }
 }
 
-static void a_job_does_not_wait_for_long_ones_that_came_before(void **state)
+TEST(a_job_does_not_wait_for_long_ones_that_came_before)
 {
     enum { LONG = 5 };
     struct fixture fixture;
     struct job jobs[1 + LONG + 1];
 
-    (void)state;
     fixture_open(&fixture, 1, JOBS);
     jobs_make(&fixture, jobs, ARRAY_SIZE(jobs));
     assert_ok(worker_submit(fixture.worker, work_held, done, &jobs[0]));
@@ -164,12 +160,11 @@ static void a_job_does_not_wait_for_long_ones_that_came_before(void **state)
     fixture_close(&fixture);
 }
 
-static void long_jobs_leave_a_thread_to_the_others(void **state)
+TEST(long_jobs_leave_a_thread_to_the_others)
 {
     struct fixture fixture;
     struct job jobs[4];
 
-    (void)state;
     fixture_open(&fixture, 2, JOBS);
     jobs_make(&fixture, jobs, ARRAY_SIZE(jobs));
     for (unsigned i = 0; i < 3; i++) {
@@ -187,12 +182,11 @@ static void long_jobs_leave_a_thread_to_the_others(void **state)
     fixture_close(&fixture);
 }
 
-static void a_long_job_gets_its_turn_however_many_others_come(void **state)
+TEST(a_long_job_gets_its_turn_however_many_others_come)
 {
     struct fixture fixture;
     struct job jobs[JOBS];
 
-    (void)state;
     fixture_open(&fixture, 1, JOBS);
     jobs_make(&fixture, jobs, JOBS);
     assert_ok(worker_submit(fixture.worker, work_held, done, &jobs[0]));
@@ -207,13 +201,12 @@ static void a_long_job_gets_its_turn_however_many_others_come(void **state)
     fixture_close(&fixture);
 }
 
-static void many_finished_jobs_leave_the_loop_its_turns(void **state)
+TEST(many_finished_jobs_leave_the_loop_its_turns)
 {
     struct fixture fixture;
     struct job jobs[JOBS];
     unsigned turns = 0;
 
-    (void)state;
     fixture_open(&fixture, 1, JOBS);
     jobs_make(&fixture, jobs, JOBS);
     for (unsigned i = 0; i < JOBS; i++) {
@@ -229,18 +222,4 @@ static void many_finished_jobs_leave_the_loop_its_turns(void **state)
     }
     assert_true(turns >= 4);
     fixture_close(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_thread_keeps_the_order_and_finishes_on_the_loop),
-        cmocka_unit_test(a_full_queue_is_busy),
-        cmocka_unit_test(closing_finishes_every_job),
-        cmocka_unit_test(a_job_does_not_wait_for_long_ones_that_came_before),
-        cmocka_unit_test(long_jobs_leave_a_thread_to_the_others),
-        cmocka_unit_test(a_long_job_gets_its_turn_however_many_others_come),
-        cmocka_unit_test(many_finished_jobs_leave_the_loop_its_turns),
-    };
-    return cmocka_run_group_tests_name("worker", tests, NULL, NULL);
 }

@@ -23,6 +23,8 @@ static int file_close(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = file_open, .after_each = file_close);
+
 static void put(uint8_t *at, const char *bytes, size_t size)
 {
     memcpy(at, bytes, size);
@@ -68,7 +70,7 @@ static void vmdk_make(struct file *file, const char *description)
     put(file->head + 512, description, strlen(description));
 }
 
-static void each_format_is_known_by_its_bytes(void **state)
+TEST(each_format_is_known_by_its_bytes)
 {
     struct file *file = *state;
 
@@ -94,7 +96,7 @@ static void each_format_is_known_by_its_bytes(void **state)
     assert_format(file, DISK_VHD);
 }
 
-static void an_image_that_rests_on_another_file_is_refused(void **state)
+TEST(an_image_that_rests_on_another_file_is_refused)
 {
     struct file *file = *state;
 
@@ -121,7 +123,7 @@ static void an_image_that_rests_on_another_file_is_refused(void **state)
     assert_no_disk(file, "rests on another file");
 }
 
-static void an_encrypted_or_damaged_image_is_refused(void **state)
+TEST(an_encrypted_or_damaged_image_is_refused)
 {
     struct file *file = *state;
 
@@ -136,7 +138,7 @@ static void an_encrypted_or_damaged_image_is_refused(void **state)
     assert_no_disk(file, "version 1");
 }
 
-static void what_is_no_disk_is_named(void **state)
+TEST(what_is_no_disk_is_named)
 {
     static const struct {
         const char *magic;
@@ -159,7 +161,7 @@ static void what_is_no_disk_is_named(void **state)
     }
 }
 
-static void a_bios_starts_what_has_a_program_and_its_mark(void **state)
+TEST(a_bios_starts_what_has_a_program_and_its_mark)
 {
     struct file *file = *state;
 
@@ -170,17 +172,4 @@ static void a_bios_starts_what_has_a_program_and_its_mark(void **state)
     file->head[511] = 0;
     assert_false(disk_has_boot_sector(VIEW_OF_ARRAY(file->head)));
     assert_false(disk_has_boot_sector((struct view){file->head, 100}));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define CASE(name) cmocka_unit_test_setup_teardown(name, file_open, file_close)
-        CASE(each_format_is_known_by_its_bytes),
-        CASE(an_image_that_rests_on_another_file_is_refused),
-        CASE(an_encrypted_or_damaged_image_is_refused),
-        CASE(what_is_no_disk_is_named),
-        CASE(a_bios_starts_what_has_a_program_and_its_mark),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,6 +89,8 @@ static int folder_close(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = folder_open, .after_each = folder_close);
+
 static int open_file(const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -195,7 +197,7 @@ static void room_set(rlim_t size)
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &limit), 0);
 }
 
-static void sealing_over_an_image_that_exists_is_refused(void **state)
+TEST(sealing_over_an_image_that_exists_is_refused)
 {
     struct folder *folder = *state;
     struct refusal refusal;
@@ -209,7 +211,7 @@ static void sealing_over_an_image_that_exists_is_refused(void **state)
     assert_true(digest_equal(&before, &after));
 }
 
-static void a_passphrase_that_is_short_or_no_text_is_refused(void **state)
+TEST(a_passphrase_that_is_short_or_no_text_is_refused)
 {
     static const uint8_t binary[IMAGE_PASSPHRASE_SIZE_MIN];
     struct folder *folder = *state;
@@ -221,7 +223,7 @@ static void a_passphrase_that_is_short_or_no_text_is_refused(void **state)
                    refusal, REFUSAL_MALFORMED);
 }
 
-static void a_failure_leaves_nothing_and_says_why(void **state)
+TEST(a_failure_leaves_nothing_and_says_why)
 {
     struct folder *folder = *state;
     struct refusal refusal;
@@ -245,7 +247,7 @@ static void a_failure_leaves_nothing_and_says_why(void **state)
                    refusal, REFUSAL_ALREADY_EXISTS);
 }
 
-static void a_disk_of_no_whole_sectors_or_beyond_the_limit_is_refused(void **state)
+TEST(a_disk_of_no_whole_sectors_or_beyond_the_limit_is_refused)
 {
     static const uint64_t sizes[] = {0, 1, 511, 513, (UINT64_C(4) << 40) + 1};
     struct folder *folder = *state;
@@ -264,7 +266,7 @@ static void a_disk_of_no_whole_sectors_or_beyond_the_limit_is_refused(void **sta
     assert_int_equal(access(folder->sealed, F_OK), -1);
 }
 
-static void a_full_disk_is_named_and_leaves_nothing(void **state)
+TEST(a_full_disk_is_named_and_leaves_nothing)
 {
     static const rlim_t rooms[] = {0, 300000, 1000000};
     struct folder *folder = *state;
@@ -289,7 +291,7 @@ static void a_full_disk_is_named_and_leaves_nothing(void **state)
     assert_int_equal(access(folder->sealed, F_OK), -1);
 }
 
-static void an_empty_image_does_not_open_with_another_passphrase(void **state)
+TEST(an_empty_image_does_not_open_with_another_passphrase)
 {
     struct folder *folder = *state;
     struct refusal refusal = {0};
@@ -300,7 +302,7 @@ static void an_empty_image_does_not_open_with_another_passphrase(void **state)
     assert_true(io(folder, folder->sealed, "key", "-c 'read -P 0 0 512'"));
 }
 
-static void an_empty_image_is_one_to_qemu_at_every_size(void **state)
+TEST(an_empty_image_is_one_to_qemu_at_every_size)
 {
     /* Around what one entry of the first table, and one cluster of them, is for. */
     static const uint64_t sizes[] = {
@@ -338,7 +340,7 @@ static void an_empty_image_is_one_to_qemu_at_every_size(void **state)
     }
 }
 
-static void what_is_written_into_an_empty_image_is_encrypted(void **state)
+TEST(what_is_written_into_an_empty_image_is_encrypted)
 {
     struct folder *folder = *state;
     struct refusal refusal = {0};
@@ -352,7 +354,7 @@ static void what_is_written_into_an_empty_image_is_encrypted(void **state)
     assert_false(file_has(folder->sealed, view_string("ZZZZZZZZZZZZZZZZ")));
 }
 
-static void an_image_of_many_short_writes_is_whole(void **state)
+TEST(an_image_of_many_short_writes_is_whole)
 {
     struct folder *folder = *state;
     struct refusal refusal = {0};
@@ -363,7 +365,7 @@ static void an_image_of_many_short_writes_is_whole(void **state)
     check_clean(folder, folder->sealed);
 }
 
-static void no_two_images_share_a_key(void **state)
+TEST(no_two_images_share_a_key)
 {
     enum { MATERIAL_AT = 3 * 65536 + LUKS1_ALIGNMENT, SIZE = 65536 };
     static uint8_t first[SIZE], second[SIZE];
@@ -384,7 +386,7 @@ static void no_two_images_share_a_key(void **state)
     }
 }
 
-static void an_overlay_shows_its_base_and_keeps_what_is_written(void **state)
+TEST(an_overlay_shows_its_base_and_keeps_what_is_written)
 {
     struct folder *folder = *state;
     struct refusal refusal = {0};
@@ -410,7 +412,7 @@ static void an_overlay_shows_its_base_and_keeps_what_is_written(void **state)
     assert_true(digest_equal(&before, &after));
 }
 
-static void a_sealed_image_opens_to_what_was_sealed(void **state)
+TEST(a_sealed_image_opens_to_what_was_sealed)
 {
     struct folder *folder = *state;
     struct refusal refusal = {0};
@@ -463,7 +465,7 @@ static bool process_is_gone(pid_t pid)
     return strstr(line, ") Z ") != NULL || line[0] == '\0';
 }
 
-static void qemu_img_does_not_outlive_its_caller(void **state)
+TEST(qemu_img_does_not_outlive_its_caller)
 {
     struct folder *folder = *state;
     char path[96], program[96];
@@ -498,7 +500,7 @@ static void qemu_img_does_not_outlive_its_caller(void **state)
     assert_int_equal(unlink(program), 0);
 }
 
-static void a_sealed_image_hides_its_content_and_is_private(void **state)
+TEST(a_sealed_image_hides_its_content_and_is_private)
 {
     struct folder *folder = *state;
     struct refusal refusal = {0};
@@ -518,7 +520,7 @@ static void a_sealed_image_hides_its_content_and_is_private(void **state)
     assert_false(file_has(folder->sealed, view_string(passphrase)));
 }
 
-static void an_image_that_is_plain_or_rests_on_another_file_is_refused(void **state)
+TEST(an_image_that_is_plain_or_rests_on_another_file_is_refused)
 {
     struct folder *folder = *state;
     struct refusal refusal = {0};
@@ -552,7 +554,7 @@ static void an_image_that_is_plain_or_rests_on_another_file_is_refused(void **st
                    REFUSAL_MALFORMED);
 }
 
-static void a_copy_of_other_bytes_is_refused(void **state)
+TEST(a_copy_of_other_bytes_is_refused)
 {
     struct folder *folder = *state;
     struct refusal refusal;
@@ -577,7 +579,7 @@ static void a_copy_of_other_bytes_is_refused(void **state)
     (void)close(fd);
 }
 
-static void a_copy_outlives_every_change_of_its_original(void **state)
+TEST(a_copy_outlives_every_change_of_its_original)
 {
     struct folder *folder = *state;
     struct refusal refusal = {0};
@@ -600,31 +602,4 @@ static void a_copy_outlives_every_change_of_its_original(void **state)
         (void)close(copy);
         (void)close(fd);
     }
-}
-
-int main(void)
-{
-#define CASE(name) cmocka_unit_test_setup_teardown(name, folder_open, folder_close)
-    const struct CMUnitTest tests[] = {
-        CASE(sealing_over_an_image_that_exists_is_refused),
-        CASE(a_passphrase_that_is_short_or_no_text_is_refused),
-        CASE(a_failure_leaves_nothing_and_says_why),
-        CASE(a_disk_of_no_whole_sectors_or_beyond_the_limit_is_refused),
-        CASE(a_full_disk_is_named_and_leaves_nothing),
-        CASE(an_empty_image_does_not_open_with_another_passphrase),
-        CASE(an_empty_image_is_one_to_qemu_at_every_size),
-        CASE(what_is_written_into_an_empty_image_is_encrypted),
-        CASE(an_image_of_many_short_writes_is_whole),
-        CASE(no_two_images_share_a_key),
-        CASE(an_overlay_shows_its_base_and_keeps_what_is_written),
-        CASE(a_sealed_image_opens_to_what_was_sealed),
-        CASE(qemu_img_does_not_outlive_its_caller),
-        CASE(a_sealed_image_hides_its_content_and_is_private),
-        CASE(an_image_that_is_plain_or_rests_on_another_file_is_refused),
-        CASE(a_copy_of_other_bytes_is_refused),
-        CASE(a_copy_outlives_every_change_of_its_original),
-    };
-#undef CASE
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

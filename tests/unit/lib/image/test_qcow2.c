@@ -20,7 +20,7 @@ static struct luks1_entropy entropy_counting(void)
 }
 
 /* The digests come from a second implementation, in another language. */
-static void the_bytes_are_these(void **state)
+TEST(the_bytes_are_these)
 {
     static const struct {
         uint64_t disk_size, file_size;
@@ -34,7 +34,6 @@ static void the_bytes_are_these(void **state)
     };
     struct luks1_entropy entropy = entropy_counting();
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(images); i++) {
         OWN(bytes) struct bytes head = {0};
         uint64_t file_size = 0;
@@ -48,26 +47,15 @@ static void the_bytes_are_these(void **state)
     }
 }
 
-static void an_empty_image_passes_our_own_inspection(void **state)
+TEST(an_empty_image_passes_our_own_inspection)
 {
     struct luks1_entropy entropy = entropy_counting();
     OWN(bytes) struct bytes head = {0};
     struct refusal refusal = {0};
     uint64_t file_size, disk_size = 0;
 
-    (void)state;
     assert_ok(
         qcow2_format(7 * QCOW2_SECTOR_SIZE, view_string(passphrase), &entropy, &head, &file_size));
     assert_ok(luks_image_parse((struct view){head.data, LUKS_HEADER_SIZE}, &disk_size, &refusal));
     assert_int_equal(disk_size, 7 * QCOW2_SECTOR_SIZE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_bytes_are_these),
-        cmocka_unit_test(an_empty_image_passes_our_own_inspection),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static void what_is_not_an_address_is_refused(void **state)
+TEST(what_is_not_an_address_is_refused)
 {
     static const char *const bad[] = {
         "",        "host",        ":1",    "host:",    "host:65536", "host:-1",     "host:1x",
@@ -15,7 +15,6 @@ static void what_is_not_an_address_is_refused(void **state)
     char long_host[ADDRESS_HOST_SIZE + 8];
     char long_path[200] = "unix:/";
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
         if (address_parse(bad[i], &address) != STATUS_MALFORMED) {
             fail_msg("accepted: %s", bad[i]);
@@ -28,7 +27,7 @@ static void what_is_not_an_address_is_refused(void **state)
     assert_status(address_parse(long_path, &address), STATUS_MALFORMED);
 }
 
-static void every_form_is_read_and_written_back(void **state)
+TEST(every_form_is_read_and_written_back)
 {
     static const struct {
         const char *text, *host;
@@ -43,7 +42,6 @@ static void every_form_is_read_and_written_back(void **state)
     };
     char text[ADDRESS_TEXT_SIZE];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(good); i++) {
         struct address address;
 
@@ -54,13 +52,4 @@ static void every_form_is_read_and_written_back(void **state)
         address_format(&address, text);
         assert_string_equal(text, good[i].text);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_not_an_address_is_refused),
-        cmocka_unit_test(every_form_is_read_and_written_back),
-    };
-    return cmocka_run_group_tests_name("address", tests, NULL, NULL);
 }

@@ -186,11 +186,10 @@ static unsigned visitor_count(const struct fixture *fixture)
     return visitors;
 }
 
-static void the_leader_is_found_by_its_name(void **state)
+TEST(the_leader_is_found_by_its_name)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     fixture->members[2].is_leader = true;
     (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "%s",
                    fixture->members[2].address);
@@ -202,11 +201,10 @@ static void the_leader_is_found_by_its_name(void **state)
     fixture_free(fixture);
 }
 
-static void the_leader_is_found_by_trying_while_nobody_knows_it(void **state)
+TEST(the_leader_is_found_by_trying_while_nobody_knows_it)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     client_start(fixture, 0);
     loop_for(&fixture->loop, 100);
     assert_false(fixture->found);
@@ -216,11 +214,10 @@ static void the_leader_is_found_by_trying_while_nobody_knows_it(void **state)
     fixture_free(fixture);
 }
 
-static void members_that_are_down_are_passed_over(void **state)
+TEST(members_that_are_down_are_passed_over)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     member_stop(&fixture->members[0]);
     member_stop(&fixture->members[1]);
     fixture->members[2].is_leader = true;
@@ -230,11 +227,10 @@ static void members_that_are_down_are_passed_over(void **state)
     fixture_free(fixture);
 }
 
-static void a_lost_leader_is_told_and_its_successor_found(void **state)
+TEST(a_lost_leader_is_told_and_its_successor_found)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     fixture->members[0].is_leader = true;
     (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "%s",
                    fixture->members[0].address);
@@ -250,12 +246,11 @@ static void a_lost_leader_is_told_and_its_successor_found(void **state)
     fixture_free(fixture);
 }
 
-static void hints_that_lead_in_circles_are_slowed_down(void **state)
+TEST(hints_that_lead_in_circles_are_slowed_down)
 {
     struct fixture *fixture = fixture_new();
     unsigned visitors;
 
-    (void)state;
     /* Each says: ask member 0, which says so too. */
     (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "%s",
                    fixture->members[0].address);
@@ -266,22 +261,20 @@ static void hints_that_lead_in_circles_are_slowed_down(void **state)
     fixture_free(fixture);
 }
 
-static void a_hint_that_is_no_address_or_a_local_socket_is_not_followed(void **state)
+TEST(a_hint_that_is_no_address_or_a_local_socket_is_not_followed)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     client_start(fixture, 0);
     assert_status(client_redirect(fixture->client, "unix:/run/elsewhere"), STATUS_MALFORMED);
     assert_status(client_redirect(fixture->client, "nonsense"), STATUS_MALFORMED);
     fixture_free(fixture);
 }
 
-static void after_so_many_failures_it_gives_up_and_says_why(void **state)
+TEST(after_so_many_failures_it_gives_up_and_says_why)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     for (unsigned i = 0; i < MEMBERS; i++) {
         member_stop(&fixture->members[i]);
     }
@@ -313,9 +306,8 @@ static void lose_leader(struct fixture *fixture, unsigned spread_ms, uint64_t un
     }
 }
 
-static void one_of_many_does_not_come_back_with_the_others(void **state)
+TEST(one_of_many_does_not_come_back_with_the_others)
 {
-    (void)state;
     for (unsigned redirected = 0; redirected < 2; redirected++) {
         struct fixture *fixture = fixture_new();
         unsigned before;
@@ -328,9 +320,8 @@ static void one_of_many_does_not_come_back_with_the_others(void **state)
     }
 }
 
-static void one_of_many_comes_back_within_the_spread(void **state)
+TEST(one_of_many_comes_back_within_the_spread)
 {
-    (void)state;
     for (unsigned redirected = 0; redirected < 2; redirected++) {
         struct fixture *fixture = fixture_new();
 
@@ -341,9 +332,8 @@ static void one_of_many_comes_back_within_the_spread(void **state)
     }
 }
 
-static void who_has_to_be_back_by_a_time_does_not_wait_beyond_it(void **state)
+TEST(who_has_to_be_back_by_a_time_does_not_wait_beyond_it)
 {
-    (void)state;
     for (unsigned redirected = 0; redirected < 2; redirected++) {
         struct fixture *fixture = fixture_new();
 
@@ -353,12 +343,11 @@ static void who_has_to_be_back_by_a_time_does_not_wait_beyond_it(void **state)
     }
 }
 
-static void waiting_times_double_with_jitter_and_have_an_end(void **state)
+TEST(waiting_times_double_with_jitter_and_have_an_end)
 {
     struct backoff backoff = {.base_ms = 100, .max_ms = 1000};
     static const unsigned full[] = {100, 200, 400, 800, 1000, 1000, 1000};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(full); i++) {
         unsigned delay_ms = backoff_next_ms(&backoff);
 
@@ -386,20 +375,4 @@ static int free_credentials(void **state)
     return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_leader_is_found_by_its_name),
-        cmocka_unit_test(the_leader_is_found_by_trying_while_nobody_knows_it),
-        cmocka_unit_test(members_that_are_down_are_passed_over),
-        cmocka_unit_test(a_lost_leader_is_told_and_its_successor_found),
-        cmocka_unit_test(hints_that_lead_in_circles_are_slowed_down),
-        cmocka_unit_test(a_hint_that_is_no_address_or_a_local_socket_is_not_followed),
-        cmocka_unit_test(after_so_many_failures_it_gives_up_and_says_why),
-        cmocka_unit_test(one_of_many_does_not_come_back_with_the_others),
-        cmocka_unit_test(one_of_many_comes_back_within_the_spread),
-        cmocka_unit_test(who_has_to_be_back_by_a_time_does_not_wait_beyond_it),
-        cmocka_unit_test(waiting_times_double_with_jitter_and_have_an_end),
-    };
-    return cmocka_run_group_tests_name("client", tests, make_credentials, free_credentials);
-}
+TESTS_HAVE(.before_all = make_credentials, .after_all = free_credentials);

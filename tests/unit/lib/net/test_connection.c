@@ -7,14 +7,15 @@
 #include <malloc.h>
 #include <string.h>
 
+TESTS_HAVE(.before_all = make_credentials, .after_all = free_credentials);
+
 /* --- refusals --- */
 
-static void a_frame_above_the_limit_closes(void **state)
+TEST(a_frame_above_the_limit_closes)
 {
     struct fixture *fixture = fixture_new();
     static uint8_t big[4097] = {1};
 
-    (void)state;
     fixture->config.limits.frame_size_max = 4096;
     fixture_listen(fixture);
     connect_both(fixture);
@@ -28,11 +29,10 @@ static void a_frame_above_the_limit_closes(void **state)
     fixture_free(fixture);
 }
 
-static void an_idle_connection_is_closed(void **state)
+TEST(an_idle_connection_is_closed)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     fixture->config.limits.idle_timeout_ms = 1000;
     fixture_listen(fixture);
     connect_both(fixture);
@@ -47,12 +47,11 @@ static void an_idle_connection_is_closed(void **state)
     fixture_free(fixture);
 }
 
-static void a_disowned_connection_says_nothing_more(void **state)
+TEST(a_disowned_connection_says_nothing_more)
 {
     struct fixture *fixture = fixture_new();
     struct connection *connection;
 
-    (void)state;
     fixture_listen(fixture);
     connect_both(fixture);
     connection = fixture->client.connection;
@@ -70,13 +69,12 @@ static void a_disowned_connection_says_nothing_more(void **state)
 
 /* --- service --- */
 
-static void a_connection_that_is_handed_over_speaks_to_its_new_owner(void **state)
+TEST(a_connection_that_is_handed_over_speaks_to_its_new_owner)
 {
     struct fixture *fixture = fixture_new();
     struct end owner = {.fixture = fixture};
     const struct connection_callbacks callbacks = dial_config(fixture).callbacks;
 
-    (void)state;
     fixture_listen(fixture);
     connect_both(fixture);
     connection_hand_over(fixture->server.connection, &callbacks, &owner);
@@ -89,13 +87,12 @@ static void a_connection_that_is_handed_over_speaks_to_its_new_owner(void **stat
     fixture_free(fixture);
 }
 
-static void frames_arrive_whole_and_in_order(void **state)
+TEST(frames_arrive_whole_and_in_order)
 {
     struct fixture *fixture = fixture_new();
     static uint8_t frame[50000];
     size_t sent = 0;
 
-    (void)state;
     fixture->echo = true;
     fixture_listen(fixture);
     connect_both(fixture);
@@ -114,12 +111,11 @@ static void frames_arrive_whole_and_in_order(void **state)
     fixture_free(fixture);
 }
 
-static void what_was_sent_before_the_close_arrives(void **state)
+TEST(what_was_sent_before_the_close_arrives)
 {
     struct fixture *fixture = fixture_new();
     static uint8_t frame[60000] = {1};
 
-    (void)state;
     fixture_listen(fixture);
     connect_both(fixture);
     /* The server has words of its own on the way, which would make a careless close a reset. */
@@ -137,11 +133,10 @@ static void what_was_sent_before_the_close_arrives(void **state)
     fixture_free(fixture);
 }
 
-static void a_cut_is_told_from_an_end(void **state)
+TEST(a_cut_is_told_from_an_end)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     fixture_listen(fixture);
     connect_both(fixture);
     connection_abort(fixture->client.connection, STATUS_OK, "test");
@@ -150,13 +145,12 @@ static void a_cut_is_told_from_an_end(void **state)
     fixture_free(fixture);
 }
 
-static void a_slow_reader_stops_its_own_requests_and_drains_later(void **state)
+TEST(a_slow_reader_stops_its_own_requests_and_drains_later)
 {
     struct fixture *fixture = fixture_new();
     static uint8_t frame[60000] = {1};
     unsigned sent = 0;
 
-    (void)state;
     fixture_listen(fixture);
     connect_both(fixture);
     connection_pause(fixture->client.connection); /* does not read */
@@ -180,13 +174,12 @@ static void a_slow_reader_stops_its_own_requests_and_drains_later(void **state)
     fixture_free(fixture);
 }
 
-static void requests_that_have_come_wait_until_answers_are_read(void **state)
+TEST(requests_that_have_come_wait_until_answers_are_read)
 {
     enum { COUNT = 1000 }; /* so many answers would be too much to keep */
     struct fixture *fixture = fixture_new();
     static uint8_t answer[60000] = {1};
 
-    (void)state;
     fixture->echo = true;
     fixture->answer = VIEW_OF_ARRAY(answer);
     fixture_listen(fixture);
@@ -203,14 +196,13 @@ static void requests_that_have_come_wait_until_answers_are_read(void **state)
     fixture_free(fixture);
 }
 
-static void a_peer_that_sends_much_leaves_turns_to_the_others(void **state)
+TEST(a_peer_that_sends_much_leaves_turns_to_the_others)
 {
     enum { CONTENT = 32 * 1024, COUNT = 256, TURN_MAX = 256 * 1024 + 64 * 1024 + CONTENT };
     struct fixture *fixture = fixture_new();
     uint8_t *content = calloc(1, CONTENT);
     size_t most = 0;
 
-    (void)state;
     fixture_listen(fixture);
     connect_both(fixture);
     fixture->server.frames_wanted = COUNT;
@@ -230,13 +222,12 @@ static void a_peer_that_sends_much_leaves_turns_to_the_others(void **state)
     fixture_free(fixture);
 }
 
-static void a_reader_that_stops_for_good_is_dropped(void **state)
+TEST(a_reader_that_stops_for_good_is_dropped)
 {
     struct fixture *fixture = fixture_new();
     static uint8_t frame[60000] = {1};
     enum status status = STATUS_OK;
 
-    (void)state;
     fixture->config.limits.queue_max = 4 * 1024 * 1024;
     fixture_listen(fixture);
     connect_both(fixture);
@@ -251,11 +242,10 @@ static void a_reader_that_stops_for_good_is_dropped(void **state)
     fixture_free(fixture);
 }
 
-static void a_paused_connection_delivers_nothing_until_resumed(void **state)
+TEST(a_paused_connection_delivers_nothing_until_resumed)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     fixture_listen(fixture);
     connect_both(fixture);
     fixture->server.pause_on_frame = true;
@@ -272,12 +262,11 @@ static void a_paused_connection_delivers_nothing_until_resumed(void **state)
     fixture_free(fixture);
 }
 
-static void a_held_connection_can_be_asked_after_its_end(void **state)
+TEST(a_held_connection_can_be_asked_after_its_end)
 {
     struct fixture *fixture = fixture_new();
     struct connection *held;
 
-    (void)state;
     fixture_listen(fixture);
     connect_both(fixture);
     held = connection_hold(fixture->server.connection);
@@ -289,7 +278,7 @@ static void a_held_connection_can_be_asked_after_its_end(void **state)
     fixture_free(fixture);
 }
 
-static void an_idle_connection_takes_little_memory(void **state)
+TEST(an_idle_connection_takes_little_memory)
 {
     enum { COUNT = 100, BYTES_MAX = 20 * 1024 };
     struct fixture *fixture = fixture_new();
@@ -298,7 +287,6 @@ static void an_idle_connection_takes_little_memory(void **state)
     struct connection *connection;
     size_t before, after;
 
-    (void)state;
     fixture->config.callbacks.on_close = ignore_close;
     fixture_listen(fixture);
     dial(fixture); /* What is made once is made before we count. */
@@ -320,25 +308,4 @@ static void an_idle_connection_takes_little_memory(void **state)
         connection_close(ends[i].connection);
     }
     fixture_free(fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_frame_above_the_limit_closes),
-        cmocka_unit_test(an_idle_connection_is_closed),
-        cmocka_unit_test(a_disowned_connection_says_nothing_more),
-        cmocka_unit_test(a_connection_that_is_handed_over_speaks_to_its_new_owner),
-        cmocka_unit_test(frames_arrive_whole_and_in_order),
-        cmocka_unit_test(what_was_sent_before_the_close_arrives),
-        cmocka_unit_test(a_cut_is_told_from_an_end),
-        cmocka_unit_test(a_slow_reader_stops_its_own_requests_and_drains_later),
-        cmocka_unit_test(requests_that_have_come_wait_until_answers_are_read),
-        cmocka_unit_test(a_peer_that_sends_much_leaves_turns_to_the_others),
-        cmocka_unit_test(a_reader_that_stops_for_good_is_dropped),
-        cmocka_unit_test(a_paused_connection_delivers_nothing_until_resumed),
-        cmocka_unit_test(a_held_connection_can_be_asked_after_its_end),
-        cmocka_unit_test(an_idle_connection_takes_little_memory),
-    };
-    return cmocka_run_group_tests_name("connection", tests, make_credentials, free_credentials);
 }

@@ -44,6 +44,8 @@ static int setup(void **state)
     return make_credentials(state);
 }
 
+TESTS_HAVE(.before_all = setup, .after_all = free_credentials);
+
 /* A listener that nobody accepts from, as that of a process that sleeps. */
 static int sleeper_new(const char *host, uint16_t port, int backlog, struct sockaddr_in *ret_name)
 {
@@ -60,13 +62,12 @@ static int sleeper_new(const char *host, uint16_t port, int backlog, struct sock
 
 /* --- refusals --- */
 
-static void a_server_that_the_dialer_refuses_never_opens(void **state)
+TEST(a_server_that_the_dialer_refuses_never_opens)
 {
     struct fixture *fixture = fixture_new();
     struct dial_config config;
     struct connection *connection;
 
-    (void)state;
     fixture_listen(fixture);
     config = dial_config(fixture);
     config.verify = credentials_verify;
@@ -79,7 +80,7 @@ static void a_server_that_the_dialer_refuses_never_opens(void **state)
     fixture_free(fixture);
 }
 
-static void a_dialer_gives_up_on_a_server_that_says_nothing(void **state)
+TEST(a_dialer_gives_up_on_a_server_that_says_nothing)
 {
     struct fixture *fixture = fixture_new();
     struct sockaddr_in name;
@@ -87,7 +88,6 @@ static void a_dialer_gives_up_on_a_server_that_says_nothing(void **state)
     struct connection *connection;
     int fd = sleeper_new("127.0.0.1", 0, 1, &name);
 
-    (void)state;
     (void)snprintf(fixture->address, sizeof fixture->address, "127.0.0.1:%u", ntohs(name.sin_port));
     config = dial_config(fixture);
     config.limits.handshake_timeout_ms = 100;
@@ -99,11 +99,10 @@ static void a_dialer_gives_up_on_a_server_that_says_nothing(void **state)
     fixture_free(fixture);
 }
 
-static void nobody_listening_is_told_with_the_address(void **state)
+TEST(nobody_listening_is_told_with_the_address)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     fixture_listen(fixture);
     fixture_stop_listening(fixture);
     dial(fixture);
@@ -114,11 +113,10 @@ static void nobody_listening_is_told_with_the_address(void **state)
     fixture_free(fixture);
 }
 
-static void a_name_that_does_not_resolve_is_told(void **state)
+TEST(a_name_that_does_not_resolve_is_told)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     (void)snprintf(fixture->address, sizeof fixture->address, "no-such-host.invalid:1");
     dial(fixture);
     assert_true(loop_until(&fixture->loop, &fixture->client.is_closed, WAIT_MS));
@@ -127,11 +125,10 @@ static void a_name_that_does_not_resolve_is_told(void **state)
     fixture_free(fixture);
 }
 
-static void a_name_of_which_no_address_listens_is_told(void **state)
+TEST(a_name_of_which_no_address_listens_is_told)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     if (!has_names) {
         fixture_free(fixture);
         skip();
@@ -151,14 +148,13 @@ static void a_name_of_which_no_address_listens_is_told(void **state)
 
 /* A process sleeps at the first address, which is the nearest; at the third, nothing is heard of
  * those who knock: its only place is taken. */
-static void silent_addresses_of_a_name_keep_nobody_from_the_others(void **state)
+TEST(silent_addresses_of_a_name_keep_nobody_from_the_others)
 {
     struct fixture *fixture = fixture_new();
     struct sockaddr_in name;
     uint16_t port;
     int sleeper, off, guest;
 
-    (void)state;
     if (!has_names) {
         fixture_free(fixture);
         skip();
@@ -179,11 +175,10 @@ static void silent_addresses_of_a_name_keep_nobody_from_the_others(void **state)
     (void)close(sleeper);
 }
 
-static void names_and_ipv6_are_dialed(void **state)
+TEST(names_and_ipv6_are_dialed)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     fixture_listen(fixture);
     (void)snprintf(fixture->address, sizeof fixture->address, "localhost:%u",
                    listener_port(fixture->listener));
@@ -202,9 +197,8 @@ static void names_and_ipv6_are_dialed(void **state)
     fixture_free(fixture);
 }
 
-static void dialing_can_be_given_up_at_any_moment(void **state)
+TEST(dialing_can_be_given_up_at_any_moment)
 {
-    (void)state;
     for (unsigned turns = 0; turns < 12; turns++) {
         struct fixture *fixture = fixture_new();
         struct dial_config config;
@@ -226,19 +220,4 @@ static void dialing_can_be_given_up_at_any_moment(void **state)
         assert_status(fixture->client.reason, STATUS_OK);
         fixture_free(fixture);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_server_that_the_dialer_refuses_never_opens),
-        cmocka_unit_test(a_dialer_gives_up_on_a_server_that_says_nothing),
-        cmocka_unit_test(nobody_listening_is_told_with_the_address),
-        cmocka_unit_test(a_name_that_does_not_resolve_is_told),
-        cmocka_unit_test(a_name_of_which_no_address_listens_is_told),
-        cmocka_unit_test(silent_addresses_of_a_name_keep_nobody_from_the_others),
-        cmocka_unit_test(names_and_ipv6_are_dialed),
-        cmocka_unit_test(dialing_can_be_given_up_at_any_moment),
-    };
-    return cmocka_run_group_tests_name("dial", tests, setup, free_credentials);
 }

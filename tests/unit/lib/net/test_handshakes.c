@@ -87,6 +87,8 @@ static int end(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = begin, .after_each = end);
+
 static int socket_connect(const struct fixture *fixture)
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -131,7 +133,7 @@ static unsigned answered_count(const struct fixture *fixture)
     return (unsigned)count;
 }
 
-static void many_handshakes_leave_the_loop_its_turns(void **state)
+TEST(many_handshakes_leave_the_loop_its_turns)
 {
     struct fixture *fixture = *state;
     unsigned turns = 0, answered;
@@ -155,7 +157,7 @@ static bool is_answered(int fd)
     return poll(&waiting, 1, 0) == 1 && recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 1;
 }
 
-static void handshakes_of_peers_that_went_are_forgotten(void **state)
+TEST(handshakes_of_peers_that_went_are_forgotten)
 {
     struct fixture *fixture = *state;
 
@@ -199,7 +201,7 @@ static struct view hello_and_talk(struct fixture *fixture)
     return tls_output(tls);
 }
 
-static void client_that_speaks_before_its_turn_is_heard_afterwards(void **state)
+TEST(client_that_speaks_before_its_turn_is_heard_afterwards)
 {
     struct fixture *fixture = *state;
     struct view talk = hello_and_talk(fixture);
@@ -214,15 +216,4 @@ static void client_that_speaks_before_its_turn_is_heard_afterwards(void **state)
     assert_true(loop_until(&fixture->loop, &fixture->has_heard_all, 10000));
     (void)close(fixture->fds[0]);
     tls_free(fixture->tls[0]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(client_that_speaks_before_its_turn_is_heard_afterwards,
-                                        begin, end),
-        cmocka_unit_test_setup_teardown(handshakes_of_peers_that_went_are_forgotten, begin, end),
-        cmocka_unit_test_setup_teardown(many_handshakes_leave_the_loop_its_turns, begin, end),
-    };
-    return cmocka_run_group_tests_name("handshakes", tests, NULL, NULL);
 }

@@ -15,14 +15,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+TESTS_HAVE(.before_all = make_credentials, .after_all = free_credentials);
+
 /* --- refusals --- */
 
-static void a_client_with_the_wrong_certificate_never_opens(void **state)
+TEST(a_client_with_the_wrong_certificate_never_opens)
 {
     struct fixture *fixture = fixture_new();
     OWN(credentials) struct credentials wrong = credentials_make("server");
 
-    (void)state;
     tls_context_release(fixture->client_tls);
     fixture->client_tls = credentials_context(&wrong, TLS_CLIENT, ALPN, "server");
     fixture_listen(fixture);
@@ -45,13 +46,12 @@ static int plain_socket(struct fixture *fixture)
     return fd;
 }
 
-static void a_half_open_handshake_times_out(void **state)
+TEST(a_half_open_handshake_times_out)
 {
     struct fixture *fixture = fixture_new();
     char byte;
     int fd;
 
-    (void)state;
     fixture->config.limits.handshake_timeout_ms = 1000;
     fixture_listen(fixture);
     fd = plain_socket(fixture);
@@ -68,14 +68,13 @@ static void a_half_open_handshake_times_out(void **state)
     fixture_free(fixture);
 }
 
-static void connections_above_the_maximum_are_dropped_and_the_others_live(void **state)
+TEST(connections_above_the_maximum_are_dropped_and_the_others_live)
 {
     struct fixture *fixture = fixture_new();
     struct end extra = {.fixture = fixture};
     struct dial_config config;
     struct connection *connection;
 
-    (void)state;
     fixture->config.connection_max = 1;
     fixture->echo = true;
     fixture_listen(fixture);
@@ -98,13 +97,12 @@ static bool is_cut(int fd)
     return recv(fd, &byte, 1, MSG_DONTWAIT) >= 0 || errno != EAGAIN;
 }
 
-static void strangers_do_not_keep_others_out(void **state)
+TEST(strangers_do_not_keep_others_out)
 {
     struct fixture *fixture = fixture_new();
     struct end newcomers[2] = {{.fixture = fixture}, {.fixture = fixture}};
     int silent[2];
 
-    (void)state;
     fixture->config.connection_max = 4;
     fixture->config.callbacks.on_close = ignore_close;
     fixture_listen(fixture);
@@ -133,13 +131,12 @@ static void strangers_do_not_keep_others_out(void **state)
     fixture_free(fixture);
 }
 
-static void a_taken_port_is_told(void **state)
+TEST(a_taken_port_is_told)
 {
     struct fixture *fixture = fixture_new();
     struct listener *second;
     char error[LISTENER_ERROR_SIZE];
 
-    (void)state;
     fixture_listen(fixture);
     fixture->config.address = fixture->address;
     assert_status(listener_open(&fixture->config, &second, error), STATUS_EXISTS);
@@ -151,13 +148,12 @@ static void a_taken_port_is_told(void **state)
     fixture_free(fixture);
 }
 
-static void what_is_no_socket_is_not_adopted(void **state)
+TEST(what_is_no_socket_is_not_adopted)
 {
     struct fixture *fixture = raw_fixture_new();
     struct adopt_config config = adopt_config(fixture);
     struct connection *connection;
 
-    (void)state;
     config.fd = -1;
     assert_status(connection_adopt(&config, &connection), STATUS_IO);
     loop_for(&fixture->loop, 20);
@@ -165,12 +161,11 @@ static void what_is_no_socket_is_not_adopted(void **state)
     fixture_free(fixture);
 }
 
-static void an_adopted_stranger_is_told_from_a_client(void **state)
+TEST(an_adopted_stranger_is_told_from_a_client)
 {
     struct fixture *fixture = raw_fixture_new();
     int fd = plain_socket(fixture);
 
-    (void)state;
     assert_int_equal(write(fd, "no TLS at all", 13), 13);
     adopt(fixture);
     assert_true(loop_until(&fixture->loop, &fixture->server.is_closed, WAIT_MS));
@@ -182,13 +177,12 @@ static void an_adopted_stranger_is_told_from_a_client(void **state)
 
 /* --- service --- */
 
-static void an_accepted_socket_is_handed_over_untouched(void **state)
+TEST(an_accepted_socket_is_handed_over_untouched)
 {
     struct fixture *fixture = raw_fixture_new();
     int fd = plain_socket(fixture);
     char text[16];
 
-    (void)state;
     assert_int_equal(write(fd, "hello", 5), 5);
     assert_true(loop_until(&fixture->loop, &fixture->has_socket, WAIT_MS));
     loop_for(&fixture->loop, 20);
@@ -202,11 +196,10 @@ static void an_accepted_socket_is_handed_over_untouched(void **state)
     fixture_free(fixture);
 }
 
-static void an_adopted_socket_serves_like_an_accepted_one(void **state)
+TEST(an_adopted_socket_serves_like_an_accepted_one)
 {
     struct fixture *fixture = raw_fixture_new();
 
-    (void)state;
     fixture->echo = true;
     dial(fixture);
     adopt(fixture);
@@ -221,7 +214,7 @@ static void an_adopted_socket_serves_like_an_accepted_one(void **state)
     fixture_free(fixture);
 }
 
-static void peers_that_make_work_leave_turns_to_the_others(void **state)
+TEST(peers_that_make_work_leave_turns_to_the_others)
 {
     /* Each may have one frame delivered, and all together what fits into 2 ms; a turn of the loop
      * delivers before it waits and afterwards. */
@@ -230,7 +223,6 @@ static void peers_that_make_work_leave_turns_to_the_others(void **state)
     static struct end ends[PEERS];
     size_t most = 0;
 
-    (void)state;
     fixture->work_us = WORK_US;
     fixture->config.callbacks.on_close = ignore_close;
     fixture_listen(fixture);
@@ -278,23 +270,21 @@ static void send_and_close(struct fixture *fixture, uint8_t first)
     fixture_free(fixture);
 }
 
-static void frames_that_wait_for_a_turn_come_before_the_end(void **state)
+TEST(frames_that_wait_for_a_turn_come_before_the_end)
 {
     struct fixture *fixture = fixture_new();
 
-    (void)state;
     fixture_listen(fixture);
     connect_both(fixture);
     send_and_close(fixture, 1);
 }
 
-static void a_new_certificate_serves_new_connections(void **state)
+TEST(a_new_certificate_serves_new_connections)
 {
     struct fixture *fixture = fixture_new();
     OWN(credentials) struct credentials renewed = credentials_make("server");
     struct tls_context *context;
 
-    (void)state;
     fixture_listen(fixture);
     context = credentials_context(&renewed, TLS_SERVER, ALPN, "client");
     listener_set_tls(fixture->listener, context);
@@ -305,13 +295,12 @@ static void a_new_certificate_serves_new_connections(void **state)
     fixture_free(fixture);
 }
 
-static void a_unix_socket_tells_the_peer_and_keeps_others_out(void **state)
+TEST(a_unix_socket_tells_the_peer_and_keeps_others_out)
 {
     struct fixture *fixture = fixture_new();
     char folder[] = "/tmp/tccp-test-XXXXXX", address[64];
     struct stat about;
 
-    (void)state;
     assert_non_null(mkdtemp(folder));
     (void)snprintf(address, sizeof address, "unix:%s/socket", folder);
     fixture->config.tls = NULL;
@@ -329,24 +318,4 @@ static void a_unix_socket_tells_the_peer_and_keeps_others_out(void **state)
     send_and_close(fixture, 2);
     (void)unlink(address + 5);
     assert_int_equal(rmdir(folder), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_client_with_the_wrong_certificate_never_opens),
-        cmocka_unit_test(a_half_open_handshake_times_out),
-        cmocka_unit_test(connections_above_the_maximum_are_dropped_and_the_others_live),
-        cmocka_unit_test(strangers_do_not_keep_others_out),
-        cmocka_unit_test(a_taken_port_is_told),
-        cmocka_unit_test(what_is_no_socket_is_not_adopted),
-        cmocka_unit_test(an_adopted_stranger_is_told_from_a_client),
-        cmocka_unit_test(an_accepted_socket_is_handed_over_untouched),
-        cmocka_unit_test(an_adopted_socket_serves_like_an_accepted_one),
-        cmocka_unit_test(peers_that_make_work_leave_turns_to_the_others),
-        cmocka_unit_test(frames_that_wait_for_a_turn_come_before_the_end),
-        cmocka_unit_test(a_new_certificate_serves_new_connections),
-        cmocka_unit_test(a_unix_socket_tells_the_peer_and_keeps_others_out),
-    };
-    return cmocka_run_group_tests_name("listener", tests, make_credentials, free_credentials);
 }

@@ -27,6 +27,8 @@ static int free_credentials(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = make_credentials, .after_all = free_credentials);
+
 struct pair {
     struct tls *server, *client;
     enum status server_status, client_status;
@@ -97,13 +99,12 @@ static struct pair good_pair(void)
     return pair;
 }
 
-static void a_server_refuses_a_client_that_verify_refuses(void **state)
+TEST(a_server_refuses_a_client_that_verify_refuses)
 {
     struct pair pair =
         pair_of(credentials_context(&server_credentials, TLS_SERVER, ALPN, "somebody else"),
                 credentials_context(&client_credentials, TLS_CLIENT, ALPN, "server"));
 
-    (void)state;
     assert_status(pair.server_status, STATUS_REFUSED);
     assert_false(tls_is_open(pair.server));
     assert_int_equal(tls_refusal(pair.server)->code, REFUSAL_CERTIFICATE_ROLE);
@@ -113,36 +114,33 @@ static void a_server_refuses_a_client_that_verify_refuses(void **state)
     pair_free(&pair);
 }
 
-static void a_client_refuses_a_server_that_verify_refuses(void **state)
+TEST(a_client_refuses_a_server_that_verify_refuses)
 {
     struct pair pair =
         pair_of(credentials_context(&server_credentials, TLS_SERVER, ALPN, NULL),
                 credentials_context(&client_credentials, TLS_CLIENT, ALPN, "other server"));
 
-    (void)state;
     assert_status(pair.client_status, STATUS_REFUSED);
     assert_false(tls_is_open(pair.client) || tls_is_open(pair.server));
     pair_free(&pair);
 }
 
-static void a_server_that_requires_a_certificate_refuses_a_client_without(void **state)
+TEST(a_server_that_requires_a_certificate_refuses_a_client_without)
 {
     struct pair pair = pair_of(credentials_context(&server_credentials, TLS_SERVER, ALPN, NULL),
                                credentials_context(NULL, TLS_CLIENT, ALPN, "server"));
 
-    (void)state;
     assert_status(pair.server_status, STATUS_UNTRUSTED);
     assert_status(pair.client_status, STATUS_UNTRUSTED);
     pair_free(&pair);
 }
 
-static void a_foreign_application_protocol_is_refused(void **state)
+TEST(a_foreign_application_protocol_is_refused)
 {
     struct pair pair =
         pair_of(credentials_context(&server_credentials, TLS_SERVER, ALPN, NULL),
                 credentials_context(&client_credentials, TLS_CLIENT, "tccp-other/1", NULL));
 
-    (void)state;
     assert_status(pair.server_status, STATUS_UNTRUSTED);
     assert_status(pair.client_status, STATUS_UNTRUSTED);
     pair_free(&pair);
@@ -205,36 +203,32 @@ static enum status server_against(int version_max, const char *alpn, const char 
     return status;
 }
 
-static void tls_1_2_is_refused(void **state)
+TEST(tls_1_2_is_refused)
 {
-    (void)state;
     assert_ok(
         server_against(TLS1_3_VERSION, ALPN, "X25519:P-256", NULL)); /* or it proves nothing */
     assert_status(server_against(TLS1_2_VERSION, ALPN, "X25519:P-256", NULL), STATUS_UNTRUSTED);
 }
 
-static void a_client_that_names_no_application_protocol_is_refused(void **state)
+TEST(a_client_that_names_no_application_protocol_is_refused)
 {
-    (void)state;
     assert_status(server_against(TLS1_3_VERSION, NULL, "P-256", NULL), STATUS_UNTRUSTED);
 }
 
-static void other_groups_and_ciphers_are_refused(void **state)
+TEST(other_groups_and_ciphers_are_refused)
 {
-    (void)state;
     assert_status(server_against(TLS1_3_VERSION, ALPN, "P-384", NULL), STATUS_UNTRUSTED);
     assert_status(server_against(TLS1_3_VERSION, ALPN, "P-256", "TLS_AES_128_CCM_SHA256"),
                   STATUS_UNTRUSTED);
 }
 
-static void a_changed_record_ends_the_connection(void **state)
+TEST(a_changed_record_ends_the_connection)
 {
     struct pair pair = good_pair();
     uint8_t wire[256], plain[64];
     struct view output;
     size_t size;
 
-    (void)state;
     assert_ok(tls_write(pair.client, view_string("hello")));
     output = tls_output(pair.client);
     assert_true(output.size < sizeof wire);
@@ -247,12 +241,11 @@ static void a_changed_record_ends_the_connection(void **state)
     pair_free(&pair);
 }
 
-static void noise_is_refused(void **state)
+TEST(noise_is_refused)
 {
     struct tls_context *context = credentials_context(&server_credentials, TLS_SERVER, ALPN, NULL);
     struct tls *tls;
 
-    (void)state;
     assert_ok(tls_new(context, &tls));
     tls_context_release(context);
     assert_status(tls_feed(tls, view_string("GET / HTTP/1.1\r\n\r\n")), STATUS_UNTRUSTED);
@@ -260,14 +253,13 @@ static void noise_is_refused(void **state)
     tls_free(tls);
 }
 
-static void data_passes_both_ways_and_the_end_is_told_from_a_cut(void **state)
+TEST(data_passes_both_ways_and_the_end_is_told_from_a_cut)
 {
     struct pair pair = good_pair();
     static uint8_t big[100000], received[sizeof big];
     size_t total = 0, size;
     enum status status;
 
-    (void)state;
     memset(big, 7, sizeof big);
     assert_ok(tls_write(pair.server, VIEW_OF_ARRAY(big)));
     assert_true(carry(pair.server, pair.client, &status));
@@ -285,12 +277,11 @@ static void data_passes_both_ways_and_the_end_is_told_from_a_cut(void **state)
     pair_free(&pair);
 }
 
-static void both_sides_know_the_peer_the_protocol_and_the_same_exporter(void **state)
+TEST(both_sides_know_the_peer_the_protocol_and_the_same_exporter)
 {
     struct pair pair = good_pair(), other = good_pair();
     struct digest server, client, another, labelled, contextual;
 
-    (void)state;
     assert_string_equal(tls_alpn(pair.server), ALPN);
     assert_string_equal(tls_alpn(pair.client), ALPN);
     assert_true(
@@ -312,7 +303,7 @@ static void both_sides_know_the_peer_the_protocol_and_the_same_exporter(void **s
     pair_free(&other);
 }
 
-static void a_client_without_certificate_passes_where_it_is_optional(void **state)
+TEST(a_client_without_certificate_passes_where_it_is_optional)
 {
     const char *const alpn[] = {"tccp-a/1", ALPN, NULL};
     struct view chain = bytes_view(&server_credentials.certificate);
@@ -327,7 +318,6 @@ static void a_client_without_certificate_passes_where_it_is_optional(void **stat
     struct tls_context *context;
     struct pair pair;
 
-    (void)state;
     assert_ok(tls_context_new(&config, &context));
     pair =
         pair_of(tls_context_hold(context), credentials_context(NULL, TLS_CLIENT, ALPN, "server"));
@@ -341,7 +331,7 @@ static void a_client_without_certificate_passes_where_it_is_optional(void **stat
     pair_free(&pair);
 }
 
-static void an_own_key_that_is_not_the_certificates_is_an_error(void **state)
+TEST(an_own_key_that_is_not_the_certificates_is_an_error)
 {
     const char *const alpn[] = {ALPN, NULL};
     struct view chain = bytes_view(&server_credentials.certificate);
@@ -353,28 +343,7 @@ static void an_own_key_that_is_not_the_certificates_is_an_error(void **state)
                                 .verify = credentials_verify};
     struct tls_context *context;
 
-    (void)state;
     assert_status(tls_context_new(&config, &context), STATUS_CRYPTO);
     chain = view_string("not a certificate");
     assert_status(tls_context_new(&config, &context), STATUS_MALFORMED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_server_refuses_a_client_that_verify_refuses),
-        cmocka_unit_test(a_client_refuses_a_server_that_verify_refuses),
-        cmocka_unit_test(a_server_that_requires_a_certificate_refuses_a_client_without),
-        cmocka_unit_test(a_foreign_application_protocol_is_refused),
-        cmocka_unit_test(tls_1_2_is_refused),
-        cmocka_unit_test(a_client_that_names_no_application_protocol_is_refused),
-        cmocka_unit_test(other_groups_and_ciphers_are_refused),
-        cmocka_unit_test(a_changed_record_ends_the_connection),
-        cmocka_unit_test(noise_is_refused),
-        cmocka_unit_test(data_passes_both_ways_and_the_end_is_told_from_a_cut),
-        cmocka_unit_test(both_sides_know_the_peer_the_protocol_and_the_same_exporter),
-        cmocka_unit_test(a_client_without_certificate_passes_where_it_is_optional),
-        cmocka_unit_test(an_own_key_that_is_not_the_certificates_is_an_error),
-    };
-    return cmocka_run_group_tests_name("tls", tests, make_credentials, free_credentials);
 }

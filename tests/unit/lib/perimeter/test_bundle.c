@@ -58,13 +58,12 @@ static void document_replace(Tccp__SignedDocument **place, Tccp__SignedDocument 
     *place = document;
 }
 
-static void a_good_bundle_is_accepted(void **state)
+TEST(a_good_bundle_is_accepted)
 {
     OWN(sample) struct sample test = sample_new();
     OWN(bundle) struct bundle *bundle = NULL;
     struct scope scope;
 
-    (void)state;
     assert_ok(bundle_check_message(test.message, &test.expectation, &bundle, NULL));
     assert_true(bundle->endorsed);
     assert_false(bundle->manifest_expired);
@@ -75,32 +74,29 @@ static void a_good_bundle_is_accepted(void **state)
     assert_true(digest_equal(&scope.perimeter_id, &test.perimeter->root.id));
 }
 
-static void a_bundle_that_is_too_long_is_refused_unread(void **state)
+TEST(a_bundle_that_is_too_long_is_refused_unread)
 {
     static const uint8_t bytes[BUNDLE_SIZE_MAX + 1];
     const struct bundle_expectation expectation = {.memory = {0}};
     struct bundle *bundle = NULL;
     struct refusal refusal;
 
-    (void)state;
     assert_refused(bundle_check(VIEW_OF_ARRAY(bytes), &expectation, &bundle, &refusal), refusal,
                    REFUSAL_TOO_LARGE);
 }
 
-static void a_bundle_of_another_perimeter_is_refused(void **state)
+TEST(a_bundle_of_another_perimeter_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
 
-    (void)state;
     test.expectation.perimeter_id.bytes[0] ^= 1;
     assert_check_refused(test, REFUSAL_WRONG_PERIMETER);
 }
 
-static void a_client_refuses_to_go_back(void **state)
+TEST(a_client_refuses_to_go_back)
 {
     OWN(sample) struct sample test = sample_new();
 
-    (void)state;
     test.expectation.memory = (struct perimeter_memory){0, 2, 4};
     assert_check_refused(test, REFUSAL_OLD_VERSION);
     test.expectation.memory = (struct perimeter_memory){0, 3, 3};
@@ -112,12 +108,11 @@ static void a_client_refuses_to_go_back(void **state)
     assert_ok(check(&test, NULL));
 }
 
-static void an_expired_manifest_is_refused_unless_it_is_asked_for(void **state)
+TEST(an_expired_manifest_is_refused_unless_it_is_asked_for)
 {
     OWN(sample) struct sample test = sample_new();
     OWN(bundle) struct bundle *bundle = NULL;
 
-    (void)state;
     test.expectation.now_s = UINT64_C(1800000000);
     test.expectation.tolerate_no_endorsement = true;
     assert_check_refused(test, REFUSAL_MANIFEST_EXPIRED);
@@ -129,13 +124,12 @@ static void an_expired_manifest_is_refused_unless_it_is_asked_for(void **state)
     assert_check_refused(test, REFUSAL_ENDORSEMENT_EXPIRED);
 }
 
-static void a_missing_or_foreign_endorsement_is_refused(void **state)
+TEST(a_missing_or_foreign_endorsement_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     OWN(bytes) struct bytes later = perimeter_test_endorsement(test.perimeter, 3);
     Tccp__SignedDocument *kept = test.message->endorsement;
 
-    (void)state;
     test.message->endorsement = NULL;
     assert_check_refused(test, REFUSAL_ENDORSEMENT_MISSING);
     test.message->endorsement = kept;
@@ -145,13 +139,12 @@ static void a_missing_or_foreign_endorsement_is_refused(void **state)
     assert_check_refused(test, REFUSAL_EPOCH_MISMATCH);
 }
 
-static void an_undersigned_part_is_refused(void **state)
+TEST(an_undersigned_part_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     OWN(bytes) struct bytes manifest = perimeter_test_manifest(test.perimeter, 3, 2);
     OWN(bytes) struct bytes endorsement = perimeter_test_endorsement(test.perimeter, 2);
 
-    (void)state;
     document_replace(&test.message->endorsement,
                      perimeter_test_signed(test.perimeter, DOCUMENT_ENDORSEMENT, 2,
                                            bytes_view(&endorsement), 1));
@@ -168,7 +161,7 @@ static void an_undersigned_part_is_refused(void **state)
     assert_check_refused(test, REFUSAL_MALFORMED);
 }
 
-static void successions_put_their_keys_in_force(void **state)
+TEST(successions_put_their_keys_in_force)
 {
     OWN(sample) struct sample test = sample_new();
     OWN(bytes) struct bytes manifest = perimeter_test_manifest(test.perimeter, 3, 2);
@@ -179,7 +172,6 @@ static void successions_put_their_keys_in_force(void **state)
                            private_key_spki(test.perimeter->keys[2])};
     Tccp__SignedDocument *list[1];
 
-    (void)state;
     /* Key 0 leaves. */
     assert_ok(succession_build(&test.perimeter->root, keys, 2, 2, &succession));
     list[0] =
@@ -222,13 +214,12 @@ static enum status trust(const struct sample *test, struct view certificate,
     return cluster_trust_check(certificate, &test->expectation, &trusted, refusal);
 }
 
-static void a_ca_with_the_endorsed_key_is_trusted_in_one_step(void **state)
+TEST(a_ca_with_the_endorsed_key_is_trusted_in_one_step)
 {
     OWN(sample) struct sample test = sample_new();
     OWN(bytes) struct bytes certificate = ca_new(&test, test.perimeter->tc_sign);
     struct cluster_trust trusted;
 
-    (void)state;
     assert_ok(cluster_trust_check(bytes_view(&certificate), &test.expectation, &trusted, NULL));
     assert_true(view_equal(perimeter_key_view(&trusted.endorsement.tc_sign),
                            private_key_spki(test.perimeter->tc_sign)));
@@ -236,25 +227,23 @@ static void a_ca_with_the_endorsed_key_is_trusted_in_one_step(void **state)
     assert_int_equal(trusted.seen.manifest_version, 0);
 }
 
-static void a_ca_with_another_key_is_refused(void **state)
+TEST(a_ca_with_another_key_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     /* Endorsement and root are public: anybody can put them into a certificate of their own. */
     OWN(bytes) struct bytes certificate = ca_new(&test, test.perimeter->tc_kem);
     struct refusal refusal;
 
-    (void)state;
     assert_refused(trust(&test, bytes_view(&certificate), &refusal), refusal,
                    REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void a_ca_of_another_perimeter_or_older_epoch_is_refused(void **state)
+TEST(a_ca_of_another_perimeter_or_older_epoch_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     OWN(bytes) struct bytes certificate = ca_new(&test, test.perimeter->tc_sign);
     struct refusal refusal;
 
-    (void)state;
     test.expectation.memory.epoch = 3;
     assert_refused(trust(&test, bytes_view(&certificate), &refusal), refusal, REFUSAL_OLD_EPOCH);
     test.expectation.memory.epoch = 2;
@@ -267,14 +256,13 @@ static void a_ca_of_another_perimeter_or_older_epoch_is_refused(void **state)
                    REFUSAL_WRONG_PERIMETER);
 }
 
-static void a_ca_without_a_valid_endorsement_is_refused(void **state)
+TEST(a_ca_without_a_valid_endorsement_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     OWN(bytes) struct bytes document = perimeter_test_endorsement(test.perimeter, 2);
     OWN(bytes) struct bytes missing = {0}, undersigned = {0};
     struct refusal refusal;
 
-    (void)state;
     document_replace(
         &test.message->endorsement,
         perimeter_test_signed(test.perimeter, DOCUMENT_ENDORSEMENT, 2, bytes_view(&document), 4));
@@ -285,23 +273,4 @@ static void a_ca_without_a_valid_endorsement_is_refused(void **state)
     missing = ca_new(&test, test.perimeter->tc_sign);
     assert_refused(trust(&test, bytes_view(&missing), &refusal), refusal,
                    REFUSAL_ENDORSEMENT_MISSING);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_good_bundle_is_accepted),
-        cmocka_unit_test(a_bundle_that_is_too_long_is_refused_unread),
-        cmocka_unit_test(a_bundle_of_another_perimeter_is_refused),
-        cmocka_unit_test(a_client_refuses_to_go_back),
-        cmocka_unit_test(an_expired_manifest_is_refused_unless_it_is_asked_for),
-        cmocka_unit_test(a_missing_or_foreign_endorsement_is_refused),
-        cmocka_unit_test(an_undersigned_part_is_refused),
-        cmocka_unit_test(successions_put_their_keys_in_force),
-        cmocka_unit_test(a_ca_with_the_endorsed_key_is_trusted_in_one_step),
-        cmocka_unit_test(a_ca_with_another_key_is_refused),
-        cmocka_unit_test(a_ca_of_another_perimeter_or_older_epoch_is_refused),
-        cmocka_unit_test(a_ca_without_a_valid_endorsement_is_refused),
-    };
-    return cmocka_run_group_tests_name("bundle", tests, NULL, NULL);
 }

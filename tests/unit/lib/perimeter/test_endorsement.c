@@ -25,7 +25,7 @@ static enum status check(const struct perimeter_test *perimeter, struct view doc
     return endorsement_check(message, &perimeter->root, now_s, &endorsement, refusal);
 }
 
-static void an_endorsement_that_does_not_hold_is_refused(void **state)
+TEST(an_endorsement_that_does_not_hold_is_refused)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(perimeter_test) struct perimeter_test *other = perimeter_test_new();
@@ -35,7 +35,6 @@ static void an_endorsement_that_does_not_hold_is_refused(void **state)
     const uint64_t now_s = PERIMETER_TEST_NOW_S;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(check(perimeter, view, 2, 3, now_s, &refusal));
     assert_refused(check(perimeter, view, 2, 2, now_s, &refusal), refusal,
                    REFUSAL_TOO_FEW_SIGNATURES);
@@ -58,7 +57,7 @@ static enum status parse_message(const Tccp__ClusterEndorsement *message, struct
     return endorsement_parse(bytes_view(&bytes), &endorsement, refusal);
 }
 
-static void a_malformed_endorsement_is_refused(void **state)
+TEST(a_malformed_endorsement_is_refused)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes bytes = perimeter_test_endorsement(perimeter, 2);
@@ -69,7 +68,6 @@ static void a_malformed_endorsement_is_refused(void **state)
     uint64_t not_after_s = message->not_after_s;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(parse_message(message, &refusal));
     message->not_after_s = message->not_before_s + ENDORSEMENT_VALIDITY_MAX_S + 1;
     assert_refused(parse_message(message, &refusal), refusal, REFUSAL_MALFORMED);
@@ -205,23 +203,21 @@ static enum status request_check(const struct request *request, struct refusal *
     return STATUS_OK;
 }
 
-static void a_good_request_is_accepted(void **state)
+TEST(a_good_request_is_accepted)
 {
     OWN(request) struct request *request = request_new();
     struct refusal refusal = {.code = REFUSAL_NONE};
 
-    (void)state;
     if (request_check(request, &refusal) != STATUS_OK) {
         fail_msg("%s: %s", refusal_name(refusal.code), refusal.detail);
     }
 }
 
-static void a_request_for_another_perimeter_or_epoch_is_refused(void **state)
+TEST(a_request_for_another_perimeter_or_epoch_is_refused)
 {
     OWN(request) struct request *request = request_new();
     struct refusal refusal;
 
-    (void)state;
     request->epoch = 3;
     assert_refused(request_check(request, &refusal), refusal, REFUSAL_EPOCH_MISMATCH);
     request->epoch = 2;
@@ -229,12 +225,11 @@ static void a_request_for_another_perimeter_or_epoch_is_refused(void **state)
     assert_refused(request_check(request, &refusal), refusal, REFUSAL_WRONG_PERIMETER);
 }
 
-static void a_request_whose_quote_speaks_of_something_else_is_refused(void **state)
+TEST(a_request_whose_quote_speaks_of_something_else_is_refused)
 {
     OWN(request) struct request *request = request_new();
     struct refusal refusal;
 
-    (void)state;
     request->quoted_tc_sign = request->perimeter->keys[0];
     assert_refused(request_check(request, &refusal), refusal, REFUSAL_QUOTE_BINDING);
     request->quoted_tc_sign = request->perimeter->tc_sign;
@@ -245,12 +240,11 @@ static void a_request_whose_quote_speaks_of_something_else_is_refused(void **sta
     assert_refused(request_check(request, &refusal), refusal, REFUSAL_QUOTE_BINDING);
 }
 
-static void a_request_of_a_member_that_is_not_in_the_manifest_is_refused(void **state)
+TEST(a_request_of_a_member_that_is_not_in_the_manifest_is_refused)
 {
     OWN(request) struct request *request = request_new();
     struct refusal refusal;
 
-    (void)state;
     request->member[2] = '9';
     assert_refused(request_check(request, &refusal), refusal, REFUSAL_NOT_FOUND);
     /* A member, but the AK of another one. */
@@ -258,40 +252,37 @@ static void a_request_of_a_member_that_is_not_in_the_manifest_is_refused(void **
     assert_refused(request_check(request, &refusal), refusal, REFUSAL_AK_NAME);
 }
 
-static void a_request_by_another_tpm_is_refused(void **state)
+TEST(a_request_by_another_tpm_is_refused)
 {
     OWN(request) struct request *request = request_new();
     OWN(soft_key) struct soft_key other = soft_ak_new(SOFT_P256);
     struct refusal refusal;
 
-    (void)state;
     request->signer = &other;
     assert_refused(request_check(request, &refusal), refusal, REFUSAL_AK_NAME);
 }
 
-static void a_request_of_a_host_with_other_software_is_refused(void **state)
+TEST(a_request_of_a_host_with_other_software_is_refused)
 {
     OWN(request) struct request *request = request_new();
     struct refusal refusal;
 
-    (void)state;
     request->values[4].bytes[0] ^= 1;
     assert_refused(request_check(request, &refusal), refusal, REFUSAL_PCR_NOT_ALLOWED);
 }
 
-static void a_request_that_is_too_long_is_refused_unread(void **state)
+TEST(a_request_that_is_too_long_is_refused_unread)
 {
     static const uint8_t bytes[ENDORSEMENT_REQUEST_SIZE_MAX + 1];
     const struct manifest manifest = {.version = 1};
     struct endorsement_request request;
     struct refusal refusal;
 
-    (void)state;
     assert_refused(endorsement_request_check(VIEW_OF_ARRAY(bytes), &manifest, &request, &refusal),
                    refusal, REFUSAL_TOO_LARGE);
 }
 
-static void a_request_without_evidence_is_refused(void **state)
+TEST(a_request_without_evidence_is_refused)
 {
     OWN(request) struct request *request = request_new();
     OWN(bytes) struct bytes bytes = request_bytes(request), bare = {0};
@@ -301,7 +292,6 @@ static void a_request_without_evidence_is_refused(void **state)
     struct endorsement_request result;
     struct refusal refusal;
 
-    (void)state;
     message->evidence = NULL;
     assert_ok(protobuf_pack(&message->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bare));
     assert_refused(
@@ -375,12 +365,11 @@ static enum refusal_code order_verdict(const struct request *request, const stru
                          REFUSAL_##as_order);                                                      \
     } while (0)
 
-static void a_recovery_that_does_not_hold_is_refused(void **state)
+TEST(a_recovery_that_does_not_hold_is_refused)
 {
     OWN(request) struct request *request = request_new();
     const struct recovery good = draft_of(request);
 
-    (void)state;
     assert_draft(era = 1, NONE, NONE);
     assert_draft(era = ERA_MAX + 1, MALFORMED, MALFORMED);
     assert_draft(raft_id = ERA_SPAN, MALFORMED, MALFORMED);
@@ -398,22 +387,4 @@ static void a_recovery_that_does_not_hold_is_refused(void **state)
     assert_int_equal(order_verdict(request, &good, DOCUMENT_ENDORSEMENT, 3), REFUSAL_BAD_SIGNATURE);
     request->values[4].bytes[0] ^= 1;
     assert_int_equal(draft_verdict(request, &good), REFUSAL_PCR_NOT_ALLOWED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_endorsement_that_does_not_hold_is_refused),
-        cmocka_unit_test(a_malformed_endorsement_is_refused),
-        cmocka_unit_test(a_good_request_is_accepted),
-        cmocka_unit_test(a_request_for_another_perimeter_or_epoch_is_refused),
-        cmocka_unit_test(a_request_whose_quote_speaks_of_something_else_is_refused),
-        cmocka_unit_test(a_request_of_a_member_that_is_not_in_the_manifest_is_refused),
-        cmocka_unit_test(a_request_by_another_tpm_is_refused),
-        cmocka_unit_test(a_request_of_a_host_with_other_software_is_refused),
-        cmocka_unit_test(a_request_that_is_too_long_is_refused_unread),
-        cmocka_unit_test(a_request_without_evidence_is_refused),
-        cmocka_unit_test(a_recovery_that_does_not_hold_is_refused),
-    };
-    return cmocka_run_group_tests_name("endorsement", tests, NULL, NULL);
 }

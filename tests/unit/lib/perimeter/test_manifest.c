@@ -63,11 +63,10 @@ static enum status parse(const struct sample *test, struct refusal *refusal)
         (right) = swap_;                                                                           \
     } while (0)
 
-static void a_wrong_header_is_refused(void **state)
+TEST(a_wrong_header_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
 
-    (void)state;
     assert_refused_with(test, test.message->format, 2, REFUSAL_VERSION);
     assert_refused_with(test, test.message->perimeter_id.len, 31, REFUSAL_MALFORMED);
     assert_refused_with(test, test.message->version, 0, REFUSAL_MALFORMED);
@@ -83,14 +82,13 @@ static void a_wrong_header_is_refused(void **state)
     assert_int_equal(parse(&test, NULL), STATUS_OK);
 }
 
-static void wrong_names_are_refused(void **state)
+TEST(wrong_names_are_refused)
 {
     char longest[MANIFEST_NAME_LENGTH_MAX + 2] = "";
     char *const wrong[] = {(char[]){""},    (char[]){"-a"},       (char[]){"a b"}, (char[]){"a\n"},
                            (char[]){"a/b"}, (char[]){"\xc3\xa9"}, longest};
     OWN(sample) struct sample test = sample_new();
 
-    (void)state;
     memset(longest, 'a', MANIFEST_NAME_LENGTH_MAX);
     assert_true(manifest_name_is_valid(longest));
     longest[MANIFEST_NAME_LENGTH_MAX] = 'a';
@@ -103,12 +101,11 @@ static void wrong_names_are_refused(void **state)
     }
 }
 
-static void a_name_twice_is_refused(void **state)
+TEST(a_name_twice_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PerimeterManifest *message = test.message;
 
-    (void)state;
     assert_refused_with(test, message->members[1]->name, message->members[0]->name,
                         REFUSAL_MALFORMED);
     assert_refused_with(test, message->nodes[1]->name, message->nodes[0]->name, REFUSAL_MALFORMED);
@@ -119,12 +116,11 @@ static void a_name_twice_is_refused(void **state)
                         REFUSAL_MALFORMED);
 }
 
-static void entries_that_are_not_sorted_are_refused(void **state)
+TEST(entries_that_are_not_sorted_are_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PerimeterManifest *message = test.message;
 
-    (void)state;
     SWAP(message->members[0], message->members[1]);
     assert_parse_refused(test, REFUSAL_MALFORMED);
     SWAP(message->members[0], message->members[1]);
@@ -138,12 +134,11 @@ static void entries_that_are_not_sorted_are_refused(void **state)
     assert_parse_refused(test, REFUSAL_MALFORMED);
 }
 
-static void one_tpm_in_two_places_is_refused(void **state)
+TEST(one_tpm_in_two_places_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PerimeterManifest *message = test.message;
 
-    (void)state;
     assert_refused_with(test, message->nodes[1]->ek_name, message->nodes[0]->ek_name,
                         REFUSAL_MALFORMED);
     assert_refused_with(test, message->members[1]->ek_name, message->members[0]->ek_name,
@@ -154,19 +149,18 @@ static void one_tpm_in_two_places_is_refused(void **state)
                         REFUSAL_MALFORMED);
 }
 
-static void what_is_no_tpm_name_is_refused(void **state)
+TEST(what_is_no_tpm_name_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PerimeterManifest *message = test.message;
 
-    (void)state;
     assert_refused_with(test, message->nodes[0]->ek_name.len, 33, REFUSAL_MALFORMED);
     assert_refused_with(test, message->members[0]->ek_name.len, 0, REFUSAL_MALFORMED);
     message->members[0]->ak_name.data[1] = 0x04; /* SHA-1 */
     assert_parse_refused(test, REFUSAL_MALFORMED);
 }
 
-static void wrong_addresses_are_refused(void **state)
+TEST(wrong_addresses_are_refused)
 {
     char *const wrong[] = {
         (char[]){""},         (char[]){"host"},       (char[]){":1"},       (char[]){"host:"},
@@ -177,7 +171,6 @@ static void wrong_addresses_are_refused(void **state)
     OWN(sample) struct sample test = sample_new();
     Tccp__MemberEntry *member = test.message->members[0];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         assert_refused_with(test, member->address, wrong[i], REFUSAL_MALFORMED);
         assert_refused_with(test, member->raft_address, wrong[i], REFUSAL_MALFORMED);
@@ -193,14 +186,13 @@ static void wrong_addresses_are_refused(void **state)
     }
 }
 
-static void wrong_policies_are_refused(void **state)
+TEST(wrong_policies_are_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PcrPolicy *policy = test.message->policies[0];
     ProtobufCBinaryData twice[] = {policy->pcrs[0]->values[0], policy->pcrs[0]->values[0]};
     ProtobufCBinaryData *values = policy->pcrs[0]->values;
 
-    (void)state;
     policy->pcrs[0]->values = twice;
     assert_refused_with(test, policy->pcrs[0]->n_values, 2, REFUSAL_MALFORMED);
     policy->pcrs[0]->values = values;
@@ -232,13 +224,12 @@ static void references_make(Tccp__PcrPolicy *policy, struct named_sets *made)
     policy->n_references = 3;
 }
 
-static void wrong_references_are_refused(void **state)
+TEST(wrong_references_are_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PcrPolicy *policy = test.message->policies[0];
     struct named_sets made;
 
-    (void)state;
     assert_string_not_equal(policy->name, test.message->member_policy);
     references_make(policy, &made);
     assert_ok(parse(&test, NULL));
@@ -257,14 +248,13 @@ static void wrong_references_are_refused(void **state)
     policy->references = NULL;
 }
 
-static void a_policy_that_judges_nothing_is_refused(void **state)
+TEST(a_policy_that_judges_nothing_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PcrPolicy *policy = test.message->policies[0];
     size_t pcr_count = policy->n_pcrs;
     struct named_sets made;
 
-    (void)state;
     references_make(policy, &made);
     policy->n_pcrs = 0;
     assert_ok(parse(&test, NULL));
@@ -279,13 +269,12 @@ static void a_policy_that_judges_nothing_is_refused(void **state)
 }
 
 /* Nodes and key holders appraise members, and have no reference sets. */
-static void references_for_members_are_refused(void **state)
+TEST(references_for_members_are_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PcrPolicy *policy = test.message->policies[1];
     struct named_sets made;
 
-    (void)state;
     assert_string_equal(policy->name, test.message->member_policy);
     references_make(policy, &made);
     assert_parse_refused(test, REFUSAL_MALFORMED);
@@ -295,14 +284,13 @@ static void references_for_members_are_refused(void **state)
 }
 
 /* What is appraised with the policy is under its digest. */
-static void references_change_the_digest_of_their_policy(void **state)
+TEST(references_change_the_digest_of_their_policy)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PcrPolicy *policy = test.message->policies[0];
     struct digest digests[4];
     struct named_sets made;
 
-    (void)state;
     references_make(policy, &made);
     policy->n_references = 1;
     for (size_t i = 0; i < ARRAY_SIZE(digests); i++) {
@@ -323,13 +311,12 @@ static void references_change_the_digest_of_their_policy(void **state)
     policy->references = NULL;
 }
 
-static void wrong_operators_are_refused(void **state)
+TEST(wrong_operators_are_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__OperatorEntry *alice = test.message->operators[0];
     Tccp__OperatorEntry bob = *alice, *both[] = {alice, &bob};
 
-    (void)state;
     assert_refused_with(test, alice->role, (char[]){"customer"}, REFUSAL_MALFORMED);
     assert_refused_with(test, alice->key.len, alice->key.len - 1, REFUSAL_MALFORMED);
     /* Two people with one key. */
@@ -345,20 +332,19 @@ static void wrong_operators_are_refused(void **state)
     }
 }
 
-static void wrong_attributes_are_refused(void **state)
+TEST(wrong_attributes_are_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__Attribute *zone = test.message->nodes[0]->attributes[0];
     char *const wrong[] = {(char[]){""}, (char[]){"a b"}, (char[]){"a#b"}, (char[]){"\x7f"}};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         assert_refused_with(test, zone->value, wrong[i], REFUSAL_MALFORMED);
         assert_refused_with(test, zone->key, wrong[i], REFUSAL_MALFORMED);
     }
 }
 
-static void what_is_no_certificate_is_refused(void **state)
+TEST(what_is_no_certificate_is_refused)
 {
     static uint8_t certificate[] = {0x30, 0x02, 0x05, 0x00}, other[] = {0x30, 0x02, 0x06, 0x00};
     static uint8_t wrong[][4] = {{0x31, 0x02, 0x05, 0x00},
@@ -369,7 +355,6 @@ static void what_is_no_certificate_is_refused(void **state)
     OWN(sample) struct sample test = sample_new();
     ProtobufCBinaryData cas[2] = {{4, certificate}, {4, other}};
 
-    (void)state;
     test.message->manufacturer_cas = cas;
     test.message->n_manufacturer_cas = 2;
     assert_ok(parse(&test, NULL));
@@ -385,7 +370,7 @@ static void what_is_no_certificate_is_refused(void **state)
     test.message->n_manufacturer_cas = 0;
 }
 
-static void more_than_the_limits_is_refused(void **state)
+TEST(more_than_the_limits_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     Tccp__PerimeterManifest *message = test.message;
@@ -401,7 +386,6 @@ static void more_than_the_limits_is_refused(void **state)
          MANIFEST_ATTRIBUTE_COUNT_MAX},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         void *kept = *lists[i].list, **many = calloc(lists[i].max + 1, sizeof *many);
         size_t kept_count = *lists[i].count;
@@ -427,14 +411,13 @@ static void more_than_the_limits_is_refused(void **state)
     }
 }
 
-static void building_sorts_what_was_given_in_any_order(void **state)
+TEST(building_sorts_what_was_given_in_any_order)
 {
     OWN(sample) struct sample test = sample_new();
     OWN(bytes) struct bytes sorted = {0}, again = {0};
     Tccp__PcrPolicy *policy = test.message->policies[0];
     struct named_sets made;
 
-    (void)state;
     references_make(policy, &made);
     assert_ok(protobuf_pack(&test.message->base, MANIFEST_SIZE_MAX, &sorted));
     SWAP(test.message->members[0], test.message->members[2]);
@@ -448,7 +431,7 @@ static void building_sorts_what_was_given_in_any_order(void **state)
     policy->references = NULL;
 }
 
-static void everything_is_found_by_its_names(void **state)
+TEST(everything_is_found_by_its_names)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes bytes = perimeter_test_manifest(perimeter, 3, 2);
@@ -457,7 +440,6 @@ static void everything_is_found_by_its_names(void **state)
     const struct manifest_member *member;
     const struct manifest_node *node;
 
-    (void)state;
     assert_ok(manifest_parse(bytes_view(&bytes), &manifest, NULL));
     assert_int_equal(manifest->version, 3);
     assert_int_equal(manifest->epoch, 2);
@@ -496,7 +478,7 @@ static enum status check(const struct perimeter_test *perimeter, uint64_t signed
     return manifest_check(document, expectation, &manifest, refusal);
 }
 
-static void manifests_that_must_not_come_into_force_are_refused(void **state)
+TEST(manifests_that_must_not_come_into_force_are_refused)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(perimeter_test) struct perimeter_test *other = perimeter_test_new();
@@ -506,7 +488,6 @@ static void manifests_that_must_not_come_into_force_are_refused(void **state)
     struct view view = bytes_view(&bytes);
     struct refusal refusal;
 
-    (void)state;
     assert_ok(check(perimeter, 2, view, 3, &expectation, &refusal));
     assert_refused(check(perimeter, 2, view, 1, &expectation, &refusal), refusal,
                    REFUSAL_TOO_FEW_SIGNATURES);
@@ -538,30 +519,4 @@ static void manifests_that_must_not_come_into_force_are_refused(void **state)
     expectation.root = &other->root;
     assert_refused(check(perimeter, 2, view, 3, &expectation, &refusal), refusal,
                    REFUSAL_WRONG_PERIMETER);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wrong_header_is_refused),
-        cmocka_unit_test(wrong_names_are_refused),
-        cmocka_unit_test(a_name_twice_is_refused),
-        cmocka_unit_test(entries_that_are_not_sorted_are_refused),
-        cmocka_unit_test(one_tpm_in_two_places_is_refused),
-        cmocka_unit_test(what_is_no_tpm_name_is_refused),
-        cmocka_unit_test(wrong_addresses_are_refused),
-        cmocka_unit_test(wrong_policies_are_refused),
-        cmocka_unit_test(wrong_references_are_refused),
-        cmocka_unit_test(a_policy_that_judges_nothing_is_refused),
-        cmocka_unit_test(references_for_members_are_refused),
-        cmocka_unit_test(references_change_the_digest_of_their_policy),
-        cmocka_unit_test(wrong_operators_are_refused),
-        cmocka_unit_test(wrong_attributes_are_refused),
-        cmocka_unit_test(what_is_no_certificate_is_refused),
-        cmocka_unit_test(more_than_the_limits_is_refused),
-        cmocka_unit_test(building_sorts_what_was_given_in_any_order),
-        cmocka_unit_test(everything_is_found_by_its_names),
-        cmocka_unit_test(manifests_that_must_not_come_into_force_are_refused),
-    };
-    return cmocka_run_group_tests_name("manifest", tests, NULL, NULL);
 }

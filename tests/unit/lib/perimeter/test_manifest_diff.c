@@ -36,7 +36,7 @@ static char *replaced(const struct bytes *text, const char *old, const char *new
     return result;
 }
 
-static void changes_are_told_entry_by_entry(void **state)
+TEST(changes_are_told_entry_by_entry)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes text = perimeter_test_manifest_text(perimeter, 1, 1);
@@ -55,7 +55,6 @@ static void changes_are_told_entry_by_entry(void **state)
          "~ member tc3\n    - address = 127.0.0.1:7031\n    + address = 127.0.0.1:7039\n"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
         char *changed = replaced(&text, changes[i].old, changes[i].new);
         OWN(manifest) struct manifest *before = manifest_of(bytes_view(&text));
@@ -70,26 +69,16 @@ static void changes_are_told_entry_by_entry(void **state)
     }
 }
 
-static void one_manifest_has_no_difference_to_itself(void **state)
+TEST(one_manifest_has_no_difference_to_itself)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes text = perimeter_test_manifest_text(perimeter, 1, 1);
     OWN(manifest) struct manifest *manifest = manifest_of(bytes_view(&text));
     OWN(bytes) struct bytes diff = {0}, all = {0};
 
-    (void)state;
     assert_ok(manifest_diff(manifest, manifest, &diff));
     assert_int_equal(diff.size, 0);
     assert_ok(manifest_diff(NULL, manifest, &all));
     assert_memory_equal(all.data, "+ manifest\n    + perimeter = ", 28);
     assert_non_null(memmem(all.data, all.size, "\n+ policy members\n", 18));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(changes_are_told_entry_by_entry),
-        cmocka_unit_test(one_manifest_has_no_difference_to_itself),
-    };
-    return cmocka_run_group_tests_name("manifest_diff", tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ static enum refusal_code refused(struct view text, const char *node, const struc
     return refusal.code;
 }
 
-static void what_cannot_be_replaced_is_refused(void **state)
+TEST(what_cannot_be_replaced_is_refused)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes text = perimeter_test_manifest_text(perimeter, 1, 1);
@@ -44,7 +44,6 @@ static void what_cannot_be_replaced_is_refused(void **state)
     OWN(bytes) struct bytes edited = {0};
     struct text_error error;
 
-    (void)state;
     assert_int_equal(refused(bytes_view(&text), "n77", &new_ek), REFUSAL_NOT_FOUND);
     assert_int_equal(refused(bytes_view(&text), "tc1", &new_ek), REFUSAL_NOT_FOUND);
     assert_int_equal(
@@ -56,7 +55,7 @@ static void what_cannot_be_replaced_is_refused(void **state)
     assert_int_equal(error.line, 1);
 }
 
-static void one_node_is_replaced_and_nothing_else_is_touched(void **state)
+TEST(one_node_is_replaced_and_nothing_else_is_touched)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes text = perimeter_test_manifest_text(perimeter, 1, 1);
@@ -68,7 +67,6 @@ static void one_node_is_replaced_and_nothing_else_is_touched(void **state)
     struct text_error error;
     struct refusal refusal = {.code = REFUSAL_NONE};
 
-    (void)state;
     assert_true(asprintf(&commented, "# what we run, version = 9\n%.*s# the end", (int)text.size,
                          (const char *)text.data) > 0);
     assert_ok(
@@ -102,7 +100,7 @@ static void drop_line(struct bytes *text, const char *key)
     text->size -= (size_t)(end - at);
 }
 
-static void an_undeclared_replacement_is_refused(void **state)
+TEST(an_undeclared_replacement_is_refused)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes text = perimeter_test_manifest_text(perimeter, 1, 1);
@@ -112,7 +110,6 @@ static void an_undeclared_replacement_is_refused(void **state)
     struct text_error error;
     struct refusal refusal = {.code = REFUSAL_NONE};
 
-    (void)state;
     assert_ok(manifest_edit_replace(bytes_view(&text), "n1", &new_ek, &edited, &error, &refusal));
     drop_line(&edited, "replaces =");
     after = manifest_of(bytes_view(&edited));
@@ -129,7 +126,7 @@ static void assert_undeclared(const struct manifest *before, const struct manife
     assert_int_equal(refusal.code, REFUSAL_UNDECLARED_REPLACEMENT);
 }
 
-static void what_is_replaced_is_what_was_there(void **state)
+TEST(what_is_replaced_is_what_was_there)
 {
     static const struct tpm_name third = {.size = 34, .bytes = {0x00, 0x0b, 0x33}};
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
@@ -139,7 +136,6 @@ static void what_is_replaced_is_what_was_there(void **state)
     struct manifest_member *member = &after->members[0];
     struct manifest_node *node = &after->nodes[0];
 
-    (void)state;
     node->ek_name = new_ek;
     node->replaces = third;
     assert_undeclared(before, after);
@@ -178,8 +174,7 @@ static struct bytes with_reference(struct view text, const char *policy, const c
     return edited;
 }
 
-static void a_reference_that_is_not_there_cannot_go_and_one_that_is_does_not_come_again(
-    void **state)
+TEST(a_reference_that_is_not_there_cannot_go_and_one_that_is_does_not_come_again)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes text = perimeter_test_manifest_text(perimeter, 1, 1);
@@ -188,7 +183,6 @@ static void a_reference_that_is_not_there_cannot_go_and_one_that_is_does_not_com
     OWN(bytes) struct bytes staged = {0}, nothing = {0};
     enum refusal_code code;
 
-    (void)state;
     nothing = with_reference(bytes_view(&text), "no-such", "staged", &code);
     assert_int_equal(code, REFUSAL_NOT_FOUND);
     nothing = with_reference(bytes_view(&text), policy, NULL, &code);
@@ -199,7 +193,7 @@ static void a_reference_that_is_not_there_cannot_go_and_one_that_is_does_not_com
     assert_int_equal(code, REFUSAL_ALREADY_EXISTS);
 }
 
-static void a_reference_is_staged_enabled_ended_and_taken_out_again(void **state)
+TEST(a_reference_is_staged_enabled_ended_and_taken_out_again)
 {
     static const char *const values[] = {"staged", "enforced", "2027-02-03T04:05:06Z", NULL};
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
@@ -207,7 +201,6 @@ static void a_reference_is_staged_enabled_ended_and_taken_out_again(void **state
     OWN(manifest) struct manifest *first = manifest_of(bytes_view(&text));
     const char *policy = first->nodes[0].policy->name;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
         enum refusal_code code;
         struct bytes next = with_reference(bytes_view(&text), policy, values[i], &code);
@@ -229,19 +222,4 @@ static void a_reference_is_staged_enabled_ended_and_taken_out_again(void **state
         text = next;
     }
     bytes_free(&text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_cannot_be_replaced_is_refused),
-        cmocka_unit_test(an_undeclared_replacement_is_refused),
-        cmocka_unit_test(what_is_replaced_is_what_was_there),
-        cmocka_unit_test(one_node_is_replaced_and_nothing_else_is_touched),
-        cmocka_unit_test(
-            a_reference_that_is_not_there_cannot_go_and_one_that_is_does_not_come_again),
-        cmocka_unit_test(a_reference_is_staged_enabled_ended_and_taken_out_again),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,18 +32,17 @@
     REFERENCE("3") REFERENCE("4") REFERENCE("5") REFERENCE("6") REFERENCE("7") REFERENCE("8")
 #define GOOD MANIFEST_HEAD "}\n" MEMBER POLICY
 
-static void good_text_compiles(void **state)
+TEST(good_text_compiles)
 {
     OWN(bytes) struct bytes bytes = {0};
     struct text_error error;
 
-    (void)state;
     if (manifest_text_compile(view_string(GOOD), &bytes, &error) != STATUS_OK) {
         fail_msg("%u:%u: %s", error.line, error.column, error.message);
     }
 }
 
-static void errors_name_line_and_column(void **state)
+TEST(errors_name_line_and_column)
 {
     static const struct {
         const char *text;
@@ -107,7 +106,6 @@ static void errors_name_line_and_column(void **state)
         {MANIFEST_HEAD "}\n" MEMBER, 0, 0, "member_policy names a policy"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         struct text_error error;
         struct bytes bytes;
@@ -121,13 +119,12 @@ static void errors_name_line_and_column(void **state)
     }
 }
 
-static void a_text_or_line_that_is_too_long_is_refused(void **state)
+TEST(a_text_or_line_that_is_too_long_is_refused)
 {
     char *text = malloc(MANIFEST_TEXT_SIZE_MAX + 1);
     struct text_error error;
     struct bytes bytes;
 
-    (void)state;
     assert_non_null(text);
     memset(text, '#', MANIFEST_TEXT_SIZE_MAX + 1);
     assert_status(
@@ -143,7 +140,7 @@ static void a_text_or_line_that_is_too_long_is_refused(void **state)
     free(text);
 }
 
-static void the_same_content_in_another_order_is_the_same_manifest(void **state)
+TEST(the_same_content_in_another_order_is_the_same_manifest)
 {
     static const char other[] =
         "# another order, other blanks\n"
@@ -154,13 +151,12 @@ static void the_same_content_in_another_order_is_the_same_manifest(void **state)
     OWN(bytes) struct bytes first = {0}, second = {0};
     struct text_error error;
 
-    (void)state;
     assert_ok(manifest_text_compile(view_string(GOOD), &first, &error));
     assert_ok(manifest_text_compile(view_string(other), &second, &error));
     assert_true(view_equal(bytes_view(&first), bytes_view(&second)));
 }
 
-static void printing_and_compiling_gives_the_same_bytes(void **state)
+TEST(printing_and_compiling_gives_the_same_bytes)
 {
     static const char full[] = GOOD
         "node n {\n ek = 000b" HASH_2 "\n policy = q\n attribute b = 2=3\n attribute a = {}\n}\n"
@@ -172,7 +168,6 @@ static void printing_and_compiling_gives_the_same_bytes(void **state)
     OWN(manifest) struct manifest *manifest = NULL;
     struct text_error error;
 
-    (void)state;
     if (manifest_text_compile(view_string(full), &first, &error) != STATUS_OK) {
         fail_msg("%u:%u: %s", error.line, error.column, error.message);
     }
@@ -199,14 +194,13 @@ static void printing_and_compiling_gives_the_same_bytes(void **state)
 }
 
 /* What the limits promise: a text and a manifest of 10,000 nodes. */
-static void ten_thousand_nodes_fit(void **state)
+TEST(ten_thousand_nodes_fit)
 {
     OWN(writer) struct writer writer = writer_new(MANIFEST_TEXT_SIZE_MAX);
     OWN(bytes) struct bytes text = {0}, bytes = {0}, printed = {0};
     OWN(manifest) struct manifest *manifest = NULL;
     struct text_error error;
 
-    (void)state;
     writer_format(&writer, GOOD);
     for (unsigned i = 0; i < MANIFEST_NODE_COUNT_MAX; i++) {
         writer_format(&writer,
@@ -222,17 +216,4 @@ static void ten_thousand_nodes_fit(void **state)
     assert_int_equal(manifest->node_count, MANIFEST_NODE_COUNT_MAX);
     assert_string_equal(manifest_node_by_name(manifest, "node-07777")->name, "node-07777");
     assert_ok(manifest_print(manifest, &printed));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(good_text_compiles),
-        cmocka_unit_test(errors_name_line_and_column),
-        cmocka_unit_test(a_text_or_line_that_is_too_long_is_refused),
-        cmocka_unit_test(the_same_content_in_another_order_is_the_same_manifest),
-        cmocka_unit_test(printing_and_compiling_gives_the_same_bytes),
-        cmocka_unit_test(ten_thousand_nodes_fit),
-    };
-    return cmocka_run_group_tests_name("manifest_text", tests, NULL, NULL);
 }

@@ -77,99 +77,75 @@ static enum status check(const struct sample *test, struct refusal *refusal)
     return check_signed_by(test, test->perimeter->tc_sign, 2, refusal);
 }
 
-static void fewer_or_more_certificates_than_two_are_refused(void **state)
+TEST(fewer_or_more_certificates_than_two_are_refused)
 {
     OWN(sample) struct sample test = sample_new();
     struct refusal refusal;
 
-    (void)state;
     assert_refused(check_signed_by(&test, test.perimeter->tc_sign, 1, &refusal), refusal,
                    REFUSAL_CERTIFICATE_CHAIN);
     assert_refused(check_signed_by(&test, test.perimeter->tc_sign, 3, &refusal), refusal,
                    REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void a_leaf_under_another_key_is_refused(void **state)
+TEST(a_leaf_under_another_key_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     struct refusal refusal;
 
-    (void)state;
     assert_refused(check_signed_by(&test, test.perimeter->tc_kem, 2, &refusal), refusal,
                    REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void a_nodes_certificate_is_no_members(void **state)
+TEST(a_nodes_certificate_is_no_members)
 {
     OWN(sample) struct sample test = sample_new();
     struct refusal refusal;
 
-    (void)state;
     test.content.role = ROLE_NODE;
     assert_refused(check(&test, &refusal), refusal, REFUSAL_CERTIFICATE_ROLE);
 }
 
-static void a_leaf_of_another_epoch_is_refused(void **state)
+TEST(a_leaf_of_another_epoch_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     struct refusal refusal;
 
-    (void)state;
     test.content.scope.epoch = EPOCH - 1;
     assert_refused(check(&test, &refusal), refusal, REFUSAL_OLD_EPOCH);
 }
 
-static void an_expired_leaf_is_refused(void **state)
+TEST(an_expired_leaf_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     struct refusal refusal;
 
-    (void)state;
     test.content.not_after_s = PERIMETER_TEST_NOW_S - 1;
     assert_refused(check(&test, &refusal), refusal, REFUSAL_CERTIFICATE_EXPIRED);
 }
 
-static void an_older_epoch_than_seen_is_refused(void **state)
+TEST(an_older_epoch_than_seen_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     struct refusal refusal;
 
-    (void)state;
     test.expectation.memory.epoch = EPOCH + 1;
     assert_refused(check(&test, &refusal), refusal, REFUSAL_OLD_EPOCH);
 }
 
-static void another_perimeters_member_is_refused(void **state)
+TEST(another_perimeters_member_is_refused)
 {
     OWN(sample) struct sample test = sample_new();
     struct refusal refusal;
 
-    (void)state;
     test.expectation.perimeter_id.bytes[0] ^= 1;
     assert_refused(check(&test, &refusal), refusal, REFUSAL_WRONG_PERIMETER);
 }
 
-static void a_member_is_accepted(void **state)
+TEST(a_member_is_accepted)
 {
     OWN(sample) struct sample test = sample_new();
     struct refusal refusal;
 
-    (void)state;
     assert_ok(check(&test, &refusal));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(fewer_or_more_certificates_than_two_are_refused),
-        cmocka_unit_test(a_leaf_under_another_key_is_refused),
-        cmocka_unit_test(a_nodes_certificate_is_no_members),
-        cmocka_unit_test(a_leaf_of_another_epoch_is_refused),
-        cmocka_unit_test(an_expired_leaf_is_refused),
-        cmocka_unit_test(an_older_epoch_than_seen_is_refused),
-        cmocka_unit_test(another_perimeters_member_is_refused),
-        cmocka_unit_test(a_member_is_accepted),
-    };
-
-    return cmocka_run_group_tests_name("member chain", tests, NULL, NULL);
 }

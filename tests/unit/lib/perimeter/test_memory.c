@@ -6,11 +6,10 @@
 
 static const struct perimeter_memory seen = {2, 5, 9};
 
-static void what_lies_behind_is_refused(void **state)
+TEST(what_lies_behind_is_refused)
 {
     struct refusal refusal;
 
-    (void)state;
     assert_refused(perimeter_memory_check(&seen, &(struct perimeter_memory){1, 5, 9}, &refusal),
                    refusal, REFUSAL_OLD_SUCCESSION);
     assert_refused(perimeter_memory_check(&seen, &(struct perimeter_memory){2, 4, 9}, &refusal),
@@ -19,20 +18,18 @@ static void what_lies_behind_is_refused(void **state)
                    refusal, REFUSAL_OLD_VERSION);
 }
 
-static void what_was_seen_and_what_is_newer_is_accepted(void **state)
+TEST(what_was_seen_and_what_is_newer_is_accepted)
 {
-    (void)state;
     assert_ok(perimeter_memory_check(&seen, &seen, NULL));
     assert_ok(perimeter_memory_check(&seen, &(struct perimeter_memory){3, 6, 10}, NULL));
     /* No manifest is shown. */
     assert_ok(perimeter_memory_check(&seen, &(struct perimeter_memory){2, 5, 0}, NULL));
 }
 
-static void memory_only_grows(void **state)
+TEST(memory_only_grows)
 {
     struct perimeter_memory memory = seen;
 
-    (void)state;
     assert_false(perimeter_memory_raise(&memory, &(struct perimeter_memory){1, 4, 8}));
     assert_memory_equal(&memory, &seen, sizeof memory);
     assert_true(perimeter_memory_raise(&memory, &(struct perimeter_memory){0, 6, 0}));
@@ -41,7 +38,7 @@ static void memory_only_grows(void **state)
     assert_int_equal(memory.manifest_version, 9);
 }
 
-static void text_that_is_not_exactly_a_memory_is_refused(void **state)
+TEST(text_that_is_not_exactly_a_memory_is_refused)
 {
     static const char *const wrong[] = {
         "",
@@ -57,7 +54,6 @@ static void text_that_is_not_exactly_a_memory_is_refused(void **state)
         "1 2 18446744073709551616\n",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         struct perimeter_memory memory;
 
@@ -65,12 +61,11 @@ static void text_that_is_not_exactly_a_memory_is_refused(void **state)
     }
 }
 
-static void text_round_trips(void **state)
+TEST(text_round_trips)
 {
     static const struct perimeter_memory memories[] = {
         {0, 0, 0}, {2, 5, 9}, {UINT64_MAX, UINT64_MAX, UINT64_MAX}};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(memories); i++) {
         char text[PERIMETER_MEMORY_TEXT_SIZE];
         struct perimeter_memory again;
@@ -79,16 +74,4 @@ static void text_round_trips(void **state)
         assert_ok(perimeter_memory_parse(view_string(text), &again));
         assert_memory_equal(&again, &memories[i], sizeof again);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_lies_behind_is_refused),
-        cmocka_unit_test(what_was_seen_and_what_is_newer_is_accepted),
-        cmocka_unit_test(memory_only_grows),
-        cmocka_unit_test(text_that_is_not_exactly_a_memory_is_refused),
-        cmocka_unit_test(text_round_trips),
-    };
-    return cmocka_run_group_tests_name("memory", tests, NULL, NULL);
 }

@@ -26,7 +26,7 @@ static Tccp__PerimeterRoot *root_message(const struct perimeter_test *perimeter)
                                         perimeter->root_bytes.data);
 }
 
-static void wrong_roots_are_refused(void **state)
+TEST(wrong_roots_are_refused)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     Tccp__PerimeterRoot *message = root_message(perimeter);
@@ -34,7 +34,6 @@ static void wrong_roots_are_refused(void **state)
     struct refusal refusal;
     char *name = message->name;
 
-    (void)state;
     message->format = 2;
     assert_refused(root_parse_message(message, &refusal), refusal, REFUSAL_VERSION);
     message->format = 1;
@@ -58,7 +57,7 @@ static void wrong_roots_are_refused(void **state)
     tccp__perimeter_root__free_unpacked(message, NULL);
 }
 
-static void a_root_of_no_or_too_many_keys_is_refused(void **state)
+TEST(a_root_of_no_or_too_many_keys_is_refused)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     Tccp__PerimeterRoot *message = root_message(perimeter), bent = *message;
@@ -66,7 +65,6 @@ static void a_root_of_no_or_too_many_keys_is_refused(void **state)
     struct private_key *private[ARRAY_SIZE(keys)];
     struct refusal refusal;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         assert_ok(private_key_generate(KEY_ECDSA_P256, &private[i]));
         keys[i] = protobuf_data(private_key_spki(private[i]));
@@ -84,13 +82,12 @@ static void a_root_of_no_or_too_many_keys_is_refused(void **state)
     tccp__perimeter_root__free_unpacked(message, NULL);
 }
 
-static void a_root_in_another_encoding_is_refused(void **state)
+TEST(a_root_in_another_encoding_is_refused)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     /* An unknown field 15 (varint 0) at the end; and the format a second time. */
     static const uint8_t tails[][2] = {{0x78, 0x00}, {0x08, 0x01}};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(tails); i++) {
         OWN(writer) struct writer writer = writer_new(PERIMETER_ROOT_SIZE_MAX);
         OWN(bytes) struct bytes bytes = {0};
@@ -104,23 +101,21 @@ static void a_root_in_another_encoding_is_refused(void **state)
     }
 }
 
-static void a_root_that_is_too_large_is_refused(void **state)
+TEST(a_root_that_is_too_large_is_refused)
 {
     static const uint8_t zeroes[PERIMETER_ROOT_SIZE_MAX + 1];
     struct perimeter_root root;
     struct refusal refusal;
 
-    (void)state;
     assert_refused(root_parse(VIEW_OF_ARRAY(zeroes), &root, &refusal), refusal, REFUSAL_TOO_LARGE);
 }
 
-static void the_id_round_trips_as_text(void **state)
+TEST(the_id_round_trips_as_text)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     char text[PERIMETER_ID_TEXT_SIZE];
     struct digest id, hash = sha256(bytes_view(&perimeter->root_bytes));
 
-    (void)state;
     perimeter_id_print(&perimeter->root.id, text);
     assert_int_equal(strlen(text), sizeof text - 1);
     assert_memory_equal(text, "tccp1-", 6);
@@ -176,52 +171,48 @@ static enum status apply(const struct succession_test *test, struct view documen
     return root_apply_succession(root, message, refusal);
 }
 
-static void a_succession_with_too_few_signatures_is_refused(void **state)
+TEST(a_succession_with_too_few_signatures_is_refused)
 {
     OWN(succession_test) struct succession_test test = succession_new();
     struct perimeter_root root = test.perimeter->root;
     struct refusal refusal;
 
-    (void)state;
     assert_refused(apply(&test, bytes_view(&test.document), 1, &root, &refusal), refusal,
                    REFUSAL_TOO_FEW_SIGNATURES);
     assert_memory_equal(&root, &test.perimeter->root, sizeof root);
 }
 
-static void a_succession_signed_by_the_new_keys_is_refused(void **state)
+TEST(a_succession_signed_by_the_new_keys_is_refused)
 {
     OWN(succession_test) struct succession_test test = succession_new();
     struct perimeter_root root = test.perimeter->root;
     struct private_key *old_key = test.perimeter->keys[0];
     struct refusal refusal;
 
-    (void)state;
     test.perimeter->keys[0] = test.new_key;
     assert_refused(apply(&test, bytes_view(&test.document), 3, &root, &refusal), refusal,
                    REFUSAL_UNKNOWN_SIGNER);
     test.perimeter->keys[0] = old_key;
 }
 
-static void a_succession_of_another_perimeter_is_refused(void **state)
+TEST(a_succession_of_another_perimeter_is_refused)
 {
     OWN(succession_test) struct succession_test test = succession_new();
     struct perimeter_root root = test.perimeter->root;
     struct refusal refusal;
 
-    (void)state;
     root.id.bytes[0] ^= 1;
     assert_refused(apply(&test, bytes_view(&test.document), 3, &root, &refusal), refusal,
                    REFUSAL_WRONG_PERIMETER);
 }
 
-static void successions_come_without_gap_or_repetition(void **state)
+TEST(successions_come_without_gap_or_repetition)
 {
     OWN(succession_test) struct succession_test test = succession_new();
     struct perimeter_root root = test.perimeter->root, ahead = root;
     OWN(bytes) struct bytes second = {0};
     struct refusal refusal;
 
-    (void)state;
     ahead.succession = 1;
     assert_ok(succession_build(&ahead, test.keys, 3, 2, &second));
     assert_refused(apply(&test, bytes_view(&second), 3, &root, &refusal), refusal,
@@ -233,7 +224,7 @@ static void successions_come_without_gap_or_repetition(void **state)
     assert_int_equal(root.succession, 2);
 }
 
-static void after_a_succession_only_the_new_keys_count(void **state)
+TEST(after_a_succession_only_the_new_keys_count)
 {
     OWN(succession_test) struct succession_test test = succession_new();
     struct perimeter_root root = test.perimeter->root;
@@ -247,7 +238,6 @@ static void after_a_succession_only_the_new_keys_count(void **state)
     const struct scope scope = {root.id, 1};
     struct refusal refusal;
 
-    (void)state;
     assert_ok(apply(&test, bytes_view(&test.document), 3, &root, &refusal));
     assert_true(digest_equal(&root.id, &test.perimeter->root.id));
     assert_refused(signed_document_check(by_old, DOCUMENT_MANIFEST, &scope, &root, &refusal),
@@ -255,33 +245,14 @@ static void after_a_succession_only_the_new_keys_count(void **state)
     assert_ok(signed_document_check(by_both, DOCUMENT_MANIFEST, &scope, &root, &refusal));
 }
 
-static void a_succession_with_one_key_twice_cannot_be_made(void **state)
+TEST(a_succession_with_one_key_twice_cannot_be_made)
 {
     OWN(succession_test) struct succession_test test = succession_new();
     struct bytes bytes;
 
-    (void)state;
     test.keys[0] = test.keys[1];
     assert_status(succession_build(&test.perimeter->root, test.keys, 3, 2, &bytes),
                   STATUS_MALFORMED);
     assert_status(succession_build(&test.perimeter->root, test.keys, 0, 0, &bytes),
                   STATUS_MALFORMED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(wrong_roots_are_refused),
-        cmocka_unit_test(a_root_of_no_or_too_many_keys_is_refused),
-        cmocka_unit_test(a_root_in_another_encoding_is_refused),
-        cmocka_unit_test(a_root_that_is_too_large_is_refused),
-        cmocka_unit_test(the_id_round_trips_as_text),
-        cmocka_unit_test(a_succession_with_too_few_signatures_is_refused),
-        cmocka_unit_test(a_succession_signed_by_the_new_keys_is_refused),
-        cmocka_unit_test(a_succession_of_another_perimeter_is_refused),
-        cmocka_unit_test(successions_come_without_gap_or_repetition),
-        cmocka_unit_test(after_a_succession_only_the_new_keys_count),
-        cmocka_unit_test(a_succession_with_one_key_twice_cannot_be_made),
-    };
-    return cmocka_run_group_tests_name("root", tests, NULL, NULL);
 }

@@ -95,7 +95,7 @@ static struct bytes learned(const struct writer *log, const char *missing)
 
 /* --- firmware --- */
 
-static void pcr_0_starts_where_the_tpm_had_it(void **state)
+TEST(pcr_0_starts_where_the_tpm_had_it)
 {
     /* H: an H-CRTM; e: another event; a digit: StartupLocality, padded as by coreboot. */
     static const struct {
@@ -103,7 +103,6 @@ static void pcr_0_starts_where_the_tpm_had_it(void **state)
         uint8_t start;
     } cases[] = {{"He", 4}, {"4He", 4}, {"0H", 4}, {"H3e", 4}, {"HH", 4}, {"eH", 0}, {"3e", 3}};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer log = log_new();
         struct digest expected = {.bytes[SHA256_SIZE - 1] = cases[i].start};
@@ -126,12 +125,11 @@ static void pcr_0_starts_where_the_tpm_had_it(void **state)
     }
 }
 
-static void separators_are_as_many_as_the_policy_says_whatever_their_data(void **state)
+TEST(separators_are_as_many_as_the_policy_says_whatever_their_data)
 {
     struct digest separator = sha256((struct view){zeroes, 4});
     OWN(writer) struct writer log = log_new();
 
-    (void)state;
     event_write(&log, 4, EVENT_EFI_BOOT_SERVICES_APPLICATION, &some, (struct view){0});
     event_write(&log, UINT32_MAX, EVENT_NO_ACTION, &some, view_string("of no PCR"));
     grub_write(&log, 8, "kernel_cmdline: ", "quiet");
@@ -147,14 +145,13 @@ static void separators_are_as_many_as_the_policy_says_whatever_their_data(void *
     }
 }
 
-static void log_that_is_full_is_called_so_wherever_it_ends(void **state)
+TEST(log_that_is_full_is_called_so_wherever_it_ends)
 {
     OWN(writer) struct writer empty = log_new(), log = firmware_log();
     size_t size_max = log.size;
     struct refusal refusal;
     struct pcr_bank quoted;
 
-    (void)state;
     grub_write(&log, 9, "", "/vmlinuz");
     grub_write(&log, 8, "kernel_cmdline: ", "quiet");
     quoted = values_of(&log);
@@ -170,7 +167,7 @@ static void log_that_is_full_is_called_so_wherever_it_ends(void **state)
                    REFUSAL_QUOTE_DIGEST);
 }
 
-static void log_without_sha256_is_refused_by_what_it_is(void **state)
+TEST(log_without_sha256_is_refused_by_what_it_is)
 {
     static const struct {
         size_t at;
@@ -179,7 +176,6 @@ static void log_without_sha256_is_refused_by_what_it_is(void **state)
     } cases[] = {
         {0, 0, "enable the SHA-256 bank"}, {0, 1, "CCEL"}, {4, EVENT_S_CRTM_VERSION, "TPM 1.2"}};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer log = writer_new(LOG_SIZE_MAX);
         struct refusal refusal;
@@ -195,14 +191,13 @@ static void log_without_sha256_is_refused_by_what_it_is(void **state)
 
 /* --- boot loaders --- */
 
-static void command_line_and_initrd_are_found_under_the_labels_of_each_grub(void **state)
+TEST(command_line_and_initrd_are_found_under_the_labels_of_each_grub)
 {
     static const char *const cases[][4] = {
         {"grub_kernel_cmdline ", "grub_cmd ", "echo a: b", "grub_linuxefi Initrd"},
         {"kernel_cmdline: ", "grub_cmd: ", "initrd /rootfs.gz", "/rootfs.gz"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer log = firmware_log();
         OWN(bytes) struct bytes text = {0};
@@ -216,12 +211,11 @@ static void command_line_and_initrd_are_found_under_the_labels_of_each_grub(void
     }
 }
 
-static void boot_without_an_initrd_says_so_and_accepts_none_that_has_one(void **state)
+TEST(boot_without_an_initrd_says_so_and_accepts_none_that_has_one)
 {
     OWN(writer) struct writer log = firmware_log();
     OWN(bytes) struct bytes text = {0};
 
-    (void)state;
     grub_write(&log, 8, "kernel_cmdline: ", "quiet");
     grub_write(&log, 8, "grub_cmd: ", "initrdfail");
     text = learned(&log, NULL);
@@ -230,14 +224,13 @@ static void boot_without_an_initrd_says_so_and_accepts_none_that_has_one(void **
     assert_int_equal(verdict(&text, &log).code, REFUSAL_EVENT_UNEXPECTED);
 }
 
-static void what_is_loaded_and_not_measured_gives_a_policy_that_fits_nobody(void **state)
+TEST(what_is_loaded_and_not_measured_gives_a_policy_that_fits_nobody)
 {
     static const uint8_t options[] = "i\0n\0i\0t\0r\0d\0=\0x\0\0";
     struct digest digest = sha256(VIEW_OF_ARRAY(options));
     OWN(writer) struct writer grub = firmware_log(), systemd = firmware_log(), empty = log_new();
     struct bytes texts[4];
 
-    (void)state;
     texts[0] = learned(&empty, "no kernel");
     texts[1] = learned(&grub, "no load options");
     grub_write(&grub, 8, "kernel_cmdline: ", "quiet");
@@ -287,13 +280,12 @@ static void authority_write(struct writer *log, const char *name, uint8_t conten
     event_write(log, PCR_SECURE_BOOT, EVENT_EFI_VARIABLE_AUTHORITY, &digest, written(&data));
 }
 
-static void authority_with_a_byte_too_many_is_pinned_by_its_digest(void **state)
+TEST(authority_with_a_byte_too_many_is_pinned_by_its_digest)
 {
     OWN(writer) struct writer log = unverified_log();
     OWN(bytes) struct bytes text = {0};
     size_t size;
 
-    (void)state;
     authority_write(&log, "Shim", 1, "\xaf");
     size = log.size;
     text = learned(&log, NULL);
@@ -306,14 +298,13 @@ static void authority_with_a_byte_too_many_is_pinned_by_its_digest(void **state)
     assert_int_equal(verdict(&text, &log).code, REFUSAL_SECURE_BOOT);
 }
 
-static void sbat_level_is_a_revocation_list_and_verifies_no_image(void **state)
+TEST(sbat_level_is_a_revocation_list_and_verifies_no_image)
 {
     OWN(writer) struct writer log = unverified_log(), bypass = unverified_log();
     OWN(bytes) struct bytes text = {0};
     struct refusal refusal;
     char line[REMEDY_SIZE];
 
-    (void)state;
     authority_write(&log, "db", 1, "");
     authority_write(&log, "SbatLevel", 1, "");
     text = learned(&log, NULL);
@@ -337,7 +328,7 @@ static void field_write(struct writer *writer, struct view field)
     writer_view(writer, field);
 }
 
-static void ima_entry_is_learned_or_refused_with_the_setting_that_helps(void **state)
+TEST(ima_entry_is_learned_or_refused_with_the_setting_that_helps)
 {
     static const struct {
         uint32_t pcr;
@@ -356,7 +347,6 @@ static void ima_entry_is_learned_or_refused_with_the_setting_that_helps(void **s
         {11, "ima-ng", "sha256:", "pcr="},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(writer) struct writer log = writer_new(LOG_SIZE_MAX), data = writer_new(LOG_SIZE_MAX);
         OWN(policy) struct policy *policy = policy_new();
@@ -389,21 +379,4 @@ static void ima_entry_is_learned_or_refused_with_the_setting_that_helps(void **s
             assert_true(digest_equal(&policy->files[0].digest, &some));
         }
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pcr_0_starts_where_the_tpm_had_it),
-        cmocka_unit_test(separators_are_as_many_as_the_policy_says_whatever_their_data),
-        cmocka_unit_test(log_that_is_full_is_called_so_wherever_it_ends),
-        cmocka_unit_test(log_without_sha256_is_refused_by_what_it_is),
-        cmocka_unit_test(command_line_and_initrd_are_found_under_the_labels_of_each_grub),
-        cmocka_unit_test(boot_without_an_initrd_says_so_and_accepts_none_that_has_one),
-        cmocka_unit_test(what_is_loaded_and_not_measured_gives_a_policy_that_fits_nobody),
-        cmocka_unit_test(authority_with_a_byte_too_many_is_pinned_by_its_digest),
-        cmocka_unit_test(sbat_level_is_a_revocation_list_and_verifies_no_image),
-        cmocka_unit_test(ima_entry_is_learned_or_refused_with_the_setting_that_helps),
-    };
-    return cmocka_run_group_tests_name("other_machines", tests, NULL, NULL);
 }

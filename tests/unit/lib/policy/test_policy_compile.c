@@ -21,9 +21,8 @@ static void assert_same_set(const char *text, const char *other, bool same)
     "0p8D54WK84zV2sxXs7LtkBoN79R9Q=="
 
 /* The lines of one policy, in two orders, the second with some of them twice. */
-static void order_of_lines_and_repetitions_do_not_matter(void **state)
+TEST(order_of_lines_and_repetitions_do_not_matter)
 {
-    (void)state;
     assert_same_set("policy p {\n"
                     "pcr 0 = " A64 "\npcr 0 = " B64 "\npcr 14 = " C64 "\n"
                     "firmware = 0000000000000001\nfirmware = 0000000000000002\n"
@@ -62,7 +61,7 @@ static void order_of_lines_and_repetitions_do_not_matter(void **state)
 }
 
 /* Within a PCR the order of events is what is required. */
-static void what_differs_compiles_to_another_set(void **state)
+TEST(what_differs_compiles_to_another_set)
 {
     static const char *const pairs[][2] = {
         {"policy p {\n}\n", "policy q {\n}\n"},
@@ -97,7 +96,6 @@ static void what_differs_compiles_to_another_set(void **state)
          "policy p {\nfiles = listed\n}\n"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
         assert_same_set(pairs[i][0], pairs[i][1], false);
     }
@@ -126,7 +124,7 @@ static enum status appraise_changed(const char *from, const char *to, struct ref
 }
 
 /* An allow list without entries accepts nothing, whichever it is. */
-static void empty_list_accepts_nothing(void **state)
+TEST(empty_list_accepts_nothing)
 {
     OWN(policy) struct policy *no_files = policy_learned("good");
     OWN(policy) struct policy *no_pins = policy_learned("uki-sb");
@@ -137,7 +135,6 @@ static void empty_list_accepts_nothing(void **state)
     OWN(reference_set) struct reference_set *no_digests = NULL, *unlisted = NULL;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(appraise_changed("policy good", "policy good", &refusal));
     assert_refused(appraise_changed("files = listed", "pcr 0 = none\n    files = listed", &refusal),
                    refusal, REFUSAL_PCR_NOT_ALLOWED);
@@ -167,12 +164,11 @@ static void empty_list_accepts_nothing(void **state)
                    REFUSAL_POLICY_MISSING);
 }
 
-static void set_knows_what_the_policy_says(void **state)
+TEST(set_knows_what_the_policy_says)
 {
     OWN(policy) struct policy *policy = policy_learned("uki-sb");
     OWN(reference_set) struct reference_set *set = set_of(policy);
 
-    (void)state;
     assert_string_equal(set->name, "uki-sb");
     assert_true(set->has_events && set->has_secure_boot && set->has_files);
     assert_int_equal(set->events.step_count, policy->events.step_count);
@@ -191,13 +187,12 @@ static void file_add(struct policy *policy, unsigned number)
     assert_ok(policy_add_file(policy, view_string(path), &digest));
 }
 
-static void as_many_files_as_are_allowed_fit_into_a_set(void **state)
+TEST(as_many_files_as_are_allowed_fit_into_a_set)
 {
     OWN(policy) struct policy *policy = policy_of(view_string("policy p {\nfiles = listed\n}\n"));
     OWN(reference_set) struct reference_set *set = NULL;
     struct bytes none;
 
-    (void)state;
     for (unsigned i = 0; i < FILE_SET_COUNT_MAX; i++) {
         file_add(policy, i);
     }
@@ -206,16 +201,4 @@ static void as_many_files_as_are_allowed_fit_into_a_set(void **state)
     assert_int_equal(set->files.files.count, FILE_SET_COUNT_MAX);
     file_add(policy, FILE_SET_COUNT_MAX);
     assert_status(policy_compile(policy, &none), STATUS_TOO_LARGE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(empty_list_accepts_nothing),
-        cmocka_unit_test(what_differs_compiles_to_another_set),
-        cmocka_unit_test(order_of_lines_and_repetitions_do_not_matter),
-        cmocka_unit_test(as_many_files_as_are_allowed_fit_into_a_set),
-        cmocka_unit_test(set_knows_what_the_policy_says),
-    };
-    return cmocka_run_group_tests_name("policy_compile", tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ static void assert_part(const struct policy_difference *difference, enum policy_
     assert_int_equal(difference->parts[part].changed, changed);
 }
 
-static void the_same_in_another_order_under_another_name_is_no_difference(void **state)
+TEST(the_same_in_another_order_under_another_name_is_no_difference)
 {
     struct policy_difference difference =
         diff("policy p {\n pcr 0 = " A64 "\n pcr 0 = " B64 "\n files = listed\n file " A64
@@ -45,11 +45,10 @@ static void the_same_in_another_order_under_another_name_is_no_difference(void *
              "\n pcr 0 = " A64 " # as before\n}\n",
              "");
 
-    (void)state;
     assert_memory_equal(&difference, &no_difference, sizeof difference);
 }
 
-static void a_file_with_another_digest_is_changed_and_one_beside_it_is_added(void **state)
+TEST(a_file_with_another_digest_is_changed_and_one_beside_it_is_added)
 {
     struct policy_difference difference = diff(
         "policy p {\n files = listed\n file " A64 " = /changed\n file " A64 " = /beside\n file " A64
@@ -62,13 +61,12 @@ static void a_file_with_another_digest_is_changed_and_one_beside_it_is_added(voi
         "- file " A64 " = /gone\n"
         "+ file " A64 " = /new\n");
 
-    (void)state;
     assert_part(&difference, POLICY_PART_FILES, 2, 1, 1);
     difference.parts[POLICY_PART_FILES] = (struct policy_part_difference){0};
     assert_memory_equal(&difference, &no_difference, sizeof difference);
 }
 
-static void each_part_is_counted_by_itself(void **state)
+TEST(each_part_is_counted_by_itself)
 {
     struct policy_difference difference =
         diff("policy p {\n pcr 0 = " A64 "\n firmware = 0000000000000001\n}\n",
@@ -78,7 +76,6 @@ static void each_part_is_counted_by_itself(void **state)
              "\n- firmware = 0000000000000001\n+ files = listed\n+ except_file = "
              "/etc/machine-id\n");
 
-    (void)state;
     assert_part(&difference, POLICY_PART_PCRS, 1, 0, 1);
     assert_part(&difference, POLICY_PART_FIRMWARE, 0, 1, 0);
     assert_part(&difference, POLICY_PART_FILES, 1, 0, 0);
@@ -88,7 +85,7 @@ static void each_part_is_counted_by_itself(void **state)
     assert_part(&difference, POLICY_PART_SIGNERS, 0, 0, 0);
 }
 
-static void another_digest_of_an_event_belongs_to_the_event(void **state)
+TEST(another_digest_of_an_event_belongs_to_the_event)
 {
     struct policy_difference difference = diff(
         "policy p {\n events = 4\n event 4 SEPARATOR = " A64 "\n event 4 EFI_ACTION = " A64 "\n}\n",
@@ -96,32 +93,17 @@ static void another_digest_of_an_event_belongs_to_the_event(void **state)
         "\n event 4 EFI_ACTION = " A64 "\n}\n",
         "- event 4 SEPARATOR = " A64 "\n+ event 4 SEPARATOR = " A64 "\n    or = " B64 "\n");
 
-    (void)state;
     assert_part(&difference, POLICY_PART_EVENTS, 0, 0, 1);
     assert_false(difference.events_moved);
 }
 
-static void events_in_another_order_are_told(void **state)
+TEST(events_in_another_order_are_told)
 {
     struct policy_difference difference = diff(
         "policy p {\n events = 4\n event 4 SEPARATOR = " A64 "\n event 4 SEPARATOR = " B64 "\n}\n",
         "policy p {\n events = 4\n event 4 SEPARATOR = " B64 "\n event 4 SEPARATOR = " A64 "\n}\n",
         "");
 
-    (void)state;
     assert_part(&difference, POLICY_PART_EVENTS, 0, 0, 0);
     assert_true(difference.events_moved);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_same_in_another_order_under_another_name_is_no_difference),
-        cmocka_unit_test(a_file_with_another_digest_is_changed_and_one_beside_it_is_added),
-        cmocka_unit_test(each_part_is_counted_by_itself),
-        cmocka_unit_test(another_digest_of_an_event_belongs_to_the_event),
-        cmocka_unit_test(events_in_another_order_are_told),
-    };
-
-    return cmocka_run_group_tests_name("policy_diff", tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@ static enum status learn(const struct good_boot *boot, struct policy *policy, si
 }
 
 /* Secure Boot is on there, and the kernel was started past it: nobody may call that good. */
-static void silent_bypass_is_not_learned(void **state)
+TEST(silent_bypass_is_not_learned)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("secureboot");
     struct good_boot boot = good_boot_of(&files, EVIDENCE_MASK);
@@ -20,17 +20,15 @@ static void silent_bypass_is_not_learned(void **state)
     struct refusal refusal;
     size_t violations;
 
-    (void)state;
     assert_refused(learn(&boot, policy, &violations, &refusal), refusal, REFUSAL_EVENT_MISSING);
     assert_non_null(strstr(refusal.detail, "kernel"));
 }
 
-static void boot_whose_kernel_or_options_are_not_judged_is_not_learned(void **state)
+TEST(boot_whose_kernel_or_options_are_not_judged_is_not_learned)
 {
     static const uint32_t left_out[] = {4, 9};
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(left_out); i++) {
         struct good_boot boot = good_boot_of(&files, EVIDENCE_MASK);
         OWN(policy) struct policy *policy = policy_new();
@@ -43,7 +41,7 @@ static void boot_whose_kernel_or_options_are_not_judged_is_not_learned(void **st
 }
 
 /* Logs that do not hold together, or that do not lead to what was quoted, teach nothing. */
-static void broken_logs_are_not_learned(void **state)
+TEST(broken_logs_are_not_learned)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     OWN(evidence_files) struct evidence_files tampered = evidence_load("tampered");
@@ -52,7 +50,6 @@ static void broken_logs_are_not_learned(void **state)
     struct refusal refusal;
     size_t violations;
 
-    (void)state;
     boot.event_log.size--;
     assert_refused(learn(&boot, policy, &violations, &refusal), refusal, REFUSAL_EVENT_LOG);
     boot = good_boot_of(&files, EVIDENCE_MASK);
@@ -62,7 +59,7 @@ static void broken_logs_are_not_learned(void **state)
 }
 
 /* A policy learned from a boot accepts it, and of the other captures exactly those of its kind. */
-static void each_capture_is_judged_by_what_was_learned_from_the_others(void **state)
+TEST(each_capture_is_judged_by_what_was_learned_from_the_others)
 {
     static const char *const folders[] = {"good",     "good-reboot", "other-node", "cmdline",
                                           "tampered", "violation",   "uki-sb"};
@@ -88,7 +85,6 @@ static void each_capture_is_judged_by_what_was_learned_from_the_others(void **st
          REFUSAL_SECURE_BOOT, REFUSAL_SECURE_BOOT, 0},
     };
 
-    (void)state;
     for (size_t row = 0; row < COUNT; row++) {
         OWN(policy) struct policy *policy = policy_learned(folders[row]);
         OWN(reference_set) struct reference_set *set = NULL;
@@ -115,19 +111,18 @@ static void each_capture_is_judged_by_what_was_learned_from_the_others(void **st
     }
 }
 
-static void secure_boot_is_learned_where_it_was_on(void **state)
+TEST(secure_boot_is_learned_where_it_was_on)
 {
     OWN(policy) struct policy *good = policy_learned("good");
     OWN(policy) struct policy *uki = policy_learned("uki-sb");
 
-    (void)state;
     assert_false(good->wants_secure_boot);
     assert_true(uki->wants_secure_boot);
     assert_int_equal(uki->secure_boot.pins[SECURE_BOOT_PK].count, 1);
 }
 
 /* Without the quote of PCR 7 its events are what somebody wrote into a file. */
-static void secure_boot_is_not_learned_from_a_log_that_nothing_vouches_for(void **state)
+TEST(secure_boot_is_not_learned_from_a_log_that_nothing_vouches_for)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("uki-sb");
     struct good_boot boot = good_boot_of(&files, EVIDENCE_MASK_UKI);
@@ -135,7 +130,6 @@ static void secure_boot_is_not_learned_from_a_log_that_nothing_vouches_for(void 
     struct refusal refusal;
     size_t violations;
 
-    (void)state;
     boot.judged_pcrs &= ~(1u << PCR_SECURE_BOOT);
     assert_ok(learn(&boot, policy, &violations, &refusal));
     assert_false(policy->wants_secure_boot);
@@ -166,7 +160,7 @@ static void write_with_larger_dbx(struct writer *writer, const struct pieces *lo
 }
 
 /* As firmware updates do. A dbx that lacks what was required is another matter. */
-static void dbx_may_revoke_more_than_it_did(void **state)
+TEST(dbx_may_revoke_more_than_it_did)
 {
     enum { DBX = 7 };
     OWN(policy) struct policy *policy = policy_learned("uki-sb");
@@ -178,7 +172,6 @@ static void dbx_may_revoke_more_than_it_did(void **state)
     struct pcr_bank bank;
     struct refusal refusal;
 
-    (void)state;
     write_with_larger_dbx(&updated, log, log->events[DBX].data);
     assert_ok(event_log_replay(written(&updated), &bank, NULL));
     assert_ok(
@@ -191,19 +184,18 @@ static void dbx_may_revoke_more_than_it_did(void **state)
 }
 
 /* A PCR that the log does not extend would be judged as one that nothing may extend. */
-static void only_pcrs_that_the_log_extends_are_judged(void **state)
+TEST(only_pcrs_that_the_log_extends_are_judged)
 {
     OWN(policy) struct policy *good = policy_learned("good");
     OWN(policy) struct policy *uki = policy_learned("uki-sb");
 
-    (void)state;
     assert_int_equal(good->events.covered & ~EVIDENCE_MASK, 0);
     assert_int_equal(good->events.covered & 1u << 8, 0);
     assert_true(uki->events.covered & 1u << 11);
     assert_int_equal((good->events.covered | uki->events.covered) & 1u << PCR_IMA, 0);
 }
 
-static void violations_are_counted_and_not_learned(void **state)
+TEST(violations_are_counted_and_not_learned)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("violation");
     struct good_boot boot = good_boot_of(&files, EVIDENCE_MASK);
@@ -211,14 +203,13 @@ static void violations_are_counted_and_not_learned(void **state)
     struct refusal refusal;
     size_t violations = 0;
 
-    (void)state;
     assert_ok(learn(&boot, policy, &violations, &refusal));
     assert_int_equal(violations, 2);
     assert_int_equal(policy->exceptions[IMA_EXCEPTION_VIOLATION].count, 0);
 }
 
 /* A file that was opened with O_DIRECT has a digest of zeroes, whatever is in it. */
-static void file_that_ima_could_not_read_is_counted_and_not_learned(void **state)
+TEST(file_that_ima_could_not_read_is_counted_and_not_learned)
 {
     static const struct digest zero;
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
@@ -228,7 +219,6 @@ static void file_that_ima_could_not_read_is_counted_and_not_learned(void **state
     struct refusal refusal;
     size_t unread;
 
-    (void)state;
     writer_view(&log, boot.ima_log);
     ima_write(&log, PCR_IMA, &zero, "/var/disk.img", NULL, false);
     boot.ima_log = written(&log);
@@ -241,7 +231,7 @@ static void file_that_ima_could_not_read_is_counted_and_not_learned(void **state
 }
 
 /* What the quote does not cover may have been made up. */
-static void entries_beyond_the_quote_are_not_learned(void **state)
+TEST(entries_beyond_the_quote_are_not_learned)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("good");
     struct good_boot boot = good_boot_of(&files, EVIDENCE_MASK);
@@ -251,7 +241,6 @@ static void entries_beyond_the_quote_are_not_learned(void **state)
     struct refusal refusal;
     size_t violations;
 
-    (void)state;
     assert_ok(learn(&boot, policy, &violations, &refusal));
     writer_view(&log, boot.ima_log);
     ima_write(&log, PCR_IMA, &evil, "/usr/bin/evil", NULL, false);
@@ -264,7 +253,7 @@ static void entries_beyond_the_quote_are_not_learned(void **state)
 }
 
 /* Files of a second boot are added, its events are not. */
-static void files_are_learned_from_many_boots(void **state)
+TEST(files_are_learned_from_many_boots)
 {
     OWN(evidence_files) struct evidence_files files = evidence_load("tampered");
     struct good_boot boot = good_boot_of(&files, EVIDENCE_MASK);
@@ -273,7 +262,6 @@ static void files_are_learned_from_many_boots(void **state)
     struct refusal refusal;
     size_t violations, steps = policy->events.step_count;
 
-    (void)state;
     boot.event_log = (struct view){0};
     boot.firmware = 7;
     assert_ok(learn(&boot, policy, &violations, &refusal));
@@ -285,36 +273,15 @@ static void files_are_learned_from_many_boots(void **state)
     assert_ok(appraise_by_set("tampered", set, &refusal));
 }
 
-static void firmware_is_pinned_where_it_is_given(void **state)
+TEST(firmware_is_pinned_where_it_is_given)
 {
     OWN(policy) struct policy *policy = policy_learned("good");
     OWN(reference_set) struct reference_set *set = NULL;
     struct refusal refusal;
 
-    (void)state;
     assert_int_equal(policy->firmware_count, 0);
     assert_ok(policy_add_firmware(policy, 1));
     set = set_of(policy);
     assert_refused(appraise_by_set("good", set, &refusal), refusal, REFUSAL_FIRMWARE);
     assert_string_equal(refusal.finding.expected, "0000000000000001");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(silent_bypass_is_not_learned),
-        cmocka_unit_test(boot_whose_kernel_or_options_are_not_judged_is_not_learned),
-        cmocka_unit_test(broken_logs_are_not_learned),
-        cmocka_unit_test(violations_are_counted_and_not_learned),
-        cmocka_unit_test(file_that_ima_could_not_read_is_counted_and_not_learned),
-        cmocka_unit_test(entries_beyond_the_quote_are_not_learned),
-        cmocka_unit_test(only_pcrs_that_the_log_extends_are_judged),
-        cmocka_unit_test(secure_boot_is_learned_where_it_was_on),
-        cmocka_unit_test(secure_boot_is_not_learned_from_a_log_that_nothing_vouches_for),
-        cmocka_unit_test(dbx_may_revoke_more_than_it_did),
-        cmocka_unit_test(each_capture_is_judged_by_what_was_learned_from_the_others),
-        cmocka_unit_test(files_are_learned_from_many_boots),
-        cmocka_unit_test(firmware_is_pinned_where_it_is_given),
-    };
-    return cmocka_run_group_tests_name("policy_learn", tests, NULL, NULL);
 }

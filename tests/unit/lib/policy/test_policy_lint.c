@@ -72,16 +72,15 @@ static void assert_found(struct report report, enum lint_code code, const char *
 }
 
 /* Which rules IMA follows is not for a policy to say: that is left open by every one with files. */
-static void policy_that_is_closed_leaves_the_rules_of_ima_open(void **state)
+TEST(policy_that_is_closed_leaves_the_rules_of_ima_open)
 {
     struct report report = lint_with("", NULL);
 
-    (void)state;
     assert_found(report, LINT_IMA_RULES, "unless the measured initrd loads IMA's rules itself");
     assert_ptr_equal(strchr(report.texts, '\n'), report.texts + strlen(report.texts) - 1);
 }
 
-static void each_thing_that_is_left_open_is_named(void **state)
+TEST(each_thing_that_is_left_open_is_named)
 {
     static const struct {
         const char *lines, *without;
@@ -113,13 +112,12 @@ static void each_thing_that_is_left_open_is_named(void **state)
         {"except_file = /var/", NULL, LINT_EXCEPTED_EXECUTABLES, "content: /var/"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_found(lint_with(cases[i].lines, cases[i].without), cases[i].code, cases[i].text);
     }
 }
 
-static void policy_without_whole_parts_is_told_so(void **state)
+TEST(policy_without_whole_parts_is_told_so)
 {
     OWN(reference_set) struct reference_set *nothing = set_of_text("policy p {\n}\n");
     OWN(reference_set)
@@ -127,7 +125,6 @@ static void policy_without_whole_parts_is_told_so(void **state)
         set_of_text("policy p {\npcr 4 = " A64 "\npcr 8 = " A64 "\n}\n");
     struct report report = lint(nothing);
 
-    (void)state;
     assert_found(report, LINT_ACCEPTS_NOTHING, "It asks for nothing");
     assert_found(report, LINT_NO_SECURE_BOOT, "Secure Boot is not required");
     assert_found(report, LINT_NO_FILES, "Files are not judged");
@@ -142,12 +139,11 @@ static void policy_without_whole_parts_is_told_so(void **state)
 }
 
 /* A set comes from whoever compiled it: its paths must not drive the terminal of who looks. */
-static void what_is_found_is_printable(void **state)
+TEST(what_is_found_is_printable)
 {
     struct report report =
         lint_with("except_file = /etc/%1b[2J%07%0a%ff\nexcept_violation = /opt/%1b[1A", NULL);
 
-    (void)state;
     assert_non_null(strstr(report.texts, "/etc/%1b[2J%07%0a%ff\n"));
     assert_non_null(strstr(report.texts, "/opt/%1b[1A\n"));
     for (const char *at = report.texts; *at; at++) {
@@ -155,14 +151,13 @@ static void what_is_found_is_printable(void **state)
     }
 }
 
-static void learned_policies_are_told_what_their_boot_lacks(void **state)
+TEST(learned_policies_are_told_what_their_boot_lacks)
 {
     OWN(policy) struct policy *good = policy_learned("good");
     OWN(policy) struct policy *uki = policy_learned("uki-sb");
     OWN(reference_set) struct reference_set *good_set = set_of(good), *uki_set = set_of(uki);
     struct report report = lint(good_set);
 
-    (void)state;
     assert_string_equal(report.texts,
                         "no-secure-boot: Secure Boot is not required: whoever reaches the machine "
                         "can start anything that measures as expected.\n"
@@ -174,16 +169,4 @@ static void learned_policies_are_told_what_their_boot_lacks(void **state)
     assert_int_equal(report.counts[LINT_SECURE_BOOT_UNPINNED], 0);
     assert_int_equal(report.counts[LINT_ACCEPTS_NOTHING], 0);
     assert_int_equal(report.counts[LINT_ROLE_MISSING], 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_thing_that_is_left_open_is_named),
-        cmocka_unit_test(policy_without_whole_parts_is_told_so),
-        cmocka_unit_test(what_is_found_is_printable),
-        cmocka_unit_test(learned_policies_are_told_what_their_boot_lacks),
-        cmocka_unit_test(policy_that_is_closed_leaves_the_rules_of_ima_open),
-    };
-    return cmocka_run_group_tests_name("policy_lint", tests, NULL, NULL);
 }

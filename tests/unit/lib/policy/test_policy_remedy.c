@@ -14,7 +14,7 @@ static struct finding finding_of(const char *subject, const char *expected, cons
     return finding;
 }
 
-static void what_no_statement_can_accept_has_no_remedy(void **state)
+TEST(what_no_statement_can_accept_has_no_remedy)
 {
     static const struct {
         enum refusal_code code;
@@ -33,7 +33,6 @@ static void what_no_statement_can_accept_has_no_remedy(void **state)
         {REFUSAL_EVENT_UNEXPECTED, "event 3, PCR 4, IPL", A64, "aa, another kind of event"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct finding finding = finding_of(cases[i].subject, cases[i].expected, cases[i].seen);
         char line[REMEDY_SIZE];
@@ -44,7 +43,7 @@ static void what_no_statement_can_accept_has_no_remedy(void **state)
     }
 }
 
-static void each_finding_has_its_statement(void **state)
+TEST(each_finding_has_its_statement)
 {
     static const struct {
         enum refusal_code code;
@@ -75,7 +74,6 @@ static void each_finding_has_its_statement(void **state)
          "firmware = 2016051100162800"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct finding finding = finding_of(cases[i].subject, cases[i].expected, cases[i].seen);
         char line[REMEDY_SIZE];
@@ -123,7 +121,7 @@ static struct bytes text_mend(struct view text, const struct finding *finding, c
 }
 
 /* Each refusal's remedy makes it go away, until the evidence is accepted. */
-static void remedies_lead_from_refused_to_accepted(void **state)
+TEST(remedies_lead_from_refused_to_accepted)
 {
     static const struct {
         const char *policy, *folder;
@@ -134,7 +132,6 @@ static void remedies_lead_from_refused_to_accepted(void **state)
         {"good", "violation", 3},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         OWN(policy) struct policy *policy = policy_learned(cases[i].policy);
         OWN(bytes) struct bytes text = {0};
@@ -160,14 +157,4 @@ static void remedies_lead_from_refused_to_accepted(void **state)
         }
         assert_int_equal(turns, cases[i].turns);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_no_statement_can_accept_has_no_remedy),
-        cmocka_unit_test(each_finding_has_its_statement),
-        cmocka_unit_test(remedies_lead_from_refused_to_accepted),
-    };
-    return cmocka_run_group_tests_name("policy_remedy", tests, NULL, NULL);
 }

@@ -42,7 +42,7 @@ struct wrong {
     const char *message;
 };
 
-static void text_without_exactly_one_closed_section_is_refused(void **state)
+TEST(text_without_exactly_one_closed_section_is_refused)
 {
     static const struct wrong cases[] = {
         {"", 0, 0, "there is no section"},
@@ -64,14 +64,13 @@ static void text_without_exactly_one_closed_section_is_refused(void **state)
         {"{\n}\n", 1, 1, "a section's name is missing"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_text_refused(view_string(cases[i].text), cases[i].line, cases[i].column,
                             cases[i].message);
     }
 }
 
-static void syntax_errors_are_refused_where_they_stand(void **state)
+TEST(syntax_errors_are_refused_where_they_stand)
 {
     static const struct wrong cases[] = {
         {"pcr 0", 2, 1, "'=' or '{' is missing"},
@@ -84,13 +83,12 @@ static void syntax_errors_are_refused_where_they_stand(void **state)
         {"events = 4\nevent 4 IPL kernel optional = " A64, 3, 20, "too many words"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_lines_refused(cases[i].text, cases[i].line, cases[i].column, cases[i].message);
     }
 }
 
-static void unknown_keys_and_forms_are_refused(void **state)
+TEST(unknown_keys_and_forms_are_refused)
 {
     static const struct wrong cases[] = {
         {"colour = red", 2, 1, "unknown key"},
@@ -116,13 +114,12 @@ static void unknown_keys_and_forms_are_refused(void **state)
         {"files = listed\nexcept_violation x = /x", 3, 1, "the form is `except_violation"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_lines_refused(cases[i].text, cases[i].line, cases[i].column, cases[i].message);
     }
 }
 
-static void values_that_are_none_are_refused(void **state)
+TEST(values_that_are_none_are_refused)
 {
     static const struct wrong cases[] = {
         {"pcr 24 = " A64, 2, 5, "at most 23"},
@@ -147,13 +144,12 @@ static void values_that_are_none_are_refused(void **state)
         {"files = listed\nsigner = AAAA", 3, 10, "not the base64 form of a public key"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_lines_refused(cases[i].text, cases[i].line, cases[i].column, cases[i].message);
     }
 }
 
-static void lists_of_pcrs_that_are_none_are_refused(void **state)
+TEST(lists_of_pcrs_that_are_none_are_refused)
 {
     static const struct wrong cases[] = {
         {"events = x", 2, 10, "not PCRs"},
@@ -176,13 +172,12 @@ static void lists_of_pcrs_that_are_none_are_refused(void **state)
         {"events = 1\nevents = 2", 3, 1, "`events` is there twice"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_lines_refused(cases[i].text, cases[i].line, cases[i].column, cases[i].message);
     }
 }
 
-static void events_that_say_too_little_are_refused(void **state)
+TEST(events_that_say_too_little_are_refused)
 {
     static const struct wrong cases[] = {
         {"event 4 IPL = " A64, 2, 7, "PCR 4 is not among those of `events =`"},
@@ -200,14 +195,13 @@ static void events_that_say_too_little_are_refused(void **state)
          "`or` follows an event"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_lines_refused(cases[i].text, cases[i].line, cases[i].column, cases[i].message);
     }
 }
 
 /* A pin without Secure Boot, or a file without a judge of files, would say nothing at all. */
-static void lines_that_would_have_no_effect_are_refused(void **state)
+TEST(lines_that_would_have_no_effect_are_refused)
 {
     static const struct wrong cases[] = {
         {"pk = " A64, 2, 1, "`secure_boot = required` comes before it"},
@@ -221,13 +215,12 @@ static void lines_that_would_have_no_effect_are_refused(void **state)
         {"except_violation = /x", 2, 1, "`files = listed` comes before it"},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_lines_refused(cases[i].text, cases[i].line, cases[i].column, cases[i].message);
     }
 }
 
-static void paths_that_are_none_are_refused(void **state)
+TEST(paths_that_are_none_are_refused)
 {
     static const struct wrong cases[] = {
         {"files = listed\nfile " A64 " = usr/bin/true", 3, 73, "a path begins with '/'"},
@@ -246,7 +239,6 @@ static void paths_that_are_none_are_refused(void **state)
     OWN(policy) struct policy *policy = NULL;
     struct text_error error;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_lines_refused(cases[i].text, cases[i].line, cases[i].column, cases[i].message);
     }
@@ -265,14 +257,13 @@ static void paths_that_are_none_are_refused(void **state)
     assert_ok(policy_text_parse((struct view){writer.data, writer.size}, &policy, &error));
 }
 
-static void weak_signer_is_refused(void **state)
+TEST(weak_signer_is_refused)
 {
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)1024);
     uint8_t *spki = NULL;
     int size = i2d_PUBKEY(key, &spki);
     char base64[BASE64_SIZE(IMA_SIGNER_KEY_SIZE_MAX)], lines[2048];
 
-    (void)state;
     assert_true(size > 0);
     base64_encode((struct view){spki, (size_t)size}, base64);
     (void)snprintf(lines, sizeof lines, "files = listed\nsigner = %s", base64);
@@ -307,12 +298,11 @@ static void assert_limit_kept(const char *head, unsigned head_lines, const char 
 
 #define C56 "cccccccccccccccccccccccccccccccccccccccccccccccccccccccc"
 
-static void more_of_anything_than_its_limit_is_refused(void **state)
+TEST(more_of_anything_than_its_limit_is_refused)
 {
     OWN(policy) struct policy *policy = policy_new();
     static const struct digest digest;
 
-    (void)state;
     assert_limit_kept("", 0, "pcr 7 = ", PCR_POLICY_VALUE_COUNT_MAX, C56);
     assert_limit_kept("", 0, "firmware = ", REFERENCE_SET_FIRMWARE_COUNT_MAX, "00000000");
     assert_limit_kept("events = 4\n", 1, "event 4 IPL = ", EVENT_STEP_COUNT_MAX, C56);
@@ -327,11 +317,10 @@ static void more_of_anything_than_its_limit_is_refused(void **state)
     policy->file_count = 0;
 }
 
-static void more_signers_than_their_limit_are_refused(void **state)
+TEST(more_signers_than_their_limit_are_refused)
 {
     OWN(writer) struct writer writer = writer_new(POLICY_TEXT_SIZE_MAX);
 
-    (void)state;
     writer_format(&writer, "policy p {\nfiles = listed\n");
     for (unsigned i = 0; i <= IMA_SIGNER_COUNT_MAX; i++) {
         EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
@@ -350,13 +339,12 @@ static void more_signers_than_their_limit_are_refused(void **state)
                         "too many of these");
 }
 
-static void text_above_its_limit_is_refused(void **state)
+TEST(text_above_its_limit_is_refused)
 {
     OWN(policy) struct policy *policy = NULL;
     struct text_error error;
     uint8_t byte = '\n';
 
-    (void)state;
     /* Not a byte of it may be read: there is only one. */
     assert_status(
         policy_text_parse((struct view){&byte, (size_t)POLICY_TEXT_SIZE_MAX + 1}, &policy, &error),
@@ -401,12 +389,11 @@ static const char everything[] =
     "ta30quRB6HTloqRS592qYoTT37qpEDo3YU1cibE0UQ==\n"
     "}\n";
 
-static void every_statement_is_read(void **state)
+TEST(every_statement_is_read)
 {
     OWN(policy) struct policy *policy = policy_of(view_string(everything));
     const struct event_step *steps = policy->events.steps;
 
-    (void)state;
     assert_string_equal(policy->name, "compute-2.1_x");
     assert_int_equal(policy->pcrs.listed, 0x4001);
     assert_int_equal(policy->pcrs.allowed[0].count, 2);
@@ -476,7 +463,7 @@ static void assert_round_trip(const struct policy *policy)
 }
 
 /* The largest that are allowed: a path of only bytes that are quoted, and an RSA key. */
-static void printed_policy_holds_long_paths_and_keys(void **state)
+TEST(printed_policy_holds_long_paths_and_keys)
 {
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)4096);
     OWN(policy) struct policy *policy = policy_of(view_string("policy p {\nfiles = listed\n}\n"));
@@ -485,7 +472,6 @@ static void printed_policy_holds_long_paths_and_keys(void **state)
     uint8_t *spki = NULL;
     int size = i2d_PUBKEY(key, &spki);
 
-    (void)state;
     memset(path, 0xc3, sizeof path);
     assert_true(size > 0);
     assert_ok(policy_add_signer(policy, (struct view){spki, (size_t)size}));
@@ -498,27 +484,25 @@ static void printed_policy_holds_long_paths_and_keys(void **state)
     EVP_PKEY_free(key);
 }
 
-static void learned_events_say_what_they_are(void **state)
+TEST(learned_events_say_what_they_are)
 {
     static const char *const lines[] = {" # name of .initrd\n", " # contents of .initrd\n",
                                         " # boot option \"EFI Internal Shell\"\n"};
     OWN(policy) struct policy *policy = policy_learned("uki-sb");
     OWN(bytes) struct bytes text = {0};
 
-    (void)state;
     assert_ok(policy_text_print(policy, &text));
     for (size_t i = 0; i < ARRAY_SIZE(lines); i++) {
         assert_non_null(memmem(text.data, text.size, lines[i], strlen(lines[i])));
     }
 }
 
-static void printed_policy_reads_as_the_same(void **state)
+TEST(printed_policy_reads_as_the_same)
 {
     static const char *const folders[] = {"good", "cmdline", "tampered", "violation", "uki-sb"};
     OWN(policy) struct policy *policy = policy_of(view_string(everything));
     OWN(policy) struct policy *empty = policy_of(view_string("policy p {\n}\n"));
 
-    (void)state;
     assert_round_trip(policy);
     assert_round_trip(empty);
     for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
@@ -529,13 +513,12 @@ static void printed_policy_reads_as_the_same(void **state)
 }
 
 /* Whatever IMA calls a file, the text can say it. */
-static void every_byte_of_a_path_survives_the_text(void **state)
+TEST(every_byte_of_a_path_survives_the_text)
 {
     OWN(policy) struct policy *policy = policy_new();
     static const struct digest digest = {{1}};
     uint8_t path[256] = {'/'};
 
-    (void)state;
     assert_ok(policy_set_name(policy, view_string("p")));
     policy->judges_files = true;
     for (unsigned byte = 1; byte < 256; byte++) {
@@ -545,28 +528,4 @@ static void every_byte_of_a_path_survives_the_text(void **state)
     assert_ok(policy_add_file(policy, view_string("memfd:x"), &digest));
     assert_ok(policy_add_exception(policy, IMA_EXCEPTION_FILE, VIEW_OF_ARRAY(path)));
     assert_round_trip(policy);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(text_without_exactly_one_closed_section_is_refused),
-        cmocka_unit_test(syntax_errors_are_refused_where_they_stand),
-        cmocka_unit_test(unknown_keys_and_forms_are_refused),
-        cmocka_unit_test(values_that_are_none_are_refused),
-        cmocka_unit_test(lists_of_pcrs_that_are_none_are_refused),
-        cmocka_unit_test(events_that_say_too_little_are_refused),
-        cmocka_unit_test(lines_that_would_have_no_effect_are_refused),
-        cmocka_unit_test(paths_that_are_none_are_refused),
-        cmocka_unit_test(weak_signer_is_refused),
-        cmocka_unit_test(more_of_anything_than_its_limit_is_refused),
-        cmocka_unit_test(more_signers_than_their_limit_are_refused),
-        cmocka_unit_test(text_above_its_limit_is_refused),
-        cmocka_unit_test(every_statement_is_read),
-        cmocka_unit_test(printed_policy_holds_long_paths_and_keys),
-        cmocka_unit_test(learned_events_say_what_they_are),
-        cmocka_unit_test(printed_policy_reads_as_the_same),
-        cmocka_unit_test(every_byte_of_a_path_survives_the_text),
-    };
-    return cmocka_run_group_tests_name("policy_text", tests, NULL, NULL);
 }

@@ -68,6 +68,8 @@ static int close_fixture(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = open_fixture, .after_all = close_fixture);
+
 static void u64_le(struct writer *writer, uint64_t value)
 {
     write_u32_le(writer, (uint32_t)value);
@@ -299,7 +301,7 @@ static const struct predicted_event *last_of(const struct prediction *prediction
     return NULL;
 }
 
-static void refuses_to_learn_from_what_was_not_booted_by_a_boot_option(void **state)
+TEST(refuses_to_learn_from_what_was_not_booted_by_a_boot_option)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes bypass = vector_load("evidence/secureboot/eventlog.bin");
@@ -309,23 +311,23 @@ static void refuses_to_learn_from_what_was_not_booted_by_a_boot_option(void **st
     refused(&bypass, &fixture->by_snakeoil, REFUSAL_EVENT_MISSING, "boot option");
 }
 
-static void refuses_to_learn_from_a_boot_that_tried_two_options(void **state)
+TEST(refuses_to_learn_from_a_boot_that_tried_two_options)
 {
     log_refused(*state, GIVEN_UP, REFUSAL_EVENT_UNEXPECTED, "given up");
 }
 
-static void refuses_to_learn_where_the_secure_boot_state_is_not_measured(void **state)
+TEST(refuses_to_learn_where_the_secure_boot_state_is_not_measured)
 {
     log_refused(*state, NO_STATE, REFUSAL_SECURE_BOOT, "state");
     log_refused(*state, STATE_NOT_UNDER_DIGEST, REFUSAL_SECURE_BOOT, "under its digest");
 }
 
-static void refuses_a_firmware_that_measures_authorities_in_another_way(void **state)
+TEST(refuses_a_firmware_that_measures_authorities_in_another_way)
 {
     log_refused(*state, OTHER_AUTHORITY, REFUSAL_SECURE_BOOT, "another way");
 }
 
-static void refuses_a_log_that_is_cut_short(void **state)
+TEST(refuses_a_log_that_is_cut_short)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes log = usual_log(fixture, 0);
@@ -334,7 +336,7 @@ static void refuses_a_log_that_is_cut_short(void **state)
     refused(&log, &fixture->by_signer, REFUSAL_EVENT_LOG, "");
 }
 
-static void refuses_an_image_that_secure_boot_would_not_start(void **state)
+TEST(refuses_an_image_that_secure_boot_would_not_start)
 {
     const struct fixture *fixture = *state;
     OWN(writer) struct writer snakeoil_only = writer_new(1 << 16);
@@ -351,7 +353,7 @@ static void refuses_an_image_that_secure_boot_would_not_start(void **state)
 }
 
 /* The signed digest is right and the content whole, but not what the key signed. */
-static void refuses_a_signature_that_does_not_hold(void **state)
+TEST(refuses_a_signature_that_does_not_hold)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes log = usual_log(fixture, 0), changed = {0};
@@ -367,7 +369,7 @@ static void refuses_a_signature_that_does_not_hold(void **state)
     refused(&log, &changed, REFUSAL_SECURE_BOOT, "no certificate");
 }
 
-static void refuses_an_image_that_dbx_revokes(void **state)
+TEST(refuses_an_image_that_dbx_revokes)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes db = db_make(fixture), by_hash = {0}, by_certificate = {0};
@@ -387,7 +389,7 @@ static void refuses_an_image_that_dbx_revokes(void **state)
 
 /* The whole of a real boot, with another image of the same signer: all that is not the image's is
  * as it was. */
-static void the_firmware_s_events_stay_as_they_were_in_a_real_boot(void **state)
+TEST(the_firmware_s_events_stay_as_they_were_in_a_real_boot)
 {
     enum { FIRMWARE_MASK = 0xef };
     const struct fixture *fixture = *state;
@@ -418,7 +420,7 @@ static void the_firmware_s_events_stay_as_they_were_in_a_real_boot(void **state)
                                EVENT_EFI_BOOT_SERVICES_APPLICATION, 0});
 }
 
-static void other_actions_of_the_firmware_stay(void **state)
+TEST(other_actions_of_the_firmware_stay)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes log = usual_log(fixture, PROFILE_106);
@@ -429,7 +431,7 @@ static void other_actions_of_the_firmware_stay(void **state)
                                EVENT_EFI_BOOT_SERVICES_APPLICATION, 0});
 }
 
-static void the_image_s_events_replace_those_of_another_boot_loader(void **state)
+TEST(the_image_s_events_replace_those_of_another_boot_loader)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes log = usual_log(fixture, BOOT_LOADER);
@@ -453,7 +455,7 @@ static void the_image_s_events_replace_those_of_another_boot_loader(void **state
     pcr_has(&prediction, 14, (const uint32_t[]){0});
 }
 
-static void the_authority_is_the_entry_of_db_that_accepts_the_image(void **state)
+TEST(the_authority_is_the_entry_of_db_that_accepts_the_image)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes log = usual_log(fixture, 0);
@@ -471,7 +473,7 @@ static void the_authority_is_the_entry_of_db_that_accepts_the_image(void **state
 }
 
 /* So EDK II has it: what the owner put into db is trusted. */
-static void a_certificate_of_db_need_be_no_root_and_may_have_expired(void **state)
+TEST(a_certificate_of_db_need_be_no_root_and_may_have_expired)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes leaf = uki_key_issue(&fixture->maker, "signer", "leaf");
@@ -491,7 +493,7 @@ static void a_certificate_of_db_need_be_no_root_and_may_have_expired(void **stat
                             last_of(&by_issuer, 7)->digest.bytes, SHA256_SIZE);
 }
 
-static void the_authority_of_an_image_that_is_not_signed_is_its_hash_in_db(void **state)
+TEST(the_authority_of_an_image_that_is_not_signed_is_its_hash_in_db)
 {
     const struct fixture *fixture = *state;
     OWN(writer) struct writer db = writer_new(1 << 16), expected = writer_new(1 << 16);
@@ -514,7 +516,7 @@ static void the_authority_of_an_image_that_is_not_signed_is_its_hash_in_db(void 
     assert_memory_equal(last_of(&prediction, 7)->digest.bytes, digest.bytes, SHA256_SIZE);
 }
 
-static void an_authority_is_measured_once(void **state)
+TEST(an_authority_is_measured_once)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes log = usual_log(fixture, OPTION_ROM);
@@ -532,7 +534,7 @@ static void an_authority_is_measured_once(void **state)
 }
 
 /* A log is written of the predicted events, and replayed as a host's would be. */
-static void the_values_are_those_that_the_predicted_boot_leads_to(void **state)
+TEST(the_values_are_those_that_the_predicted_boot_leads_to)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes log = usual_log(fixture, STARTUP_LOCALITY);
@@ -563,7 +565,7 @@ static void the_values_are_those_that_the_predicted_boot_leads_to(void **state)
 
 /* tests/vectors/predict/secure-boot-off.bin: QEMU 7.2 with OVMF 2022.11, Secure Boot off, an image
  * of systemd-stub 252.39 with Debian's kernel 6.1.0-56-cloud-amd64 and an initrd, not signed. */
-static void without_secure_boot_an_image_needs_no_signature_and_has_no_authority(void **state)
+TEST(without_secure_boot_an_image_needs_no_signature_and_has_no_authority)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes log = vector_load("predict/secure-boot-off.bin");
@@ -579,29 +581,4 @@ static void without_secure_boot_an_image_needs_no_signature_and_has_no_authority
             (const uint32_t[]){EVENT_EFI_ACTION, EVENT_SEPARATOR,
                                EVENT_EFI_BOOT_SERVICES_APPLICATION,
                                EVENT_EFI_BOOT_SERVICES_APPLICATION, 0});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(refuses_to_learn_from_what_was_not_booted_by_a_boot_option),
-        cmocka_unit_test(refuses_to_learn_from_a_boot_that_tried_two_options),
-        cmocka_unit_test(refuses_to_learn_where_the_secure_boot_state_is_not_measured),
-        cmocka_unit_test(refuses_a_firmware_that_measures_authorities_in_another_way),
-        cmocka_unit_test(refuses_a_log_that_is_cut_short),
-        cmocka_unit_test(refuses_an_image_that_secure_boot_would_not_start),
-        cmocka_unit_test(refuses_a_signature_that_does_not_hold),
-        cmocka_unit_test(refuses_an_image_that_dbx_revokes),
-        cmocka_unit_test(the_firmware_s_events_stay_as_they_were_in_a_real_boot),
-        cmocka_unit_test(other_actions_of_the_firmware_stay),
-        cmocka_unit_test(the_image_s_events_replace_those_of_another_boot_loader),
-        cmocka_unit_test(the_authority_is_the_entry_of_db_that_accepts_the_image),
-        cmocka_unit_test(a_certificate_of_db_need_be_no_root_and_may_have_expired),
-        cmocka_unit_test(the_authority_of_an_image_that_is_not_signed_is_its_hash_in_db),
-        cmocka_unit_test(an_authority_is_measured_once),
-        cmocka_unit_test(the_values_are_those_that_the_predicted_boot_leads_to),
-        cmocka_unit_test(without_secure_boot_an_image_needs_no_signature_and_has_no_authority),
-    };
-
-    return cmocka_run_group_tests(tests, open_fixture, close_fixture);
 }

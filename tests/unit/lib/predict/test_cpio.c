@@ -65,9 +65,8 @@ static void byte_refused(size_t offset, char byte)
     refused(written(&writer));
 }
 
-static void refuses_headers_of_another_form(void **state)
+TEST(refuses_headers_of_another_form)
 {
-    (void)state;
     byte_refused(5, '7'); /* odc */
     byte_refused(5, '3');
     byte_refused(6, 'g'); /* not hexadecimal */
@@ -81,7 +80,7 @@ static void refuses_headers_of_another_form(void **state)
     byte_refused(54, 'f');  /* content of 4 GiB */
 }
 
-static void refuses_names_that_are_empty_or_too_long(void **state)
+TEST(refuses_names_that_are_empty_or_too_long)
 {
     char name[CPIO_NAME_SIZE_MAX + 2] = {0};
     OWN(writer) struct writer most = writer_new(SIZE_MAX_TEST), more = writer_new(SIZE_MAX_TEST);
@@ -89,7 +88,6 @@ static void refuses_names_that_are_empty_or_too_long(void **state)
     struct cpio cpio = {0};
     struct cpio_entry entry;
 
-    (void)state;
     file_put(&empty, "", "content");
     trailer_put(&empty);
     refused(written(&empty));
@@ -105,12 +103,11 @@ static void refuses_names_that_are_empty_or_too_long(void **state)
     assert_int_equal(entry.name.size, CPIO_NAME_SIZE_MAX);
 }
 
-static void refuses_an_archive_without_its_end(void **state)
+TEST(refuses_an_archive_without_its_end)
 {
     OWN(writer) struct writer writer = writer_new(SIZE_MAX_TEST);
     struct view whole;
 
-    (void)state;
     file_put(&writer, "name", "content");
     whole = written(&writer);
     /* Nothing is the initramfs that there is not. */
@@ -119,7 +116,7 @@ static void refuses_an_archive_without_its_end(void **state)
     }
 }
 
-static void entries_of_archives_in_a_row_come_one_by_one(void **state)
+TEST(entries_of_archives_in_a_row_come_one_by_one)
 {
     static const struct {
         unsigned archive;
@@ -129,7 +126,6 @@ static void entries_of_archives_in_a_row_come_one_by_one(void **state)
     struct cpio cpio = {0};
     struct cpio_entry entry;
 
-    (void)state;
     file_put(&writer, "a", "");
     file_put(&writer, "usr/b", "bb");
     trailer_put(&writer);
@@ -153,14 +149,13 @@ static void entries_of_archives_in_a_row_come_one_by_one(void **state)
 }
 
 /* The kernel looks for archives that are not compressed at multiples of four only. */
-static void stops_where_something_else_begins(void **state)
+TEST(stops_where_something_else_begins)
 {
     OWN(writer) struct writer writer = writer_new(SIZE_MAX_TEST);
     struct cpio cpio = {0};
     struct cpio_entry entry;
     size_t end;
 
-    (void)state;
     file_put(&writer, "a", "");
     trailer_put(&writer);
     end = writer.size;
@@ -173,17 +168,4 @@ static void stops_where_something_else_begins(void **state)
     writer.data[end + 1] = '0';
     assert_status(cpio_next(&cpio, &entry, NULL), STATUS_NOT_FOUND);
     assert_int_equal(cpio.at, end + 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(refuses_headers_of_another_form),
-        cmocka_unit_test(refuses_names_that_are_empty_or_too_long),
-        cmocka_unit_test(refuses_an_archive_without_its_end),
-        cmocka_unit_test(entries_of_archives_in_a_row_come_one_by_one),
-        cmocka_unit_test(stops_where_something_else_begins),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -52,6 +52,8 @@ static int close_fixture(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = open_fixture, .after_all = close_fixture);
+
 static struct prediction predict(struct view image, bool secure_boot)
 {
     struct prediction prediction;
@@ -137,7 +139,7 @@ static void has_digest(const struct prediction *prediction, uint32_t pcr, const 
     assert_memory_equal(event->digest.bytes, expected.bytes, SHA256_SIZE);
 }
 
-static void refuses_what_is_no_unified_kernel_image(void **state)
+TEST(refuses_what_is_no_unified_kernel_image)
 {
     const struct fixture *fixture = *state;
 
@@ -146,7 +148,7 @@ static void refuses_what_is_no_unified_kernel_image(void **state)
     patch_refused(fixture, ".linux\0", ".Linux\0", "no section .linux");
 }
 
-static void refuses_stubs_that_measure_other_things(void **state)
+TEST(refuses_stubs_that_measure_other_things)
 {
     const struct fixture *fixture = *state;
 
@@ -155,7 +157,7 @@ static void refuses_stubs_that_measure_other_things(void **state)
     patch_refused(fixture, "systemd-stub 252", "systemd-boot 252", "systemd-stub 252");
 }
 
-static void refuses_a_kernel_that_does_not_measure_options_and_initrd(void **state)
+TEST(refuses_a_kernel_that_does_not_measure_options_and_initrd)
 {
     const struct fixture *fixture = *state;
 
@@ -164,7 +166,7 @@ static void refuses_a_kernel_that_does_not_measure_options_and_initrd(void **sta
     patch_refused(fixture, "Linux initrd", "Linux Initrd", "does not measure");
 }
 
-static void refuses_a_kernel_that_is_no_program_for_uefi(void **state)
+TEST(refuses_a_kernel_that_is_no_program_for_uefi)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes copy = {0};
@@ -180,7 +182,7 @@ static void refuses_a_kernel_that_is_no_program_for_uefi(void **state)
 }
 
 /* systemd-stub looks no further than the length of the name that it knows. */
-static void refuses_two_sections_that_fit_one_name(void **state)
+TEST(refuses_two_sections_that_fit_one_name)
 {
     const struct fixture *fixture = *state;
     static const struct uki_part other = {".osrel2", 0x50000, TEXT("x")};
@@ -189,7 +191,7 @@ static void refuses_two_sections_that_fit_one_name(void **state)
                   REFUSAL_NOT_PREDICTABLE, "two sections .osrel");
 }
 
-static void refuses_a_section_that_is_larger_in_memory_than_in_the_file(void **state)
+TEST(refuses_a_section_that_is_larger_in_memory_than_in_the_file)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes copy = {0};
@@ -204,7 +206,7 @@ static void refuses_a_section_that_is_larger_in_memory_than_in_the_file(void **s
     refused(bytes_view(&copy), REFUSAL_NOT_PREDICTABLE, "larger in memory");
 }
 
-static void refuses_an_initrd_that_is_loaded_and_not_measured(void **state)
+TEST(refuses_an_initrd_that_is_loaded_and_not_measured)
 {
     const struct fixture *fixture = *state;
     static const struct uki_part named = {".cmdline", 0x30000, TEXT("quiet initrd=\\evil.img")};
@@ -215,7 +217,7 @@ static void refuses_an_initrd_that_is_loaded_and_not_measured(void **state)
                   "noinitrd");
 }
 
-static void refuses_a_command_line_that_is_not_text(void **state)
+TEST(refuses_a_command_line_that_is_not_text)
 {
     static const struct view bad[] = {
         TEXT("a\x80"),             /* begins in the middle */
@@ -241,7 +243,7 @@ static void refuses_a_command_line_that_is_not_text(void **state)
     }
 }
 
-static void refuses_a_command_line_above_the_limit(void **state)
+TEST(refuses_a_command_line_above_the_limit)
 {
     const struct fixture *fixture = *state;
     uint8_t text[UKI_COMMAND_LINE_SIZE_MAX + 1];
@@ -259,7 +261,7 @@ static void refuses_a_command_line_above_the_limit(void **state)
 
 /* Cut anywhere, an image is refused, or a section's padding was cut off and nothing is read past
  * the end; sanitizers see to the latter. */
-static void an_image_that_is_cut_short_is_refused(void **state)
+TEST(an_image_that_is_cut_short_is_refused)
 {
     const struct fixture *fixture = *state;
 
@@ -311,7 +313,7 @@ static void has_events(const struct prediction *prediction, const struct seen *s
         "initrd", 9, EVENT_TAG, EVENT_ROLE_INITRD                                                  \
     }
 
-static void events_come_in_the_order_of_the_boot(void **state)
+TEST(events_come_in_the_order_of_the_boot)
 {
     static const struct seen expected[] = {
         IMAGE,
@@ -328,7 +330,7 @@ static void events_come_in_the_order_of_the_boot(void **state)
     has_events(&prediction, expected, ARRAY_SIZE(expected));
 }
 
-static void the_firmware_measures_the_kernel_too_without_secure_boot(void **state)
+TEST(the_firmware_measures_the_kernel_too_without_secure_boot)
 {
     static const struct seen expected[] = {
         IMAGE,
@@ -346,7 +348,7 @@ static void the_firmware_measures_the_kernel_too_without_secure_boot(void **stat
     has_events(&prediction, expected, ARRAY_SIZE(expected));
 }
 
-static void an_image_of_a_kernel_alone_has_no_options_and_no_initrd(void **state)
+TEST(an_image_of_a_kernel_alone_has_no_options_and_no_initrd)
 {
     static const struct seen expected[] = {IMAGE, SECTION(".linux"), KERNEL};
     const struct fixture *fixture = *state;
@@ -356,7 +358,7 @@ static void an_image_of_a_kernel_alone_has_no_options_and_no_initrd(void **state
     has_events(&prediction, expected, ARRAY_SIZE(expected));
 }
 
-static void sections_that_the_stub_does_not_know_are_not_measured(void **state)
+TEST(sections_that_the_stub_does_not_know_are_not_measured)
 {
     static const struct seen expected[] = {
         IMAGE,
@@ -379,7 +381,7 @@ static void sections_that_the_stub_does_not_know_are_not_measured(void **state)
 }
 
 /* The real boot of tests/vectors/evidence/uki-sb had these sections, among others. */
-static void digests_are_those_of_a_real_boot(void **state)
+TEST(digests_are_those_of_a_real_boot)
 {
     static const char *const names[] = {"name of .linux",       "name of .osrel",
                                         "contents of .osrel",   "name of .cmdline",
@@ -418,7 +420,7 @@ static void has_load_options(const struct fixture *fixture, struct view text, co
 }
 
 /* As mangle_stub_cmdline() of systemd-stub does. */
-static void load_options_are_the_command_line_as_the_stub_changes_it(void **state)
+TEST(load_options_are_the_command_line_as_the_stub_changes_it)
 {
     const struct fixture *fixture = *state;
 
@@ -429,7 +431,7 @@ static void load_options_are_the_command_line_as_the_stub_changes_it(void **stat
 }
 
 /* The archives of systemd-stub, written out. */
-static void the_initrd_carries_pcr_signatures_and_their_key(void **state)
+TEST(the_initrd_carries_pcr_signatures_and_their_key)
 {
 #define ZERO "00000000"
 #define FOLDER                                                                                     \
@@ -481,7 +483,7 @@ static struct digest signed_digest(struct view file)
     return digest;
 }
 
-static void the_image_s_digest_is_what_signing_tools_sign(void **state)
+TEST(the_image_s_digest_is_what_signing_tools_sign)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes certificate = uki_key_make(&fixture->maker, "signer");
@@ -500,7 +502,7 @@ static void the_image_s_digest_is_what_signing_tools_sign(void **state)
     has_digest(&second, 4, "unified kernel image", signed_digest(bytes_view(&once)));
 }
 
-static void bytes_after_the_signature_are_accepted_and_measured(void **state)
+TEST(bytes_after_the_signature_are_accepted_and_measured)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes certificate = uki_key_make(&fixture->maker, "signer");
@@ -520,7 +522,7 @@ static void bytes_after_the_signature_are_accepted_and_measured(void **state)
     assert_int_equal(before.count, after.count);
 }
 
-static void the_initrd_of_an_image_is_its_section(void **state)
+TEST(the_initrd_of_an_image_is_its_section)
 {
     const struct fixture *fixture = *state;
     OWN(bytes) struct bytes bare = uki_make(&fixture->maker, NULL, 0);
@@ -535,7 +537,7 @@ static void the_initrd_of_an_image_is_its_section(void **state)
     assert_true(view_equal(seen, initrd.content));
 }
 
-static void a_prediction_becomes_the_steps_of_a_policy(void **state)
+TEST(a_prediction_becomes_the_steps_of_a_policy)
 {
     const struct fixture *fixture = *state;
     OWN(prediction) struct prediction prediction = predict(bytes_view(&fixture->image), true);
@@ -553,7 +555,7 @@ static void a_prediction_becomes_the_steps_of_a_policy(void **state)
 
 /* The digests are those that a TPM was sent when an image of these parts was booted in QEMU, with
  * systemd-stub 257.13 and Linux 6.12 of Debian 13. Here the stub only says that it is that one. */
-static void stub_257_measures_more_sections_and_its_first_profile(void **state)
+TEST(stub_257_measures_more_sections_and_its_first_profile)
 {
     static const struct uki_part parts[] = {
         {".osrel", 0x4000000, TEXT(EVIDENCE_OSREL)},
@@ -597,34 +599,4 @@ static void stub_257_measures_more_sections_and_its_first_profile(void **state)
                         "dcb7f6c8b6b3c73227f8a6a501c40e61e9aec52f89b7a67f9ec7cdd06ea313d7");
     memcpy(section_header(&image, ".uname"), ".dtbauto", PE_SECTION_NAME_SIZE);
     refused(bytes_view(&image), REFUSAL_NOT_PREDICTABLE, "depends on the machine");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(refuses_what_is_no_unified_kernel_image),
-        cmocka_unit_test(refuses_stubs_that_measure_other_things),
-        cmocka_unit_test(refuses_a_kernel_that_does_not_measure_options_and_initrd),
-        cmocka_unit_test(refuses_a_kernel_that_is_no_program_for_uefi),
-        cmocka_unit_test(refuses_two_sections_that_fit_one_name),
-        cmocka_unit_test(refuses_a_section_that_is_larger_in_memory_than_in_the_file),
-        cmocka_unit_test(refuses_an_initrd_that_is_loaded_and_not_measured),
-        cmocka_unit_test(refuses_a_command_line_that_is_not_text),
-        cmocka_unit_test(refuses_a_command_line_above_the_limit),
-        cmocka_unit_test(an_image_that_is_cut_short_is_refused),
-        cmocka_unit_test(events_come_in_the_order_of_the_boot),
-        cmocka_unit_test(stub_257_measures_more_sections_and_its_first_profile),
-        cmocka_unit_test(the_firmware_measures_the_kernel_too_without_secure_boot),
-        cmocka_unit_test(an_image_of_a_kernel_alone_has_no_options_and_no_initrd),
-        cmocka_unit_test(sections_that_the_stub_does_not_know_are_not_measured),
-        cmocka_unit_test(digests_are_those_of_a_real_boot),
-        cmocka_unit_test(load_options_are_the_command_line_as_the_stub_changes_it),
-        cmocka_unit_test(the_initrd_carries_pcr_signatures_and_their_key),
-        cmocka_unit_test(the_image_s_digest_is_what_signing_tools_sign),
-        cmocka_unit_test(bytes_after_the_signature_are_accepted_and_measured),
-        cmocka_unit_test(the_initrd_of_an_image_is_its_section),
-        cmocka_unit_test(a_prediction_becomes_the_steps_of_a_policy),
-    };
-
-    return cmocka_run_group_tests(tests, open_fixture, close_fixture);
 }

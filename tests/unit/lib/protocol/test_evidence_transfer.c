@@ -36,14 +36,13 @@ static enum status read_back(const struct evidence_announcement *sent,
     return evidence_read_announcement(bytes_view(&message), expected, received, refusal);
 }
 
-static void evidence_larger_than_any_may_be_is_refused(void **state)
+TEST(evidence_larger_than_any_may_be_is_refused)
 {
     struct evidence_announcement announcement = {
         registering, EVIDENCE_MESSAGE_SIZE_MAX + 1ULL, {{1}}};
     struct evidence_announcement received;
     struct refusal refusal = {0};
 
-    (void)state;
     assert_refused(read_back(&announcement, registering, &received, &refusal), refusal,
                    REFUSAL_TOO_LARGE);
     assert_non_null(strstr(refusal.detail, "at most"));
@@ -56,13 +55,12 @@ static void evidence_larger_than_any_may_be_is_refused(void **state)
     assert_true(digest_equal(&received.mac, &announcement.mac));
 }
 
-static void what_is_sent_at_once_is_not_announced(void **state)
+TEST(what_is_sent_at_once_is_not_announced)
 {
     struct evidence_announcement announcement = {renewing, EVIDENCE_DIRECT_SIZE_MAX, {{0}}};
     struct evidence_announcement received;
     struct refusal refusal = {0};
 
-    (void)state;
     assert_refused(read_back(&announcement, renewing, &received, &refusal), refusal,
                    REFUSAL_MALFORMED);
     announcement.size = 0;
@@ -72,7 +70,7 @@ static void what_is_sent_at_once_is_not_announced(void **state)
     assert_ok(read_back(&announcement, renewing, &received, &refusal));
 }
 
-static void an_announcement_of_something_else_is_refused(void **state)
+TEST(an_announcement_of_something_else_is_refused)
 {
     const struct evidence_announcement registration = {registering, SIZE, {{1}}};
     const struct evidence_announcement renewal = {renewing, SIZE, {{0}}};
@@ -81,7 +79,6 @@ static void an_announcement_of_something_else_is_refused(void **state)
     struct evidence_announcement received;
     struct refusal refusal = {0};
 
-    (void)state;
     /* A renewal has no MAC, a registration has to have one. */
     assert_refused(read_back(&registration, renewing, &received, &refusal), refusal,
                    REFUSAL_MALFORMED);
@@ -98,13 +95,12 @@ static void an_announcement_of_something_else_is_refused(void **state)
 
 /* --- parts --- */
 
-static void nothing_is_sent_before_there_is_room_and_nothing_twice(void **state)
+TEST(nothing_is_sent_before_there_is_room_and_nothing_twice)
 {
     OWN(evidence_sender) struct evidence_sender sender = {0};
     struct bytes evidence = evidence_new(SIZE);
     struct view part;
 
-    (void)state;
     assert_status(evidence_sender_go(&sender), STATUS_CONFLICT);
     assert_false(evidence_sender_next(&sender, &part));
     evidence_sender_begin(&sender, &evidence);
@@ -120,13 +116,12 @@ static void nothing_is_sent_before_there_is_room_and_nothing_twice(void **state)
     assert_status(evidence_sender_go(&sender), STATUS_CONFLICT);
 }
 
-static void a_part_of_another_size_than_the_next_one_has_is_refused(void **state)
+TEST(a_part_of_another_size_than_the_next_one_has_is_refused)
 {
     static const size_t wrong[] = {0, 1, PART - 1, PART + 1};
     OWN(bytes) struct bytes evidence = evidence_new(SIZE);
     struct refusal refusal = {0};
 
-    (void)state;
     for (size_t whole = 0; whole < 3; whole++) {
         for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
             OWN(evidence_receiver) struct evidence_receiver receiver = {0};
@@ -144,13 +139,12 @@ static void a_part_of_another_size_than_the_next_one_has_is_refused(void **state
     }
 }
 
-static void more_than_was_announced_is_refused(void **state)
+TEST(more_than_was_announced_is_refused)
 {
     OWN(evidence_receiver) struct evidence_receiver receiver = {0};
     OWN(bytes) struct bytes evidence = evidence_new(SIZE);
     struct refusal refusal = {0};
 
-    (void)state;
     assert_refused(evidence_receiver_take(&receiver, bytes_view(&evidence), &refusal), refusal,
                    REFUSAL_OUT_OF_ORDER);
     assert_ok(evidence_receiver_open(&receiver, SIZE));
@@ -170,12 +164,11 @@ static void more_than_was_announced_is_refused(void **state)
                    refusal, REFUSAL_OUT_OF_ORDER);
 }
 
-static void evidence_of_every_size_comes_as_it_was_sent(void **state)
+TEST(evidence_of_every_size_comes_as_it_was_sent)
 {
     static const size_t sizes[] = {EVIDENCE_DIRECT_SIZE_MAX + 1, 2 * PART, 2 * PART + 1, SIZE,
                                    EVIDENCE_MESSAGE_SIZE_MAX};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
         struct bytes evidence = evidence_new(sizes[i]);
         OWN(bytes) struct bytes received = {0};
@@ -201,13 +194,12 @@ static void evidence_of_every_size_comes_as_it_was_sent(void **state)
     }
 }
 
-static void a_sender_that_begins_anew_forgets_what_it_had(void **state)
+TEST(a_sender_that_begins_anew_forgets_what_it_had)
 {
     OWN(evidence_sender) struct evidence_sender sender = {0};
     struct bytes first = evidence_new(SIZE), second = evidence_new(2 * PART);
     struct view part;
 
-    (void)state;
     evidence_sender_begin(&sender, &first);
     assert_ok(evidence_sender_go(&sender));
     assert_true(evidence_sender_next(&sender, &part));
@@ -217,19 +209,4 @@ static void a_sender_that_begins_anew_forgets_what_it_had(void **state)
     assert_true(evidence_sender_next(&sender, &part));
     assert_true(evidence_sender_next(&sender, &part));
     assert_false(evidence_sender_next(&sender, &part));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(evidence_larger_than_any_may_be_is_refused),
-        cmocka_unit_test(what_is_sent_at_once_is_not_announced),
-        cmocka_unit_test(an_announcement_of_something_else_is_refused),
-        cmocka_unit_test(nothing_is_sent_before_there_is_room_and_nothing_twice),
-        cmocka_unit_test(a_part_of_another_size_than_the_next_one_has_is_refused),
-        cmocka_unit_test(more_than_was_announced_is_refused),
-        cmocka_unit_test(evidence_of_every_size_comes_as_it_was_sent),
-        cmocka_unit_test(a_sender_that_begins_anew_forgets_what_it_had),
-    };
-    return cmocka_run_group_tests_name("evidence_transfer", tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 #include "tests/support/vm.h"
 
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
 static void assert_build_malformed(const struct image_manifest *manifest)
 {
     OWN(bytes) struct bytes bytes = {0};
@@ -7,7 +9,7 @@ static void assert_build_malformed(const struct image_manifest *manifest)
     assert_status(image_manifest_build(manifest, &bytes), STATUS_MALFORMED);
 }
 
-static void a_manifest_without_what_it_needs_is_malformed(void **state)
+TEST(a_manifest_without_what_it_needs_is_malformed)
 {
     struct vm_fixture *vm = *state;
     struct image_manifest manifest = vm->manifest;
@@ -46,7 +48,7 @@ static void a_manifest_without_what_it_needs_is_malformed(void **state)
     assert_build_malformed(&manifest);
 }
 
-static void another_encoding_of_a_manifest_is_malformed(void **state)
+TEST(another_encoding_of_a_manifest_is_malformed)
 {
     struct vm_fixture *vm = *state;
     uint8_t longer[IMAGE_MANIFEST_SIZE_MAX + 1] = {0};
@@ -70,7 +72,7 @@ static void another_encoding_of_a_manifest_is_malformed(void **state)
                    REFUSAL_TOO_LARGE);
 }
 
-static void a_manifest_says_what_was_put_into_it(void **state)
+TEST(a_manifest_says_what_was_put_into_it)
 {
     struct vm_fixture *vm = *state;
     struct image_manifest seen, bare = {.disk = vm->manifest.disk,
@@ -91,7 +93,7 @@ static void a_manifest_says_what_was_put_into_it(void **state)
     assert_int_equal(seen.kernel.size, 0);
 }
 
-static void a_manifest_signed_by_another_or_for_another_perimeter_is_refused(void **state)
+TEST(a_manifest_signed_by_another_or_for_another_perimeter_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct scope other = vm_other_perimeter(vm);
@@ -120,7 +122,7 @@ static void assert_policy_malformed(const struct launch_policy *policy)
     assert_status(launch_policy_build(policy, &bytes), STATUS_MALFORMED);
 }
 
-static void a_policy_beyond_its_limits_is_malformed(void **state)
+TEST(a_policy_beyond_its_limits_is_malformed)
 {
     struct vm_fixture *vm = *state;
     struct launch_policy policy = vm->policy;
@@ -157,7 +159,7 @@ static void a_policy_beyond_its_limits_is_malformed(void **state)
     assert_status(launch_policy_build(&policy, &bytes), STATUS_TOO_LARGE);
 }
 
-static void a_policy_without_an_action_on_a_lost_lease_is_malformed(void **state)
+TEST(a_policy_without_an_action_on_a_lost_lease_is_malformed)
 {
     struct vm_fixture *vm = *state;
     struct launch_policy seen;
@@ -177,7 +179,7 @@ static void a_policy_without_an_action_on_a_lost_lease_is_malformed(void **state
     action[1] = 2;
 }
 
-static void a_policy_says_what_was_put_into_it(void **state)
+TEST(a_policy_says_what_was_put_into_it)
 {
     struct vm_fixture *vm = *state;
     struct launch_policy seen;
@@ -190,19 +192,4 @@ static void a_policy_says_what_was_put_into_it(void **state)
     assert_int_equal(seen.after_ms, 60000);
     assert_true(seen.may_migrate && seen.needs_host_profile);
     assert_false(seen.may_revert || seen.may_restart);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_manifest_without_what_it_needs_is_malformed),
-        cmocka_unit_test(another_encoding_of_a_manifest_is_malformed),
-        cmocka_unit_test(a_manifest_says_what_was_put_into_it),
-        cmocka_unit_test(a_manifest_signed_by_another_or_for_another_perimeter_is_refused),
-        cmocka_unit_test(a_policy_beyond_its_limits_is_malformed),
-        cmocka_unit_test(a_policy_without_an_action_on_a_lost_lease_is_malformed),
-        cmocka_unit_test(a_policy_says_what_was_put_into_it),
-    };
-
-    return cmocka_run_group_tests(tests, vm_set_up, vm_tear_down);
 }

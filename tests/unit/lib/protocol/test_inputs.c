@@ -20,12 +20,11 @@ static void assert_all_differ(const struct digest *hashes, size_t count)
     }
 }
 
-static void key_pairs_bind_both_keys(void **state)
+TEST(key_pairs_bind_both_keys)
 {
     struct key_pair_view a = {view_string("sign"), view_string("kem")};
     struct digest hashes[5];
 
-    (void)state;
     for (size_t i = 0; i < 3; i++) {
         hashes[i] = key_pair_digest(&scopes[i], a);
     }
@@ -36,7 +35,7 @@ static void key_pairs_bind_both_keys(void **state)
     assert_all_differ(hashes, ARRAY_SIZE(hashes));
 }
 
-static void a_challenge_binds_nonces_keys_and_connection(void **state)
+TEST(a_challenge_binds_nonces_keys_and_connection)
 {
     struct key_pair_view keys = {view_string("sign"), view_string("kem")};
     struct key_pair_view other_keys = {view_string("sign"), view_string("other")};
@@ -59,11 +58,10 @@ static void a_challenge_binds_nonces_keys_and_connection(void **state)
         challenge_leaf(&scopes[0], &nonces, keys, &certificate),
     };
 
-    (void)state;
     assert_all_differ(hashes, ARRAY_SIZE(hashes));
 }
 
-static void a_host_quote_binds_role_names_key_and_connection(void **state)
+TEST(a_host_quote_binds_role_names_key_and_connection)
 {
     struct key_pair_view key = {view_string("sign"), view_string("kem")};
     struct key_pair_view other = {view_string("other"), view_string("kem")};
@@ -86,11 +84,10 @@ static void a_host_quote_binds_role_names_key_and_connection(void **state)
         host_qualifying(&scopes[0], ATTESTER_NODE, &nonces, ek, ak, key, &certificate),
     };
 
-    (void)state;
     assert_all_differ(hashes, ARRAY_SIZE(hashes));
 }
 
-static void a_transcript_binds_all_that_was_said(void **state)
+TEST(a_transcript_binds_all_that_was_said)
 {
     struct channel channel = {.exporter = {3}}, other = {.exporter = {9}};
     struct view hello = view_string("hello"), challenge = view_string("challenge");
@@ -104,11 +101,10 @@ static void a_transcript_binds_all_that_was_said(void **state)
         registration_transcript(&scopes[0], hello, challenge, &other),
     };
 
-    (void)state;
     assert_all_differ(hashes, ARRAY_SIZE(hashes));
 }
 
-static void evidence_binds_the_quote_and_all_logs(void **state)
+TEST(evidence_binds_the_quote_and_all_logs)
 {
     struct view text = view_string("x");
     struct evidence_view variants[] = {
@@ -117,14 +113,13 @@ static void evidence_binds_the_quote_and_all_logs(void **state)
     };
     struct digest hashes[ARRAY_SIZE(variants)];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(variants); i++) {
         hashes[i] = evidence_digest(&scopes[0], &variants[i]);
     }
     assert_all_differ(hashes, ARRAY_SIZE(hashes));
 }
 
-static void an_announcement_binds_secret_transcript_and_size(void **state)
+TEST(an_announcement_binds_secret_transcript_and_size)
 {
     struct digest a = {{1}}, b = {{2}};
     struct digest hashes[] = {
@@ -138,11 +133,10 @@ static void an_announcement_binds_secret_transcript_and_size(void **state)
         activation_mac(&scopes[0], view_string("secret"), &a, &b),
     };
 
-    (void)state;
     assert_all_differ(hashes, ARRAY_SIZE(hashes));
 }
 
-static void proofs_bind_secret_transcript_and_evidence(void **state)
+TEST(proofs_bind_secret_transcript_and_evidence)
 {
     struct digest a = {{1}}, b = {{2}};
     struct digest hashes[] = {
@@ -154,14 +148,13 @@ static void proofs_bind_secret_transcript_and_evidence(void **state)
     };
     OWN(bytes) struct bytes possession = {0};
 
-    (void)state;
     assert_all_differ(hashes, ARRAY_SIZE(hashes));
     /* What the TK signs is another input than what the secret MACs. */
     assert_ok(possession_input(&scopes[0], &a, &b, &possession));
     assert_non_null(memmem(possession.data, possession.size, "tccp-node-possession", 20));
 }
 
-static void a_renewal_binds_nonce_registration_key_and_connection(void **state)
+TEST(a_renewal_binds_nonce_registration_key_and_connection)
 {
     struct key_pair_view key = {view_string("sign"), view_string("kem")};
     struct key_pair_view other = {view_string("sign"), view_string("other")};
@@ -177,18 +170,16 @@ static void a_renewal_binds_nonce_registration_key_and_connection(void **state)
         renewal_qualifying(&scopes[0], nonce, 1, key, &other_channel),
     };
 
-    (void)state;
     assert_all_differ(hashes, ARRAY_SIZE(hashes));
 }
 
-static void a_sealed_seed_is_for_one_member_id_and_key(void **state)
+TEST(a_sealed_seed_is_for_one_member_id_and_key)
 {
     struct key_pair_view key = {view_string("sign"), view_string("kem")};
     struct key_pair_view other = {view_string("other"), view_string("kem")};
     struct bytes aads[5];
     struct digest hashes[5];
 
-    (void)state;
     assert_ok(seed_aad(&scopes[0], "tc1", 1, key, &aads[0]));
     assert_ok(seed_aad(&scopes[1], "tc1", 1, key, &aads[1]));
     assert_ok(seed_aad(&scopes[0], "tc2", 1, key, &aads[2]));
@@ -199,20 +190,4 @@ static void a_sealed_seed_is_for_one_member_id_and_key(void **state)
         bytes_free(&aads[i]);
     }
     assert_all_differ(hashes, ARRAY_SIZE(hashes));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(key_pairs_bind_both_keys),
-        cmocka_unit_test(a_challenge_binds_nonces_keys_and_connection),
-        cmocka_unit_test(a_host_quote_binds_role_names_key_and_connection),
-        cmocka_unit_test(a_transcript_binds_all_that_was_said),
-        cmocka_unit_test(evidence_binds_the_quote_and_all_logs),
-        cmocka_unit_test(an_announcement_binds_secret_transcript_and_size),
-        cmocka_unit_test(proofs_bind_secret_transcript_and_evidence),
-        cmocka_unit_test(a_renewal_binds_nonce_registration_key_and_connection),
-        cmocka_unit_test(a_sealed_seed_is_for_one_member_id_and_key),
-    };
-    return cmocka_run_group_tests_name("inputs", tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 #include "tests/support/vm.h"
 
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
 static const uint8_t node_name[] = "\x00\x0b the name of a node's EK......";
 
 static struct order_content content_of(const struct vm_fixture *vm)
@@ -57,7 +59,7 @@ static enum status receive(const struct vm_fixture *vm, struct view bytes,
     return STATUS_OK;
 }
 
-static void an_order_not_by_the_coordinator_is_refused(void **state)
+TEST(an_order_not_by_the_coordinator_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -71,7 +73,7 @@ static void an_order_not_by_the_coordinator_is_refused(void **state)
                    REFUSAL_BAD_SIGNATURE);
 }
 
-static void an_order_of_another_perimeter_or_epoch_is_refused(void **state)
+TEST(an_order_of_another_perimeter_or_epoch_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -88,7 +90,7 @@ static void an_order_of_another_perimeter_or_epoch_is_refused(void **state)
     }
 }
 
-static void an_order_for_another_node_is_refused(void **state)
+TEST(an_order_for_another_node_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -101,7 +103,7 @@ static void an_order_for_another_node_is_refused(void **state)
                    REFUSAL_ORDER);
 }
 
-static void an_order_for_another_registration_is_refused(void **state)
+TEST(an_order_for_another_registration_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -114,7 +116,7 @@ static void an_order_for_another_registration_is_refused(void **state)
                    REFUSAL_REGISTRATION);
 }
 
-static void an_order_of_an_older_generation_is_refused(void **state)
+TEST(an_order_of_an_older_generation_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -127,7 +129,7 @@ static void an_order_of_an_older_generation_is_refused(void **state)
     assert_ok(receive(vm, bytes_view(&order), &expectation, 7, &refusal));
 }
 
-static void an_order_with_another_manifest_is_refused(void **state)
+TEST(an_order_with_another_manifest_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -145,7 +147,7 @@ static void an_order_with_another_manifest_is_refused(void **state)
                    REFUSAL_ORDER);
 }
 
-static void an_order_sealed_to_another_key_does_not_open(void **state)
+TEST(an_order_sealed_to_another_key_does_not_open)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -161,7 +163,7 @@ static void an_order_sealed_to_another_key_does_not_open(void **state)
 
 /* The sealed part of one order does not open under the header of another, whichever field differs:
  * a coordinator's signature over both would not be enough. */
-static void the_sealed_key_is_bound_to_every_field_of_the_header(void **state)
+TEST(the_sealed_key_is_bound_to_every_field_of_the_header)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -211,7 +213,7 @@ static void the_sealed_key_is_bound_to_every_field_of_the_header(void **state)
     }
 }
 
-static void no_changed_byte_of_an_order_passes(void **state)
+TEST(no_changed_byte_of_an_order_passes)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -225,7 +227,7 @@ static void no_changed_byte_of_an_order_passes(void **state)
     }
 }
 
-static void a_senseless_order_is_not_made(void **state)
+TEST(a_senseless_order_is_not_made)
 {
     struct vm_fixture *vm = *state;
     struct order_content contents[7];
@@ -248,7 +250,7 @@ static void a_senseless_order_is_not_made(void **state)
     }
 }
 
-static void an_order_says_what_was_put_into_it(void **state)
+TEST(an_order_says_what_was_put_into_it)
 {
     struct vm_fixture *vm = *state;
     struct order_content content = content_of(vm);
@@ -266,23 +268,4 @@ static void an_order_says_what_was_put_into_it(void **state)
     assert_string_equal(order.image_location, "/srv/images");
     assert_int_equal(order.manifest.memory_size, vm->manifest.memory_size);
     assert_null(memmem(bytes.data, bytes.size, vm->key, sizeof vm->key));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_order_not_by_the_coordinator_is_refused),
-        cmocka_unit_test(an_order_of_another_perimeter_or_epoch_is_refused),
-        cmocka_unit_test(an_order_for_another_node_is_refused),
-        cmocka_unit_test(an_order_for_another_registration_is_refused),
-        cmocka_unit_test(an_order_of_an_older_generation_is_refused),
-        cmocka_unit_test(an_order_with_another_manifest_is_refused),
-        cmocka_unit_test(an_order_sealed_to_another_key_does_not_open),
-        cmocka_unit_test(the_sealed_key_is_bound_to_every_field_of_the_header),
-        cmocka_unit_test(no_changed_byte_of_an_order_passes),
-        cmocka_unit_test(a_senseless_order_is_not_made),
-        cmocka_unit_test(an_order_says_what_was_put_into_it),
-    };
-
-    return cmocka_run_group_tests(tests, vm_set_up, vm_tear_down);
 }

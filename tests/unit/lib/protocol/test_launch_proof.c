@@ -1,5 +1,7 @@
 #include "tests/support/vm.h"
 
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
 /* ---- Launched: the node's word to the coordinator ---- */
 
 static struct launched launched_of(const struct vm_fixture *vm)
@@ -42,7 +44,7 @@ static void assert_launched(const struct vm_fixture *vm,
                    refusal, expected);
 }
 
-static void a_report_by_another_node_perimeter_or_epoch_is_refused(void **state)
+TEST(a_report_by_another_node_perimeter_or_epoch_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct launched_expectation expectation = launched_expectation_of(vm);
@@ -56,7 +58,7 @@ static void a_report_by_another_node_perimeter_or_epoch_is_refused(void **state)
     assert_launched(vm, &expectation, REFUSAL_BAD_SIGNATURE);
 }
 
-static void a_report_about_another_order_or_vm_is_refused(void **state)
+TEST(a_report_about_another_order_or_vm_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct launched_expectation expectation = launched_expectation_of(vm);
@@ -68,7 +70,7 @@ static void a_report_about_another_order_or_vm_is_refused(void **state)
     assert_launched(vm, &expectation, REFUSAL_ORDER);
 }
 
-static void a_report_of_another_generation_or_registration_is_refused(void **state)
+TEST(a_report_of_another_generation_or_registration_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct launched_expectation expectation = launched_expectation_of(vm);
@@ -82,7 +84,7 @@ static void a_report_of_another_generation_or_registration_is_refused(void **sta
     assert_launched(vm, &expectation, REFUSAL_REGISTRATION);
 }
 
-static void a_report_of_another_image_is_refused(void **state)
+TEST(a_report_of_another_image_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct launched_expectation expectation = launched_expectation_of(vm);
@@ -97,7 +99,7 @@ static void a_report_of_another_image_is_refused(void **state)
     assert_launched(vm, &expectation, REFUSAL_IMAGE_DIGEST);
 }
 
-static void no_changed_byte_of_a_report_passes(void **state)
+TEST(no_changed_byte_of_a_report_passes)
 {
     struct vm_fixture *vm = *state;
     struct launched launched = launched_of(vm), seen;
@@ -208,7 +210,7 @@ static void assert_proof(const struct vm_fixture *vm, struct ingredients *parts,
                    refusal, expected);
 }
 
-static void a_report_not_by_the_pinned_coordinator_is_refused(void **state)
+TEST(a_report_not_by_the_pinned_coordinator_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -223,7 +225,7 @@ static void a_report_not_by_the_pinned_coordinator_is_refused(void **state)
     assert_proof(vm, &parts, REFUSAL_BAD_SIGNATURE);
 }
 
-static void a_proof_with_a_replayed_nonce_is_refused(void **state)
+TEST(a_proof_with_a_replayed_nonce_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -232,7 +234,7 @@ static void a_proof_with_a_replayed_nonce_is_refused(void **state)
     assert_proof(vm, &parts, REFUSAL_PROOF);
 }
 
-static void a_proof_for_another_vm_or_manifest_is_refused(void **state)
+TEST(a_proof_for_another_vm_or_manifest_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -244,7 +246,7 @@ static void a_proof_for_another_vm_or_manifest_is_refused(void **state)
     assert_proof(vm, &parts, REFUSAL_PROOF);
 }
 
-static void a_proof_without_the_vms_key_is_refused(void **state)
+TEST(a_proof_without_the_vms_key_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -254,7 +256,7 @@ static void a_proof_without_the_vms_key_is_refused(void **state)
     assert_proof(vm, &parts, REFUSAL_PROOF);
 }
 
-static void a_report_about_another_proof_or_measurement_is_refused(void **state)
+TEST(a_report_about_another_proof_or_measurement_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -266,7 +268,7 @@ static void a_report_about_another_proof_or_measurement_is_refused(void **state)
     assert_proof(vm, &parts, REFUSAL_PROOF);
 }
 
-static void a_proof_that_another_image_runs_is_refused(void **state)
+TEST(a_proof_that_another_image_runs_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -281,7 +283,7 @@ static void a_proof_that_another_image_runs_is_refused(void **state)
     assert_proof(vm, &parts, REFUSAL_PROOF);
 }
 
-static void a_decision_that_is_not_in_the_log_is_refused(void **state)
+TEST(a_decision_that_is_not_in_the_log_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -293,7 +295,7 @@ static void a_decision_that_is_not_in_the_log_is_refused(void **state)
     assert_proof(vm, &parts, REFUSAL_PROOF);
 }
 
-static void a_proof_of_an_older_generation_is_refused(void **state)
+TEST(a_proof_of_an_older_generation_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -309,7 +311,7 @@ static void a_proof_of_an_older_generation_is_refused(void **state)
     assert_ok(launch_proof_check(bytes_view(&proof), &expectation, &verdict, &refusal));
 }
 
-static void a_proof_that_is_too_long_is_refused_unread(void **state)
+TEST(a_proof_that_is_too_long_is_refused_unread)
 {
     static const uint8_t bytes[LAUNCH_PROOF_SIZE_MAX + 1];
     struct vm_fixture *vm = *state;
@@ -321,7 +323,7 @@ static void a_proof_that_is_too_long_is_refused_unread(void **state)
                    refusal, REFUSAL_TOO_LARGE);
 }
 
-static void no_changed_byte_of_a_proof_passes(void **state)
+TEST(no_changed_byte_of_a_proof_passes)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -338,7 +340,7 @@ static void no_changed_byte_of_a_proof_passes(void **state)
     }
 }
 
-static void a_mac_depends_on_every_field(void **state)
+TEST(a_mac_depends_on_every_field)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -365,7 +367,7 @@ static void a_mac_depends_on_every_field(void **state)
     }
 }
 
-static void a_good_proof_verifies_offline(void **state)
+TEST(a_good_proof_verifies_offline)
 {
     struct vm_fixture *vm = *state;
     struct ingredients parts = ingredients_of(vm);
@@ -380,29 +382,4 @@ static void a_good_proof_verifies_offline(void **state)
     assert_int_equal(verdict.report.fields.generation, 7);
     assert_memory_equal(verdict.report.fields.pseudonym, parts.fields.pseudonym,
                         NODE_PSEUDONYM_SIZE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_report_by_another_node_perimeter_or_epoch_is_refused),
-        cmocka_unit_test(a_report_about_another_order_or_vm_is_refused),
-        cmocka_unit_test(a_report_of_another_generation_or_registration_is_refused),
-        cmocka_unit_test(a_report_of_another_image_is_refused),
-        cmocka_unit_test(no_changed_byte_of_a_report_passes),
-        cmocka_unit_test(a_report_not_by_the_pinned_coordinator_is_refused),
-        cmocka_unit_test(a_proof_with_a_replayed_nonce_is_refused),
-        cmocka_unit_test(a_proof_for_another_vm_or_manifest_is_refused),
-        cmocka_unit_test(a_proof_without_the_vms_key_is_refused),
-        cmocka_unit_test(a_report_about_another_proof_or_measurement_is_refused),
-        cmocka_unit_test(a_proof_that_another_image_runs_is_refused),
-        cmocka_unit_test(a_decision_that_is_not_in_the_log_is_refused),
-        cmocka_unit_test(a_proof_of_an_older_generation_is_refused),
-        cmocka_unit_test(a_proof_that_is_too_long_is_refused_unread),
-        cmocka_unit_test(no_changed_byte_of_a_proof_passes),
-        cmocka_unit_test(a_mac_depends_on_every_field),
-        cmocka_unit_test(a_good_proof_verifies_offline),
-    };
-
-    return cmocka_run_group_tests(tests, vm_set_up, vm_tear_down);
 }

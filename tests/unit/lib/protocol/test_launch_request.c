@@ -1,5 +1,7 @@
 #include "tests/support/vm.h"
 
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
 static struct ticket_content content_of(const struct vm_fixture *vm)
 {
     return (struct ticket_content){.nonce = VIEW_OF_ARRAY(vm->nonce),
@@ -70,7 +72,7 @@ static void assert_request(const struct vm_fixture *vm,
     }
 }
 
-static void a_ticket_for_another_perimeter_or_epoch_does_not_open(void **state)
+TEST(a_ticket_for_another_perimeter_or_epoch_does_not_open)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -85,7 +87,7 @@ static void a_ticket_for_another_perimeter_or_epoch_does_not_open(void **state)
     }
 }
 
-static void a_ticket_does_not_open_with_a_swapped_manifest(void **state)
+TEST(a_ticket_does_not_open_with_a_swapped_manifest)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -105,7 +107,7 @@ static void a_ticket_does_not_open_with_a_swapped_manifest(void **state)
     assert_request(vm, &request, &vm->scope, &vm->by_customer, &context, REFUSAL_TICKET);
 }
 
-static void no_changed_byte_of_a_ticket_opens(void **state)
+TEST(no_changed_byte_of_a_ticket_opens)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -123,7 +125,7 @@ static void no_changed_byte_of_a_ticket_opens(void **state)
                    refusal, REFUSAL_TICKET);
 }
 
-static void a_ticket_with_senseless_contents_is_refused(void **state)
+TEST(a_ticket_with_senseless_contents_is_refused)
 {
     static const uint8_t zeroes[VM_KEY_SIZE];
     struct vm_fixture *vm = *state;
@@ -158,7 +160,7 @@ static void a_ticket_with_senseless_contents_is_refused(void **state)
                   STATUS_MALFORMED);
 }
 
-static void a_plaintext_of_another_format_is_refused(void **state)
+TEST(a_plaintext_of_another_format_is_refused)
 {
     struct vm_fixture *vm = *state;
     OWN(vm_secret) struct vm_secret good = {.plaintext = {0}};
@@ -180,13 +182,12 @@ static void a_plaintext_of_another_format_is_refused(void **state)
     }
 }
 
-static void a_plaintext_that_is_refused_stays_with_the_caller(void **state)
+TEST(a_plaintext_that_is_refused_stays_with_the_caller)
 {
     OWN(secret) struct secret plaintext = {0};
     struct ticket ticket;
     struct refusal refusal;
 
-    (void)state;
     assert_ok(secret_new(VM_SECRET_HEADER_SIZE, &plaintext));
     memset(plaintext.data, 1, plaintext.size);
     plaintext.size--; /* too short */
@@ -196,7 +197,7 @@ static void a_plaintext_that_is_refused_stays_with_the_caller(void **state)
     assert_non_null(plaintext.data);
 }
 
-static void a_ticket_is_refused_after_it_expired(void **state)
+TEST(a_ticket_is_refused_after_it_expired)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -216,7 +217,7 @@ static void a_ticket_is_refused_after_it_expired(void **state)
     assert_request(vm, &request, &vm->scope, &vm->by_customer, &context, REFUSAL_NONE);
 }
 
-static void a_ticket_that_is_valid_for_too_long_is_refused(void **state)
+TEST(a_ticket_that_is_valid_for_too_long_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -230,7 +231,7 @@ static void a_ticket_that_is_valid_for_too_long_is_refused(void **state)
     assert_request(vm, &request, &vm->scope, &vm->by_customer, &context, REFUSAL_TICKET);
 }
 
-static void a_request_of_another_customer_is_refused(void **state)
+TEST(a_request_of_another_customer_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -246,7 +247,7 @@ static void a_request_of_another_customer_is_refused(void **state)
     assert_request(vm, &request, &vm->scope, &vm->by_stranger, &context, REFUSAL_BAD_SIGNATURE);
 }
 
-static void a_request_signed_for_another_perimeter_or_epoch_is_refused(void **state)
+TEST(a_request_signed_for_another_perimeter_or_epoch_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -260,7 +261,7 @@ static void a_request_signed_for_another_perimeter_or_epoch_is_refused(void **st
     }
 }
 
-static void a_request_with_another_ticket_or_manifest_signature_is_refused(void **state)
+TEST(a_request_with_another_ticket_or_manifest_signature_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -276,7 +277,7 @@ static void a_request_with_another_ticket_or_manifest_signature_is_refused(void 
 }
 
 /* Takes a good request and puts another document into its envelope. */
-static void a_signature_does_not_serve_another_request(void **state)
+TEST(a_signature_does_not_serve_another_request)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -294,18 +295,17 @@ static void a_signature_does_not_serve_another_request(void **state)
     }
 }
 
-static void a_request_that_is_too_long_is_refused_unread(void **state)
+TEST(a_request_that_is_too_long_is_refused_unread)
 {
     static const uint8_t bytes[REQUEST_SIZE_MAX + 1];
     OWN(launch_request) struct launch_request request = {.name = ""};
     struct refusal refusal;
 
-    (void)state;
     assert_refused(launch_request_parse(VIEW_OF_ARRAY(bytes), &request, &refusal), refusal,
                    REFUSAL_TOO_LARGE);
 }
 
-static void a_request_with_bad_texts_is_not_made(void **state)
+TEST(a_request_with_bad_texts_is_not_made)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -330,7 +330,7 @@ static void a_request_with_bad_texts_is_not_made(void **state)
                   STATUS_MALFORMED);
 }
 
-static void sealing_again_changes_the_ticket_and_not_the_vm(void **state)
+TEST(sealing_again_changes_the_ticket_and_not_the_vm)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -349,7 +349,7 @@ static void sealing_again_changes_the_ticket_and_not_the_vm(void **state)
     assert_request(vm, &request, &vm->scope, &vm->by_customer, &context, REFUSAL_NONE);
 }
 
-static void a_vm_id_depends_on_customer_nonce_image_and_perimeter(void **state)
+TEST(a_vm_id_depends_on_customer_nonce_image_and_perimeter)
 {
     struct vm_fixture *vm = *state;
     struct digest other_image = vm_other_digest(&vm->image);
@@ -368,7 +368,7 @@ static void a_vm_id_depends_on_customer_nonce_image_and_perimeter(void **state)
     }
 }
 
-static void a_ticket_says_what_was_sealed_into_it(void **state)
+TEST(a_ticket_says_what_was_sealed_into_it)
 {
     struct vm_fixture *vm = *state;
     struct ticket_content content = content_of(vm);
@@ -381,29 +381,4 @@ static void a_ticket_says_what_was_sealed_into_it(void **state)
     assert_true(view_equal(bytes_view(&ticket.policy_bytes), bytes_view(&vm->policy_bytes)));
     assert_int_equal(ticket.expiry_s, VM_TICKET_EXPIRY_S);
     assert_true(ticket.policy.needs_host_profile);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_ticket_for_another_perimeter_or_epoch_does_not_open),
-        cmocka_unit_test(a_ticket_does_not_open_with_a_swapped_manifest),
-        cmocka_unit_test(no_changed_byte_of_a_ticket_opens),
-        cmocka_unit_test(a_ticket_with_senseless_contents_is_refused),
-        cmocka_unit_test(a_plaintext_of_another_format_is_refused),
-        cmocka_unit_test(a_plaintext_that_is_refused_stays_with_the_caller),
-        cmocka_unit_test(a_ticket_is_refused_after_it_expired),
-        cmocka_unit_test(a_ticket_that_is_valid_for_too_long_is_refused),
-        cmocka_unit_test(a_request_of_another_customer_is_refused),
-        cmocka_unit_test(a_request_signed_for_another_perimeter_or_epoch_is_refused),
-        cmocka_unit_test(a_request_with_another_ticket_or_manifest_signature_is_refused),
-        cmocka_unit_test(a_signature_does_not_serve_another_request),
-        cmocka_unit_test(a_request_that_is_too_long_is_refused_unread),
-        cmocka_unit_test(a_request_with_bad_texts_is_not_made),
-        cmocka_unit_test(sealing_again_changes_the_ticket_and_not_the_vm),
-        cmocka_unit_test(a_vm_id_depends_on_customer_nonce_image_and_perimeter),
-        cmocka_unit_test(a_ticket_says_what_was_sealed_into_it),
-    };
-
-    return cmocka_run_group_tests(tests, vm_set_up, vm_tear_down);
 }

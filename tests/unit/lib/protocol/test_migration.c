@@ -2,6 +2,8 @@
 
 #include "lib/protocol/migration_session.h"
 
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
 static struct migration_expectation expectation_of(const struct vm_fixture *vm,
                                                    enum migration_side side)
 {
@@ -43,7 +45,7 @@ static void assert_ticket(const struct vm_fixture *vm, const struct migration_ti
     }
 }
 
-static void a_ticket_of_another_perimeter_epoch_or_signer_is_refused(void **state)
+TEST(a_ticket_of_another_perimeter_epoch_or_signer_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct migration_ticket ticket = vm_migration_ticket(vm);
@@ -58,7 +60,7 @@ static void a_ticket_of_another_perimeter_epoch_or_signer_is_refused(void **stat
     assert_ticket(vm, &ticket, &expectation, REFUSAL_BAD_SIGNATURE);
 }
 
-static void a_ticket_for_other_nodes_or_the_other_side_is_refused(void **state)
+TEST(a_ticket_for_other_nodes_or_the_other_side_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct migration_ticket ticket = vm_migration_ticket(vm);
@@ -75,7 +77,7 @@ static void a_ticket_for_other_nodes_or_the_other_side_is_refused(void **state)
     assert_ticket(vm, &ticket, &expectation, REFUSAL_ORDER);
 }
 
-static void a_ticket_for_another_registration_or_other_keys_is_refused(void **state)
+TEST(a_ticket_for_another_registration_or_other_keys_is_refused)
 {
     struct vm_fixture *vm = *state;
 
@@ -94,7 +96,7 @@ static void a_ticket_for_another_registration_or_other_keys_is_refused(void **st
     }
 }
 
-static void a_ticket_for_another_vm_migration_or_generation_is_refused(void **state)
+TEST(a_ticket_for_another_vm_migration_or_generation_is_refused)
 {
     struct vm_fixture *vm = *state;
 
@@ -115,7 +117,7 @@ static void a_ticket_for_another_vm_migration_or_generation_is_refused(void **st
     }
 }
 
-static void a_ticket_to_oneself_is_refused(void **state)
+TEST(a_ticket_to_oneself_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct migration_ticket ticket = vm_migration_ticket(vm);
@@ -128,7 +130,7 @@ static void a_ticket_to_oneself_is_refused(void **state)
     assert_ticket(vm, &ticket, &expectation, REFUSAL_ORDER);
 }
 
-static void no_changed_byte_of_a_ticket_passes(void **state)
+TEST(no_changed_byte_of_a_ticket_passes)
 {
     struct vm_fixture *vm = *state;
     struct migration_ticket ticket = vm_migration_ticket(vm), seen;
@@ -140,7 +142,7 @@ static void no_changed_byte_of_a_ticket_passes(void **state)
         bytes, migration_ticket_check(bytes_view(&bytes), &expectation, &seen, NULL));
 }
 
-static void a_senseless_ticket_is_not_made(void **state)
+TEST(a_senseless_ticket_is_not_made)
 {
     struct vm_fixture *vm = *state;
     OWN(bytes) struct bytes bytes = {0};
@@ -161,7 +163,7 @@ static void a_senseless_ticket_is_not_made(void **state)
 }
 
 /* Signed twice, the ticket is the same: both nodes come to one K_S, whoever signed theirs. */
-static void both_sides_see_one_ticket(void **state)
+TEST(both_sides_see_one_ticket)
 {
     struct vm_fixture *vm = *state;
     struct migration_ticket ticket = vm_migration_ticket(vm), at_source, at_destination;
@@ -178,7 +180,7 @@ static void both_sides_see_one_ticket(void **state)
 }
 
 /* H(ticket) is the context of K_S: each field must move it. */
-static void the_digest_of_a_ticket_depends_on_every_field(void **state)
+TEST(the_digest_of_a_ticket_depends_on_every_field)
 {
     struct vm_fixture *vm = *state;
     struct migration_ticket tickets[14];
@@ -225,7 +227,7 @@ static void the_digest_of_a_ticket_depends_on_every_field(void **state)
 
 /* ---- the other end of the connection ---- */
 
-static void a_peer_that_the_ticket_does_not_name_is_refused(void **state)
+TEST(a_peer_that_the_ticket_does_not_name_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct migration_ticket ticket = vm_migration_ticket(vm);
@@ -257,7 +259,7 @@ static void a_peer_that_the_ticket_does_not_name_is_refused(void **state)
     }
 }
 
-static void the_peer_of_the_ticket_is_accepted_whatever_its_dates(void **state)
+TEST(the_peer_of_the_ticket_is_accepted_whatever_its_dates)
 {
     struct vm_fixture *vm = *state;
     struct migration_ticket ticket = vm_migration_ticket(vm);
@@ -279,7 +281,7 @@ static void the_peer_of_the_ticket_is_accepted_whatever_its_dates(void **state)
 
 /* ---- sessions ---- */
 
-static void every_channel_and_direction_has_a_key_and_a_token_of_its_own(void **state)
+TEST(every_channel_and_direction_has_a_key_and_a_token_of_its_own)
 {
     struct vm_fixture *vm = *state;
     struct scope scopes[] = {vm->scope, vm_other_perimeter(vm), vm_other_epoch(vm)};
@@ -345,7 +347,7 @@ static void assert_report(const struct vm_fixture *vm,
                    refusal, expected);
 }
 
-static void a_report_that_does_not_fit_is_refused(void **state)
+TEST(a_report_that_does_not_fit_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct migration_report_expectation expectation = report_expectation_of(vm);
@@ -371,7 +373,7 @@ static void a_report_that_does_not_fit_is_refused(void **state)
     assert_report(vm, &expectation, REFUSAL_GENERATION);
 }
 
-static void no_changed_byte_of_a_report_passes(void **state)
+TEST(no_changed_byte_of_a_report_passes)
 {
     struct vm_fixture *vm = *state;
     struct migration_report report = report_of(vm), seen;
@@ -386,7 +388,7 @@ static void no_changed_byte_of_a_report_passes(void **state)
     assert_true(digest_equal(&seen.configuration, &report.configuration));
 }
 
-static void a_report_without_a_session_is_refused(void **state)
+TEST(a_report_without_a_session_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct migration_report report = report_of(vm), seen;
@@ -450,7 +452,7 @@ static void assert_decision(const struct vm_fixture *vm, const struct migration_
     }
 }
 
-static void a_decision_that_does_not_fit_is_refused(void **state)
+TEST(a_decision_that_does_not_fit_is_refused)
 {
     struct vm_fixture *vm = *state;
     const struct migration_decision decisions[] = {done_of(vm), aborted_of(vm)};
@@ -483,7 +485,7 @@ static void a_decision_that_does_not_fit_is_refused(void **state)
     }
 }
 
-static void a_decision_that_gives_the_vm_to_the_wrong_side_is_refused(void **state)
+TEST(a_decision_that_gives_the_vm_to_the_wrong_side_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct migration_decision_expectation expectation = decision_expectation_of(vm);
@@ -497,7 +499,7 @@ static void a_decision_that_gives_the_vm_to_the_wrong_side_is_refused(void **sta
     assert_decision(vm, &aborted, &expectation, REFUSAL_ORDER);
 }
 
-static void only_an_abort_may_come_without_a_session(void **state)
+TEST(only_an_abort_may_come_without_a_session)
 {
     struct vm_fixture *vm = *state;
     struct migration_decision_expectation expectation = decision_expectation_of(vm);
@@ -514,7 +516,7 @@ static void only_an_abort_may_come_without_a_session(void **state)
     assert_status(migration_decision_make(&done, &vm->scope, &vm->by_tc, &bytes), STATUS_MALFORMED);
 }
 
-static void no_changed_byte_of_a_decision_passes(void **state)
+TEST(no_changed_byte_of_a_decision_passes)
 {
     struct vm_fixture *vm = *state;
     struct migration_decision decision = done_of(vm), seen;
@@ -526,7 +528,7 @@ static void no_changed_byte_of_a_decision_passes(void **state)
         bytes, migration_decision_check(bytes_view(&bytes), &expectation, &seen, NULL));
 }
 
-static void good_tickets_hold_for_both_sides(void **state)
+TEST(good_tickets_hold_for_both_sides)
 {
     struct vm_fixture *vm = *state;
     struct migration_ticket ticket = vm_migration_ticket(vm);
@@ -536,32 +538,4 @@ static void good_tickets_hold_for_both_sides(void **state)
 
         assert_ticket(vm, &ticket, &expectation, REFUSAL_NONE);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_ticket_of_another_perimeter_epoch_or_signer_is_refused),
-        cmocka_unit_test(a_ticket_for_other_nodes_or_the_other_side_is_refused),
-        cmocka_unit_test(a_ticket_for_another_registration_or_other_keys_is_refused),
-        cmocka_unit_test(a_ticket_for_another_vm_migration_or_generation_is_refused),
-        cmocka_unit_test(a_ticket_to_oneself_is_refused),
-        cmocka_unit_test(no_changed_byte_of_a_ticket_passes),
-        cmocka_unit_test(a_senseless_ticket_is_not_made),
-        cmocka_unit_test(both_sides_see_one_ticket),
-        cmocka_unit_test(the_digest_of_a_ticket_depends_on_every_field),
-        cmocka_unit_test(a_peer_that_the_ticket_does_not_name_is_refused),
-        cmocka_unit_test(the_peer_of_the_ticket_is_accepted_whatever_its_dates),
-        cmocka_unit_test(every_channel_and_direction_has_a_key_and_a_token_of_its_own),
-        cmocka_unit_test(a_report_that_does_not_fit_is_refused),
-        cmocka_unit_test(no_changed_byte_of_a_report_passes),
-        cmocka_unit_test(a_report_without_a_session_is_refused),
-        cmocka_unit_test(a_decision_that_does_not_fit_is_refused),
-        cmocka_unit_test(a_decision_that_gives_the_vm_to_the_wrong_side_is_refused),
-        cmocka_unit_test(only_an_abort_may_come_without_a_session),
-        cmocka_unit_test(no_changed_byte_of_a_decision_passes),
-        cmocka_unit_test(good_tickets_hold_for_both_sides),
-    };
-
-    return cmocka_run_group_tests(tests, vm_set_up, vm_tear_down);
 }

@@ -8,7 +8,7 @@
 
 static const struct migration_hello hello = {9, {SESSION}};
 
-static void what_is_no_hello_is_malformed(void **state)
+TEST(what_is_no_hello_is_malformed)
 {
 #define CASE(text)                                                                                 \
     {                                                                                              \
@@ -32,19 +32,17 @@ static void what_is_no_hello_is_malformed(void **state)
 #undef CASE
     struct migration_hello seen = {0};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         assert_status(migration_hello_parse(cases[i], &seen), STATUS_MALFORMED);
         assert_int_equal(seen.migration, 0);
     }
 }
 
-static void a_cut_hello_is_malformed(void **state)
+TEST(a_cut_hello_is_malformed)
 {
     OWN(bytes) struct bytes bytes = {0};
     struct migration_hello seen;
 
-    (void)state;
     assert_ok(migration_hello_pack(&hello, &bytes));
     for (size_t size = 0; size < bytes.size; size++) {
         assert_status(migration_hello_parse((struct view){bytes.data, size}, &seen),
@@ -52,11 +50,10 @@ static void a_cut_hello_is_malformed(void **state)
     }
 }
 
-static void what_was_said_is_heard(void **state)
+TEST(what_was_said_is_heard)
 {
     const uint64_t migrations[] = {1, 9, UINT64_MAX};
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(migrations); i++) {
         OWN(bytes) struct bytes bytes = {0};
         struct migration_hello said = hello, heard;
@@ -67,15 +64,4 @@ static void what_was_said_is_heard(void **state)
         assert_int_equal(heard.migration, migrations[i]);
         assert_true(digest_equal(&heard.session, &hello.session));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_no_hello_is_malformed),
-        cmocka_unit_test(a_cut_hello_is_malformed),
-        cmocka_unit_test(what_was_said_is_heard),
-    };
-
-    return cmocka_run_group_tests_name("migration_hello", tests, NULL, NULL);
 }

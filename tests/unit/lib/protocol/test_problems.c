@@ -56,22 +56,20 @@ static const char *found(struct world *world)
     return world->found;
 }
 
-static void who_is_well_has_no_problem(void **state)
+TEST(who_is_well_has_no_problem)
 {
     struct world world;
 
-    (void)state;
     world_start(&world);
     assert_string_equal(found(&world), "");
     assert_int_equal(quorum_of(&world.members).tolerance, 1);
     assert_int_equal(quorum_of(NULL).voters, 0);
 }
 
-static void a_dead_member_is_named_and_counts_no_more(void **state)
+TEST(a_dead_member_is_named_and_counts_no_more)
 {
     struct world world;
 
-    (void)state;
     world_start(&world);
     world.items[1].contact = (char *)(uintptr_t) "silent";
     world.items[1].silent_since_s = now_s - 60;
@@ -80,11 +78,10 @@ static void a_dead_member_is_named_and_counts_no_more(void **state)
     assert_int_equal(quorum_of(&world.members).tolerance, 0);
 }
 
-static void disks_clocks_and_tpms_are_told_of_each_member(void **state)
+TEST(disks_clocks_and_tpms_are_told_of_each_member)
 {
     struct world world;
 
-    (void)state;
     world_start(&world);
     world.items[0].disk_low = true;
     world.items[1].clock_wrong = true;
@@ -98,11 +95,10 @@ static void disks_clocks_and_tpms_are_told_of_each_member(void **state)
     assert_string_equal(found(&world), "");
 }
 
-static void documents_are_told_of_fourteen_days_before_their_end(void **state)
+TEST(documents_are_told_of_fourteen_days_before_their_end)
 {
     struct world world;
 
-    (void)state;
     world_start(&world);
     world.status.manifest_not_after_s = world.status.endorsement_not_after_s = now_s + 13 * DAY_S;
     assert_string_equal(found(&world), "manifest-ends: endorsement-ends: ");
@@ -111,25 +107,12 @@ static void documents_are_told_of_fourteen_days_before_their_end(void **state)
     assert_string_equal(found(&world), "manifest-expired: endorsement-ended: ");
 }
 
-static void nodes_and_vms_are_counted(void **state)
+TEST(nodes_and_vms_are_counted)
 {
     struct world world;
 
-    (void)state;
     world_start(&world);
     world.status.nodes_untrusted = world.status.nodes_expired = world.status.nodes_revoked =
         world.status.vms_lost = 1;
     assert_string_equal(found(&world), "nodes-untrusted: nodes-expired: nodes-revoked: vms-lost: ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_is_well_has_no_problem),
-        cmocka_unit_test(a_dead_member_is_named_and_counts_no_more),
-        cmocka_unit_test(disks_clocks_and_tpms_are_told_of_each_member),
-        cmocka_unit_test(documents_are_told_of_fourteen_days_before_their_end),
-        cmocka_unit_test(nodes_and_vms_are_counted),
-    };
-    return cmocka_run_group_tests_name("problems", tests, NULL, NULL);
 }

@@ -1,5 +1,7 @@
 #include "tests/support/vm.h"
 
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
 static struct run_grant grant_of(const struct vm_fixture *vm)
 {
     return (struct run_grant){.vm = vm->vm,
@@ -31,7 +33,7 @@ static void assert_grant(const struct vm_fixture *vm,
                    expected);
 }
 
-static void a_grant_of_another_perimeter_or_epoch_is_refused(void **state)
+TEST(a_grant_of_another_perimeter_or_epoch_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct run_grant_expectation expectation = expectation_of(vm);
@@ -42,7 +44,7 @@ static void a_grant_of_another_perimeter_or_epoch_is_refused(void **state)
     assert_grant(vm, &expectation, REFUSAL_BAD_SIGNATURE);
 }
 
-static void a_grant_not_by_the_coordinator_is_refused(void **state)
+TEST(a_grant_not_by_the_coordinator_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct run_grant_expectation expectation = expectation_of(vm);
@@ -51,7 +53,7 @@ static void a_grant_not_by_the_coordinator_is_refused(void **state)
     assert_grant(vm, &expectation, REFUSAL_BAD_SIGNATURE);
 }
 
-static void a_grant_for_another_vm_is_refused(void **state)
+TEST(a_grant_for_another_vm_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct run_grant_expectation expectation = expectation_of(vm);
@@ -60,7 +62,7 @@ static void a_grant_for_another_vm_is_refused(void **state)
     assert_grant(vm, &expectation, REFUSAL_ORDER);
 }
 
-static void a_grant_for_another_registration_is_refused(void **state)
+TEST(a_grant_for_another_registration_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct run_grant_expectation expectation = expectation_of(vm);
@@ -71,7 +73,7 @@ static void a_grant_for_another_registration_is_refused(void **state)
     assert_grant(vm, &expectation, REFUSAL_REGISTRATION);
 }
 
-static void a_grant_of_an_older_generation_is_refused(void **state)
+TEST(a_grant_of_an_older_generation_is_refused)
 {
     struct vm_fixture *vm = *state;
     struct run_grant_expectation expectation = expectation_of(vm);
@@ -81,7 +83,7 @@ static void a_grant_of_an_older_generation_is_refused(void **state)
 }
 
 /* As it is with every message that is signed. */
-static void a_grant_that_is_too_long_is_refused_unread(void **state)
+TEST(a_grant_that_is_too_long_is_refused_unread)
 {
     static const uint8_t bytes[1 << 20];
     struct vm_fixture *vm = *state;
@@ -94,7 +96,7 @@ static void a_grant_that_is_too_long_is_refused_unread(void **state)
 }
 
 /* The same bytes, the same key, another kind of document. */
-static void a_signature_over_another_kind_of_document_is_no_grant(void **state)
+TEST(a_signature_over_another_kind_of_document_is_no_grant)
 {
     struct vm_fixture *vm = *state;
     struct run_grant grant = grant_of(vm), seen;
@@ -119,7 +121,7 @@ static void a_signature_over_another_kind_of_document_is_no_grant(void **state)
     }
 }
 
-static void no_changed_byte_of_a_grant_passes(void **state)
+TEST(no_changed_byte_of_a_grant_passes)
 {
     struct vm_fixture *vm = *state;
     struct run_grant grant = grant_of(vm), seen;
@@ -131,7 +133,7 @@ static void no_changed_byte_of_a_grant_passes(void **state)
                                   run_grant_check(bytes_view(&bytes), &expectation, &seen, NULL));
 }
 
-static void a_senseless_grant_is_not_made(void **state)
+TEST(a_senseless_grant_is_not_made)
 {
     struct vm_fixture *vm = *state;
     struct run_grant grant = grant_of(vm);
@@ -147,7 +149,7 @@ static void a_senseless_grant_is_not_made(void **state)
     assert_status(run_grant_make(&grant, &vm->scope, &vm->by_tc, &bytes), STATUS_MALFORMED);
 }
 
-static void a_good_grant_holds_and_a_newer_one_too(void **state)
+TEST(a_good_grant_holds_and_a_newer_one_too)
 {
     struct vm_fixture *vm = *state;
     struct run_grant grant = grant_of(vm), seen;
@@ -164,22 +166,4 @@ static void a_good_grant_holds_and_a_newer_one_too(void **state)
     assert_int_equal(seen.generation, 7);
     assert_ok(run_grant_peek(bytes_view(&bytes), &id, NULL));
     assert_true(digest_equal(&id, &vm->vm));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_grant_of_another_perimeter_or_epoch_is_refused),
-        cmocka_unit_test(a_grant_not_by_the_coordinator_is_refused),
-        cmocka_unit_test(a_grant_for_another_vm_is_refused),
-        cmocka_unit_test(a_grant_for_another_registration_is_refused),
-        cmocka_unit_test(a_grant_of_an_older_generation_is_refused),
-        cmocka_unit_test(a_grant_that_is_too_long_is_refused_unread),
-        cmocka_unit_test(a_signature_over_another_kind_of_document_is_no_grant),
-        cmocka_unit_test(no_changed_byte_of_a_grant_passes),
-        cmocka_unit_test(a_senseless_grant_is_not_made),
-        cmocka_unit_test(a_good_grant_holds_and_a_newer_one_too),
-    };
-
-    return cmocka_run_group_tests(tests, vm_set_up, vm_tear_down);
 }

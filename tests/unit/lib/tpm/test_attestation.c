@@ -242,27 +242,22 @@ static void the_certificate_is_for_the_key(void **state)
         view_equal(tpm_name_view(&fixture->ak.name), bytes_view(&fixture->identity.ak_name)));
 }
 
-int main(void)
-{
 #define WITH(kind, test)                                                                           \
-    {                                                                                              \
-#test "_with_" #kind, test, setup_##kind, teardown, NULL                                   \
-    }
-    const struct CMUnitTest tests[] = {
-        WITH(p256, a_quote_for_another_nonce_is_refused),
-        WITH(p256, a_credential_for_another_name_does_not_open),
-        WITH(p256, a_credential_for_another_tpm_does_not_open),
-        WITH(rsa, a_credential_for_another_name_does_not_open),
-        WITH(p384, a_credential_for_another_name_does_not_open),
-        WITH(p256, a_quote_holds_for_its_nonce_and_values),
-        WITH(p256, a_reset_is_counted),
-        WITH(p256, a_credential_opens_where_it_belongs),
-        WITH(rsa, a_credential_opens_where_it_belongs),
-        WITH(p384, a_credential_opens_where_it_belongs),
-        WITH(p256, the_certificate_is_for_the_key),
-        WITH(rsa, the_certificate_is_for_the_key),
-        WITH(p384, the_certificate_is_for_the_key),
-    };
+    test_add((struct CMUnitTest){#test "_with_" #kind, test, setup_##kind, teardown, NULL})
 
-    return cmocka_run_group_tests_name("TPM and verifier", tests, NULL, NULL);
+BEFORE_MAIN(add_for_kinds_of_keys)
+{
+    WITH(p256, a_quote_for_another_nonce_is_refused);
+    WITH(p256, a_credential_for_another_name_does_not_open);
+    WITH(p256, a_credential_for_another_tpm_does_not_open);
+    WITH(rsa, a_credential_for_another_name_does_not_open);
+    WITH(p384, a_credential_for_another_name_does_not_open);
+    WITH(p256, a_quote_holds_for_its_nonce_and_values);
+    WITH(p256, a_reset_is_counted);
+    WITH(p256, a_credential_opens_where_it_belongs);
+    WITH(rsa, a_credential_opens_where_it_belongs);
+    WITH(p384, a_credential_opens_where_it_belongs);
+    WITH(p256, the_certificate_is_for_the_key);
+    WITH(rsa, the_certificate_is_for_the_key);
+    WITH(p384, the_certificate_is_for_the_key);
 }

@@ -33,6 +33,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static enum status quote(struct tpm *tpm)
 {
     struct digest nonce = {0};
@@ -42,7 +44,7 @@ static enum status quote(struct tpm *tpm)
     return tpm_quote(tpm, &nonce, 1, &attest, &signature);
 }
 
-static void a_command_that_is_put_off_is_asked_again(void **state)
+TEST(a_command_that_is_put_off_is_asked_again)
 {
     struct fixture *fixture = *state;
     struct tpm_relay *relay = fixture->relay;
@@ -64,7 +66,7 @@ static void a_command_that_is_put_off_is_asked_again(void **state)
     assert_string_equal(tpm_failure(tpm), "");
 }
 
-static void a_failure_is_not_asked_again(void **state)
+TEST(a_failure_is_not_asked_again)
 {
     struct fixture *fixture = *state;
     struct tpm_relay *relay = fixture->relay;
@@ -78,7 +80,7 @@ static void a_failure_is_not_asked_again(void **state)
     assert_ok(quote(tpm));
 }
 
-static void what_failed_first_is_told_with_what_to_do(void **state)
+TEST(what_failed_first_is_told_with_what_to_do)
 {
     static const struct {
         enum relay_code code;
@@ -112,7 +114,7 @@ static void what_failed_first_is_told_with_what_to_do(void **state)
 
 /* The quote is made, what was loaded for it is not put away: nobody may believe that all is well.
  */
-static void a_failure_to_tidy_up_is_no_secret(void **state)
+TEST(a_failure_to_tidy_up_is_no_secret)
 {
     struct fixture *fixture = *state;
     struct tpm_relay *relay = fixture->relay;
@@ -125,7 +127,7 @@ static void a_failure_to_tidy_up_is_no_secret(void **state)
     assert_int_equal(strncmp(tpm_failure(tpm), "FlushContext: ", 14), 0);
 }
 
-static void nothing_is_left_by_a_tpm_whose_answer_was_lost(void **state)
+TEST(nothing_is_left_by_a_tpm_whose_answer_was_lost)
 {
     struct fixture *fixture = *state;
     struct tpm_relay *relay = fixture->relay;
@@ -151,7 +153,7 @@ static void nothing_is_left_by_a_tpm_whose_answer_was_lost(void **state)
     assert_int_equal(content.sessions, 0);
 }
 
-static void a_tpm_that_goes_away_in_a_command_can_be_opened_again(void **state)
+TEST(a_tpm_that_goes_away_in_a_command_can_be_opened_again)
 {
     struct fixture *fixture = *state;
     struct tpm_relay *relay = fixture->relay;
@@ -164,19 +166,4 @@ static void a_tpm_that_goes_away_in_a_command_can_be_opened_again(void **state)
     assert_ok(tpm_open(tpm_relay_tcti(relay), &tpm));
     assert_ok(quote(tpm));
     tpm_close(tpm);
-}
-
-int main(void)
-{
-#define WITH(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        WITH(a_failure_is_not_asked_again),
-        WITH(what_failed_first_is_told_with_what_to_do),
-        WITH(a_failure_to_tidy_up_is_no_secret),
-        WITH(nothing_is_left_by_a_tpm_whose_answer_was_lost),
-        WITH(a_tpm_that_goes_away_in_a_command_can_be_opened_again),
-        WITH(a_command_that_is_put_off_is_asked_again),
-    };
-
-    return cmocka_run_group_tests_name("a busy TPM", tests, NULL, NULL);
 }

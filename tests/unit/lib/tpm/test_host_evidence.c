@@ -49,6 +49,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 /* As the kernel does: into the log, then into the TPM. */
 static void measure(void *argument)
 {
@@ -102,7 +104,7 @@ static void expect_quoted(const struct host_evidence *evidence)
     assert_memory_equal(info.pcr_digest.bytes, digest.bytes, SHA256_SIZE);
 }
 
-static void a_pcr_that_no_log_explains_has_to_stand_still(void **state)
+TEST(a_pcr_that_no_log_explains_has_to_stand_still)
 {
     struct fixture *fixture = *state;
     struct host_evidence evidence;
@@ -114,7 +116,7 @@ static void a_pcr_that_no_log_explains_has_to_stand_still(void **state)
 }
 
 /* What is measured while the TPM signs is in the PCR when the quote is there. */
-static void what_comes_after_the_quote_does_not_matter(void **state)
+TEST(what_comes_after_the_quote_does_not_matter)
 {
     struct fixture *fixture = *state;
     OWN(host_evidence) struct host_evidence evidence = {0};
@@ -124,7 +126,7 @@ static void what_comes_after_the_quote_does_not_matter(void **state)
     expect_quoted(&evidence);
 }
 
-static void the_log_says_what_came_before_the_quote(void **state)
+TEST(the_log_says_what_came_before_the_quote)
 {
     struct fixture *fixture = *state;
 
@@ -137,16 +139,4 @@ static void the_log_says_what_came_before_the_quote(void **state)
         expect_quoted(&evidence);
         assert_int_equal(fixture->measured, known + 1);
     }
-}
-
-int main(void)
-{
-#define WITH(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        WITH(a_pcr_that_no_log_explains_has_to_stand_still),
-        WITH(what_comes_after_the_quote_does_not_matter),
-        WITH(the_log_says_what_came_before_the_quote),
-    };
-
-    return cmocka_run_group_tests_name("evidence of a host", tests, NULL, NULL);
 }

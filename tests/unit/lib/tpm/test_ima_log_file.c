@@ -43,6 +43,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static void file_append(struct fixture *fixture, struct view data)
 {
     FILE *file = fopen(fixture->path, "a");
@@ -104,7 +106,7 @@ static enum status read_from(struct fixture *fixture, uint64_t known)
     return ima_log_file_read(&fixture->file, fixture->path, known, &entries, &pcr10);
 }
 
-static void what_is_no_log_is_refused(void **state)
+TEST(what_is_no_log_is_refused)
 {
     struct fixture *fixture = *state;
 
@@ -117,7 +119,7 @@ static void what_is_no_log_is_refused(void **state)
     assert_status(read_from(fixture, 0), STATUS_NOT_FOUND);
 }
 
-static void a_log_of_the_maximum_size_plus_one_is_refused(void **state)
+TEST(a_log_of_the_maximum_size_plus_one_is_refused)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes entries = {0};
@@ -132,7 +134,7 @@ static void a_log_of_the_maximum_size_plus_one_is_refused(void **state)
     close(fd);
 }
 
-static void a_shorter_log_than_before_is_of_another_boot(void **state)
+TEST(a_shorter_log_than_before_is_of_another_boot)
 {
     struct fixture *fixture = *state;
 
@@ -143,8 +145,7 @@ static void a_shorter_log_than_before_is_of_another_boot(void **state)
     expect_from(fixture, 3);
 }
 
-static void malformed_entries_are_the_verifiers_to_judge_unless_they_hide_where_to_begin(
-    void **state)
+TEST(malformed_entries_are_the_verifiers_to_judge_unless_they_hide_where_to_begin)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes entries = {0};
@@ -157,7 +158,7 @@ static void malformed_entries_are_the_verifiers_to_judge_unless_they_hide_where_
     assert_status(read_from(fixture, 4), STATUS_MALFORMED);
 }
 
-static void each_reader_gets_what_came_after_what_it_knows(void **state)
+TEST(each_reader_gets_what_came_after_what_it_knows)
 {
     struct fixture *fixture = *state;
 
@@ -180,7 +181,7 @@ static void each_reader_gets_what_came_after_what_it_knows(void **state)
 }
 
 /* What was read is not read again: it may even be gone. */
-static void a_renewal_reads_what_is_new_and_keeps_little(void **state)
+TEST(a_renewal_reads_what_is_new_and_keeps_little)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes zeroes = {0};
@@ -201,19 +202,4 @@ static void a_renewal_reads_what_is_new_and_keeps_little(void **state)
     entries_append(fixture, 3);
     expect_from(fixture, MANY - 4);
     expect_from(fixture, MANY + 3);
-}
-
-int main(void)
-{
-#define WITH(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        WITH(what_is_no_log_is_refused),
-        WITH(a_log_of_the_maximum_size_plus_one_is_refused),
-        WITH(a_shorter_log_than_before_is_of_another_boot),
-        WITH(malformed_entries_are_the_verifiers_to_judge_unless_they_hide_where_to_begin),
-        WITH(each_reader_gets_what_came_after_what_it_knows),
-        WITH(a_renewal_reads_what_is_new_and_keeps_little),
-    };
-
-    return cmocka_run_group_tests_name("IMA log file", tests, NULL, NULL);
 }

@@ -87,16 +87,15 @@ static unsigned copies_in_memory(void)
     return copies;
 }
 
-static void the_search_finds_a_copy(void **state)
+TEST(the_search_finds_a_copy)
 {
     OWN(secret) struct secret secret = {0};
 
-    (void)state;
     secret_make(&secret);
     assert_int_equal(copies_in_memory(), 1);
 }
 
-static void no_copy_is_left_by_sealing_or_unsealing(void **state)
+TEST(no_copy_is_left_by_sealing_or_unsealing)
 {
     char folder[SWTPM_PATH_SIZE];
     struct swtpm swtpm;
@@ -106,7 +105,6 @@ static void no_copy_is_left_by_sealing_or_unsealing(void **state)
     OWN(bytes) struct bytes blob = {0};
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
 
-    (void)state;
     folder_make(folder);
     swtpm_new(folder, "tpm", "p256", &swtpm);
     assert_ok(tpm_open(swtpm.tcti, &tpm));
@@ -123,14 +121,4 @@ static void no_copy_is_left_by_sealing_or_unsealing(void **state)
     assert_int_equal(copies_in_memory(), 0);
     swtpm_free(&swtpm);
     folder_remove(folder);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_search_finds_a_copy),
-        cmocka_unit_test(no_copy_is_left_by_sealing_or_unsealing),
-    };
-
-    return cmocka_run_group_tests_name("secrets in memory", tests, NULL, NULL);
 }

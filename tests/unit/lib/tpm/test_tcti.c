@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static void what_is_no_tpm_is_refused_with_what_to_write(void **state)
+TEST(what_is_no_tpm_is_refused_with_what_to_write)
 {
     static const char *const names[] = {
         "",
@@ -50,7 +50,6 @@ static void what_is_no_tpm_is_refused_with_what_to_write(void **state)
         " swtpm:path=/run/x",
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         const char *why = NULL;
 
@@ -61,12 +60,11 @@ static void what_is_no_tpm_is_refused_with_what_to_write(void **state)
     }
 }
 
-static void a_name_that_is_too_long_is_refused(void **state)
+TEST(a_name_that_is_too_long_is_refused)
 {
     char name[TCTI_SIZE_MAX + 2] = "swtpm:path=/";
     const char *why;
 
-    (void)state;
     memset(name + strlen(name), 'x', sizeof name - strlen(name) - 1);
     assert_status(tcti_check(name, &why), STATUS_MALFORMED);
     name[TCTI_SIZE_MAX] = '\0';
@@ -74,13 +72,12 @@ static void a_name_that_is_too_long_is_refused(void **state)
 }
 
 /* tss2 would run it. */
-static void a_command_is_not_run_for_a_tpm(void **state)
+TEST(a_command_is_not_run_for_a_tpm)
 {
     char folder[SWTPM_PATH_SIZE], path[SWTPM_PATH_SIZE + 8], name[2 * SWTPM_PATH_SIZE];
     struct stat about;
     struct tpm *tpm;
 
-    (void)state;
     folder_make(folder);
     (void)snprintf(path, sizeof path, "%s/ran", folder);
     (void)snprintf(name, sizeof name, "cmd:touch %s", path);
@@ -90,7 +87,7 @@ static void a_command_is_not_run_for_a_tpm(void **state)
     folder_remove(folder);
 }
 
-static void kinds_are_told_apart(void **state)
+TEST(kinds_are_told_apart)
 {
     static const struct {
         const char *name, *device;
@@ -104,7 +101,6 @@ static void kinds_are_told_apart(void **state)
         {"mssim:host=10.0.0.1,port=2321", NULL},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         const char *why;
 
@@ -118,27 +114,13 @@ static void kinds_are_told_apart(void **state)
     }
 }
 
-static void a_device_that_is_missing_is_told_in_one_line(void **state)
+TEST(a_device_that_is_missing_is_told_in_one_line)
 {
     OWN(tpm) struct tpm *tpm = NULL;
 
-    (void)state;
     assert_ok(tpm_new("device:/dev/tpmrm9999", &tpm));
     assert_status(tpm_connect(tpm), STATUS_NOT_FOUND);
     assert_false(tpm_is_connected(tpm));
     assert_string_equal(tpm_failure(tpm), "there is no device /dev/tpmrm9999");
     assert_true(tpm_failure_hint(tpm)[0] != '\0');
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_no_tpm_is_refused_with_what_to_write),
-        cmocka_unit_test(a_name_that_is_too_long_is_refused),
-        cmocka_unit_test(a_command_is_not_run_for_a_tpm),
-        cmocka_unit_test(a_device_that_is_missing_is_told_in_one_line),
-        cmocka_unit_test(kinds_are_told_apart),
-    };
-
-    return cmocka_run_group_tests_name("names of TPMs", tests, NULL, NULL);
 }

@@ -39,6 +39,8 @@ static int group_teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_all = group_setup, .after_all = group_teardown);
+
 /* Every test begins with a freshly booted TPM. */
 static int setup(void **state)
 {
@@ -93,16 +95,15 @@ static enum status seal_now(struct tpm *tpm, const struct secret *secret, uint32
     return tpm_seal(tpm, secret, &pcrs, ret_blob);
 }
 
-static void no_tpm_is_reported(void **state)
+TEST(no_tpm_is_reported)
 {
     struct tpm *tpm;
 
-    (void)state;
     assert_status(tpm_open("swtpm:path=/nonexistent/sock", &tpm), STATUS_NOT_FOUND);
     assert_status(tpm_open("device:/dev/tpmrm9999", &tpm), STATUS_NOT_FOUND);
 }
 
-static void a_malformed_credential_is_refused(void **state)
+TEST_WITH(a_malformed_credential_is_refused, setup, teardown)
 {
     struct fixture *fixture = *state;
     const uint8_t junk[300] = {0, 32, 1, 2, 3};
@@ -121,7 +122,7 @@ static void a_malformed_credential_is_refused(void **state)
     assert_no_leak(fixture->tpm);
 }
 
-static void the_identity_survives_a_reset(void **state)
+TEST_WITH(the_identity_survives_a_reset, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(tpm_identity) struct tpm_identity before = {0};
@@ -142,7 +143,7 @@ static void the_identity_survives_a_reset(void **state)
     assert_false(view_equal(bytes_view(&before.ak_name), bytes_view(&before.eks[0].name)));
 }
 
-static void the_first_known_kind_of_endorsement_key_is_taken(void **state)
+TEST_WITH(the_first_known_kind_of_endorsement_key_is_taken, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(tpm_identity) struct tpm_identity p256 = {0};
@@ -165,7 +166,7 @@ static void the_first_known_kind_of_endorsement_key_is_taken(void **state)
     swtpm_free(&other);
 }
 
-static void pcrs_are_read_in_ascending_order(void **state)
+TEST_WITH(pcrs_are_read_in_ascending_order, setup, teardown)
 {
     struct fixture *fixture = *state;
     struct digest digest = sha256(view_string("an event")), zero = {0}, extended;
@@ -193,7 +194,7 @@ static void pcrs_are_read_in_ascending_order(void **state)
     }
 }
 
-static void a_sealed_secret_does_not_open_after_the_cap(void **state)
+TEST_WITH(a_sealed_secret_does_not_open_after_the_cap, setup, teardown)
 {
     struct fixture *fixture = *state;
     struct digest cap = sha256(view_string("cap"));
@@ -236,7 +237,7 @@ static void assert_opens(struct tpm *tpm, const struct bytes *blob, bool opens)
 }
 
 /* The counts make one layer of a policy, one with a rest of one, and three. */
-static void a_sealed_secret_opens_in_every_allowed_combination_and_in_no_other(void **state)
+TEST_WITH(a_sealed_secret_opens_in_every_allowed_combination_and_in_no_other, setup, teardown)
 {
     enum { MANY = 74, FEW = 2, FIRST_PCR = 4, SECOND_PCR = 9 };
     struct fixture *fixture = *state;
@@ -273,7 +274,7 @@ static void a_sealed_secret_opens_in_every_allowed_combination_and_in_no_other(v
     assert_no_leak(fixture->tpm);
 }
 
-static void what_a_blob_is_sealed_to_is_known_without_a_tpm(void **state)
+TEST_WITH(what_a_blob_is_sealed_to_is_known_without_a_tpm, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(secret) struct secret secret = {0};
@@ -295,7 +296,7 @@ static void what_a_blob_is_sealed_to_is_known_without_a_tpm(void **state)
 }
 
 /* Format 1 says nothing of PCRs with a choice, and is else the same where there are none. */
-static void a_blob_of_the_first_format_opens(void **state)
+TEST_WITH(a_blob_of_the_first_format_opens, setup, teardown)
 {
     enum { FORMAT_END = 4, FIXED_END = 8, CHOICES_END = 12 };
     struct fixture *fixture = *state;
@@ -316,7 +317,7 @@ static void a_blob_of_the_first_format_opens(void **state)
     assert_opens(fixture->tpm, &blob, false);
 }
 
-static void a_counter_only_grows_over_resets_and_removals(void **state)
+TEST_WITH(a_counter_only_grows_over_resets_and_removals, setup, teardown)
 {
     struct fixture *fixture = *state;
     char command[2 * SWTPM_PATH_SIZE];
@@ -343,7 +344,7 @@ static void a_counter_only_grows_over_resets_and_removals(void **state)
     assert_no_leak(fixture->tpm);
 }
 
-static void a_sealed_secret_opens_again_after_a_reset(void **state)
+TEST_WITH(a_sealed_secret_opens_again_after_a_reset, setup, teardown)
 {
     struct fixture *fixture = *state;
     struct digest cap = sha256(view_string("cap"));
@@ -367,7 +368,7 @@ static void a_sealed_secret_opens_again_after_a_reset(void **state)
     assert_no_leak(fixture->tpm);
 }
 
-static void a_blob_that_was_changed_does_not_open(void **state)
+TEST_WITH(a_blob_that_was_changed_does_not_open, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(secret) struct secret secret = {0};
@@ -390,7 +391,7 @@ static void a_blob_that_was_changed_does_not_open(void **state)
     assert_no_leak(fixture->tpm);
 }
 
-static void a_blob_of_another_tpm_does_not_open(void **state)
+TEST_WITH(a_blob_of_another_tpm_does_not_open, setup, teardown)
 {
     struct fixture *fixture = *state;
     struct swtpm other;
@@ -407,7 +408,7 @@ static void a_blob_of_another_tpm_does_not_open(void **state)
     swtpm_free(&other);
 }
 
-static void what_is_too_large_is_not_sealed(void **state)
+TEST_WITH(what_is_too_large_is_not_sealed, setup, teardown)
 {
     struct fixture *fixture = *state;
     OWN(secret) struct secret secret = {0};
@@ -423,7 +424,7 @@ static void what_is_too_large_is_not_sealed(void **state)
     assert_int_equal(opened.size, largest.size);
 }
 
-static void ten_thousand_quotes_leak_nothing(void **state)
+TEST_WITH(ten_thousand_quotes_leak_nothing, setup, teardown)
 {
     struct fixture *fixture = *state;
 
@@ -437,7 +438,7 @@ static void ten_thousand_quotes_leak_nothing(void **state)
     assert_no_leak(fixture->tpm);
 }
 
-static void what_dead_programs_left_is_flushed(void **state)
+TEST_WITH(what_dead_programs_left_is_flushed, setup, teardown)
 {
     struct fixture *fixture = *state;
 
@@ -459,7 +460,7 @@ static void what_dead_programs_left_is_flushed(void **state)
     assert_no_leak(fixture->tpm);
 }
 
-static void a_tpm_that_was_reset_must_be_opened_again(void **state)
+TEST_WITH(a_tpm_that_was_reset_must_be_opened_again, setup, teardown)
 {
     struct fixture *fixture = *state;
     struct digest nonce = {0};
@@ -473,7 +474,7 @@ static void a_tpm_that_was_reset_must_be_opened_again(void **state)
     assert_ok(tpm_quote(fixture->tpm, &nonce, 1, &attest, &signature));
 }
 
-static void a_tpm_that_vanishes_is_reported(void **state)
+TEST_WITH(a_tpm_that_vanishes_is_reported, setup, teardown)
 {
     struct fixture *fixture = *state;
     struct digest nonce = {0};
@@ -489,7 +490,7 @@ static void a_tpm_that_vanishes_is_reported(void **state)
 }
 
 /* A key under dictionary attack protection counts each power failure as a failed attempt. */
-static void power_failures_do_not_lock_the_attestation_key(void **state)
+TEST_WITH(power_failures_do_not_lock_the_attestation_key, setup, teardown)
 {
     struct fixture *fixture = *state;
 
@@ -504,32 +505,4 @@ static void power_failures_do_not_lock_the_attestation_key(void **state)
         swtpm_start(&fixture->swtpm);
         assert_ok(tpm_open(fixture->swtpm.tcti, &fixture->tpm));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_tpm_is_reported),
-#define WITH_TPM(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-        WITH_TPM(a_sealed_secret_opens_in_every_allowed_combination_and_in_no_other),
-        WITH_TPM(what_a_blob_is_sealed_to_is_known_without_a_tpm),
-        WITH_TPM(a_blob_of_the_first_format_opens),
-        WITH_TPM(a_counter_only_grows_over_resets_and_removals),
-        WITH_TPM(a_malformed_credential_is_refused),
-        WITH_TPM(a_sealed_secret_does_not_open_after_the_cap),
-        WITH_TPM(a_blob_that_was_changed_does_not_open),
-        WITH_TPM(a_blob_of_another_tpm_does_not_open),
-        WITH_TPM(what_is_too_large_is_not_sealed),
-        WITH_TPM(a_tpm_that_was_reset_must_be_opened_again),
-        WITH_TPM(a_tpm_that_vanishes_is_reported),
-        WITH_TPM(the_identity_survives_a_reset),
-        WITH_TPM(the_first_known_kind_of_endorsement_key_is_taken),
-        WITH_TPM(pcrs_are_read_in_ascending_order),
-        WITH_TPM(a_sealed_secret_opens_again_after_a_reset),
-        WITH_TPM(power_failures_do_not_lock_the_attestation_key),
-        WITH_TPM(ten_thousand_quotes_leak_nothing),
-        WITH_TPM(what_dead_programs_left_is_flushed),
-    };
-
-    return cmocka_run_group_tests_name("lib/tpm", tests, group_setup, group_teardown);
 }

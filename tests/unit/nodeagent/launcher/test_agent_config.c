@@ -46,6 +46,8 @@ static int teardown(void **state)
     return 0;
 }
 
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
 static void file_write(const char *path, const void *data, size_t size)
 {
     FILE *file = fopen(path, "w");
@@ -75,7 +77,7 @@ static void give(int fd)
     assert_int_equal(setenv(AGENT_CONFIG_PATH_ENVIRONMENT, "/etc/agent.conf", 1), 0);
 }
 
-static void what_could_still_be_changed_is_not_taken(void **state)
+TEST(what_could_still_be_changed_is_not_taken)
 {
     static const int seals[] = {0, F_SEAL_WRITE, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK,
                                 F_SEAL_SEAL | F_SEAL_GROW | F_SEAL_SHRINK};
@@ -97,13 +99,12 @@ static void what_could_still_be_changed_is_not_taken(void **state)
     assert_status(agent_config_take(&text, &name), STATUS_UNTRUSTED);
 }
 
-static void what_is_no_descriptor_is_not_taken(void **state)
+TEST(what_is_no_descriptor_is_not_taken)
 {
     static const char *const numbers[] = {"", "x", "1", "-1", "999", "5000", "3x"};
     struct bytes text = {0};
     const char *name;
 
-    (void)state;
     assert_status(agent_config_take(&text, &name), STATUS_NOT_FOUND);
     for (size_t i = 0; i < ARRAY_SIZE(numbers); i++) {
         give(0);
@@ -112,7 +113,7 @@ static void what_is_no_descriptor_is_not_taken(void **state)
     }
 }
 
-static void what_is_no_file_of_a_size_is_not_read(void **state)
+TEST(what_is_no_file_of_a_size_is_not_read)
 {
     struct fixture *fixture = *state;
     char *large = calloc(1, AGENT_CONFIG_SIZE_MAX + 1);
@@ -131,7 +132,7 @@ static void what_is_no_file_of_a_size_is_not_read(void **state)
     free(large);
 }
 
-static void the_bytes_are_those_that_were_read_whatever_becomes_of_the_file(void **state)
+TEST(the_bytes_are_those_that_were_read_whatever_becomes_of_the_file)
 {
     struct fixture *fixture = *state;
     OWN(bytes) struct bytes text = {0};
@@ -168,7 +169,7 @@ static void agent_run(struct agent *agent)
 
 /* A shell in the agent's place tells what it was given, tries to change it, and has the file
  * replaced by another before it looks again. */
-static void an_agent_is_given_what_the_file_held_when_it_was_started(void **state)
+TEST(an_agent_is_given_what_the_file_held_when_it_was_started)
 {
     struct fixture *fixture = *state;
     char script[8 * PATH_SIZE], next[PATH_SIZE + 8], expected[2 * PATH_SIZE];
@@ -208,7 +209,7 @@ static void an_agent_is_given_what_the_file_held_when_it_was_started(void **stat
 }
 
 /* Whoever opens the file waits for this test, which would wait for itself. */
-static void a_disk_that_hangs_holds_up_the_agent_and_not_its_launcher(void **state)
+TEST(a_disk_that_hangs_holds_up_the_agent_and_not_its_launcher)
 {
     struct fixture *fixture = *state;
     char program[] = "/bin/true";
@@ -240,19 +241,4 @@ static void a_disk_that_hangs_holds_up_the_agent_and_not_its_launcher(void **sta
     assert_true(agent_collect(&agent, 2000));
     (void)close(event.fd);
     (void)close(group);
-}
-
-int main(void)
-{
-#define WITH(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        WITH(what_could_still_be_changed_is_not_taken),
-        WITH(what_is_no_descriptor_is_not_taken),
-        WITH(what_is_no_file_of_a_size_is_not_read),
-        WITH(the_bytes_are_those_that_were_read_whatever_becomes_of_the_file),
-        WITH(an_agent_is_given_what_the_file_held_when_it_was_started),
-        WITH(a_disk_that_hangs_holds_up_the_agent_and_not_its_launcher),
-    };
-
-    return cmocka_run_group_tests_name("launcher/agent_config", tests, NULL, NULL);
 }

@@ -25,7 +25,7 @@ static bool has(const struct qemu_command *command, const char *first, const cha
     return false;
 }
 
-static void every_command_confines_qemu_and_stops_its_cpus(void **state)
+TEST(every_command_confines_qemu_and_stops_its_cpus)
 {
     const struct launcher_request starts[] = {
         {.machine = {.memory_mib = 64, .vcpus = 1}},
@@ -36,7 +36,6 @@ static void every_command_confines_qemu_and_stops_its_cpus(void **state)
                      .command_line = view_string("quiet")}},
     };
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_SIZE(starts); i++) {
         OWN(qemu_command) struct qemu_command command = {0};
 
@@ -53,7 +52,7 @@ static void every_command_confines_qemu_and_stops_its_cpus(void **state)
     }
 }
 
-static void a_single_emulated_cpu_hands_its_requests_over_itself(void **state)
+TEST(a_single_emulated_cpu_hands_its_requests_over_itself)
 {
     static const struct {
         enum accelerator accelerator;
@@ -62,7 +61,6 @@ static void a_single_emulated_cpu_hands_its_requests_over_itself(void **state)
     } cases[] = {
         {ACCELERATOR_TCG, 1, true}, {ACCELERATOR_TCG, 2, false}, {ACCELERATOR_KVM, 1, false}};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_SIZE(cases); i++) {
         const struct launcher_request start = {
             .machine = {.memory_mib = 64, .vcpus = cases[i].vcpus}};
@@ -74,7 +72,7 @@ static void a_single_emulated_cpu_hands_its_requests_over_itself(void **state)
     }
 }
 
-static void a_guest_command_line_is_one_argument_whatever_it_says(void **state)
+TEST(a_guest_command_line_is_one_argument_whatever_it_says)
 {
     const struct launcher_request start = {
         .machine = {.memory_mib = 64,
@@ -83,7 +81,6 @@ static void a_guest_command_line_is_one_argument_whatever_it_says(void **state)
                     .command_line = view_string("a b -sandbox off,\"x\" -mon y")}};
     OWN(qemu_command) struct qemu_command command = {0};
 
-    (void)state;
     assert_ok(qemu_command_build("/usr/bin/qemu", ACCELERATOR_TCG, &start, &command));
     assert_true(has(&command, "-append", "a b -sandbox off,\"x\" -mon y"));
 }
@@ -115,12 +112,11 @@ static void assert_command(enum accelerator accelerator, const struct launcher_r
 }
 
 /* As 995389f made them, but for `-L`, which came later and which no guest sees. */
-static void the_machine_of_the_first_release_keeps_its_command_line(void **state)
+TEST(the_machine_of_the_first_release_keeps_its_command_line)
 {
     struct launcher_request start = {
         .vm = {{0xab, 0xcd}}, .is_incoming = true, .machine = guest_machine_of(&manifest)};
 
-    (void)state;
     assert_command(
         ACCELERATOR_KVM, &start,
         "/usr/bin/qemu -name tccp-abcd0000 -nodefaults -no-user-config -L /firmware -display none "
@@ -159,17 +155,15 @@ static bool has_first_digest(const struct guest_board *board, const struct image
     return strcmp(hex, "08edcdfdeb2992c18b6f8518c3625b83135bc8d43e1d1aa86fe93fffdfe74ac3") == 0;
 }
 
-static void the_machine_of_the_first_release_keeps_its_digest(void **state)
+TEST(the_machine_of_the_first_release_keeps_its_digest)
 {
-    (void)state;
     assert_true(has_first_digest(&guest_board, &manifest));
 }
 
-static void every_difference_of_a_machine_shows_in_its_digest(void **state)
+TEST(every_difference_of_a_machine_shows_in_its_digest)
 {
     struct image_manifest others[] = {manifest, manifest, manifest, manifest, manifest};
 
-    (void)state;
     others[0].memory_size += IMAGE_MEMORY_UNIT;
     others[1].vcpu_count++;
     others[2].command_line[5] = ' ';
@@ -180,7 +174,7 @@ static void every_difference_of_a_machine_shows_in_its_digest(void **state)
     }
 }
 
-static void what_a_guest_sees_of_its_board_shows_in_the_digest_and_no_more(void **state)
+TEST(what_a_guest_sees_of_its_board_shows_in_the_digest_and_no_more)
 {
     struct guest_board board = guest_board;
     struct guest_device devices[] = {
@@ -190,7 +184,6 @@ static void what_a_guest_sees_of_its_board_shows_in_the_digest_and_no_more(void 
                            &board.cpu_emulated, &board.disk_driver, &board.disk_address,
                            &devices[0].option,  &devices[1].value,  &firmware[2]};
 
-    (void)state;
     board.devices = devices;
     board.firmware = firmware;
     for (unsigned i = 0; i < ARRAY_SIZE(seen); i++) {
@@ -206,9 +199,8 @@ static void what_a_guest_sees_of_its_board_shows_in_the_digest_and_no_more(void 
     }
 }
 
-static void kvm_is_chosen_only_where_everything_speaks_for_it(void **state)
+TEST(kvm_is_chosen_only_where_everything_speaks_for_it)
 {
-    (void)state;
     for (unsigned i = 0; i < 8; i++) {
         const struct accelerator_evidence evidence = {i & 1, i & 2, i & 4};
 
@@ -219,12 +211,11 @@ static void kvm_is_chosen_only_where_everything_speaks_for_it(void **state)
     }
 }
 
-static void a_guest_seen_to_run_is_seen_however_the_line_is_cut(void **state)
+TEST(a_guest_seen_to_run_is_seen_however_the_line_is_cut)
 {
     static const char line[] =
         "{\"timestamp\": {\"seconds\": 1, \"microseconds\": 2}, \"event\": \"RESUME\"}\r\n";
 
-    (void)state;
     for (size_t cut = 0; cut < sizeof line - 1; cut++) {
         struct guest_witness witness = {0};
         unsigned seen = guest_witness_read(&witness, (struct view){(const uint8_t *)line, cut});
@@ -235,11 +226,10 @@ static void a_guest_seen_to_run_is_seen_however_the_line_is_cut(void **state)
     }
 }
 
-static void other_events_and_text_from_a_guest_are_not_a_guest_that_runs(void **state)
+TEST(other_events_and_text_from_a_guest_are_not_a_guest_that_runs)
 {
     struct guest_witness witness = {0};
 
-    (void)state;
     assert_int_equal(guest_witness_read(&witness, view_string("{\"event\": \"STOP\"}\r\n")), 0);
     assert_int_equal(
         guest_witness_read(&witness, view_string("{\"event\": \"X\", \"data\": \"\\\"event\\\": "
@@ -249,11 +239,10 @@ static void other_events_and_text_from_a_guest_are_not_a_guest_that_runs(void **
     assert_int_equal(guest_witness_read(&witness, view_string("{\"event\": \"RESUME\"}\r\n")), 1);
 }
 
-static void guest_memory_keeps_its_size_and_is_read_only_to_the_agent(void **state)
+TEST(guest_memory_keeps_its_size_and_is_read_only_to_the_agent)
 {
     int fd, readable;
 
-    (void)state;
     assert_ok(guest_memory_new(16, geteuid(), getegid(), &fd, &readable));
     assert_int_equal(ftruncate(fd, 4096), -1);
     assert_int_equal(ftruncate(fd, 32 << 20), -1);
@@ -263,11 +252,10 @@ static void guest_memory_keeps_its_size_and_is_read_only_to_the_agent(void **sta
     (void)close(fd);
 }
 
-static void a_memfd_that_can_still_change_is_not_sealed(void **state)
+TEST(a_memfd_that_can_still_change_is_not_sealed)
 {
     int fd = memfd_create("test", MFD_ALLOW_SEALING), other = memfd_create("test", 0);
 
-    (void)state;
     assert_status(sealed_file_check(fd), STATUS_DENIED);
     assert_int_equal(fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW), 0);
     assert_status(sealed_file_check(fd), STATUS_DENIED);
@@ -277,24 +265,4 @@ static void a_memfd_that_can_still_change_is_not_sealed(void **state)
     assert_status(sealed_file_check(0), STATUS_DENIED);
     (void)close(fd);
     (void)close(other);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_command_confines_qemu_and_stops_its_cpus),
-        cmocka_unit_test(a_single_emulated_cpu_hands_its_requests_over_itself),
-        cmocka_unit_test(a_guest_command_line_is_one_argument_whatever_it_says),
-        cmocka_unit_test(the_machine_of_the_first_release_keeps_its_command_line),
-        cmocka_unit_test(the_machine_of_the_first_release_keeps_its_digest),
-        cmocka_unit_test(every_difference_of_a_machine_shows_in_its_digest),
-        cmocka_unit_test(what_a_guest_sees_of_its_board_shows_in_the_digest_and_no_more),
-        cmocka_unit_test(kvm_is_chosen_only_where_everything_speaks_for_it),
-        cmocka_unit_test(a_guest_seen_to_run_is_seen_however_the_line_is_cut),
-        cmocka_unit_test(other_events_and_text_from_a_guest_are_not_a_guest_that_runs),
-        cmocka_unit_test(guest_memory_keeps_its_size_and_is_read_only_to_the_agent),
-        cmocka_unit_test(a_memfd_that_can_still_change_is_not_sealed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

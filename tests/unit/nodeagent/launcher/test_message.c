@@ -30,7 +30,7 @@ static enum status parse_again(const struct launcher_request *request)
     return launcher_request_parse(bytes_view(&message), &parsed);
 }
 
-static void every_cut_of_a_message_is_malformed(void **state)
+TEST(every_cut_of_a_message_is_malformed)
 {
     const struct launcher_request request = start_request();
     const struct launcher_notice notice = {.kind = LAUNCHER_GONE, .vm = vm, .detail = "exit 1"};
@@ -39,7 +39,6 @@ static void every_cut_of_a_message_is_malformed(void **state)
     struct launcher_request parsed_request;
     struct launcher_notice parsed_notice;
 
-    (void)state;
     assert_ok(launcher_request_encode(&request, &first));
     assert_ok(launcher_notice_encode(&notice, &second));
     for (size_t size = 0; size < first.size; size++) {
@@ -52,31 +51,28 @@ static void every_cut_of_a_message_is_malformed(void **state)
     }
 }
 
-static void what_follows_a_message_makes_it_malformed(void **state)
+TEST(what_follows_a_message_makes_it_malformed)
 {
     const uint8_t list[] = {LAUNCHER_LIST, 0, 0, 0, 1}, longer[] = {LAUNCHER_LIST, 0, 0, 0, 1, 0};
     struct launcher_request parsed;
 
-    (void)state;
     assert_ok(launcher_request_parse(VIEW_OF_ARRAY(list), &parsed));
     assert_status(launcher_request_parse(VIEW_OF_ARRAY(longer), &parsed), STATUS_MALFORMED);
 }
 
-static void a_kind_that_does_not_exist_is_malformed(void **state)
+TEST(a_kind_that_does_not_exist_is_malformed)
 {
     const uint8_t zero[] = {0, 0, 0, 0, 1}, next[] = {LAUNCHER_LIST + 1, 0, 0, 0, 1};
     struct launcher_request parsed;
 
-    (void)state;
     assert_status(launcher_request_parse(VIEW_OF_ARRAY(zero), &parsed), STATUS_MALFORMED);
     assert_status(launcher_request_parse(VIEW_OF_ARRAY(next), &parsed), STATUS_MALFORMED);
 }
 
-static void a_machine_outside_its_limits_is_malformed(void **state)
+TEST(a_machine_outside_its_limits_is_malformed)
 {
     struct launcher_request request = start_request();
 
-    (void)state;
     assert_ok(parse_again(&request));
     request.machine.memory_mib = GUEST_MEMORY_MIB_MIN - 1;
     assert_status(parse_again(&request), STATUS_MALFORMED);
@@ -99,26 +95,24 @@ static void a_machine_outside_its_limits_is_malformed(void **state)
     assert_status(parse_again(&request), STATUS_MALFORMED);
 }
 
-static void a_command_line_that_would_be_cut_short_is_malformed(void **state)
+TEST(a_command_line_that_would_be_cut_short_is_malformed)
 {
     static const uint8_t line[] = {'a', 0, 'b'};
     static const uint8_t longer[GUEST_COMMAND_LINE_SIZE_MAX + 1];
     struct launcher_request request = start_request();
 
-    (void)state;
     request.machine.command_line = VIEW_OF_ARRAY(line);
     assert_status(parse_again(&request), STATUS_MALFORMED);
     request.machine.command_line = VIEW_OF_ARRAY(longer);
     assert_status(parse_again(&request), STATUS_MALFORMED);
 }
 
-static void a_request_comes_through_as_it_was(void **state)
+TEST(a_request_comes_through_as_it_was)
 {
     const struct launcher_request request = start_request();
     OWN(bytes) struct bytes message = {0};
     struct launcher_request parsed;
 
-    (void)state;
     assert_ok(launcher_request_encode(&request, &message));
     assert_ok(launcher_request_parse(bytes_view(&message), &parsed));
     assert_int_equal(parsed.kind, LAUNCHER_START);
@@ -133,13 +127,12 @@ static void a_request_comes_through_as_it_was(void **state)
     assert_int_equal(launcher_request_fd_count(&parsed), 2);
 }
 
-static void a_refusal_comes_through_with_its_reason(void **state)
+TEST(a_refusal_comes_through_with_its_reason)
 {
     struct launcher_notice notice = {.kind = LAUNCHER_ANSWER, .tag = 3, .status = STATUS_REFUSED};
     OWN(bytes) struct bytes message = {0};
     struct launcher_notice parsed;
 
-    (void)state;
     assert_status(refuse(&notice.refusal, REFUSAL_GENERATION, "grant of generation 1"),
                   STATUS_REFUSED);
     assert_ok(launcher_notice_encode(&notice, &message));
@@ -148,19 +141,4 @@ static void a_refusal_comes_through_with_its_reason(void **state)
     assert_int_equal(parsed.status, STATUS_REFUSED);
     assert_int_equal(parsed.refusal.code, REFUSAL_GENERATION);
     assert_string_equal(parsed.refusal.detail, "grant of generation 1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_cut_of_a_message_is_malformed),
-        cmocka_unit_test(what_follows_a_message_makes_it_malformed),
-        cmocka_unit_test(a_kind_that_does_not_exist_is_malformed),
-        cmocka_unit_test(a_machine_outside_its_limits_is_malformed),
-        cmocka_unit_test(a_command_line_that_would_be_cut_short_is_malformed),
-        cmocka_unit_test(a_request_comes_through_as_it_was),
-        cmocka_unit_test(a_refusal_comes_through_with_its_reason),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,6 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+TESTS_HAVE(.needs_root = true);
+
 enum { UID = 746000, TRIES = 50, END_MS = 5000 };
 
 /* Whether the child is this program still. */
@@ -45,7 +47,7 @@ static enum status start(const char *program, const char *first, const char *sec
     return sandbox_start(&sandbox, &command, &descriptors, ret_process);
 }
 
-static void its_user_reaches_devices_and_firmware_and_no_other_firmware(void **state)
+TEST(its_user_reaches_devices_and_firmware_and_no_other_firmware)
 {
     static const char script[] =
         "for i in /dev/null /dev/urandom /firmware/bios-256k.bin "
@@ -56,7 +58,6 @@ static void its_user_reaches_devices_and_firmware_and_no_other_firmware(void **s
     char said[200] = "";
     int status;
 
-    (void)state;
     /* As the launcher's is. */
     (void)umask(077);
     assert_ok(start("/usr/bin/dash", "-c", script, &process));
@@ -114,11 +115,10 @@ static bool ends(pid_t pid)
     return false;
 }
 
-static void a_qemu_that_was_frozen_before_it_began_does_not_outlive_its_launcher(void **state)
+TEST(a_qemu_that_was_frozen_before_it_began_does_not_outlive_its_launcher)
 {
     unsigned early = 0;
 
-    (void)state;
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0), 0);
     for (unsigned i = 0; i < TRIES && early < 3; i++) {
         pid_t started = launcher_start_and_die();
@@ -137,13 +137,12 @@ static void a_qemu_that_was_frozen_before_it_began_does_not_outlive_its_launcher
 }
 
 /* With arguments that the kernel would refuse in another way. */
-static void nobody_below_the_launcher_watches_other_processes(void **state)
+TEST(nobody_below_the_launcher_watches_other_processes)
 {
     static const long calls[] = {SYS_perf_event_open, SYS_fanotify_init, SYS_process_vm_readv};
     pid_t child = fork();
     int status;
 
-    (void)state;
     if (child == 0) {
         const char *step;
         int network_fd;
@@ -156,20 +155,4 @@ static void nobody_below_the_launcher_watches_other_processes(void **state)
     }
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nobody_below_the_launcher_watches_other_processes),
-        cmocka_unit_test(its_user_reaches_devices_and_firmware_and_no_other_firmware),
-        cmocka_unit_test(a_qemu_that_was_frozen_before_it_began_does_not_outlive_its_launcher),
-    };
-
-    /* Namespaces are root's to make. */
-    if (geteuid() != 0) {
-        (void)puts("1..0 # SKIP the launcher needs root");
-        return 0;
-    }
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -43,7 +43,7 @@ static struct bytes grant_make(const struct perimeter_test *perimeter, uint64_t 
     return bytes;
 }
 
-static void no_grant_holds_before_a_coordinator_is_trusted(void **state)
+TEST(no_grant_holds_before_a_coordinator_is_trusted)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes grant = grant_make(perimeter, EPOCH, perimeter->tc_sign);
@@ -51,13 +51,12 @@ static void no_grant_holds_before_a_coordinator_is_trusted(void **state)
     struct run_grant seen;
     struct refusal refusal;
 
-    (void)state;
     trust_init(&trust, &perimeter->root.id);
     assert_refused(trust_verify(&trust, bytes_view(&grant), REGISTRATION, &seen, &refusal), refusal,
                    REFUSAL_NOT_READY);
 }
 
-static void a_coordinator_of_another_perimeter_is_not_trusted(void **state)
+TEST(a_coordinator_of_another_perimeter_is_not_trusted)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes ca = ca_make(perimeter, EPOCH, perimeter->tc_sign);
@@ -66,7 +65,6 @@ static void a_coordinator_of_another_perimeter_is_not_trusted(void **state)
     struct refusal refusal;
     bool is_new;
 
-    (void)state;
     other.bytes[0] ^= 1;
     trust_init(&trust, &other);
     assert_refused(trust_set(&trust, bytes_view(&ca), PERIMETER_TEST_NOW_S, &is_new, &refusal),
@@ -74,7 +72,7 @@ static void a_coordinator_of_another_perimeter_is_not_trusted(void **state)
     assert_null(trust.tc_sign);
 }
 
-static void a_key_that_is_not_endorsed_is_not_trusted(void **state)
+TEST(a_key_that_is_not_endorsed_is_not_trusted)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes ca = ca_make(perimeter, EPOCH, perimeter->tc_kem);
@@ -82,13 +80,12 @@ static void a_key_that_is_not_endorsed_is_not_trusted(void **state)
     struct refusal refusal;
     bool is_new;
 
-    (void)state;
     trust_init(&trust, &perimeter->root.id);
     assert_refused(trust_set(&trust, bytes_view(&ca), PERIMETER_TEST_NOW_S, &is_new, &refusal),
                    refusal, REFUSAL_CERTIFICATE_CHAIN);
 }
 
-static void an_older_epoch_or_an_expired_endorsement_changes_nothing(void **state)
+TEST(an_older_epoch_or_an_expired_endorsement_changes_nothing)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes old = ca_make(perimeter, EPOCH - 1, perimeter->tc_sign);
@@ -99,7 +96,6 @@ static void an_older_epoch_or_an_expired_endorsement_changes_nothing(void **stat
     struct refusal refusal;
     bool is_new;
 
-    (void)state;
     trust_init(&trust, &perimeter->root.id);
     assert_ok(trust_set(&trust, bytes_view(&ca), PERIMETER_TEST_NOW_S, &is_new, &refusal));
     assert_refused(trust_set(&trust, bytes_view(&old), PERIMETER_TEST_NOW_S, &is_new, &refusal),
@@ -110,7 +106,7 @@ static void an_older_epoch_or_an_expired_endorsement_changes_nothing(void **stat
     assert_ok(trust_verify(&trust, bytes_view(&grant), REGISTRATION, &seen, &refusal));
 }
 
-static void an_epoch_is_new_where_an_older_one_was_trusted(void **state)
+TEST(an_epoch_is_new_where_an_older_one_was_trusted)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes ca = ca_make(perimeter, EPOCH, perimeter->tc_sign);
@@ -119,7 +115,6 @@ static void an_epoch_is_new_where_an_older_one_was_trusted(void **state)
     struct refusal refusal;
     bool is_new;
 
-    (void)state;
     trust_init(&trust, &perimeter->root.id);
     for (unsigned i = 0; i < 2; i++) {
         assert_ok(trust_set(&trust, bytes_view(&ca), PERIMETER_TEST_NOW_S, &is_new, &refusal));
@@ -129,7 +124,7 @@ static void an_epoch_is_new_where_an_older_one_was_trusted(void **state)
     assert_true(is_new);
 }
 
-static void a_grant_by_another_key_epoch_or_for_another_registration_is_refused(void **state)
+TEST(a_grant_by_another_key_epoch_or_for_another_registration_is_refused)
 {
     OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
     OWN(bytes) struct bytes ca = ca_make(perimeter, EPOCH, perimeter->tc_sign);
@@ -141,7 +136,6 @@ static void a_grant_by_another_key_epoch_or_for_another_registration_is_refused(
     struct refusal refusal;
     bool is_new;
 
-    (void)state;
     trust_init(&trust, &perimeter->root.id);
     assert_ok(trust_set(&trust, bytes_view(&ca), PERIMETER_TEST_NOW_S, &is_new, &refusal));
     assert_refused(trust_verify(&trust, bytes_view(&forged), REGISTRATION, &seen, &refusal),
@@ -159,18 +153,4 @@ static void a_grant_by_another_key_epoch_or_for_another_registration_is_refused(
     assert_true(digest_equal(&seen.vm, &vm));
     assert_int_equal(seen.generation, 3);
     assert_int_equal(seen.action, ON_LOST_LEASE_STOP);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_grant_holds_before_a_coordinator_is_trusted),
-        cmocka_unit_test(a_coordinator_of_another_perimeter_is_not_trusted),
-        cmocka_unit_test(a_key_that_is_not_endorsed_is_not_trusted),
-        cmocka_unit_test(an_older_epoch_or_an_expired_endorsement_changes_nothing),
-        cmocka_unit_test(an_epoch_is_new_where_an_older_one_was_trusted),
-        cmocka_unit_test(a_grant_by_another_key_epoch_or_for_another_registration_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

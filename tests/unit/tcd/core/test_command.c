@@ -29,7 +29,7 @@ static enum status decode_command(const struct command *command)
     return command_decode(bytes_view(&bytes), &decoded);
 }
 
-static void an_unknown_kind_or_field_is_unsupported(void **state)
+TEST(an_unknown_kind_or_field_is_unsupported)
 {
     Tccp__Log__Command empty = TCCP__LOG__COMMAND__INIT;
     /* Field 99, varint 1, at the top and inside a session_opened (field 17). */
@@ -38,7 +38,6 @@ static void an_unknown_kind_or_field_is_unsupported(void **state)
     const uint8_t known[] = {0x8a, 0x01, 0x00};
     struct command *command = NULL;
 
-    (void)state;
     assert_status(decode(&empty), STATUS_UNSUPPORTED);
     assert_status(command_decode(VIEW_OF_ARRAY(later_field), &command), STATUS_UNSUPPORTED);
     assert_status(command_decode(VIEW_OF_ARRAY(later_inside), &command), STATUS_UNSUPPORTED);
@@ -58,11 +57,10 @@ static bool takes_trust(enum command_kind kind, bool has_actor)
     return command_takes_trust(bytes_view(&bytes));
 }
 
-static void what_takes_trust_is_told_by_its_kind_and_who_asked(void **state)
+TEST(what_takes_trust_is_told_by_its_kind_and_who_asked)
 {
     const uint8_t broken[] = {0xff, 0xff, 0xff};
 
-    (void)state;
     assert_true(takes_trust(COMMAND_MANIFEST_APPLIED, true));
     assert_true(takes_trust(COMMAND_NODE_REVOKED, true));
     assert_true(takes_trust(COMMAND_USER_REMOVED, true));
@@ -75,12 +73,11 @@ static void what_takes_trust_is_told_by_its_kind_and_who_asked(void **state)
     assert_false(command_takes_trust(VIEW_OF_ARRAY(broken)));
 }
 
-static void a_command_that_is_too_large_is_refused(void **state)
+TEST(a_command_that_is_too_large_is_refused)
 {
     uint8_t *data = calloc(1, COMMAND_SIZE_MAX + 1);
     struct command *command = NULL;
 
-    (void)state;
     assert_status(command_decode((struct view){data, COMMAND_SIZE_MAX + 1}, &command),
                   STATUS_TOO_LARGE);
     assert_status(command_decode((struct view){data, COMMAND_SIZE_MAX}, &command),
@@ -88,11 +85,10 @@ static void a_command_that_is_too_large_is_refused(void **state)
     free(data);
 }
 
-static void a_request_has_both_numbers_or_none(void **state)
+TEST(a_request_has_both_numbers_or_none)
 {
     struct command command = {.kind = COMMAND_SESSION_OPENED, .session = 1};
 
-    (void)state;
     assert_status(decode_command(&command), STATUS_MALFORMED);
     command.session = 0;
     command.number = 1;
@@ -101,13 +97,12 @@ static void a_request_has_both_numbers_or_none(void **state)
     assert_ok(decode_command(&command));
 }
 
-static void text_has_a_length_and_no_control_characters(void **state)
+TEST(text_has_a_length_and_no_control_characters)
 {
     Tccp__Log__Command message = TCCP__LOG__COMMAND__INIT;
     Tccp__Log__AuditNoteCommand note = TCCP__LOG__AUDIT_NOTE_COMMAND__INIT;
     char text[AUDIT_NOTE_LENGTH_MAX + 2];
 
-    (void)state;
     message.kind_case = TCCP__LOG__COMMAND__KIND_AUDIT_NOTE;
     message.audit_note = &note;
     memset(text, 'a', sizeof text);
@@ -120,14 +115,13 @@ static void text_has_a_length_and_no_control_characters(void **state)
     assert_status(decode(&message), STATUS_MALFORMED);
 }
 
-static void names_are_of_harmless_characters(void **state)
+TEST(names_are_of_harmless_characters)
 {
     static const char *const bad[] = {"", "a b", "a/b", "\xc3\xa4", "a\nb", "a\"b"};
     Tccp__Log__Command message = TCCP__LOG__COMMAND__INIT;
     Tccp__Log__UserRemoved removed = TCCP__LOG__USER_REMOVED__INIT;
     char text[CORE_NAME_LENGTH_MAX + 2];
 
-    (void)state;
     message.kind_case = TCCP__LOG__COMMAND__KIND_USER_REMOVED;
     message.user_removed = &removed;
     removed.name = text;
@@ -142,13 +136,12 @@ static void names_are_of_harmless_characters(void **state)
     assert_ok(decode(&message));
 }
 
-static void fixed_fields_have_their_size(void **state)
+TEST(fixed_fields_have_their_size)
 {
     struct fixture fixture;
     struct command good, command;
     uint8_t large[LAUNCH_REQUEST_SIZE_MAX + 1] = {0};
 
-    (void)state;
     fixture_start(&fixture, 1);
     good = fixture_registration(&fixture, 0);
     assert_ok(decode_command(&good));
@@ -181,7 +174,7 @@ static void fixed_fields_have_their_size(void **state)
     fixture_stop(&fixture);
 }
 
-static void documents_of_different_perimeters_do_not_go_together(void **state)
+TEST(documents_of_different_perimeters_do_not_go_together)
 {
     struct fixture_manifest manifest = {
         .version = 1, .epoch = 1, .members = 1, .nodes = 1, .perimeter = 1};
@@ -189,7 +182,6 @@ static void documents_of_different_perimeters_do_not_go_together(void **state)
     OWN(bytes) struct bytes endorsement = fixture_endorsement_document(1, 100, 1);
     struct command command = {.kind = COMMAND_MANIFEST_APPLIED};
 
-    (void)state;
     command.manifest_applied.manifest = bytes_view(&document);
     assert_ok(decode_command(&command));
     command.manifest_applied.endorsement = bytes_view(&endorsement);
@@ -298,7 +290,7 @@ static void too_many_attributes(Tccp__PerimeterManifest *manifest)
     }
 }
 
-static void manifests_that_contradict_themselves_are_malformed(void **state)
+TEST(manifests_that_contradict_themselves_are_malformed)
 {
     static void (*const changes[])(Tccp__PerimeterManifest *) = {
         one_ek_twice,          one_node_name_twice,     one_member_ek_twice,
@@ -307,14 +299,13 @@ static void manifests_that_contradict_themselves_are_malformed(void **state)
         version_zero,          too_many_attributes,
     };
 
-    (void)state;
     assert_ok(decode_manifest_with(unchanged));
     for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
         assert_status(decode_manifest_with(changes[i]), STATUS_MALFORMED);
     }
 }
 
-static void an_endorsement_has_both_keys(void **state)
+TEST(an_endorsement_has_both_keys)
 {
     Tccp__ClusterEndorsement endorsement = TCCP__CLUSTER_ENDORSEMENT__INIT;
     Tccp__SignedDocument wrapped = TCCP__SIGNED_DOCUMENT__INIT;
@@ -322,7 +313,6 @@ static void an_endorsement_has_both_keys(void **state)
     struct command command = {.kind = COMMAND_ENDORSEMENT_APPLIED};
     struct digest id = fixture_digest("id", 0);
 
-    (void)state;
     endorsement.epoch = 1;
     endorsement.perimeter_id = protobuf_data(digest_view(&id));
     assert_ok(protobuf_pack(&endorsement.base, 4096, &document));
@@ -332,12 +322,11 @@ static void an_endorsement_has_both_keys(void **state)
     assert_status(decode_command(&command), STATUS_MALFORMED);
 }
 
-static void a_document_that_is_none_is_malformed(void **state)
+TEST(a_document_that_is_none_is_malformed)
 {
     const uint8_t noise[] = {0x0a, 0x02, 0xff, 0xff}; /* a SignedDocument of two bytes */
     struct command command = {.kind = COMMAND_SUCCESSION_APPLIED};
 
-    (void)state;
     command.manifest_applied.succession_count = 1;
     command.manifest_applied.successions[0] = VIEW_OF_ARRAY(noise);
     assert_status(decode_command(&command), STATUS_MALFORMED);
@@ -349,13 +338,12 @@ static void a_document_that_is_none_is_malformed(void **state)
     assert_status(decode_command(&command), STATUS_MALFORMED);
 }
 
-static void a_report_has_a_role(void **state)
+TEST(a_report_has_a_role)
 {
     Tccp__Log__Command message = TCCP__LOG__COMMAND__INIT;
     Tccp__Log__MigrationReported reported = TCCP__LOG__MIGRATION_REPORTED__INIT;
     struct digest digest = fixture_digest("any", 0);
 
-    (void)state;
     message.kind_case = TCCP__LOG__COMMAND__KIND_MIGRATION_REPORTED;
     message.migration_reported = &reported;
     reported.session = protobuf_data(digest_view(&digest));
@@ -365,12 +353,11 @@ static void a_report_has_a_role(void **state)
     assert_ok(decode(&message));
 }
 
-static void a_chunk_lies_within_its_set(void **state)
+TEST(a_chunk_lies_within_its_set)
 {
     static const uint8_t data[REFERENCE_CHUNK_SIZE_MAX + 1];
     struct command command = {.kind = COMMAND_REFERENCE_CHUNK};
 
-    (void)state;
     command.reference_chunk.digest = fixture_digest("set", 0);
     command.reference_chunk.size = REFERENCE_SIZE_MAX;
     command.reference_chunk.offset = REFERENCE_SIZE_MAX - REFERENCE_CHUNK_SIZE_MAX;
@@ -392,23 +379,21 @@ static void a_chunk_lies_within_its_set(void **state)
     assert_status(decode_command(&command), STATUS_MALFORMED);
 }
 
-static void a_later_field_in_a_repeated_part_is_unsupported(void **state)
+TEST(a_later_field_in_a_repeated_part_is_unsupported)
 {
     /* renewal_batch (31) of one renewal (1) with field 99. */
     const uint8_t later[] = {0xfa, 0x01, 0x05, 0x0a, 0x03, 0x98, 0x06, 0x01};
     struct command *command = NULL;
 
-    (void)state;
     assert_status(command_decode(VIEW_OF_ARRAY(later), &command), STATUS_UNSUPPORTED);
 }
 
-static void successions_are_consecutive(void **state)
+TEST(successions_are_consecutive)
 {
     OWN(bytes) struct bytes first = fixture_succession_document(4);
     OWN(bytes) struct bytes second = fixture_succession_document(5);
     struct command command = {.kind = COMMAND_SUCCESSION_APPLIED};
 
-    (void)state;
     assert_status(decode_command(&command), STATUS_MALFORMED);
     command.manifest_applied.succession_count = 2;
     command.manifest_applied.successions[0] = bytes_view(&first);
@@ -418,13 +403,12 @@ static void successions_are_consecutive(void **state)
     assert_status(decode_command(&command), STATUS_MALFORMED);
 }
 
-static void a_kind_takes_only_its_documents(void **state)
+TEST(a_kind_takes_only_its_documents)
 {
     OWN(bytes) struct bytes succession = fixture_succession_document(1);
     OWN(bytes) struct bytes endorsement = fixture_endorsement_document(1, 100, 1);
     struct command command = {.kind = COMMAND_ENDORSEMENT_APPLIED};
 
-    (void)state;
     assert_status(decode_command(&command), STATUS_MALFORMED);
     command.manifest_applied.endorsement = bytes_view(&endorsement);
     assert_ok(decode_command(&command));
@@ -436,22 +420,20 @@ static void a_kind_takes_only_its_documents(void **state)
     assert_status(decode_command(&command), STATUS_MALFORMED);
 }
 
-static void an_empty_renewal_batch_is_malformed(void **state)
+TEST(an_empty_renewal_batch_is_malformed)
 {
     struct command command = {.kind = COMMAND_RENEWAL_BATCH};
 
-    (void)state;
     assert_status(decode_command(&command), STATUS_MALFORMED);
 }
 
-static void a_decoded_command_outlives_its_bytes(void **state)
+TEST(a_decoded_command_outlives_its_bytes)
 {
     struct command command = {.kind = COMMAND_USER_ADDED};
     OWN(command) struct command *decoded = NULL;
     struct bytes bytes;
     uint8_t storage[CORE_KEY_SIZE_MAX];
 
-    (void)state;
     strcpy(command.user_added.name.text, "alice");
     command.user_added.key = fixture_key(1, storage);
     assert_ok(command_encode(&command, &bytes));
@@ -460,30 +442,4 @@ static void a_decoded_command_outlives_its_bytes(void **state)
     bytes_free(&bytes);
     assert_string_equal(decoded->user_added.name.text, "alice");
     assert_true(view_equal(decoded->user_added.key, command.user_added.key));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_unknown_kind_or_field_is_unsupported),
-        cmocka_unit_test(a_command_that_is_too_large_is_refused),
-        cmocka_unit_test(what_takes_trust_is_told_by_its_kind_and_who_asked),
-        cmocka_unit_test(a_request_has_both_numbers_or_none),
-        cmocka_unit_test(text_has_a_length_and_no_control_characters),
-        cmocka_unit_test(names_are_of_harmless_characters),
-        cmocka_unit_test(fixed_fields_have_their_size),
-        cmocka_unit_test(documents_of_different_perimeters_do_not_go_together),
-        cmocka_unit_test(manifests_that_contradict_themselves_are_malformed),
-        cmocka_unit_test(an_endorsement_has_both_keys),
-        cmocka_unit_test(a_document_that_is_none_is_malformed),
-        cmocka_unit_test(a_report_has_a_role),
-        cmocka_unit_test(a_chunk_lies_within_its_set),
-        cmocka_unit_test(a_later_field_in_a_repeated_part_is_unsupported),
-        cmocka_unit_test(successions_are_consecutive),
-        cmocka_unit_test(a_kind_takes_only_its_documents),
-        cmocka_unit_test(an_empty_renewal_batch_is_malformed),
-        cmocka_unit_test(a_decoded_command_outlives_its_bytes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -247,9 +247,8 @@ static void assert_same(const char *schema, const char *expected)
 
 /* Whoever adds a field, a kind of command or a value of an enum names its level in
  * tcd/core/level.c: without it, it would belong to a level that older members know otherwise. */
-static void a_released_level_never_changes(void **state)
+TEST(a_released_level_never_changes)
 {
-    (void)state;
     for (uint32_t level = LEVEL_FIRST; level < ARRAY_SIZE(released); level++) {
         struct schema schema = {.level = level, .text = "\n"};
 
@@ -259,13 +258,12 @@ static void a_released_level_never_changes(void **state)
     }
 }
 
-static void a_command_above_the_level_is_refused_and_may_come_again(void **state)
+TEST(a_command_above_the_level_is_refused_and_may_come_again)
 {
     struct fixture fixture;
     struct command command;
     struct outcome outcome;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_command(&fixture, COMMAND_SESSION_OPENED);
     command.actor = fixture_key_id(FIXTURE_OPERATOR);
@@ -285,7 +283,7 @@ static void a_command_above_the_level_is_refused_and_may_come_again(void **state
     fixture_stop(&fixture);
 }
 
-static void a_vm_outlasts_a_lease_by_more_than_a_day_from_level_3_on(void **state)
+TEST(a_vm_outlasts_a_lease_by_more_than_a_day_from_level_3_on)
 {
     const uint64_t day_ms = UINT64_C(24) * 3600 * 1000;
     OWN(registry) struct registry *restored = NULL;
@@ -293,7 +291,6 @@ static void a_vm_outlasts_a_lease_by_more_than_a_day_from_level_3_on(void **stat
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_command(&fixture, COMMAND_LEVEL_RAISED);
     command.level_raised.level = 2;
@@ -313,12 +310,11 @@ static void a_vm_outlasts_a_lease_by_more_than_a_day_from_level_3_on(void **stat
     fixture_stop(&fixture);
 }
 
-static void the_level_rises_by_one_and_never_goes_back(void **state)
+TEST(the_level_rises_by_one_and_never_goes_back)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_command(&fixture, COMMAND_LEVEL_RAISED);
     command.level_raised.level = LEVEL_FIRST;
@@ -335,14 +331,13 @@ static void the_level_rises_by_one_and_never_goes_back(void **state)
 }
 
 /* A member that does not know the level halts instead of guessing. */
-static void a_level_of_a_later_version_is_unsupported(void **state)
+TEST(a_level_of_a_later_version_is_unsupported)
 {
     const struct command command = {.kind = COMMAND_LEVEL_RAISED,
                                     .level_raised = {LEVEL_LATEST + 1}};
     OWN(bytes) struct bytes bytes = {0};
     struct command *decoded;
 
-    (void)state;
     assert_ok(command_encode(&command, &bytes));
     assert_status(command_decode(bytes_view(&bytes), &decoded), STATUS_UNSUPPORTED);
 }
@@ -384,21 +379,19 @@ static void assert_leads_to_the_same_state(const char *name)
     assert_true(view_equal(bytes_view(&again), expected));
 }
 
-static void what_an_older_release_wrote_leads_to_the_same_state(void **state)
+TEST(what_an_older_release_wrote_leads_to_the_same_state)
 {
-    (void)state;
     assert_leads_to_the_same_state("core/level-1.log");
     /* VMs that are fenced, lost, readopted, reverted, started anew and deleted; refusals. */
     assert_leads_to_the_same_state("core/level-1-vms.log");
 }
 
-static void a_snapshot_holds_the_level(void **state)
+TEST(a_snapshot_holds_the_level)
 {
     OWN(registry) struct registry *restored = NULL;
     OWN(bytes) struct bytes snapshot = {0};
     struct fixture fixture;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_raise_level(fixture.registry);
     assert_ok(registry_snapshot(fixture.registry, &snapshot));
@@ -407,7 +400,7 @@ static void a_snapshot_holds_the_level(void **state)
     fixture_stop(&fixture);
 }
 
-static void the_end_of_an_ek_certificate_is_kept_from_level_3_on(void **state)
+TEST(the_end_of_an_ek_certificate_is_kept_from_level_3_on)
 {
     OWN(registry) struct registry *restored = NULL;
     OWN(bytes) struct bytes snapshot = {0};
@@ -415,7 +408,6 @@ static void the_end_of_an_ek_certificate_is_kept_from_level_3_on(void **state)
     struct command command;
     size_t cursor = 0;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_registration(&fixture, 0);
     command.node_registered.ek_not_after_s = 1848182400;
@@ -427,20 +419,4 @@ static void the_end_of_an_ek_certificate_is_kept_from_level_3_on(void **state)
     assert_int_equal(registry_node_next(restored, &cursor)->registration.ek_not_after_s,
                      1848182400);
     fixture_stop(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_released_level_never_changes),
-        cmocka_unit_test(a_command_above_the_level_is_refused_and_may_come_again),
-        cmocka_unit_test(a_vm_outlasts_a_lease_by_more_than_a_day_from_level_3_on),
-        cmocka_unit_test(the_level_rises_by_one_and_never_goes_back),
-        cmocka_unit_test(a_level_of_a_later_version_is_unsupported),
-        cmocka_unit_test(what_an_older_release_wrote_leads_to_the_same_state),
-        cmocka_unit_test(a_snapshot_holds_the_level),
-        cmocka_unit_test(the_end_of_an_ek_certificate_is_kept_from_level_3_on),
-    };
-
-    return cmocka_run_group_tests_name("level", tests, NULL, NULL);
 }

@@ -7,12 +7,11 @@
 #define assert_verdict(call, expected)                                                             \
     assert_string_equal(refusal_name(call), refusal_name(expected))
 
-static void a_host_that_the_manifest_does_not_name_is_refused(void **state)
+TEST(a_host_that_the_manifest_does_not_name_is_refused)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_registration(&fixture, 1);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_EK_NOT_IN_MANIFEST);
@@ -22,14 +21,13 @@ static void a_host_that_the_manifest_does_not_name_is_refused(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_nonce_or_key_that_was_seen_is_refused(void **state)
+TEST(a_nonce_or_key_that_was_seen_is_refused)
 {
     struct fixture fixture;
     struct command first, second;
     uint8_t key[CORE_KEY_SIZE_MAX];
     uint8_t kem[CORE_KEM_KEY_SIZE];
 
-    (void)state;
     fixture_start(&fixture, 2);
     first = fixture_registration(&fixture, 0);
     memcpy(key, first.node_registered.tk_sign.data, first.node_registered.tk_sign.size);
@@ -52,14 +50,13 @@ static void a_nonce_or_key_that_was_seen_is_refused(void **state)
 }
 
 /* A snapshot has room for so many. */
-static void no_more_than_the_last_nonces_and_keys_are_remembered(void **state)
+TEST(no_more_than_the_last_nonces_and_keys_are_remembered)
 {
     enum { OF_EACH_REGISTRATION = 3 };
     struct fixture fixture;
     struct command command;
     struct digest first;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_registration(&fixture, 0);
     first = command.node_registered.nonce;
@@ -74,12 +71,11 @@ static void no_more_than_the_last_nonces_and_keys_are_remembered(void **state)
     fixture_stop(&fixture);
 }
 
-static void counters_of_the_tpm_only_grow(void **state)
+TEST(counters_of_the_tpm_only_grow)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture.clock = 100;
     fixture_register(&fixture, 0);
@@ -99,13 +95,12 @@ static void counters_of_the_tpm_only_grow(void **state)
     fixture_stop(&fixture);
 }
 
-static void without_an_endorsement_nobody_registers(void **state)
+TEST(without_an_endorsement_nobody_registers)
 {
     struct fixture fixture = {.registry = registry_new(), .clock = 1};
     struct command command = fixture_command(&fixture, COMMAND_PERIMETER_ADOPTED);
     OWN(bytes) struct bytes root = fixture_root(0);
 
-    (void)state;
     command.perimeter_adopted.root = bytes_view(&root);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
     fixture.manifest =
@@ -116,13 +111,12 @@ static void without_an_endorsement_nobody_registers(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_new_registration_replaces_the_old(void **state)
+TEST(a_new_registration_replaces_the_old)
 {
     struct fixture fixture;
     uint64_t first;
     struct command expired;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     first = fixture.outcome.id;
@@ -135,11 +129,10 @@ static void a_new_registration_replaces_the_old(void **state)
     fixture_stop(&fixture);
 }
 
-static void an_expired_lease_is_not_revived_by_a_renewal(void **state)
+TEST(an_expired_lease_is_not_revived_by_a_renewal)
 {
     struct fixture fixture;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     assert_verdict(fixture_renew(&fixture, 0), REFUSAL_NONE);
@@ -151,12 +144,11 @@ static void an_expired_lease_is_not_revived_by_a_renewal(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_lease_that_was_renewed_meanwhile_does_not_expire(void **state)
+TEST(a_lease_that_was_renewed_meanwhile_does_not_expire)
 {
     struct fixture fixture;
     struct command expired;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     expired = fixture_node_command(&fixture, COMMAND_LEASE_EXPIRED, 0);
@@ -180,13 +172,12 @@ static enum refusal_code renew_with(struct fixture *fixture, const struct renewa
 }
 
 /* What was judged by what is not in force any more keeps a lease, and that is all. */
-static void an_older_verdict_admits_nothing_new(void **state)
+TEST(an_older_verdict_admits_nothing_new)
 {
     struct fixture fixture;
     struct renewal renewal;
     const struct node *node;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     node = fixture_node(&fixture, 0);
@@ -207,14 +198,13 @@ static void an_older_verdict_admits_nothing_new(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_registration_of_an_older_epoch_admits_nothing_new(void **state)
+TEST(a_registration_of_an_older_epoch_admits_nothing_new)
 {
     struct fixture fixture;
     struct command command;
     OWN(bytes) struct bytes endorsement = fixture_endorsement_document(2, 1600000000, 2);
     OWN(bytes) struct bytes document = {0};
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     fixture.manifest.version++;
@@ -231,13 +221,12 @@ static void a_registration_of_an_older_epoch_admits_nothing_new(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_renewal_shows_the_same_boot_the_policy_and_the_next_number(void **state)
+TEST(a_renewal_shows_the_same_boot_the_policy_and_the_next_number)
 {
     struct fixture fixture;
     struct renewal good, renewal;
     const struct node *node;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     node = fixture_node(&fixture, 0);
@@ -276,13 +265,12 @@ static void a_renewal_shows_the_same_boot_the_policy_and_the_next_number(void **
     fixture_stop(&fixture);
 }
 
-static void one_bad_renewal_does_not_harm_the_others_of_its_batch(void **state)
+TEST(one_bad_renewal_does_not_harm_the_others_of_its_batch)
 {
     struct fixture fixture;
     struct command command;
     struct renewal renewals[3];
 
-    (void)state;
     fixture_start(&fixture, 3);
     for (unsigned i = 0; i < 3; i++) {
         const struct node *node;
@@ -308,12 +296,11 @@ static void one_bad_renewal_does_not_harm_the_others_of_its_batch(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_quarantined_node_returns_by_a_new_registration(void **state)
+TEST(a_quarantined_node_returns_by_a_new_registration)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     command = fixture_node_command(&fixture, COMMAND_NODE_QUARANTINED, 0);
@@ -328,12 +315,11 @@ static void a_quarantined_node_returns_by_a_new_registration(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_revoked_node_does_not_return(void **state)
+TEST(a_revoked_node_does_not_return)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 2);
     fixture_register(&fixture, 0);
     command = fixture_node_command(&fixture, COMMAND_NODE_REVOKED, 0);
@@ -358,12 +344,11 @@ static void a_revoked_node_does_not_return(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_node_that_leaves_the_manifest_is_revoked_by_that_commit(void **state)
+TEST(a_node_that_leaves_the_manifest_is_revoked_by_that_commit)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 3);
     fixture_register(&fixture, 0);
     fixture_register(&fixture, 1);
@@ -388,13 +373,12 @@ static void a_node_that_leaves_the_manifest_is_revoked_by_that_commit(void **sta
     fixture_stop(&fixture);
 }
 
-static void a_changed_policy_has_to_be_met_anew(void **state)
+TEST(a_changed_policy_has_to_be_met_anew)
 {
     struct fixture fixture;
     struct command command;
     uint64_t since_s;
 
-    (void)state;
     fixture_start(&fixture, 2);
     fixture.manifest.version = 2;
     fixture.manifest.strict_policy = 2;
@@ -419,11 +403,10 @@ static void a_changed_policy_has_to_be_met_anew(void **state)
 }
 
 /* What runs there was granted under the longer lease, and is waited for as long. */
-static void a_shorter_lease_counts_once_no_vm_is_left_of_before(void **state)
+TEST(a_shorter_lease_counts_once_no_vm_is_left_of_before)
 {
     struct fixture fixture;
 
-    (void)state;
     fixture_start(&fixture, 2);
     fixture_register(&fixture, 0);
     fixture_register(&fixture, 1);
@@ -438,12 +421,11 @@ static void a_shorter_lease_counts_once_no_vm_is_left_of_before(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_cordoned_node_keeps_its_lease(void **state)
+TEST(a_cordoned_node_keeps_its_lease)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     command = fixture_node_command(&fixture, COMMAND_NODE_CORDONED, 0);
@@ -472,12 +454,11 @@ static enum refusal_code apply(struct fixture *fixture, struct fixture_manifest 
     return verdict;
 }
 
-static void new_hardware_under_an_old_name_is_refused_unless_it_is_declared(void **state)
+TEST(new_hardware_under_an_old_name_is_refused_unless_it_is_declared)
 {
     struct fixture fixture;
     struct fixture_manifest manifest;
 
-    (void)state;
     fixture_start(&fixture, 2);
     manifest = fixture.manifest;
     manifest.new_nodes = 1;
@@ -491,12 +472,11 @@ static void new_hardware_under_an_old_name_is_refused_unless_it_is_declared(void
 }
 
 /* What is declared is what is in force, or nothing. */
-static void a_replacement_of_other_hardware_than_that_in_force_is_refused(void **state)
+TEST(a_replacement_of_other_hardware_than_that_in_force_is_refused)
 {
     struct fixture fixture;
     struct fixture_manifest manifest;
 
-    (void)state;
     fixture_start(&fixture, 2);
     manifest = fixture.manifest;
     manifest.new_nodes = manifest.declared_nodes = 1;
@@ -512,14 +492,13 @@ static void a_replacement_of_other_hardware_than_that_in_force_is_refused(void *
     fixture_stop(&fixture);
 }
 
-static void the_host_that_is_replaced_is_out_with_that_commit(void **state)
+TEST(the_host_that_is_replaced_is_out_with_that_commit)
 {
     struct fixture fixture;
     struct fixture_manifest manifest;
     struct command command;
     const struct node *old;
 
-    (void)state;
     fixture_start(&fixture, 2);
     fixture_register(&fixture, 0);
     fixture_run(&fixture, 1, 0);
@@ -538,14 +517,13 @@ static void the_host_that_is_replaced_is_out_with_that_commit(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_quarantine_keeps_what_it_is_about_until_the_node_is_good(void **state)
+TEST(a_quarantine_keeps_what_it_is_about_until_the_node_is_good)
 {
     struct fixture fixture;
     struct command command;
     struct bytes bytes = {0};
     struct registry *restored = NULL;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     command = fixture_node_command(&fixture, COMMAND_NODE_QUARANTINED, 0);
@@ -566,34 +544,4 @@ static void a_quarantine_keeps_what_it_is_about_until_the_node_is_good(void **st
     fixture_register(&fixture, 0);
     assert_string_equal(fixture_node(&fixture, 0)->finding.subject, "");
     fixture_stop(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_host_that_the_manifest_does_not_name_is_refused),
-        cmocka_unit_test(a_nonce_or_key_that_was_seen_is_refused),
-        cmocka_unit_test(no_more_than_the_last_nonces_and_keys_are_remembered),
-        cmocka_unit_test(counters_of_the_tpm_only_grow),
-        cmocka_unit_test(without_an_endorsement_nobody_registers),
-        cmocka_unit_test(a_new_registration_replaces_the_old),
-        cmocka_unit_test(an_expired_lease_is_not_revived_by_a_renewal),
-        cmocka_unit_test(a_lease_that_was_renewed_meanwhile_does_not_expire),
-        cmocka_unit_test(an_older_verdict_admits_nothing_new),
-        cmocka_unit_test(a_registration_of_an_older_epoch_admits_nothing_new),
-        cmocka_unit_test(a_renewal_shows_the_same_boot_the_policy_and_the_next_number),
-        cmocka_unit_test(one_bad_renewal_does_not_harm_the_others_of_its_batch),
-        cmocka_unit_test(a_quarantined_node_returns_by_a_new_registration),
-        cmocka_unit_test(a_revoked_node_does_not_return),
-        cmocka_unit_test(a_node_that_leaves_the_manifest_is_revoked_by_that_commit),
-        cmocka_unit_test(a_changed_policy_has_to_be_met_anew),
-        cmocka_unit_test(a_cordoned_node_keeps_its_lease),
-        cmocka_unit_test(a_shorter_lease_counts_once_no_vm_is_left_of_before),
-        cmocka_unit_test(new_hardware_under_an_old_name_is_refused_unless_it_is_declared),
-        cmocka_unit_test(a_replacement_of_other_hardware_than_that_in_force_is_refused),
-        cmocka_unit_test(the_host_that_is_replaced_is_out_with_that_commit),
-        cmocka_unit_test(a_quarantine_keeps_what_it_is_about_until_the_node_is_good),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

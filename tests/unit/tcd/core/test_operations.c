@@ -77,12 +77,11 @@ static bool is_pending(const struct fixture *fixture, enum pending_kind kind)
     return false;
 }
 
-static void a_migration_that_the_policy_forbids_is_refused(void **state)
+TEST(a_migration_that_the_policy_forbids_is_refused)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 2, 0);
     command.launch_authorized.policy.may_migrate = false;
@@ -94,12 +93,11 @@ static void a_migration_that_the_policy_forbids_is_refused(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_ticket_lives_no_longer_than_the_lease(void **state)
+TEST(a_ticket_lives_no_longer_than_the_lease)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_migration(&fixture, 1, 1);
     command.vm.lifetime_ms = FIXTURE_LEASE_S * 1000 + 1;
@@ -109,11 +107,10 @@ static void a_ticket_lives_no_longer_than_the_lease(void **state)
     fixture_stop(&fixture);
 }
 
-static void one_migration_at_a_time_and_to_another_node(void **state)
+TEST(one_migration_at_a_time_and_to_another_node)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     assert_verdict(authorize(&fixture, 0), REFUSAL_WRONG_STATE);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
@@ -121,12 +118,11 @@ static void one_migration_at_a_time_and_to_another_node(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_node_that_does_not_hold_the_vm_neither_sends_nor_takes_it(void **state)
+TEST(a_node_that_does_not_hold_the_vm_neither_sends_nor_takes_it)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_migration(&fixture, 1, 1);
     registry_rest_on_node(fixture_node(&fixture, 2), &command.rests);
@@ -139,11 +135,10 @@ static void a_node_that_does_not_hold_the_vm_neither_sends_nor_takes_it(void **s
     fixture_stop(&fixture);
 }
 
-static void without_its_lease_a_node_neither_sends_a_vm_nor_resumes_it(void **state)
+TEST(without_its_lease_a_node_neither_sends_a_vm_nor_resumes_it)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     fixture_expire(&fixture, 0);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NO_LEASE);
@@ -161,12 +156,11 @@ static void without_its_lease_a_node_neither_sends_a_vm_nor_resumes_it(void **st
 }
 
 /* The destination gets the key while the migration is open, the owner at every other time. */
-static void a_key_is_issued_again_only_to_whom_the_state_gives_it(void **state)
+TEST(a_key_is_issued_again_only_to_whom_the_state_gives_it)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
     command = fixture_vm_command(&fixture, COMMAND_KEY_REISSUED, 1);
@@ -183,12 +177,11 @@ static void a_key_is_issued_again_only_to_whom_the_state_gives_it(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_revoked_nodes_vm_never_leaves_but_a_quarantined_ones_may(void **state)
+TEST(a_revoked_nodes_vm_never_leaves_but_a_quarantined_ones_may)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_node_command(&fixture, COMMAND_NODE_QUARANTINED, 0);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -205,12 +198,11 @@ static void a_revoked_nodes_vm_never_leaves_but_a_quarantined_ones_may(void **st
     fixture_stop(&fixture);
 }
 
-static void both_sides_must_report_the_same_session(void **state)
+TEST(both_sides_must_report_the_same_session)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
     assert_true(is_pending(&fixture, PENDING_TICKET_SOURCE));
@@ -237,11 +229,10 @@ static void both_sides_must_report_the_same_session(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_report_without_a_lease_is_refused(void **state)
+TEST(a_report_without_a_lease_is_refused)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
     fixture_expire(&fixture, 1);
@@ -250,12 +241,11 @@ static void a_report_without_a_lease_is_refused(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_migration_that_is_closed_takes_no_more_reports(void **state)
+TEST(a_migration_that_is_closed_takes_no_more_reports)
 {
     struct fixture fixture;
     struct command late;
 
-    (void)state;
     start(&fixture);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
     late = fixture_migration_command(&fixture, COMMAND_MIGRATION_REPORTED, 1, SIDE_SOURCE);
@@ -265,13 +255,12 @@ static void a_migration_that_is_closed_takes_no_more_reports(void **state)
 }
 
 /* Rules (a) and (b). */
-static void after_an_abort_the_source_runs_on_a_grant_of_a_new_generation(void **state)
+TEST(after_an_abort_the_source_runs_on_a_grant_of_a_new_generation)
 {
     struct fixture fixture;
     uint64_t generation;
     struct command former;
 
-    (void)state;
     start(&fixture);
     generation = vm(&fixture)->generation;
     former = fixture_vm_command(&fixture, COMMAND_GRANT_ISSUED, 1);
@@ -291,12 +280,11 @@ static void after_an_abort_the_source_runs_on_a_grant_of_a_new_generation(void *
 }
 
 /* Rule (c). */
-static void the_losing_copy_stays_until_the_winner_has_resumed(void **state)
+TEST(the_losing_copy_stays_until_the_winner_has_resumed)
 {
     struct fixture fixture;
     const struct digest id = fixture_digest("vm", 1);
 
-    (void)state;
     start(&fixture);
     fixture_migrate(&fixture, 1, 1);
     assert_int_equal(pending_copy_fate(fixture.registry, &id, fixture_node(&fixture, 1), 0),
@@ -319,9 +307,8 @@ static void the_losing_copy_stays_until_the_winner_has_resumed(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_new_registration_of_either_side_aborts(void **state)
+TEST(a_new_registration_of_either_side_aborts)
 {
-    (void)state;
     for (unsigned side = 0; side < 2; side++) {
         struct fixture fixture;
         uint64_t generation;
@@ -339,12 +326,11 @@ static void a_new_registration_of_either_side_aborts(void **state)
     }
 }
 
-static void ownership_goes_back_when_the_winner_is_lost_before_it_resumed(void **state)
+TEST(ownership_goes_back_when_the_winner_is_lost_before_it_resumed)
 {
     struct fixture fixture;
     uint64_t generation;
 
-    (void)state;
     start(&fixture);
     fixture_migrate(&fixture, 1, 1);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_NONE);
@@ -360,11 +346,10 @@ static void ownership_goes_back_when_the_winner_is_lost_before_it_resumed(void *
     fixture_stop(&fixture);
 }
 
-static void ownership_does_not_go_back_once_the_winner_has_run_on(void **state)
+TEST(ownership_does_not_go_back_once_the_winner_has_run_on)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     fixture_migrate(&fixture, 1, 1);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_NONE);
@@ -375,12 +360,11 @@ static void ownership_does_not_go_back_once_the_winner_has_run_on(void **state)
     fixture_stop(&fixture);
 }
 
-static void ownership_goes_to_nobody_else(void **state)
+TEST(ownership_goes_to_nobody_else)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     fixture_migrate(&fixture, 1, 1);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_NONE);
@@ -391,12 +375,11 @@ static void ownership_goes_to_nobody_else(void **state)
     fixture_stop(&fixture);
 }
 
-static void ownership_goes_back_only_where_the_policy_allows_it(void **state)
+TEST(ownership_goes_back_only_where_the_policy_allows_it)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 2, 0);
     command.launch_authorized.policy.may_revert = false;
@@ -415,11 +398,10 @@ static void ownership_goes_back_only_where_the_policy_allows_it(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_copy_that_never_was_complete_is_never_run(void **state)
+TEST(a_copy_that_never_was_complete_is_never_run)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_ABORTED, 0), REFUSAL_NONE);
@@ -429,11 +411,10 @@ static void a_copy_that_never_was_complete_is_never_run(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_copy_at_a_node_that_registered_anew_may_still_win(void **state)
+TEST(a_copy_at_a_node_that_registered_anew_may_still_win)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     fixture_migrate(&fixture, 1, 1);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_NONE);
@@ -447,11 +428,10 @@ static void a_copy_at_a_node_that_registered_anew_may_still_win(void **state)
 }
 
 /* Readopted and not granted yet: its node would not take the ticket. */
-static void a_vm_that_waits_for_its_grant_is_not_migrated(void **state)
+TEST(a_vm_that_waits_for_its_grant_is_not_migrated)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     fixture_register(&fixture, 0);
     assert_verdict(do_vm(&fixture, COMMAND_VM_READOPTED), REFUSAL_NONE);
@@ -462,12 +442,11 @@ static void a_vm_that_waits_for_its_grant_is_not_migrated(void **state)
 }
 
 /* Not by way of an abort and the loss of the source either. */
-static void what_came_from_a_revoked_node_never_runs(void **state)
+TEST(what_came_from_a_revoked_node_never_runs)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     assert_verdict(authorize(&fixture, 1), REFUSAL_NONE);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_REPORTED, SIDE_DESTINATION),
@@ -484,11 +463,10 @@ static void what_came_from_a_revoked_node_never_runs(void **state)
 }
 
 /* Only then, and as long as that copy is there. */
-static void going_back_is_pending_when_the_winner_was_lost(void **state)
+TEST(going_back_is_pending_when_the_winner_was_lost)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     fixture_migrate(&fixture, 1, 1);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_NONE);
@@ -504,13 +482,12 @@ static void going_back_is_pending_when_the_winner_was_lost(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_copy_that_the_policy_forbids_to_run_is_to_be_destroyed(void **state)
+TEST(a_copy_that_the_policy_forbids_to_run_is_to_be_destroyed)
 {
     struct fixture fixture;
     struct command command;
     struct pending pending[PENDING_COUNT_MAX];
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 2, 0);
     command.launch_authorized.policy.may_revert = false;
@@ -531,13 +508,12 @@ static void a_copy_that_the_policy_forbids_to_run_is_to_be_destroyed(void **stat
 }
 
 /* Both nodes, and whoever asked, are to hear it, from whoever leads then. */
-static void how_the_last_migration_was_decided_stays_in_the_state(void **state)
+TEST(how_the_last_migration_was_decided_stays_in_the_state)
 {
     struct fixture fixture;
     struct command command;
     uint64_t migration;
 
-    (void)state;
     start(&fixture);
     assert_int_equal(vm(&fixture)->last_migration, 0);
     fixture_migrate(&fixture, 1, 1);
@@ -565,12 +541,11 @@ static void how_the_last_migration_was_decided_stays_in_the_state(void **state)
 }
 
 /* The overlay goes with the VM, its name and key with it; a new start begins another. */
-static void the_start_generation_changes_with_a_start_only(void **state)
+TEST(the_start_generation_changes_with_a_start_only)
 {
     struct fixture fixture;
     uint64_t start_generation;
 
-    (void)state;
     start(&fixture);
     start_generation = vm(&fixture)->start_generation;
     assert_int_equal(start_generation, 1);
@@ -586,49 +561,14 @@ static void the_start_generation_changes_with_a_start_only(void **state)
     fixture_stop(&fixture);
 }
 
-static void pseudonyms_go_with_the_ownership(void **state)
+TEST(pseudonyms_go_with_the_ownership)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     fixture_migrate(&fixture, 1, 1);
     assert_int_equal(vm(&fixture)->pseudonym[0], 0);
     assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_NONE);
     assert_int_equal(vm(&fixture)->pseudonym[0], 2);
     fixture_stop(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_migration_that_the_policy_forbids_is_refused),
-        cmocka_unit_test(a_ticket_lives_no_longer_than_the_lease),
-        cmocka_unit_test(one_migration_at_a_time_and_to_another_node),
-        cmocka_unit_test(a_node_that_does_not_hold_the_vm_neither_sends_nor_takes_it),
-        cmocka_unit_test(without_its_lease_a_node_neither_sends_a_vm_nor_resumes_it),
-        cmocka_unit_test(a_key_is_issued_again_only_to_whom_the_state_gives_it),
-        cmocka_unit_test(a_revoked_nodes_vm_never_leaves_but_a_quarantined_ones_may),
-        cmocka_unit_test(both_sides_must_report_the_same_session),
-        cmocka_unit_test(a_report_without_a_lease_is_refused),
-        cmocka_unit_test(a_migration_that_is_closed_takes_no_more_reports),
-        cmocka_unit_test(after_an_abort_the_source_runs_on_a_grant_of_a_new_generation),
-        cmocka_unit_test(the_losing_copy_stays_until_the_winner_has_resumed),
-        cmocka_unit_test(a_new_registration_of_either_side_aborts),
-        cmocka_unit_test(ownership_goes_back_when_the_winner_is_lost_before_it_resumed),
-        cmocka_unit_test(ownership_does_not_go_back_once_the_winner_has_run_on),
-        cmocka_unit_test(ownership_goes_to_nobody_else),
-        cmocka_unit_test(ownership_goes_back_only_where_the_policy_allows_it),
-        cmocka_unit_test(a_copy_that_never_was_complete_is_never_run),
-        cmocka_unit_test(a_copy_at_a_node_that_registered_anew_may_still_win),
-        cmocka_unit_test(a_vm_that_waits_for_its_grant_is_not_migrated),
-        cmocka_unit_test(what_came_from_a_revoked_node_never_runs),
-        cmocka_unit_test(going_back_is_pending_when_the_winner_was_lost),
-        cmocka_unit_test(a_copy_that_the_policy_forbids_to_run_is_to_be_destroyed),
-        cmocka_unit_test(how_the_last_migration_was_decided_stays_in_the_state),
-        cmocka_unit_test(the_start_generation_changes_with_a_start_only),
-        cmocka_unit_test(pseudonyms_go_with_the_ownership),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

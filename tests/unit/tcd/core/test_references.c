@@ -46,7 +46,7 @@ static size_t count(const struct fixture *fixture)
     return sets;
 }
 
-static void only_operators_upload(void **state)
+TEST(only_operators_upload)
 {
     static const uint64_t keys[] = {FIXTURE_AUDITOR, 1, 99};
     uint8_t storage[CORE_KEY_SIZE_MAX];
@@ -54,7 +54,6 @@ static void only_operators_upload(void **state)
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_command(&fixture, COMMAND_USER_ADDED);
     strcpy(command.user_added.name.text, "alice");
@@ -72,13 +71,12 @@ static void only_operators_upload(void **state)
     fixture_stop(&fixture);
 }
 
-static void chunks_out_of_order_are_refused(void **state)
+TEST(chunks_out_of_order_are_refused)
 {
     struct digest digest = fixture_set_digest(1);
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     assert_verdict(piece(&fixture, 1, 100, 100), REFUSAL_OUT_OF_ORDER);
     assert_int_equal(count(&fixture), 0);
@@ -92,14 +90,13 @@ static void chunks_out_of_order_are_refused(void **state)
     fixture_stop(&fixture);
 }
 
-static void bytes_of_another_digest_are_refused_and_may_come_again(void **state)
+TEST(bytes_of_another_digest_are_refused_and_may_come_again)
 {
     uint8_t storage[FIXTURE_SET_SIZE];
     struct digest digest = fixture_set_digest(1);
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_set(1, storage);
     storage[7] ^= 1;
@@ -119,12 +116,11 @@ static void bytes_of_another_digest_are_refused_and_may_come_again(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_complete_set_never_changes(void **state)
+TEST(a_complete_set_never_changes)
 {
     uint8_t storage[FIXTURE_SET_SIZE];
     struct fixture fixture;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_upload(&fixture, 1);
     assert_verdict(piece(&fixture, 1, 0, 100), REFUSAL_ALREADY_EXISTS);
@@ -136,13 +132,12 @@ static void a_complete_set_never_changes(void **state)
 }
 
 /* Somebody who announced another size is in nobody's way. */
-static void an_upload_may_begin_anew_with_another_size(void **state)
+TEST(an_upload_may_begin_anew_with_another_size)
 {
     struct digest digest = fixture_set_digest(1);
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_chunk(&fixture, &digest, REFERENCE_SIZE_MAX, 0, view_string("x"));
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -152,12 +147,11 @@ static void an_upload_may_begin_anew_with_another_size(void **state)
     fixture_stop(&fixture);
 }
 
-static void completion_is_in_the_audit_log_and_pieces_are_not(void **state)
+TEST(completion_is_in_the_audit_log_and_pieces_are_not)
 {
     struct fixture fixture;
     uint64_t size;
 
-    (void)state;
     fixture_start(&fixture, 1);
     size = registry_audit(fixture.registry)->size;
     assert_verdict(piece(&fixture, 1, 0, 100), REFUSAL_NONE);
@@ -190,13 +184,12 @@ static enum refusal_code apply_manifest(struct fixture *fixture, uint32_t refere
     return verdict;
 }
 
-static void a_manifest_that_names_a_missing_set_is_refused(void **state)
+TEST(a_manifest_that_names_a_missing_set_is_refused)
 {
     struct fixture fixture;
     struct digest digest = fixture_set_digest(2);
     char text[2 * SHA256_SIZE + 1];
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_upload(&fixture, 1);
     assert_verdict(apply_manifest(&fixture, 1U << 1 | 1U << 2), REFUSAL_REFERENCE_MISSING);
@@ -215,13 +208,12 @@ static void a_manifest_that_names_a_missing_set_is_refused(void **state)
 }
 
 /* Before the first manifest nobody can upload anything; see docs/adr. */
-static void the_first_manifest_may_name_what_is_still_to_come(void **state)
+TEST(the_first_manifest_may_name_what_is_still_to_come)
 {
     struct fixture fixture = {.registry = registry_new(), .clock = 1};
     struct bytes root = fixture_root(0);
     struct command command = fixture_command(&fixture, COMMAND_PERIMETER_ADOPTED);
 
-    (void)state;
     command.perimeter_adopted.root = bytes_view(&root);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
     fixture.manifest = (struct fixture_manifest){.epoch = 1, .members = 3, .nodes = 1};
@@ -233,13 +225,12 @@ static void the_first_manifest_may_name_what_is_still_to_come(void **state)
     fixture_stop(&fixture);
 }
 
-static void held_bytes_outlive_their_set(void **state)
+TEST(held_bytes_outlive_their_set)
 {
     uint8_t storage[FIXTURE_SET_SIZE];
     struct reference_bytes *bytes;
     struct fixture fixture;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_upload(&fixture, 1);
     bytes = reference_bytes_hold(find(&fixture, 1)->bytes);
@@ -249,11 +240,10 @@ static void held_bytes_outlive_their_set(void **state)
     reference_bytes_release(bytes);
 }
 
-static void one_upload_too_many_ends_the_oldest(void **state)
+TEST(one_upload_too_many_ends_the_oldest)
 {
     struct fixture fixture;
 
-    (void)state;
     fixture_start(&fixture, 1);
     for (unsigned set = 0; set < REFERENCE_UPLOAD_COUNT_MAX; set++) {
         assert_verdict(piece(&fixture, set, 0, 1), REFUSAL_NONE);
@@ -293,13 +283,12 @@ static struct digest upload_big(struct fixture *fixture, unsigned number, uint8_
     return digest;
 }
 
-static void room_is_made_by_the_oldest_that_nobody_names(void **state)
+TEST(room_is_made_by_the_oldest_that_nobody_names)
 {
     uint8_t *bytes = calloc(1, REFERENCE_SIZE_MAX);
     struct fixture fixture;
     struct digest big[4];
 
-    (void)state;
     assert_non_null(bytes);
     fixture_start(&fixture, 1);
     fixture_upload(&fixture, 1);
@@ -319,13 +308,12 @@ static void room_is_made_by_the_oldest_that_nobody_names(void **state)
     free(bytes);
 }
 
-static void what_has_no_room_is_refused_and_drops_nothing(void **state)
+TEST(what_has_no_room_is_refused_and_drops_nothing)
 {
     struct digest digest = fixture_digest("set", 0);
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     /* Uploads are counted as large as they will be. */
     for (unsigned i = 0; i < 3; i++) {
@@ -348,11 +336,10 @@ static void what_has_no_room_is_refused_and_drops_nothing(void **state)
     fixture_stop(&fixture);
 }
 
-static void one_set_too_many_takes_the_place_of_the_oldest(void **state)
+TEST(one_set_too_many_takes_the_place_of_the_oldest)
 {
     struct fixture fixture;
 
-    (void)state;
     fixture_start(&fixture, 1);
     for (unsigned set = 0; set < REFERENCE_COUNT_MAX; set++) {
         fixture_upload(&fixture, set);
@@ -368,13 +355,12 @@ static void one_set_too_many_takes_the_place_of_the_oldest(void **state)
 }
 
 /* Whoever was given the state in the middle of an upload goes on like the others. */
-static void a_snapshot_in_the_middle_of_an_upload_goes_on(void **state)
+TEST(a_snapshot_in_the_middle_of_an_upload_goes_on)
 {
     struct fixture fixture, twin;
     OWN(bytes) struct bytes snapshot = {0};
     struct digest left, right;
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_upload(&fixture, 1);
     assert_verdict(piece(&fixture, 2, 0, 100), REFUSAL_NONE);
@@ -394,13 +380,12 @@ static void a_snapshot_in_the_middle_of_an_upload_goes_on(void **state)
 }
 
 /* The command's own digest is not all: members whose states differ have to notice. */
-static void the_state_digest_covers_what_was_received(void **state)
+TEST(the_state_digest_covers_what_was_received)
 {
     uint8_t storage[FIXTURE_SET_SIZE];
     struct digest digest = fixture_set_digest(1), digests[2];
     struct view set = fixture_set(1, storage);
 
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         OWN(bytes) struct bytes snapshot = {0};
         struct fixture fixture;
@@ -422,27 +407,4 @@ static void the_state_digest_covers_what_was_received(void **state)
         fixture_stop(&fixture);
     }
     assert_false(digest_equal(&digests[0], &digests[1]));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_operators_upload),
-        cmocka_unit_test(chunks_out_of_order_are_refused),
-        cmocka_unit_test(bytes_of_another_digest_are_refused_and_may_come_again),
-        cmocka_unit_test(a_complete_set_never_changes),
-        cmocka_unit_test(an_upload_may_begin_anew_with_another_size),
-        cmocka_unit_test(completion_is_in_the_audit_log_and_pieces_are_not),
-        cmocka_unit_test(a_manifest_that_names_a_missing_set_is_refused),
-        cmocka_unit_test(the_first_manifest_may_name_what_is_still_to_come),
-        cmocka_unit_test(held_bytes_outlive_their_set),
-        cmocka_unit_test(one_upload_too_many_ends_the_oldest),
-        cmocka_unit_test(room_is_made_by_the_oldest_that_nobody_names),
-        cmocka_unit_test(what_has_no_room_is_refused_and_drops_nothing),
-        cmocka_unit_test(one_set_too_many_takes_the_place_of_the_oldest),
-        cmocka_unit_test(a_snapshot_in_the_middle_of_an_upload_goes_on),
-        cmocka_unit_test(the_state_digest_covers_what_was_received),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

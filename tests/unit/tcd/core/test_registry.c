@@ -47,13 +47,12 @@ static enum refusal_code apply_endorsement(struct fixture *fixture, uint64_t epo
     return apply_documents(fixture, COMMAND_ENDORSEMENT_APPLIED, NULL, NULL, &document);
 }
 
-static void a_second_perimeter_is_refused(void **state)
+TEST(a_second_perimeter_is_refused)
 {
     struct fixture fixture;
     struct command command;
     OWN(bytes) struct bytes root = fixture_root(7);
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_command(&fixture, COMMAND_PERIMETER_ADOPTED);
     command.perimeter_adopted.root = bytes_view(&root);
@@ -61,22 +60,20 @@ static void a_second_perimeter_is_refused(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_manifest_before_a_perimeter_is_refused(void **state)
+TEST(a_manifest_before_a_perimeter_is_refused)
 {
     struct fixture fixture = {.registry = registry_new()};
     const struct fixture_manifest manifest = {.version = 1, .epoch = 1, .members = 1};
 
-    (void)state;
     assert_verdict(apply_manifest(&fixture, &manifest), REFUSAL_NOT_READY);
     fixture_stop(&fixture);
 }
 
-static void a_manifest_of_another_perimeter_is_refused(void **state)
+TEST(a_manifest_of_another_perimeter_is_refused)
 {
     struct fixture fixture;
     struct fixture_manifest manifest;
 
-    (void)state;
     fixture_start(&fixture, 1);
     manifest = fixture.manifest;
     manifest.version = 2;
@@ -85,12 +82,11 @@ static void a_manifest_of_another_perimeter_is_refused(void **state)
     fixture_stop(&fixture);
 }
 
-static void manifest_versions_only_grow(void **state)
+TEST(manifest_versions_only_grow)
 {
     struct fixture fixture;
     struct fixture_manifest manifest;
 
-    (void)state;
     fixture_start(&fixture, 1);
     manifest = fixture.manifest;
     assert_verdict(apply_manifest(&fixture, &manifest), REFUSAL_OLD_VERSION);
@@ -102,14 +98,13 @@ static void manifest_versions_only_grow(void **state)
     fixture_stop(&fixture);
 }
 
-static void epochs_only_grow_and_go_together(void **state)
+TEST(epochs_only_grow_and_go_together)
 {
     struct fixture fixture;
     struct fixture_manifest manifest;
     OWN(bytes) struct bytes endorsement = fixture_endorsement_document(3, 1600000000, 3);
     OWN(bytes) struct bytes document = {0};
 
-    (void)state;
     fixture_start(&fixture, 1);
     manifest = fixture.manifest;
     manifest.version = 2;
@@ -128,11 +123,10 @@ static void epochs_only_grow_and_go_together(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_second_seed_for_an_epoch_is_refused(void **state)
+TEST(a_second_seed_for_an_epoch_is_refused)
 {
     struct fixture fixture;
 
-    (void)state;
     fixture_start(&fixture, 1);
     assert_verdict(apply_endorsement(&fixture, 1, 1700000000, 2), REFUSAL_EPOCH_ENDORSED);
     assert_verdict(apply_endorsement(&fixture, 1, 1600000000, 1), REFUSAL_ALREADY_EXISTS);
@@ -141,7 +135,7 @@ static void a_second_seed_for_an_epoch_is_refused(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_succession_comes_with_all_that_is_in_force(void **state)
+TEST(a_succession_comes_with_all_that_is_in_force)
 {
     struct fixture fixture;
     OWN(bytes) struct bytes first = fixture_succession_document(1);
@@ -149,7 +143,6 @@ static void a_succession_comes_with_all_that_is_in_force(void **state)
     OWN(bytes) struct bytes endorsement = fixture_endorsement_document(1, 1600000000, 1);
     OWN(bytes) struct bytes manifest = {0};
 
-    (void)state;
     fixture_start(&fixture, 1);
     manifest = fixture_manifest_document(&fixture.manifest);
     assert_verdict(
@@ -170,12 +163,11 @@ static void a_succession_comes_with_all_that_is_in_force(void **state)
     fixture_stop(&fixture);
 }
 
-static void only_listed_members_join_and_each_time_under_a_new_id(void **state)
+TEST(only_listed_members_join_and_each_time_under_a_new_id)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_command(&fixture, COMMAND_MEMBER_JOINED);
     command.rests.policy = registry_perimeter(fixture.registry)->member_policy;
@@ -206,12 +198,11 @@ static void only_listed_members_join_and_each_time_under_a_new_id(void **state)
     fixture_stop(&fixture);
 }
 
-static void nobody_joins_under_an_expired_manifest(void **state)
+TEST(nobody_joins_under_an_expired_manifest)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_command(&fixture, COMMAND_MANIFEST_EXPIRED);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -236,13 +227,12 @@ static struct command user_addition(const struct fixture *fixture, const char *n
     return command;
 }
 
-static void only_operators_add_users(void **state)
+TEST(only_operators_add_users)
 {
     struct fixture fixture;
     struct command command;
     uint8_t storage[CORE_KEY_SIZE_MAX];
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = user_addition(&fixture, "alice", 1, USER_CUSTOMER, storage);
     command.actor = fixture_key_id(4242);
@@ -258,13 +248,12 @@ static void only_operators_add_users(void **state)
     fixture_stop(&fixture);
 }
 
-static void names_and_keys_of_users_are_unique(void **state)
+TEST(names_and_keys_of_users_are_unique)
 {
     struct fixture fixture;
     struct command command;
     uint8_t storage[CORE_KEY_SIZE_MAX];
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = user_addition(&fixture, "alice", 1, USER_CUSTOMER, storage);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -275,7 +264,7 @@ static void names_and_keys_of_users_are_unique(void **state)
     fixture_stop(&fixture);
 }
 
-static void users_have_a_limit(void **state)
+TEST(users_have_a_limit)
 {
     struct fixture fixture;
     struct command command;
@@ -284,7 +273,6 @@ static void users_have_a_limit(void **state)
     char name[32];
     uint64_t count = 2; /* of the manifest */
 
-    (void)state;
     fixture_start(&fixture, 1);
     for (; verdict == REFUSAL_NONE && count <= CORE_USER_COUNT_MAX; count++) {
         (void)snprintf(name, sizeof name, "user-%llu", (unsigned long long)count);
@@ -296,14 +284,13 @@ static void users_have_a_limit(void **state)
     fixture_stop(&fixture);
 }
 
-static void successions_have_a_limit(void **state)
+TEST(successions_have_a_limit)
 {
     struct fixture fixture = {.registry = registry_new()};
     struct command command = fixture_command(&fixture, COMMAND_PERIMETER_ADOPTED);
     enum refusal_code verdict = REFUSAL_NONE;
     OWN(bytes) struct bytes root = fixture_root(0);
 
-    (void)state;
     command.perimeter_adopted.root = bytes_view(&root);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
     for (uint64_t number = 1; number <= CORE_SUCCESSION_COUNT_MAX + 1; number++) {
@@ -316,12 +303,11 @@ static void successions_have_a_limit(void **state)
     fixture_stop(&fixture);
 }
 
-static void users_of_the_manifest_go_only_with_it(void **state)
+TEST(users_of_the_manifest_go_only_with_it)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_command(&fixture, COMMAND_USER_REMOVED);
     strcpy(command.user_removed.name.text, "operator");
@@ -355,13 +341,12 @@ static struct command note(const struct fixture *fixture, uint64_t session, uint
     return command;
 }
 
-static void a_request_is_executed_once(void **state)
+TEST(a_request_is_executed_once)
 {
     struct fixture fixture;
     struct command command;
     uint64_t session, size, leaf_index;
 
-    (void)state;
     fixture_start(&fixture, 1);
     session = open_session(&fixture, FIXTURE_OPERATOR);
     command = note(&fixture, session, 1);
@@ -376,14 +361,13 @@ static void a_request_is_executed_once(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_stored_result_is_found_without_asking_again(void **state)
+TEST(a_stored_result_is_found_without_asking_again)
 {
     struct fixture fixture;
     struct command command;
     struct outcome outcome;
     uint64_t session;
 
-    (void)state;
     fixture_start(&fixture, 1);
     session = open_session(&fixture, FIXTURE_OPERATOR);
     assert_false(registry_result(fixture.registry, session, 1, &outcome));
@@ -398,13 +382,12 @@ static void a_stored_result_is_found_without_asking_again(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_number_used_for_something_else_is_unknown(void **state)
+TEST(a_number_used_for_something_else_is_unknown)
 {
     struct fixture fixture;
     struct command command;
     uint64_t session;
 
-    (void)state;
     fixture_start(&fixture, 1);
     session = open_session(&fixture, FIXTURE_OPERATOR);
     command = note(&fixture, session, 1);
@@ -416,13 +399,12 @@ static void a_number_used_for_something_else_is_unknown(void **state)
     fixture_stop(&fixture);
 }
 
-static void an_evicted_request_is_unknown_not_executed_again(void **state)
+TEST(an_evicted_request_is_unknown_not_executed_again)
 {
     struct fixture fixture;
     struct command command;
     uint64_t session, size;
 
-    (void)state;
     fixture_start(&fixture, 1);
     session = open_session(&fixture, FIXTURE_OPERATOR);
     for (uint64_t number = 1; number <= SESSION_RESULT_COUNT_MAX + 1; number++) {
@@ -439,12 +421,11 @@ static void an_evicted_request_is_unknown_not_executed_again(void **state)
     fixture_stop(&fixture);
 }
 
-static void numbers_may_come_in_any_order_within_the_window(void **state)
+TEST(numbers_may_come_in_any_order_within_the_window)
 {
     struct fixture fixture;
     uint64_t session;
 
-    (void)state;
     fixture_start(&fixture, 1);
     session = open_session(&fixture, FIXTURE_OPERATOR);
     for (unsigned round = 0; round < 2; round++) {
@@ -458,13 +439,12 @@ static void numbers_may_come_in_any_order_within_the_window(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_session_of_another_user_is_unknown(void **state)
+TEST(a_session_of_another_user_is_unknown)
 {
     struct fixture fixture;
     struct command command;
     uint64_t session;
 
-    (void)state;
     fixture_start(&fixture, 1);
     session = open_session(&fixture, FIXTURE_AUDITOR);
     command = note(&fixture, session, 1);
@@ -474,13 +454,12 @@ static void a_session_of_another_user_is_unknown(void **state)
     fixture_stop(&fixture);
 }
 
-static void the_least_recently_used_session_is_forgotten(void **state)
+TEST(the_least_recently_used_session_is_forgotten)
 {
     struct fixture fixture;
     struct command command;
     uint64_t first, second;
 
-    (void)state;
     fixture_start(&fixture, 1);
     first = open_session(&fixture, FIXTURE_OPERATOR);
     second = open_session(&fixture, FIXTURE_OPERATOR);
@@ -497,13 +476,12 @@ static void the_least_recently_used_session_is_forgotten(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_refusal_is_remembered_but_a_moved_version_is_not(void **state)
+TEST(a_refusal_is_remembered_but_a_moved_version_is_not)
 {
     struct fixture fixture;
     struct command command;
     uint64_t session;
 
-    (void)state;
     fixture_start(&fixture, 1);
     session = open_session(&fixture, FIXTURE_OPERATOR);
     command = fixture_command(&fixture, COMMAND_USER_REMOVED);
@@ -523,12 +501,11 @@ static void a_refusal_is_remembered_but_a_moved_version_is_not(void **state)
     fixture_stop(&fixture);
 }
 
-static void an_expired_manifest_stays_so_until_a_new_one(void **state)
+TEST(an_expired_manifest_stays_so_until_a_new_one)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = fixture_command(&fixture, COMMAND_MANIFEST_EXPIRED);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -542,7 +519,7 @@ static void an_expired_manifest_stays_so_until_a_new_one(void **state)
     fixture_stop(&fixture);
 }
 
-static void every_decision_is_a_leaf_and_the_frontier_is_their_tree(void **state)
+TEST(every_decision_is_a_leaf_and_the_frontier_is_their_tree)
 {
     struct fixture fixture;
     struct digest hashes[256];
@@ -550,7 +527,6 @@ static void every_decision_is_a_leaf_and_the_frontier_is_their_tree(void **state
     size_t count;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 2);
     count = (size_t)registry_audit(fixture.registry)->size;
     /* The leaves of the start are not at hand: take them as given by a second run. */
@@ -587,13 +563,12 @@ static void every_decision_is_a_leaf_and_the_frontier_is_their_tree(void **state
     fixture_stop(&fixture);
 }
 
-static void the_digest_covers_verdicts_and_commands(void **state)
+TEST(the_digest_covers_verdicts_and_commands)
 {
     struct fixture left, right;
     struct command command;
     struct digest digest, other;
 
-    (void)state;
     fixture_start(&left, 1);
     fixture_start(&right, 1);
     digest = registry_digest(left.registry);
@@ -614,12 +589,11 @@ static void the_digest_covers_verdicts_and_commands(void **state)
     fixture_stop(&right);
 }
 
-static void time_never_goes_back(void **state)
+TEST(time_never_goes_back)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     fixture_start(&fixture, 1);
     command = note(&fixture, 0, 0);
     command.time_s = 1600000000;
@@ -628,38 +602,4 @@ static void time_never_goes_back(void **state)
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
     assert_int_equal(registry_time_s(fixture.registry), 1600000000);
     fixture_stop(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_second_perimeter_is_refused),
-        cmocka_unit_test(a_manifest_before_a_perimeter_is_refused),
-        cmocka_unit_test(a_manifest_of_another_perimeter_is_refused),
-        cmocka_unit_test(manifest_versions_only_grow),
-        cmocka_unit_test(epochs_only_grow_and_go_together),
-        cmocka_unit_test(a_second_seed_for_an_epoch_is_refused),
-        cmocka_unit_test(a_succession_comes_with_all_that_is_in_force),
-        cmocka_unit_test(only_listed_members_join_and_each_time_under_a_new_id),
-        cmocka_unit_test(nobody_joins_under_an_expired_manifest),
-        cmocka_unit_test(only_operators_add_users),
-        cmocka_unit_test(users_have_a_limit),
-        cmocka_unit_test(successions_have_a_limit),
-        cmocka_unit_test(names_and_keys_of_users_are_unique),
-        cmocka_unit_test(users_of_the_manifest_go_only_with_it),
-        cmocka_unit_test(a_request_is_executed_once),
-        cmocka_unit_test(a_stored_result_is_found_without_asking_again),
-        cmocka_unit_test(a_number_used_for_something_else_is_unknown),
-        cmocka_unit_test(an_evicted_request_is_unknown_not_executed_again),
-        cmocka_unit_test(numbers_may_come_in_any_order_within_the_window),
-        cmocka_unit_test(a_session_of_another_user_is_unknown),
-        cmocka_unit_test(the_least_recently_used_session_is_forgotten),
-        cmocka_unit_test(a_refusal_is_remembered_but_a_moved_version_is_not),
-        cmocka_unit_test(an_expired_manifest_stays_so_until_a_new_one),
-        cmocka_unit_test(every_decision_is_a_leaf_and_the_frontier_is_their_tree),
-        cmocka_unit_test(the_digest_covers_verdicts_and_commands),
-        cmocka_unit_test(time_never_goes_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -77,22 +77,20 @@ static bool leaf_has(const struct fixture *fixture, const char *text)
     return memmem(leaf.data, leaf.size, text, strlen(text)) != NULL;
 }
 
-static void a_grant_is_not_withdrawn_from_a_good_node(void **state)
+TEST(a_grant_is_not_withdrawn_from_a_good_node)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_WRONG_STATE);
     fixture_stop(&fixture);
 }
 
-static void a_grant_is_not_withdrawn_where_the_policy_says_otherwise(void **state)
+TEST(a_grant_is_not_withdrawn_where_the_policy_says_otherwise)
 {
     static const enum on_quarantine responses[] = {ON_QUARANTINE_FENCE, ON_QUARANTINE_STOP};
     struct fixture fixture;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(responses); i++) {
         start(&fixture, responses[i]);
         assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
@@ -101,12 +99,11 @@ static void a_grant_is_not_withdrawn_where_the_policy_says_otherwise(void **stat
     }
 }
 
-static void a_grant_is_withdrawn_from_its_owner_only(void **state)
+TEST(a_grant_is_withdrawn_from_its_owner_only)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 1), REFUSAL_NONE);
     command = fixture_vm_command_at(&fixture, COMMAND_GRANT_WITHDRAWN, 1, 1);
@@ -114,11 +111,10 @@ static void a_grant_is_withdrawn_from_its_owner_only(void **state)
     fixture_stop(&fixture);
 }
 
-static void without_a_word_in_the_policy_it_goes_on_until_its_fence(void **state)
+TEST(without_a_word_in_the_policy_it_goes_on_until_its_fence)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_FENCE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_nothing_pending(&fixture);
@@ -127,12 +123,11 @@ static void without_a_word_in_the_policy_it_goes_on_until_its_fence(void **state
     fixture_stop(&fixture);
 }
 
-static void a_paused_vm_gets_no_key_no_grant_and_no_migration(void **state)
+TEST(a_paused_vm_gets_no_key_no_grant_and_no_migration)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_NONE);
@@ -145,12 +140,11 @@ static void a_paused_vm_gets_no_key_no_grant_and_no_migration(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_pause_withdraws_the_grant_and_is_told_until_the_node_is_good(void **state)
+TEST(a_pause_withdraws_the_grant_and_is_told_until_the_node_is_good)
 {
     struct fixture fixture;
     uint64_t generation;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_PAUSE);
     generation = vm(&fixture)->generation;
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
@@ -165,11 +159,10 @@ static void a_pause_withdraws_the_grant_and_is_told_until_the_node_is_good(void 
     fixture_stop(&fixture);
 }
 
-static void after_a_good_registration_a_paused_vm_goes_on(void **state)
+TEST(after_a_good_registration_a_paused_vm_goes_on)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_NONE);
@@ -185,11 +178,10 @@ static void after_a_good_registration_a_paused_vm_goes_on(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_paused_vm_is_fenced_when_its_node_does_not_come_back(void **state)
+TEST(a_paused_vm_is_fenced_when_its_node_does_not_come_back)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_NONE);
@@ -200,11 +192,10 @@ static void a_paused_vm_is_fenced_when_its_node_does_not_come_back(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_paused_vm_may_be_stopped(void **state)
+TEST(a_paused_vm_may_be_stopped)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_PAUSE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN), REFUSAL_NONE);
@@ -214,11 +205,10 @@ static void a_paused_vm_may_be_stopped(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_stop_is_ordered_and_says_why(void **state)
+TEST(a_stop_is_ordered_and_says_why)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_STOP);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_pending(&fixture, PENDING_STOP, 0);
@@ -228,11 +218,10 @@ static void a_stop_is_ordered_and_says_why(void **state)
     fixture_stop(&fixture);
 }
 
-static void what_has_not_begun_is_stopped(void **state)
+TEST(what_has_not_begun_is_stopped)
 {
     struct fixture fixture;
 
-    (void)state;
     fixture_start(&fixture, 3);
     fixture_register(&fixture, 0);
     assert_verdict(launch(&fixture, ON_QUARANTINE_PAUSE), REFUSAL_NONE);
@@ -243,12 +232,11 @@ static void what_has_not_begun_is_stopped(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_vm_leaves_a_quarantined_node_where_its_policy_says_so(void **state)
+TEST(a_vm_leaves_a_quarantined_node_where_its_policy_says_so)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_MIGRATE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     assert_pending(&fixture, PENDING_EVACUATE, 1);
@@ -270,12 +258,11 @@ static void a_vm_leaves_a_quarantined_node_where_its_policy_says_so(void **state
     fixture_stop(&fixture);
 }
 
-static void a_migration_that_failed_comes_down_to_a_pause(void **state)
+TEST(a_migration_that_failed_comes_down_to_a_pause)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_MIGRATE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
     command = fixture_migration(&fixture, 1, 1);
@@ -293,12 +280,11 @@ static void a_migration_that_failed_comes_down_to_a_pause(void **state)
     fixture_stop(&fixture);
 }
 
-static void without_a_place_to_go_it_is_paused(void **state)
+TEST(without_a_place_to_go_it_is_paused)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_MIGRATE);
     for (unsigned node = 1; node < 3; node++) {
         command = fixture_node_command(&fixture, COMMAND_NODE_CORDONED, node);
@@ -310,12 +296,11 @@ static void without_a_place_to_go_it_is_paused(void **state)
     fixture_stop(&fixture);
 }
 
-static void nothing_leaves_a_revoked_node(void **state)
+TEST(nothing_leaves_a_revoked_node)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture, ON_QUARANTINE_MIGRATE);
     assert_verdict(do_node(&fixture, COMMAND_NODE_REVOKED, 0), REFUSAL_NONE);
     assert_pending(&fixture, PENDING_WITHDRAW, 0);
@@ -327,13 +312,12 @@ static void nothing_leaves_a_revoked_node(void **state)
 }
 
 /* The customer wants nothing to go on that was in the hands of a bad node. */
-static void a_migration_under_way_is_aborted_where_the_policy_says_pause_or_stop(void **state)
+TEST(a_migration_under_way_is_aborted_where_the_policy_says_pause_or_stop)
 {
     static const enum on_quarantine responses[] = {ON_QUARANTINE_PAUSE, ON_QUARANTINE_STOP};
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(responses); i++) {
         start(&fixture, responses[i]);
         fixture_migrate(&fixture, 1, 1);
@@ -346,13 +330,12 @@ static void a_migration_under_way_is_aborted_where_the_policy_says_pause_or_stop
     }
 }
 
-static void a_policy_that_moves_what_may_not_migrate_is_no_policy(void **state)
+TEST(a_policy_that_moves_what_may_not_migrate_is_no_policy)
 {
     struct fixture fixture;
     struct command command, *decoded = NULL;
     struct bytes bytes = {0};
 
-    (void)state;
     fixture_start(&fixture, 1);
     fixture_register(&fixture, 0);
     command = fixture_launch(&fixture, 1, 0);
@@ -362,29 +345,4 @@ static void a_policy_that_moves_what_may_not_migrate_is_no_policy(void **state)
     assert_int_equal(command_decode(bytes_view(&bytes), &decoded), STATUS_MALFORMED);
     bytes_free(&bytes);
     fixture_stop(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_grant_is_not_withdrawn_from_a_good_node),
-        cmocka_unit_test(a_grant_is_not_withdrawn_where_the_policy_says_otherwise),
-        cmocka_unit_test(a_grant_is_withdrawn_from_its_owner_only),
-        cmocka_unit_test(a_paused_vm_gets_no_key_no_grant_and_no_migration),
-        cmocka_unit_test(nothing_leaves_a_revoked_node),
-        cmocka_unit_test(a_policy_that_moves_what_may_not_migrate_is_no_policy),
-        cmocka_unit_test(without_a_word_in_the_policy_it_goes_on_until_its_fence),
-        cmocka_unit_test(a_pause_withdraws_the_grant_and_is_told_until_the_node_is_good),
-        cmocka_unit_test(after_a_good_registration_a_paused_vm_goes_on),
-        cmocka_unit_test(a_paused_vm_is_fenced_when_its_node_does_not_come_back),
-        cmocka_unit_test(a_paused_vm_may_be_stopped),
-        cmocka_unit_test(a_stop_is_ordered_and_says_why),
-        cmocka_unit_test(what_has_not_begun_is_stopped),
-        cmocka_unit_test(a_vm_leaves_a_quarantined_node_where_its_policy_says_so),
-        cmocka_unit_test(a_migration_that_failed_comes_down_to_a_pause),
-        cmocka_unit_test(without_a_place_to_go_it_is_paused),
-        cmocka_unit_test(a_migration_under_way_is_aborted_where_the_policy_says_pause_or_stop),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -58,11 +58,10 @@ static void assert_complete(const struct layout *layout, const struct layout *re
     assert_members_differ(layout);
 }
 
-static void every_field_of_a_command_has_one_row(void **state)
+TEST(every_field_of_a_command_has_one_row)
 {
     const ProtobufCMessageDescriptor *command = &tccp__log__command__descriptor;
 
-    (void)state;
     assert_complete(command_layout(), NULL);
     assert_int_equal(command_layout()->field_count + COMMAND_KIND_COUNT, command->n_fields);
     for (size_t kind = 0; kind < COMMAND_KIND_COUNT; kind++) {
@@ -74,9 +73,8 @@ static void every_field_of_a_command_has_one_row(void **state)
     }
 }
 
-static void every_field_of_a_record_has_one_row(void **state)
+TEST(every_field_of_a_record_has_one_row)
 {
-    (void)state;
     assert_complete(snapshot_header_layout(), NULL);
     assert_complete(perimeter_record_layout(), NULL);
     assert_complete(member_record_layout(), NULL);
@@ -86,14 +84,4 @@ static void every_field_of_a_record_has_one_row(void **state)
     assert_complete(session_record_layout(), NULL);
     assert_complete(result_record_layout(), NULL);
     assert_complete(vm_record_layout(), NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_field_of_a_command_has_one_row),
-        cmocka_unit_test(every_field_of_a_record_has_one_row),
-    };
-
-    return cmocka_run_group_tests_name("schema", tests, NULL, NULL);
 }

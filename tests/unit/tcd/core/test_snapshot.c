@@ -74,14 +74,13 @@ static void start(struct fixture *fixture)
     upload_half(fixture, 2);
 }
 
-static void a_snapshot_restores_everything(void **state)
+TEST(a_snapshot_restores_everything)
 {
     struct fixture fixture;
     OWN(bytes) struct bytes first = {0}, second = {0};
     OWN(registry) struct registry *restored = NULL;
     struct digest left, right;
 
-    (void)state;
     start(&fixture);
     assert_ok(registry_snapshot(fixture.registry, &first));
     assert_ok(registry_restore(bytes_view(&first), &restored));
@@ -101,14 +100,13 @@ static void a_snapshot_restores_everything(void **state)
     fixture_stop(&fixture);
 }
 
-static void what_follows_a_restore_is_the_same(void **state)
+TEST(what_follows_a_restore_is_the_same)
 {
     struct fixture fixture, twin;
     OWN(bytes) struct bytes snapshot = {0};
     struct digest left, right;
     struct command command;
 
-    (void)state;
     start(&fixture);
     assert_ok(registry_snapshot(fixture.registry, &snapshot));
     twin = fixture;
@@ -130,14 +128,13 @@ static void what_follows_a_restore_is_the_same(void **state)
 }
 
 /* Found by the simulation: a restored registry aborted them in another order. */
-static void several_migrations_keep_their_order(void **state)
+TEST(several_migrations_keep_their_order)
 {
     struct fixture fixture, twin;
     OWN(bytes) struct bytes snapshot = {0};
     struct command command;
     struct digest left, right;
 
-    (void)state;
     fixture_start(&fixture, 3);
     for (unsigned i = 0; i < 3; i++) {
         fixture_register(&fixture, i);
@@ -160,26 +157,24 @@ static void several_migrations_keep_their_order(void **state)
     fixture_stop(&twin);
 }
 
-static void an_empty_registry_has_a_snapshot(void **state)
+TEST(an_empty_registry_has_a_snapshot)
 {
     OWN(registry) struct registry *registry = registry_new();
     OWN(registry) struct registry *restored = NULL;
     OWN(bytes) struct bytes snapshot = {0};
 
-    (void)state;
     assert_ok(registry_snapshot(registry, &snapshot));
     assert_ok(registry_restore(bytes_view(&snapshot), &restored));
     assert_int_equal(registry_revision(restored), 0);
 }
 
-static void a_truncated_or_longer_snapshot_is_malformed(void **state)
+TEST(a_truncated_or_longer_snapshot_is_malformed)
 {
     struct fixture fixture;
     OWN(bytes) struct bytes snapshot = {0};
     struct registry *restored;
     uint8_t *longer;
 
-    (void)state;
     start(&fixture);
     assert_ok(registry_snapshot(fixture.registry, &snapshot));
     for (size_t size = 0; size < snapshot.size; size += 1 + size / 40) {
@@ -194,12 +189,11 @@ static void a_truncated_or_longer_snapshot_is_malformed(void **state)
     fixture_stop(&fixture);
 }
 
-static void any_changed_byte_is_noticed(void **state)
+TEST(any_changed_byte_is_noticed)
 {
     struct fixture fixture;
     OWN(bytes) struct bytes snapshot = {0};
 
-    (void)state;
     start(&fixture);
     assert_ok(registry_snapshot(fixture.registry, &snapshot));
     for (size_t at = 0; at < snapshot.size; at++) {
@@ -272,13 +266,12 @@ static struct bytes put_together(const struct parts *parts)
     return snapshot;
 }
 
-static void records_out_of_order_or_twice_are_malformed(void **state)
+TEST(records_out_of_order_or_twice_are_malformed)
 {
     struct fixture fixture;
     OWN(bytes) struct bytes snapshot = {0};
     struct parts parts;
 
-    (void)state;
     start(&fixture);
     assert_ok(registry_snapshot(fixture.registry, &snapshot));
     take_apart(&snapshot, &parts);
@@ -312,14 +305,13 @@ static void records_out_of_order_or_twice_are_malformed(void **state)
 }
 
 /* The bytes of sets are not copied: they stay although the state moves on, and goes. */
-static void a_snapshot_in_parts_is_the_same_later(void **state)
+TEST(a_snapshot_in_parts_is_the_same_later)
 {
     struct fixture fixture;
     OWN(snapshot) struct snapshot snapshot = {.part_count = 0};
     OWN(writer) struct writer writer = writer_new(1 << 24);
     OWN(bytes) struct bytes whole = {0};
 
-    (void)state;
     start(&fixture);
     assert_ok(registry_snapshot(fixture.registry, &whole));
     assert_ok(registry_snapshot_parts(fixture.registry, &snapshot));
@@ -336,14 +328,13 @@ static void a_snapshot_in_parts_is_the_same_later(void **state)
     assert_memory_equal(writer.data, whole.data, whole.size);
 }
 
-static void a_reference_without_its_data_is_malformed(void **state)
+TEST(a_reference_without_its_data_is_malformed)
 {
     struct fixture fixture;
     OWN(bytes) struct bytes snapshot = {0}, bytes = {0};
     struct registry *restored = NULL;
     struct parts parts;
 
-    (void)state;
     start(&fixture);
     assert_ok(registry_snapshot(fixture.registry, &snapshot));
     take_apart(&snapshot, &parts);
@@ -606,7 +597,7 @@ static bool data_empty(Tccp__Log__SnapshotRecord *record)
     return true;
 }
 
-static void inconsistent_records_are_malformed(void **state)
+TEST(inconsistent_records_are_malformed)
 {
     static bool (*const changes[])(Tccp__Log__SnapshotRecord *) = {
         another_root,
@@ -634,7 +625,6 @@ static void inconsistent_records_are_malformed(void **state)
     struct fixture fixture;
     OWN(bytes) struct bytes snapshot = {0};
 
-    (void)state;
     start(&fixture);
     assert_ok(registry_snapshot(fixture.registry, &snapshot));
     for (size_t i = 0; i < ARRAY_SIZE(changes); i++) {
@@ -694,13 +684,12 @@ static enum status restore_sets(const struct parts *before, unsigned count, uint
     return status;
 }
 
-static void more_references_than_the_limits_are_malformed(void **state)
+TEST(more_references_than_the_limits_are_malformed)
 {
     struct fixture fixture;
     OWN(bytes) struct bytes snapshot = {0};
     struct parts parts;
 
-    (void)state;
     fixture_start(&fixture, 1);
     assert_ok(registry_snapshot(fixture.registry, &snapshot));
     take_apart(&snapshot, &parts);
@@ -711,23 +700,4 @@ static void more_references_than_the_limits_are_malformed(void **state)
     assert_ok(restore_sets(&parts, 4, REFERENCE_SIZE_MAX, false));
     assert_status(restore_sets(&parts, 4, REFERENCE_SIZE_MAX, true), STATUS_MALFORMED);
     fixture_stop(&fixture);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_truncated_or_longer_snapshot_is_malformed),
-        cmocka_unit_test(any_changed_byte_is_noticed),
-        cmocka_unit_test(records_out_of_order_or_twice_are_malformed),
-        cmocka_unit_test(inconsistent_records_are_malformed),
-        cmocka_unit_test(a_snapshot_in_parts_is_the_same_later),
-        cmocka_unit_test(a_reference_without_its_data_is_malformed),
-        cmocka_unit_test(more_references_than_the_limits_are_malformed),
-        cmocka_unit_test(an_empty_registry_has_a_snapshot),
-        cmocka_unit_test(a_snapshot_restores_everything),
-        cmocka_unit_test(what_follows_a_restore_is_the_same),
-        cmocka_unit_test(several_migrations_keep_their_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -346,10 +346,9 @@ static bool names(const char *words, const char *word)
 
 enum { CLAIM_COUNT_MAX = COMMAND_KIND_COUNT * 11 };
 
-int main(void)
+BEFORE_MAIN(add_claims)
 {
     static struct claim claims[CLAIM_COUNT_MAX];
-    static struct CMUnitTest tests[CLAIM_COUNT_MAX];
     size_t count = 0;
 
     for (unsigned kind = 0; kind < COMMAND_KIND_COUNT; kind++) {
@@ -369,8 +368,7 @@ int main(void)
         }
     }
     for (size_t i = 0; i < count; i++) {
-        tests[i] = (struct CMUnitTest){
-            .name = claims[i].name, .test_func = claim_holds, .initial_state = &claims[i]};
+        test_add((struct CMUnitTest){
+            .name = claims[i].name, .test_func = claim_holds, .initial_state = &claims[i]});
     }
-    return _cmocka_run_group_tests("versions", tests, count, NULL, NULL);
 }

@@ -87,9 +87,8 @@ static void make_unfit(struct fixture *fixture, unsigned node, enum unfitness un
     }
 }
 
-static void no_key_is_released_to_an_unfit_node(void **state)
+TEST(no_key_is_released_to_an_unfit_node)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(unfit); i++) {
         struct fixture fixture;
         struct command command;
@@ -116,9 +115,8 @@ static void no_key_is_released_to_an_unfit_node(void **state)
     }
 }
 
-static void no_migration_goes_to_an_unfit_node(void **state)
+TEST(no_migration_goes_to_an_unfit_node)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(unfit); i++) {
         struct fixture fixture;
         struct command command;
@@ -140,12 +138,11 @@ static void no_migration_goes_to_an_unfit_node(void **state)
     }
 }
 
-static void the_vms_own_policy_decides_too(void **state)
+TEST(the_vms_own_policy_decides_too)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 1, 1);
     command.launch_authorized.policy.rule_count = 1;
@@ -168,12 +165,11 @@ static void the_vms_own_policy_decides_too(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_cordoned_node_gets_no_new_vms_but_keeps_its_own(void **state)
+TEST(a_cordoned_node_gets_no_new_vms_but_keeps_its_own)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     fixture_run(&fixture, 1, 0);
     fixture_run(&fixture, 3, 1);
@@ -186,12 +182,11 @@ static void a_cordoned_node_gets_no_new_vms_but_keeps_its_own(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_vm_is_created_once(void **state)
+TEST(a_vm_is_created_once)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 1, 0);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -199,13 +194,12 @@ static void a_vm_is_created_once(void **state)
     fixture_stop(&fixture);
 }
 
-static void vms_have_a_limit(void **state)
+TEST(vms_have_a_limit)
 {
     struct fixture fixture;
     struct command command;
     struct outcome outcome;
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 0, 0);
     for (unsigned vm = 0; vm <= CORE_VM_COUNT_MAX; vm++) {
@@ -217,12 +211,11 @@ static void vms_have_a_limit(void **state)
     fixture_stop(&fixture);
 }
 
-static void the_ticket_of_a_deleted_vm_is_worthless(void **state)
+TEST(the_ticket_of_a_deleted_vm_is_worthless)
 {
     struct fixture fixture;
     struct command launch, purge;
 
-    (void)state;
     start(&fixture);
     fixture_run(&fixture, 1, 0);
     assert_verdict(do_vm(&fixture, COMMAND_VM_DELETED, 1), REFUSAL_WRONG_STATE);
@@ -258,12 +251,11 @@ static void add_customer(struct fixture *fixture, unsigned vm)
     assert_verdict(fixture_do(fixture, &command), REFUSAL_NONE);
 }
 
-static void customers_act_on_their_own_vms_only(void **state)
+TEST(customers_act_on_their_own_vms_only)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     add_customer(&fixture, 1);
     add_customer(&fixture, 2);
@@ -289,14 +281,13 @@ static void customers_act_on_their_own_vms_only(void **state)
 }
 
 /* A new leader has none of the launch: the node proves it again, wherever the VM has moved. */
-static void a_vm_that_runs_may_be_proved_again(void **state)
+TEST(a_vm_that_runs_may_be_proved_again)
 {
     struct fixture fixture;
     struct command command;
     uint64_t generation;
     uint64_t leaves;
 
-    (void)state;
     start(&fixture);
     fixture_run(&fixture, 1, 0);
     generation = fixture_vm(&fixture, 1)->generation;
@@ -313,7 +304,7 @@ static void a_vm_that_runs_may_be_proved_again(void **state)
     fixture_stop(&fixture);
 }
 
-static void reports_of_another_registration_are_refused(void **state)
+TEST(reports_of_another_registration_are_refused)
 {
     static const enum command_kind kinds[] = {COMMAND_LAUNCHED,     COMMAND_GRANT_ISSUED,
                                               COMMAND_KEY_REISSUED, COMMAND_VM_STOPPED,
@@ -321,7 +312,6 @@ static void reports_of_another_registration_are_refused(void **state)
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 1, 0);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -335,12 +325,11 @@ static void reports_of_another_registration_are_refused(void **state)
     fixture_stop(&fixture);
 }
 
-static void reports_without_a_lease_are_refused(void **state)
+TEST(reports_without_a_lease_are_refused)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 1, 0);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -351,12 +340,11 @@ static void reports_without_a_lease_are_refused(void **state)
     fixture_stop(&fixture);
 }
 
-static void grants_go_to_nodes_in_good_standing_once_a_generation(void **state)
+TEST(grants_go_to_nodes_in_good_standing_once_a_generation)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 1, 0);
     assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -375,13 +363,12 @@ static void grants_go_to_nodes_in_good_standing_once_a_generation(void **state)
 }
 
 /* Rule (a). */
-static void every_decision_on_who_runs_raises_the_generation(void **state)
+TEST(every_decision_on_who_runs_raises_the_generation)
 {
     struct fixture fixture;
     struct command command;
     uint64_t generation;
 
-    (void)state;
     start(&fixture);
     fixture_run(&fixture, 1, 0);
     generation = fixture_vm(&fixture, 1)->generation;
@@ -402,11 +389,10 @@ static void every_decision_on_who_runs_raises_the_generation(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_vm_is_not_fenced_while_its_node_has_a_lease(void **state)
+TEST(a_vm_is_not_fenced_while_its_node_has_a_lease)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     fixture_run(&fixture, 1, 0);
     assert_verdict(do_vm(&fixture, COMMAND_VM_FENCED, 1), REFUSAL_WRONG_STATE);
@@ -416,13 +402,12 @@ static void a_vm_is_not_fenced_while_its_node_has_a_lease(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_fenced_vm_starts_elsewhere_and_its_old_copy_is_destroyed(void **state)
+TEST(a_fenced_vm_starts_elsewhere_and_its_old_copy_is_destroyed)
 {
     struct fixture fixture;
     struct command command;
     const struct digest id = fixture_digest("vm", 1);
 
-    (void)state;
     start(&fixture);
     fixture_run(&fixture, 1, 0);
     fixture_expire(&fixture, 0);
@@ -444,11 +429,10 @@ static void a_fenced_vm_starts_elsewhere_and_its_old_copy_is_destroyed(void **st
     fixture_stop(&fixture);
 }
 
-static void a_fenced_vm_whose_node_comes_back_with_it_is_readopted(void **state)
+TEST(a_fenced_vm_whose_node_comes_back_with_it_is_readopted)
 {
     struct fixture fixture;
 
-    (void)state;
     start(&fixture);
     fixture_run(&fixture, 1, 0);
     fixture_expire(&fixture, 0);
@@ -460,13 +444,12 @@ static void a_fenced_vm_whose_node_comes_back_with_it_is_readopted(void **state)
     fixture_stop(&fixture);
 }
 
-static void an_inventory_newer_than_the_state_is_not_destroyed(void **state)
+TEST(an_inventory_newer_than_the_state_is_not_destroyed)
 {
     struct fixture fixture;
     const struct digest id = fixture_digest("vm", 1);
     uint64_t generation;
 
-    (void)state;
     start(&fixture);
     fixture_run(&fixture, 1, 0);
     generation = fixture_vm(&fixture, 1)->generation;
@@ -479,12 +462,11 @@ static void an_inventory_newer_than_the_state_is_not_destroyed(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_lost_vm_starts_again_only_where_its_policy_says_so(void **state)
+TEST(a_lost_vm_starts_again_only_where_its_policy_says_so)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     command = fixture_launch(&fixture, 1, 0);
     command.launch_authorized.policy.may_restart = false;
@@ -499,12 +481,11 @@ static void a_lost_vm_starts_again_only_where_its_policy_says_so(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_stop_that_was_asked_for_is_pending_until_it_is_reported(void **state)
+TEST(a_stop_that_was_asked_for_is_pending_until_it_is_reported)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     fixture_run(&fixture, 1, 0);
     assert_verdict(do_vm(&fixture, COMMAND_VM_STOP_REQUESTED, 1), REFUSAL_NONE);
@@ -517,7 +498,7 @@ static void a_stop_that_was_asked_for_is_pending_until_it_is_reported(void **sta
     fixture_stop(&fixture);
 }
 
-static void placement_takes_the_emptiest_fit_node(void **state)
+TEST(placement_takes_the_emptiest_fit_node)
 {
     struct fixture fixture;
     const struct launch_policy any_zone = {.rule_count = 0};
@@ -525,7 +506,6 @@ static void placement_takes_the_emptiest_fit_node(void **state)
         .rule_count = 1, .rules = {{.key = "zone", .value_count = 1, .values = {"odd"}}}};
     const struct placement_demand anywhere = {.policy = &any_zone}, odd = {.policy = &odd_zone};
 
-    (void)state;
     start(&fixture);
     assert_ptr_equal(placement_pick(fixture.registry, &anywhere, 0), fixture_node(&fixture, 0));
     fixture_run(&fixture, 1, 0);
@@ -550,14 +530,13 @@ static void has(struct fixture *fixture, unsigned node, const struct host_resour
 }
 
 /* VMs of the fixture have 1 MiB. */
-static void a_node_takes_no_more_than_it_has_memory_for(void **state)
+TEST(a_node_takes_no_more_than_it_has_memory_for)
 {
     const struct host_resources two_mib = {.memory_size = 2 << 20};
     struct fixture fixture;
     struct command command;
     struct placement_demand demand;
 
-    (void)state;
     start(&fixture);
     fixture_raise_level(fixture.registry);
     for (unsigned node = 0; node < 3; node++) {
@@ -590,7 +569,7 @@ static void a_node_takes_no_more_than_it_has_memory_for(void **state)
     fixture_stop(&fixture);
 }
 
-static void a_running_guest_moves_to_its_own_kind_of_cpu_only(void **state)
+TEST(a_running_guest_moves_to_its_own_kind_of_cpu_only)
 {
     static const struct {
         struct host_resources from, to;
@@ -612,7 +591,6 @@ static void a_running_guest_moves_to_its_own_kind_of_cpu_only(void **state)
         {{.accelerator = "kvm", .cpu_model = "A"}, {.cpu_count = 1}, REFUSAL_NONE},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(moves); i++) {
         struct fixture fixture;
         struct command command;
@@ -628,13 +606,12 @@ static void a_running_guest_moves_to_its_own_kind_of_cpu_only(void **state)
     }
 }
 
-static void a_node_without_a_launcher_gets_no_vm(void **state)
+TEST(a_node_without_a_launcher_gets_no_vm)
 {
     const struct host_resources none = {.memory_size = 1 << 30, .accelerator = "none"};
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     fixture_raise_level(fixture.registry);
     has(&fixture, 0, &none);
@@ -651,12 +628,11 @@ static void lose_node(struct fixture *fixture, unsigned vm, unsigned node)
     assert_verdict(do_vm(fixture, COMMAND_VM_FENCED, vm), REFUSAL_NONE);
 }
 
-static void a_vm_that_is_lost_with_its_node_starts_anew_by_its_policy(void **state)
+TEST(a_vm_that_is_lost_with_its_node_starts_anew_by_its_policy)
 {
     struct fixture fixture;
     struct command command;
 
-    (void)state;
     start(&fixture);
     fixture_raise_level(fixture.registry);
     fixture_run(&fixture, 1, 0);
@@ -689,12 +665,11 @@ static void a_vm_that_is_lost_with_its_node_starts_anew_by_its_policy(void **sta
     fixture_stop(&fixture);
 }
 
-static void a_vm_does_not_start_anew_by_itself(void **state)
+TEST(a_vm_does_not_start_anew_by_itself)
 {
     /* why not */
     enum { IT_FAILED, IT_WAS_TO_STOP, POLICY_SAYS_NO, IT_IS_PAUSED_THERE, CASE_COUNT };
 
-    (void)state;
     for (int i = 0; i < CASE_COUNT; i++) {
         struct fixture fixture;
         struct command command;
@@ -728,37 +703,4 @@ static void a_vm_does_not_start_anew_by_itself(void **state)
         assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
         fixture_stop(&fixture);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_key_is_released_to_an_unfit_node),
-        cmocka_unit_test(no_migration_goes_to_an_unfit_node),
-        cmocka_unit_test(the_vms_own_policy_decides_too),
-        cmocka_unit_test(a_cordoned_node_gets_no_new_vms_but_keeps_its_own),
-        cmocka_unit_test(a_vm_is_created_once),
-        cmocka_unit_test(vms_have_a_limit),
-        cmocka_unit_test(the_ticket_of_a_deleted_vm_is_worthless),
-        cmocka_unit_test(customers_act_on_their_own_vms_only),
-        cmocka_unit_test(a_vm_that_runs_may_be_proved_again),
-        cmocka_unit_test(reports_of_another_registration_are_refused),
-        cmocka_unit_test(reports_without_a_lease_are_refused),
-        cmocka_unit_test(grants_go_to_nodes_in_good_standing_once_a_generation),
-        cmocka_unit_test(every_decision_on_who_runs_raises_the_generation),
-        cmocka_unit_test(a_vm_is_not_fenced_while_its_node_has_a_lease),
-        cmocka_unit_test(a_fenced_vm_starts_elsewhere_and_its_old_copy_is_destroyed),
-        cmocka_unit_test(a_fenced_vm_whose_node_comes_back_with_it_is_readopted),
-        cmocka_unit_test(an_inventory_newer_than_the_state_is_not_destroyed),
-        cmocka_unit_test(a_lost_vm_starts_again_only_where_its_policy_says_so),
-        cmocka_unit_test(a_stop_that_was_asked_for_is_pending_until_it_is_reported),
-        cmocka_unit_test(placement_takes_the_emptiest_fit_node),
-        cmocka_unit_test(a_node_takes_no_more_than_it_has_memory_for),
-        cmocka_unit_test(a_running_guest_moves_to_its_own_kind_of_cpu_only),
-        cmocka_unit_test(a_node_without_a_launcher_gets_no_vm),
-        cmocka_unit_test(a_vm_that_is_lost_with_its_node_starts_anew_by_its_policy),
-        cmocka_unit_test(a_vm_does_not_start_anew_by_itself),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
