@@ -73,7 +73,6 @@ include nodeagent/local.mk
 include cli/local.mk
 include tests/local.mk
 include fuzz/local.mk
-include formal/local.mk
 include packaging/local.mk
 include bench/local.mk
 

@@ -34,7 +34,7 @@
 #include "lib/protocol/vm_secret.h"
 #include "nodeagent/launcher/accelerator.h"
 #include "nodeagent/launcher/guest.h"
-#include "nodeagent/vm.h"
+#include "nodeagent/qemu/vm.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -54,7 +54,7 @@
 #define KEY_USER "migration"
 #define CREDENTIALS "migration-tls"
 #define SOCKET_NAME "migration-socket"
-/* As nodeagent/migration.c has it. */
+/* As nodeagent/migration/migration.c has it. */
 #define PRIORITY "NORMAL:-VERS-ALL:+VERS-TLS1.2:-CIPHER-ALL:+AES-256-GCM:-KX-ALL:+PSK"
 #define BANDWIDTH_MAX INT64_C(10000000000)
 

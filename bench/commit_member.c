@@ -12,7 +12,7 @@
 #include "lib/daemon/daemon.h"
 #include "lib/net/connection.h"
 #include "proto/admin.pb-c.h"
-#include "tcd/replica.h"
+#include "tcd/replication/replica.h"
 #include "tests/support/credentials.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* An entry of the log that is accepted is exactly what writing its content gives. */
-#include "tcd/entry.h"
+#include "tcd/replication/entry.h"
 
 #include <stdlib.h>
 #include <string.h>

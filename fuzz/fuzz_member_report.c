@@ -1,5 +1,5 @@
 /* What a member says about itself: what is taken can be said again. */
-#include "tcd/peers.h"
+#include "tcd/members/peers.h"
 
 #include <string.h>
 

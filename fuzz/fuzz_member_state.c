@@ -1,7 +1,7 @@
 /* The member's own files. */
-#include "tcd/member_state.h"
+#include "tcd/state/member_state.h"
 
-#include "tcd/state_number.h"
+#include "tcd/state/state_number.h"
 
 #include <string.h>
 

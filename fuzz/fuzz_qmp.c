@@ -1,5 +1,5 @@
 /* One line from QEMU. */
-#include "nodeagent/qmp_message.h"
+#include "nodeagent/qmp/qmp_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* The small files of a raft folder: none is taken for more than it holds. */
-#include "tcd/witness.h"
+#include "tcd/replication/witness.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* The head of a seed file on disk. */
-#include "tcd/seed_store.h"
+#include "tcd/keys/seed_store.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* A segment's whole batches stay what they are when what follows them is gone, or is zeros. */
-#include "tcd/segment.h"
+#include "tcd/replication/segment.h"
 
 #include <stdlib.h>
 #include <string.h>

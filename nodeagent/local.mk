@@ -33,51 +33,51 @@ dist_man_MANS += docs/man/tccp-launcher.8 docs/man/tccp-launcher.conf.5
 # The VM side of a node, without any protocol of the coordinator's: QMP, QEMU, images, migration.
 noinst_LIBRARIES += nodeagent/libvm.a
 nodeagent_libvm_a_SOURCES = \
-	%D%/launcher_client.c %D%/launcher_client.h \
-	%D%/migration.c %D%/migration.h \
-	%D%/migration_steps.c %D%/migration_steps.h \
-	%D%/qmp.c %D%/qmp.h \
-	%D%/qmp_json.h \
-	%D%/qmp_message.c %D%/qmp_message.h \
-	%D%/qmp_script.c %D%/qmp_script.h \
-	%D%/qmp_value.c %D%/qmp_value.h \
-	%D%/vm.c %D%/vm.h
+	%D%/migration/migration.c %D%/migration/migration.h \
+	%D%/migration/migration_steps.c %D%/migration/migration_steps.h \
+	%D%/qemu/launcher_client.c %D%/qemu/launcher_client.h \
+	%D%/qemu/vm.c %D%/qemu/vm.h \
+	%D%/qmp/qmp.c %D%/qmp/qmp.h \
+	%D%/qmp/qmp_json.h \
+	%D%/qmp/qmp_message.c %D%/qmp/qmp_message.h \
+	%D%/qmp/qmp_script.c %D%/qmp/qmp_script.h \
+	%D%/qmp/qmp_value.c %D%/qmp/qmp_value.h
 LINK_VM = nodeagent/libvm.a $(LINK_LAUNCHER) $(LINK_IMAGE) $(LINK_NET) $(JANSSON_LIBS) $(LIBUV_LIBS)
 
 # Registration and lease: who this host is, and that the coordinator accepts it.
 noinst_LIBRARIES += nodeagent/libregistrant.a
 nodeagent_libregistrant_a_SOURCES = \
 	%D%/config.c %D%/config.h \
-	%D%/lease.c %D%/lease.h \
-	%D%/registrant.c %D%/registrant.h \
-	%D%/registrant_internal.h \
-	%D%/registrant_registration.c \
-	%D%/registrant_renewal.c
+	%D%/registration/lease.c %D%/registration/lease.h \
+	%D%/registration/registrant.c %D%/registration/registrant.h \
+	%D%/registration/registrant_internal.h \
+	%D%/registration/registrant_registration.c \
+	%D%/registration/registrant_renewal.c
 LINK_REGISTRANT = nodeagent/libregistrant.a $(LINK_ATTESTER)
 
 # Between the agents of two nodes, for a migration.
 noinst_LIBRARIES += nodeagent/libmigrationlink.a
 nodeagent_libmigrationlink_a_SOURCES = \
-	%D%/migration_link.c %D%/migration_link.h \
-	%D%/migration_port.c %D%/migration_port.h
+	%D%/migration/migration_link.c %D%/migration/migration_link.h \
+	%D%/migration/migration_port.c %D%/migration/migration_port.h
 nodeagent_libmigrationlink_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 LINK_MIGRATION_LINK = nodeagent/libmigrationlink.a lib/net/libnet.a $(LINK_PROTOCOL) $(SSL_LIBS) $(LIBUV_LIBS)
 
 # Launch: the coordinator's orders, carried out.
 noinst_LIBRARIES += nodeagent/libvms.a
 nodeagent_libvms_a_SOURCES = \
-	%D%/host_memory.c %D%/host_memory.h \
-	%D%/image_fetch.c %D%/image_fetch.h \
-	%D%/image_overlay.c %D%/image_overlay.h \
-	%D%/resources.c %D%/resources.h \
-	%D%/vm_launch.c \
-	%D%/vm_migration.c \
-	%D%/vm_pause.c \
-	%D%/vm_record.c %D%/vm_record.h \
-	%D%/vms.c %D%/vms.h \
-	%D%/vms_orders.c \
-	%D%/vms_reports.c \
-	%D%/vms_internal.h
+	%D%/vm/host_memory.c %D%/vm/host_memory.h \
+	%D%/vm/image_fetch.c %D%/vm/image_fetch.h \
+	%D%/vm/image_overlay.c %D%/vm/image_overlay.h \
+	%D%/vm/resources.c %D%/vm/resources.h \
+	%D%/vm/vm_launch.c \
+	%D%/vm/vm_migration.c \
+	%D%/vm/vm_pause.c \
+	%D%/vm/vm_record.c %D%/vm/vm_record.h \
+	%D%/vm/vms.c %D%/vm/vms.h \
+	%D%/vm/vms_internal.h \
+	%D%/vm/vms_orders.c \
+	%D%/vm/vms_reports.c
 LINK_VMS = nodeagent/libvms.a nodeagent/libmigrationlink.a nodeagent/libvm.a nodeagent/launcher/liblauncher.a lib/image/libimage.a $(LINK_REGISTRANT) \
 	$(JANSSON_LIBS)
 

@@ -1,9 +1,9 @@
 /* nodeagent: the agent of a compute node. docs/man/nodeagent.8 */
 #include "nodeagent/config.h"
 #include "nodeagent/launcher/agent_config.h"
-#include "nodeagent/launcher_client.h"
-#include "nodeagent/registrant.h"
-#include "nodeagent/vms.h"
+#include "nodeagent/qemu/launcher_client.h"
+#include "nodeagent/registration/registrant.h"
+#include "nodeagent/vm/vms.h"
 
 #include "lib/attester/inspection.h"
 #include "lib/base/text.h"

@@ -1,8 +1,8 @@
 #include "tcd/api_server.h"
 
 #include "lib/base/log.h"
-#include "tcd/admin_server.h"
-#include "tcd/node_server.h"
+#include "tcd/admin/admin_server.h"
+#include "tcd/nodes/node_server.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,11 +9,11 @@
 #include "lib/crypto/entropy.h"
 #include "lib/net/timer.h"
 #include "lib/perimeter/endorsement_request.h"
-#include "tcd/admin_call.h"
-#include "tcd/custody.h"
-#include "tcd/ek_ends.h"
+#include "tcd/admin/admin_call.h"
 #include "tcd/joining.h"
+#include "tcd/keys/custody.h"
 #include "tcd/lifecycle.h"
+#include "tcd/members/ek_ends.h"
 
 #include <stdlib.h>
 

@@ -2,12 +2,12 @@
 
 #include "lib/base/log.h"
 #include "lib/net/timer.h"
-#include "tcd/credentials.h"
-#include "tcd/leases.h"
-#include "tcd/levels.h"
-#include "tcd/node_server.h"
-#include "tcd/proposals.h"
-#include "tcd/vm_orders.h"
+#include "tcd/keys/credentials.h"
+#include "tcd/members/levels.h"
+#include "tcd/nodes/leases.h"
+#include "tcd/nodes/node_server.h"
+#include "tcd/state/proposals.h"
+#include "tcd/vms/vm_orders.h"
 
 static void expiry_done(void *argument, enum status status, const struct outcome *outcome)
 {

@@ -4,9 +4,9 @@
 #include "lib/base/log.h"
 #include "lib/net/timer.h"
 #include "lib/protocol/inputs.h"
-#include "tcd/custody.h"
+#include "tcd/keys/custody.h"
 #include "tcd/lifecycle.h"
-#include "tcd/set_aside.h"
+#include "tcd/state/set_aside.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,8 +3,8 @@
 # Custody of the cluster seed.
 noinst_LIBRARIES += tcd/libauthority.a
 tcd_libauthority_a_SOURCES = \
-	%D%/authority.c %D%/authority.h \
-	%D%/seed_store.c %D%/seed_store.h
+	%D%/keys/authority.c %D%/keys/authority.h \
+	%D%/keys/seed_store.c %D%/keys/seed_store.h
 LINK_AUTHORITY = tcd/libauthority.a lib/tpm/libtpm.a lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(TSS2_LIBS)
 
 include tcd/core/local.mk
@@ -12,84 +12,84 @@ include tcd/core/local.mk
 # All of tcd but main(), for its tests as well.
 noinst_LIBRARIES += tcd/libtcd.a
 tcd_libtcd_a_SOURCES = \
-	%D%/admin_call.h \
-	%D%/admin_changes.c \
-	%D%/admin_evidence.c \
-	%D%/admin_list.c %D%/admin_list.h \
-	%D%/admin_members.c %D%/admin_members.h \
-	%D%/admin_nodes.c \
-	%D%/admin_perimeter.c \
-	%D%/admin_reads.c \
-	%D%/admin_references.c \
-	%D%/admin_requests.h \
-	%D%/admin_server.c %D%/admin_server.h \
-	%D%/admin_vms.c \
 	%D%/api_server.c %D%/api_server.h \
-	%D%/authorize.c %D%/authorize.h \
 	%D%/bootstrap.c \
-	%D%/change_check.c %D%/change_check.h \
 	%D%/chores.c %D%/chores.h \
-	%D%/conditions.c %D%/conditions.h \
 	%D%/config.c %D%/config.h \
-	%D%/credentials.c %D%/credentials.h \
-	%D%/custody.c %D%/custody.h \
-	%D%/boot_record.c %D%/boot_record.h \
-	%D%/evidence_tap.c %D%/evidence_tap.h \
-	%D%/evidence_budget.c %D%/evidence_budget.h \
-	%D%/in_force.c %D%/in_force.h \
 	%D%/joining.c %D%/joining.h \
-	%D%/leadership.c %D%/leadership.h \
-	%D%/leases.c %D%/leases.h \
-	%D%/levels.c %D%/levels.h \
 	%D%/lifecycle.c %D%/lifecycle.h \
-	%D%/machine.c %D%/machine.h \
-	%D%/member_state.c %D%/member_state.h \
-	%D%/membership.c %D%/membership.h \
-	%D%/node_tap.c \
-	%D%/node_transfer.c \
-	%D%/node_registration.c \
-	%D%/node_renewal.c \
-	%D%/node_server.c %D%/node_server.h %D%/node_session.h \
-	%D%/peers.c %D%/peers.h \
-	%D%/proposals.c %D%/proposals.h \
-	%D%/quoter.c %D%/quoter.h \
-	%D%/reference_sets.c %D%/reference_sets.h \
-	%D%/refusals.c %D%/refusals.h \
-	%D%/registration_places.c %D%/registration_places.h \
-	%D%/set_aside.c %D%/set_aside.h \
-	%D%/shares.c %D%/shares.h \
-	%D%/staged_verdicts.c %D%/staged_verdicts.h \
-	%D%/state_keeper.c %D%/state_keeper.h \
-	%D%/state_number.c %D%/state_number.h \
 	%D%/survivor.c %D%/survivor.h \
 	%D%/tcd.h \
-	%D%/vm_orders.c %D%/vm_orders.h %D%/vm_orders_internal.h \
-	%D%/vm_hosts.c \
-	%D%/vm_migrations.c \
-	%D%/vm_release.c \
-	%D%/vm_reports.c \
-	%D%/vm_search.c \
-	%D%/vm_unknown.c
+	%D%/admin/admin_call.h \
+	%D%/admin/admin_changes.c \
+	%D%/admin/admin_evidence.c \
+	%D%/admin/admin_list.c %D%/admin/admin_list.h \
+	%D%/admin/admin_members.c %D%/admin/admin_members.h \
+	%D%/admin/admin_nodes.c \
+	%D%/admin/admin_perimeter.c \
+	%D%/admin/admin_reads.c \
+	%D%/admin/admin_references.c \
+	%D%/admin/admin_requests.h \
+	%D%/admin/admin_server.c %D%/admin/admin_server.h \
+	%D%/admin/admin_vms.c \
+	%D%/admin/authorize.c %D%/admin/authorize.h \
+	%D%/admin/change_check.c %D%/admin/change_check.h \
+	%D%/keys/credentials.c %D%/keys/credentials.h \
+	%D%/keys/custody.c %D%/keys/custody.h \
+	%D%/keys/quoter.c %D%/keys/quoter.h \
+	%D%/members/conditions.c %D%/members/conditions.h \
+	%D%/members/leadership.c %D%/members/leadership.h \
+	%D%/members/levels.c %D%/members/levels.h \
+	%D%/members/membership.c %D%/members/membership.h \
+	%D%/members/peers.c %D%/members/peers.h \
+	%D%/nodes/boot_record.c %D%/nodes/boot_record.h \
+	%D%/nodes/evidence_budget.c %D%/nodes/evidence_budget.h \
+	%D%/nodes/evidence_tap.c %D%/nodes/evidence_tap.h \
+	%D%/nodes/leases.c %D%/nodes/leases.h \
+	%D%/nodes/node_registration.c \
+	%D%/nodes/node_renewal.c \
+	%D%/nodes/node_server.c %D%/nodes/node_server.h %D%/nodes/node_session.h \
+	%D%/nodes/node_tap.c \
+	%D%/nodes/node_transfer.c \
+	%D%/nodes/refusals.c %D%/nodes/refusals.h \
+	%D%/nodes/registration_places.c %D%/nodes/registration_places.h \
+	%D%/nodes/shares.c %D%/nodes/shares.h \
+	%D%/nodes/staged_verdicts.c %D%/nodes/staged_verdicts.h \
+	%D%/state/in_force.c %D%/state/in_force.h \
+	%D%/state/machine.c %D%/state/machine.h \
+	%D%/state/member_state.c %D%/state/member_state.h \
+	%D%/state/proposals.c %D%/state/proposals.h \
+	%D%/state/reference_sets.c %D%/state/reference_sets.h \
+	%D%/state/set_aside.c %D%/state/set_aside.h \
+	%D%/state/state_keeper.c %D%/state/state_keeper.h \
+	%D%/state/state_number.c %D%/state/state_number.h \
+	%D%/vms/vm_hosts.c \
+	%D%/vms/vm_migrations.c \
+	%D%/vms/vm_orders.c %D%/vms/vm_orders.h %D%/vms/vm_orders_internal.h \
+	%D%/vms/vm_release.c \
+	%D%/vms/vm_reports.c \
+	%D%/vms/vm_search.c \
+	%D%/vms/vm_unknown.c
 tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 
-# The replicated log. raft.h is included by replica.c and raft_transport.c only.
+# The replicated log.
 noinst_LIBRARIES += tcd/libreplica.a
 tcd_libreplica_a_SOURCES = \
-	%D%/ek_ends.c %D%/ek_ends.h \
-	%D%/entry.c %D%/entry.h \
-	%D%/raft_format.c %D%/raft_format.h \
-	%D%/raft_transport.c %D%/raft_transport.h \
-	%D%/replica.c %D%/replica.h %D%/replica_internal.h \
-	%D%/replica_disk.c \
-	%D%/replica_files.c \
-	%D%/replica_machine.c \
-	%D%/replica_members.c \
-	%D%/replica_promises.c \
-	%D%/replica_queue.c %D%/replica_queue.h \
-	%D%/replica_snapshots.c \
-	%D%/replica_witness.c \
-	%D%/segment.c %D%/segment.h \
-	%D%/witness.c %D%/witness.h
+	%D%/members/ek_ends.c %D%/members/ek_ends.h \
+	%D%/replication/entry.c %D%/replication/entry.h \
+	%D%/replication/raft_format.c %D%/replication/raft_format.h \
+	%D%/replication/raft_transport.c %D%/replication/raft_transport.h \
+	%D%/replication/replica.c %D%/replication/replica.h %D%/replication/replica_internal.h \
+	%D%/replication/replica_disk.c \
+	%D%/replication/replica_files.c \
+	%D%/replication/replica_machine.c \
+	%D%/replication/replica_members.c \
+	%D%/replication/replica_promises.c \
+	%D%/replication/replica_queue.c %D%/replication/replica_queue.h \
+	%D%/replication/replica_snapshots.c \
+	%D%/replication/replica_witness.c \
+	%D%/replication/segment.c %D%/replication/segment.h \
+	%D%/replication/witness.c %D%/replication/witness.h
 tcd_libreplica_a_CFLAGS = $(AM_CFLAGS) $(RAFT_CFLAGS) $(LIBUV_CFLAGS)
 LINK_REPLICA = tcd/libreplica.a $(LINK_NET) $(RAFT_LIBS) $(LIBUV_LIBS)
 LINK_TCD = tcd/libtcd.a tcd/libreplica.a tcd/core/libcore.a tcd/libauthority.a $(LINK_ATTESTER) $(RAFT_LIBS)

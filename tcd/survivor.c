@@ -7,7 +7,7 @@
 #include "lib/perimeter/recovery.h"
 #include "tcd/core/recovery.h"
 #include "tcd/lifecycle.h"
-#include "tcd/proposals.h"
+#include "tcd/state/proposals.h"
 
 #include <inttypes.h>
 #include <limits.h>

@@ -9,12 +9,12 @@
 #include "lib/daemon/worker.h"
 #include "lib/net/timer.h"
 #include "lib/perimeter/era.h"
-#include "tcd/authority.h"
-#include "tcd/conditions.h"
 #include "tcd/config.h"
-#include "tcd/credentials.h"
-#include "tcd/machine.h"
-#include "tcd/quoter.h"
+#include "tcd/keys/authority.h"
+#include "tcd/keys/credentials.h"
+#include "tcd/keys/quoter.h"
+#include "tcd/members/conditions.h"
+#include "tcd/state/machine.h"
 
 /* Where a member is on its way into the coordinator. */
 enum tcd_phase {

@@ -70,3 +70,4 @@ include tests/simulation/local.mk
 include tests/fault/local.mk
 include tests/system/local.mk
 include tests/rules/local.mk
+include tests/formal/local.mk

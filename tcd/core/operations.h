@@ -1,6 +1,6 @@
 /*
  * Internal to the core: migrations (docs/PROTOCOL.md, section 5). The same rules are checked by the
- * model in formal/ownership.pml; the names of its steps are those of the commands.
+ * model in tests/formal/ownership.pml; the names of its steps are those of the commands.
  */
 #ifndef TCCP_CORE_OPERATIONS_H
 #define TCCP_CORE_OPERATIONS_H

@@ -72,7 +72,7 @@ host_files()
     (
         flock 9
         [ -s "$files/modules/${host_nfs_modules[-1]}.ko" ] ||
-            "$host_source/../../guest/fetch-kernel" "$files" "${host_modules[@]}" "${host_kvm_modules[@]}" \
+            "$host_source/../guest/fetch-kernel" "$files" "${host_modules[@]}" "${host_kvm_modules[@]}" \
                 "${host_nfs_modules[@]}" || exit 1
         # Debian's test key: the snakeoil variables have it as PK, KEK and db. Its passphrase is public.
         [ -s "$files/snakeoil.pem" ] || {

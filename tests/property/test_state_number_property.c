@@ -1,6 +1,6 @@
 /*
  * Random histories of three members whose power fails at any moment, also between the two steps of
- * tcd/state_number.h, and whose disks somebody copies and puts back, in any order: what was
+ * tcd/state/state_number.h, and whose disks somebody copies and puts back, in any order: what was
  * committed and matters is never taken back.
  *
  * The replicated log is as simple as it can be: each turn some majority of those that run is led by
@@ -9,7 +9,7 @@
  */
 #include "tests/support/test.h"
 
-#include "tcd/state_number.h"
+#include "tcd/state/state_number.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,17 +3,25 @@
 # and the build tree ($built), and by test_rules_bite.sh, which breaks them one by one.
 # shellcheck shell=bash disable=SC2154  # top and built are the caller's
 
-# Where the programs that share the order of one folder lie. A folder uses only itself and what stands above it;
-# Makefile.am has the order of the others.
-SUBFOLDERS="tcd/core:before:tcd"
+# A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
+# stand above its main(), is here.
+SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/members tcd/nodes tcd/vms tcd/admin
+nodeagent/launcher nodeagent/registration nodeagent/qmp nodeagent/qemu nodeagent/migration nodeagent/vm"
+# The headers that are included against that order, and by whom: the whole that each part of a member is handed, the
+# head of its sessions, and where a node's messages about VMs go.
+CROSSINGS='
+tcd/tcd.h           tcd/keys tcd/members tcd/nodes tcd/vms tcd/admin
+tcd/api_server.h    tcd/nodes tcd/admin
+tcd/vms/vm_orders.h tcd/nodes
+'
 PROGRAMS="tcd nodeagent cli"
 
 # One door per library: header (a prefix), files or folders that may include it.
 DOORS='
-raft.h        tcd/replica tcd/raft_transport.c tests/ bench/
-raft/         tcd/replica tcd/raft_transport.c tests/ bench/
+raft.h        tcd/replication/ tests/ bench/
+raft/         tcd/replication/ tests/ bench/
 tss2/         lib/tpm/ tests/
-jansson.h     nodeagent/qmp cli/ tests/
+jansson.h     nodeagent/qmp/ cli/ tests/
 confuse.h     lib/daemon/
 libsmartcols/ cli/
 archive.h     cli/
@@ -116,11 +124,11 @@ scripts()
 # The folders in the order of dependence.
 folder_order()
 {
-    local folder rule
+    local folder subfolder
 
     sed -n 's|^include \(.*\)/local\.mk$|\1|p' "$top/Makefile.am" | while read -r folder; do
-        for rule in $SUBFOLDERS; do
-            [ "${rule##*:}" != "$folder" ] || printf '%s\n' "${rule%%:*}"
+        for subfolder in $SUBFOLDERS; do
+            [ "${subfolder%/*}" != "$folder" ] || printf '%s\n' "$subfolder"
         done
         printf '%s\n' "$folder"
     done
@@ -142,7 +150,7 @@ includes()
 
 rule_includes_point_downwards()
 {
-    { folder_order | sed 's/^/ORDER /'; includes; } | awk -v programs="$PROGRAMS" '
+    { folder_order | sed 's/^/ORDER /'; sed 's/^/CROSSING /' <<<"$CROSSINGS"; includes; } | awk -v programs="$PROGRAMS" '
         function unit(path,    best, i) {
             best = ""
             for (i in rank) if (index(path, i "/") == 1 && length(i) > length(best)) best = i
@@ -150,11 +158,13 @@ rule_includes_point_downwards()
         }
         BEGIN { n = split(programs, p); for (i = 1; i <= n; i++) program[p[i]] = 1 }
         $1 == "ORDER" { rank[$2] = ++count; next }
+        $1 == "CROSSING" { for (i = 3; i <= NF; i++) crossing[$i " " $2] = 1; next }
         $3 == "quote" {
             from = unit($1); to = unit($4)
             if (from == "" || from ~ /^(tests|fuzz|bench)/) next
             if (to == "") { if ($4 !~ /^config\.h$/) print $1 ":" $2 ": includes \"" $4 "\", which is not a path of this tree"; next }
-            if (rank[to] > rank[from]) print $1 ":" $2 ": " from " includes \"" $4 "\", which stands below it"
+            if (rank[to] > rank[from] && !((from " " $4) in crossing))
+                print $1 ":" $2 ": " from " includes \"" $4 "\", which stands below it"
             topfrom = from; sub(/\/.*/, "", topfrom); topto = to; sub(/\/.*/, "", topto)
             if (topfrom in program && topto in program && topfrom != topto)
                 print $1 ":" $2 ": the program " topfrom " includes \"" $4 "\" of the program " topto
@@ -471,7 +481,7 @@ rule_every_test_runs()
 rule_documents_name_what_exists()
 {
     (cd "$top" && texts | grep -E '\.md$' | while read -r document; do
-        grep -noE '(^|[^A-Za-z0-9_./-])(docs|lib|tcd|nodeagent|cli|proto|tests|fuzz|bench|build-aux|packaging|ansible|formal)/[A-Za-z0-9_./*-]*[A-Za-z0-9_*]' "$document" |
+        grep -noE '(^|[^A-Za-z0-9_./-])(docs|lib|tcd|nodeagent|cli|proto|tests|fuzz|bench|build-aux|packaging|ansible)/[A-Za-z0-9_./*-]*[A-Za-z0-9_*]' "$document" |
             sed -E 's|^([0-9]+):[^a-z]?|\1 |' | grep -v NAME | while read -r line path; do
             compgen -G "$path" >/dev/null || compgen -G "$path.*" >/dev/null ||
                 printf '%s:%s: names %s, which is not there\n' "$document" "$line" "$path"

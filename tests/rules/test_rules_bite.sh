@@ -92,8 +92,10 @@ done
 
 put lib/base/bad.c '#include "lib/net/tls.h"\n'
 bites includes_point_downwards a_library_may_not_include_what_stands_below_it 'lib/base/bad.c:1: .*below'
-put tcd/core/bad.c '#include "tcd/replica.h"\n'
+put tcd/core/bad.c '#include "tcd/replication/replica.h"\n'
 bites includes_point_downwards the_core_may_not_include_its_shell 'tcd/core/bad.c:1: .*below'
+put tcd/state/bad.c '#include "tcd/vms/vm_orders.h"\n'
+bites includes_point_downwards a_crossing_is_for_those_whom_it_names 'tcd/state/bad.c:1: .*below'
 put nodeagent/bad.c '#include "tcd/core/registry.h"\n'
 bites includes_point_downwards programs_may_not_include_each_other 'nodeagent/bad.c:1: the program'
 put lib/base/bad.c '#include "good.h"\n'

@@ -2,7 +2,7 @@
  * snapshot. */
 #include "tests/simulation/world.h"
 
-#include "tcd/entry.h"
+#include "tcd/replication/entry.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Stands where the agent stands under a launcher, and hands its end of the channel to the test that
  * listens at the path given: the test plays the agent. Ends when the test does. */
-#include "nodeagent/launcher_client.h"
+#include "nodeagent/qemu/launcher_client.h"
 
 #include <stdio.h>
 #include <string.h>

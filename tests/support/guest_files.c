@@ -69,23 +69,24 @@ void guest_files_open(struct guest_files *files)
     struct refusal refusal = {0};
 
     memset(files, 0, sizeof *files);
-    (void)snprintf(command, sizeof command, "%s/guest/build-guest %s/guest/demo", source, build);
+    (void)snprintf(command, sizeof command, "%s/tests/guest/build-guest %s/tests/guest/demo",
+                   source, build);
     assert_int_equal(system(command), 0);
     strcpy(files->folder, "/tmp/tccp-vm-XXXXXX");
     assert_non_null(mkdtemp(files->folder));
     (void)snprintf(files->base, sizeof files->base, "%s/base.qcow2", files->folder);
     (void)snprintf(files->overlay, sizeof files->overlay, "%s/overlay.qcow2", files->folder);
     files->keys = (struct vm_keys){view_string(base_key), view_string(overlay_key)};
-    (void)snprintf(path, sizeof path, "%s/guest/demo/disk.raw", build);
+    (void)snprintf(path, sizeof path, "%s/tests/guest/demo/disk.raw", build);
     if (luks_image_seal(path, files->base, files->keys.base, &refusal) != STATUS_OK) {
         fail_msg("%s is not sealed: %s", path, refusal.detail);
     }
     files->base_fd = copy_in_memory(files->base);
-    (void)snprintf(path, sizeof path, "%s/guest/demo/kernel", build);
+    (void)snprintf(path, sizeof path, "%s/tests/guest/demo/kernel", build);
     files->kernel_fd = copy_in_memory(path);
-    (void)snprintf(path, sizeof path, "%s/guest/demo/initrd", build);
+    (void)snprintf(path, sizeof path, "%s/tests/guest/demo/initrd", build);
     files->initrd_fd = copy_in_memory(path);
-    (void)snprintf(path, sizeof path, "%s/guest/demo/cmdline", build);
+    (void)snprintf(path, sizeof path, "%s/tests/guest/demo/cmdline", build);
     read_file(path, &files->command_line);
 }
 

@@ -2,7 +2,7 @@
 #ifndef TCCP_TESTS_SUPPORT_GUEST_FILES_H
 #define TCCP_TESTS_SUPPORT_GUEST_FILES_H
 
-#include "nodeagent/vm.h"
+#include "nodeagent/qemu/vm.h"
 
 /* What all tests of a program share: the guest, its images and keys, in a folder of their own. */
 struct guest_files {

@@ -4,7 +4,7 @@
 #ifndef TCCP_TESTS_SUPPORT_MIGRATION_LINK_FIXTURE_H
 #define TCCP_TESTS_SUPPORT_MIGRATION_LINK_FIXTURE_H
 
-#include "nodeagent/migration_link.h"
+#include "nodeagent/migration/migration_link.h"
 
 #include "lib/protocol/migration_session.h"
 #include "tests/support/vm.h"

@@ -5,7 +5,7 @@
 
 #include "tests/support/node_world.h"
 
-#include "nodeagent/migration.h"
+#include "nodeagent/migration/migration.h"
 
 enum { PAIR_LIFETIME_MS = 25000, PAIR_SHORT_MS = 4000 };
 

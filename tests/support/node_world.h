@@ -10,8 +10,8 @@
 #include "tests/support/test.h"
 
 #include "nodeagent/launcher/grants.h"
-#include "nodeagent/launcher_client.h"
-#include "nodeagent/vm.h"
+#include "nodeagent/qemu/launcher_client.h"
+#include "nodeagent/qemu/vm.h"
 
 #include <stdbool.h>
 #include <sys/types.h>

@@ -21,7 +21,7 @@
  */
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
-#include "tcd/replica.h"
+#include "tcd/replication/replica.h"
 #include "tests/support/credentials.h"
 
 #include <inttypes.h>

@@ -188,9 +188,9 @@ customer_user_make()
 # The customer carol, and an image of the demo guest.
 customer_make()
 {
-    local demo=$TOP_BUILDDIR/guest/demo
+    local demo=$TOP_BUILDDIR/tests/guest/demo
 
-    "$TOP_SRCDIR/guest/build-guest" "$demo" >&2 && customer_user_make &&
+    "$TOP_SRCDIR/tests/guest/build-guest" "$demo" >&2 && customer_user_make &&
         perimeter_step customer image seal "$demo/disk.raw" --out "$perimeter/image" --kernel "$demo/kernel" \
             --initrd "$demo/initrd" --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1
 }

@@ -1,5 +1,6 @@
 # tests of nodeagent
 UNIT_VM = \
+	tests/property/test_fence_property \
 	tests/unit/nodeagent/launcher/test_agent_config \
 	tests/unit/nodeagent/launcher/test_command \
 	tests/unit/nodeagent/launcher/test_fence \
@@ -7,15 +8,14 @@ UNIT_VM = \
 	tests/unit/nodeagent/launcher/test_message \
 	tests/unit/nodeagent/launcher/test_sandbox \
 	tests/unit/nodeagent/launcher/test_trust \
-	tests/property/test_fence_property \
-	tests/unit/nodeagent/test_migration_steps \
-	tests/unit/nodeagent/test_qmp \
-	tests/unit/nodeagent/test_qmp_message
+	tests/unit/nodeagent/migration/test_migration_steps \
+	tests/unit/nodeagent/qmp/test_qmp \
+	tests/unit/nodeagent/qmp/test_qmp_message
 check_PROGRAMS += $(UNIT_VM)
 TESTS += $(UNIT_VM)
 
-tests_unit_nodeagent_test_qmp_LDADD = $(LINK_VM) $(LINK_TEST)
-tests_unit_nodeagent_test_qmp_message_LDADD = $(LINK_VM) $(LINK_TEST)
+tests_unit_nodeagent_qmp_test_qmp_LDADD = $(LINK_VM) $(LINK_TEST)
+tests_unit_nodeagent_qmp_test_qmp_message_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_launcher_test_agent_config_LDADD = tests/support/libswtpm.a $(LINK_LAUNCHER) $(LINK_TEST)
 tests_unit_nodeagent_launcher_test_command_LDADD = $(LINK_LAUNCHER) $(LINK_TEST)
 tests_unit_nodeagent_launcher_test_fence_LDADD = $(LINK_LAUNCHER) $(LINK_TEST)
@@ -26,49 +26,49 @@ tests_unit_nodeagent_launcher_test_sandbox_LDADD = $(SECCOMP_LIBS) $(LINK_LAUNCH
 tests_property_test_fence_property_LDADD = $(LINK_LAUNCHER) $(LINK_TEST)
 
 UNIT_REGISTRANT = \
-	tests/unit/nodeagent/test_lease \
-	tests/unit/nodeagent/test_registrant
+	tests/unit/nodeagent/registration/test_lease \
+	tests/unit/nodeagent/registration/test_registrant
 check_PROGRAMS += $(UNIT_REGISTRANT)
 TESTS += $(UNIT_REGISTRANT)
 
-tests_unit_nodeagent_test_lease_LDADD = nodeagent/libregistrant.a $(LINK_TEST)
-tests_unit_nodeagent_test_registrant_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-tests_unit_nodeagent_test_registrant_LDADD = nodeagent/libregistrant.a $(LINK_COORDINATOR)
+tests_unit_nodeagent_registration_test_lease_LDADD = nodeagent/libregistrant.a $(LINK_TEST)
+tests_unit_nodeagent_registration_test_registrant_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_nodeagent_registration_test_registrant_LDADD = nodeagent/libregistrant.a $(LINK_COORDINATOR)
 tests_unit_nodeagent_launcher_test_trust_SOURCES = \
 	%D%/launcher/test_trust.c
 tests_unit_nodeagent_launcher_test_trust_LDADD = tests/support/libperimetertest.a $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
-tests_unit_nodeagent_test_migration_steps_LDADD = $(LINK_VM) $(LINK_TEST)
+tests_unit_nodeagent_migration_test_migration_steps_LDADD = $(LINK_VM) $(LINK_TEST)
 
 UNIT_VMS = \
 	tests/unit/nodeagent/test_config \
-	tests/unit/nodeagent/test_host_memory \
-	tests/unit/nodeagent/test_image_fetch \
-	tests/unit/nodeagent/test_image_overlay \
-	tests/unit/nodeagent/test_vm_record \
-	tests/unit/nodeagent/test_vms
+	tests/unit/nodeagent/vm/test_host_memory \
+	tests/unit/nodeagent/vm/test_image_fetch \
+	tests/unit/nodeagent/vm/test_image_overlay \
+	tests/unit/nodeagent/vm/test_vm_record \
+	tests/unit/nodeagent/vm/test_vms
 check_PROGRAMS += $(UNIT_VMS)
 TESTS += $(UNIT_VMS)
 tests_unit_nodeagent_test_config_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
-tests_unit_nodeagent_test_host_memory_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_test_image_overlay_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_test_image_fetch_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_test_vm_record_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_test_vms_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-tests_unit_nodeagent_test_vms_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_host_memory_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_image_overlay_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_image_fetch_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_vm_record_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_vms_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_nodeagent_vm_test_vms_LDADD = $(LINK_VMS) $(LINK_TEST)
 
 UNIT_MIGRATION_LINK = \
-	tests/unit/nodeagent/test_migration_link \
-	tests/unit/nodeagent/test_migration_link_refusals \
-	tests/unit/nodeagent/test_migration_port
+	tests/unit/nodeagent/migration/test_migration_link \
+	tests/unit/nodeagent/migration/test_migration_link_refusals \
+	tests/unit/nodeagent/migration/test_migration_port
 check_PROGRAMS += $(UNIT_MIGRATION_LINK)
 TESTS += $(UNIT_MIGRATION_LINK)
-tests_unit_nodeagent_test_migration_link_SOURCES = %D%/test_migration_link.c \
+tests_unit_nodeagent_migration_test_migration_link_SOURCES = %D%/migration/test_migration_link.c \
 	tests/support/migration_link_fixture.c tests/support/migration_link_fixture.h
-tests_unit_nodeagent_test_migration_link_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-tests_unit_nodeagent_test_migration_link_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
-tests_unit_nodeagent_test_migration_link_refusals_SOURCES = %D%/test_migration_link_refusals.c \
+tests_unit_nodeagent_migration_test_migration_link_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_nodeagent_migration_test_migration_link_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
+tests_unit_nodeagent_migration_test_migration_link_refusals_SOURCES = %D%/migration/test_migration_link_refusals.c \
 	tests/support/migration_link_fixture.c tests/support/migration_link_fixture.h
-tests_unit_nodeagent_test_migration_link_refusals_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-tests_unit_nodeagent_test_migration_link_refusals_LDADD = $(tests_unit_nodeagent_test_migration_link_LDADD)
-tests_unit_nodeagent_test_migration_port_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-tests_unit_nodeagent_test_migration_port_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
+tests_unit_nodeagent_migration_test_migration_link_refusals_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_nodeagent_migration_test_migration_link_refusals_LDADD = $(tests_unit_nodeagent_migration_test_migration_link_LDADD)
+tests_unit_nodeagent_migration_test_migration_port_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_nodeagent_migration_test_migration_port_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)

@@ -1,72 +1,72 @@
 # tests of tcd
 UNIT_TCD = \
-	tests/unit/tcd/test_admin_server \
-	tests/unit/tcd/test_authority \
-	tests/unit/tcd/test_authorize \
-	tests/unit/tcd/test_entry \
-	tests/unit/tcd/test_evidence_tap \
-	tests/unit/tcd/test_evidence_budget \
-	tests/unit/tcd/test_admin_vms \
-	tests/unit/tcd/test_change_check \
 	tests/unit/tcd/test_chores \
-	tests/unit/tcd/test_conditions \
-	tests/unit/tcd/test_custody \
 	tests/unit/tcd/test_joining \
-	tests/unit/tcd/test_leadership \
-	tests/unit/tcd/test_leases \
-	tests/unit/tcd/test_levels \
-	tests/unit/tcd/test_machine \
-	tests/unit/tcd/test_node_renewal \
-	tests/unit/tcd/test_node_transfer \
-	tests/unit/tcd/test_peers \
-	tests/unit/tcd/test_quoter \
-	tests/unit/tcd/test_reference_sets \
-	tests/unit/tcd/test_refusals \
-	tests/unit/tcd/test_registration_places \
-	tests/unit/tcd/test_staged_verdicts \
-	tests/unit/tcd/test_replica \
-	tests/unit/tcd/test_segment \
-	tests/unit/tcd/test_vm_orders \
-	tests/unit/tcd/test_vm_release \
-	tests/unit/tcd/test_vm_search \
-	tests/unit/tcd/test_witness \
-	tests/unit/tcd/test_vm_reports
+	tests/unit/tcd/admin/test_admin_server \
+	tests/unit/tcd/admin/test_admin_vms \
+	tests/unit/tcd/admin/test_authorize \
+	tests/unit/tcd/admin/test_change_check \
+	tests/unit/tcd/keys/test_authority \
+	tests/unit/tcd/keys/test_custody \
+	tests/unit/tcd/keys/test_quoter \
+	tests/unit/tcd/members/test_conditions \
+	tests/unit/tcd/members/test_leadership \
+	tests/unit/tcd/members/test_levels \
+	tests/unit/tcd/members/test_peers \
+	tests/unit/tcd/nodes/test_evidence_budget \
+	tests/unit/tcd/nodes/test_evidence_tap \
+	tests/unit/tcd/nodes/test_leases \
+	tests/unit/tcd/nodes/test_node_renewal \
+	tests/unit/tcd/nodes/test_node_transfer \
+	tests/unit/tcd/nodes/test_refusals \
+	tests/unit/tcd/nodes/test_registration_places \
+	tests/unit/tcd/nodes/test_staged_verdicts \
+	tests/unit/tcd/replication/test_entry \
+	tests/unit/tcd/replication/test_replica \
+	tests/unit/tcd/replication/test_segment \
+	tests/unit/tcd/replication/test_witness \
+	tests/unit/tcd/state/test_machine \
+	tests/unit/tcd/state/test_reference_sets \
+	tests/unit/tcd/vms/test_vm_orders \
+	tests/unit/tcd/vms/test_vm_release \
+	tests/unit/tcd/vms/test_vm_reports \
+	tests/unit/tcd/vms/test_vm_search
 check_PROGRAMS += $(UNIT_TCD)
 TESTS += $(UNIT_TCD)
 
-tests_unit_tcd_test_authority_LDADD = $(LINK_AUTHORITY) $(LINK_SWTPM)
-tests_unit_tcd_test_entry_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
-tests_unit_tcd_test_witness_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
-tests_unit_tcd_test_segment_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
-tests_unit_tcd_test_evidence_budget_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_replica_LDADD = tcd/libreplica.a lib/daemon/libdaemon.a $(LINK_NETTEST) $(RAFT_LIBS)
-tests_unit_tcd_test_authorize_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_registration_places_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_refusals_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_evidence_tap_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_keys_test_authority_LDADD = $(LINK_AUTHORITY) $(LINK_SWTPM)
+tests_unit_tcd_replication_test_entry_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
+tests_unit_tcd_replication_test_witness_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
+tests_unit_tcd_replication_test_segment_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
+tests_unit_tcd_nodes_test_evidence_budget_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_replication_test_replica_LDADD = tcd/libreplica.a lib/daemon/libdaemon.a $(LINK_NETTEST) $(RAFT_LIBS)
+tests_unit_tcd_admin_test_authorize_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_nodes_test_registration_places_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_nodes_test_refusals_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_nodes_test_evidence_tap_LDADD = $(LINK_TCD) $(LINK_TEST)
 # Who is answered is the test's.
-tests_unit_tcd_test_admin_vms_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs
-tests_unit_tcd_test_admin_vms_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_change_check_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_levels_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_admin_test_admin_vms_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs
+tests_unit_tcd_admin_test_admin_vms_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_admin_test_change_check_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_members_test_levels_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_test_chores_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_custody_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_keys_test_custody_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_test_joining_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_leadership_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_conditions_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_peers_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_leases_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_quoter_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-tests_unit_tcd_test_quoter_LDADD = $(LINK_SWTPM) $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_machine_LDADD = tests/support/libperimetertest.a tests/support/libsofttpm.a $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_reference_sets_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-tests_unit_tcd_test_reference_sets_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_staged_verdicts_LDADD = tests/support/libperimetertest.a $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_members_test_leadership_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_members_test_conditions_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_members_test_peers_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_nodes_test_leases_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_keys_test_quoter_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_tcd_keys_test_quoter_LDADD = $(LINK_SWTPM) $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_state_test_machine_LDADD = tests/support/libperimetertest.a tests/support/libsofttpm.a $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_state_test_reference_sets_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_tcd_state_test_reference_sets_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_nodes_test_staged_verdicts_LDADD = tests/support/libperimetertest.a $(LINK_TCD) $(LINK_TEST)
 # These play what their piece of tcd leans on, and take its object alone.
-tests_unit_tcd_test_admin_server_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_node_renewal_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_node_transfer_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_test_vm_reports_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_vm_orders_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_vm_release_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_test_vm_search_LDADD = $(tests_unit_tcd_test_vm_orders_LDADD)
+tests_unit_tcd_admin_test_admin_server_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_nodes_test_node_renewal_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_nodes_test_node_transfer_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_vms_test_vm_reports_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_vms_test_vm_orders_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_vms_test_vm_release_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_vms_test_vm_search_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)

@@ -2,10 +2,10 @@
 #include "tcd/chores.h"
 
 #include "lib/net/timer.h"
-#include "tcd/leases.h"
-#include "tcd/node_server.h"
-#include "tcd/proposals.h"
-#include "tcd/vm_orders.h"
+#include "tcd/nodes/leases.h"
+#include "tcd/nodes/node_server.h"
+#include "tcd/state/proposals.h"
+#include "tcd/vms/vm_orders.h"
 
 #include "tests/support/core_fixture.h"
 #include "tests/support/test.h"

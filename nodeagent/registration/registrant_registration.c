@@ -1,0 +1,125 @@
+#include "nodeagent/registration/registrant_internal.h"
+
+#include "lib/base/log.h"
+#include "lib/daemon/file.h"
+#include "lib/protocol/renewal.h"
+
+#include <stdio.h>
+
+/* What was verified is remembered before anything is done that rests on it. */
+static enum status on_verified(void *argument, const struct bundle *bundle)
+{
+    struct registrant *registrant = argument;
+    struct perimeter_memory memory = registrant->memory;
+    char text[PERIMETER_MEMORY_TEXT_SIZE];
+
+    if (!perimeter_memory_raise(&memory, &bundle->seen)) {
+        return STATUS_OK;
+    }
+    perimeter_memory_print(&memory, text);
+    /* What could not be written is not remembered, however often it is tried. */
+    TRY(file_replace(registrant->memory_path, view_string(text)));
+    registrant->memory = memory;
+    return STATUS_OK;
+}
+
+/* From now on connections are made under the certificate that names the registration. */
+static enum status use_certificate(struct registrant *registrant, const struct admission *admission)
+{
+    static const char *const protocols[] = {ALPN_NODE, NULL};
+    const struct view chain = bytes_view(&admission->certificate);
+    struct tls_context *context;
+
+    TRY(tls_context_new(&(struct tls_config){.role = TLS_CLIENT,
+                                             .chain = &chain,
+                                             .chain_count = 1,
+                                             .private_key = registrant->attempt.key.sign,
+                                             .alpn = protocols,
+                                             .verify = registrant_verify_member,
+                                             .verify_argument = registrant},
+                        &context));
+    client_set_tls(registrant->client, context);
+    tls_context_release(context);
+    return STATUS_OK;
+}
+
+/* Without memory for it it is sent again. */
+static void keep_bundle(struct registrant *registrant)
+{
+    struct view bundle = attester_bundle_bytes(registrant->attempt.attester);
+    struct bytes copy = {0};
+
+    if (bundle.data != registrant->bundle.data && bytes_copy(bundle, &copy) == STATUS_OK) {
+        bytes_free(&registrant->bundle);
+        registrant->bundle = copy;
+    }
+}
+
+static enum status on_accepted(void *argument, struct admission *admission)
+{
+    struct registrant *registrant = argument;
+    struct own_registration *own = &registrant->own;
+    const struct bundle *bundle = attester_bundle(registrant->attempt.attester);
+    const struct manifest *manifest = bundle->manifest;
+    const struct manifest_node *node =
+        manifest_node_by_ek(manifest, bytes_view(&host_ek(registrant->config.host)->name));
+    const uint64_t sent_ms = registrant->attempt.outbox.sent_ms;
+    struct digest key_id; /* as public_key_id() */
+
+    TRY(use_certificate(registrant, admission));
+    registrant->return_spread_ms = renewal_return_spread_ms(manifest->node_count);
+    *own = (struct own_registration){
+        .id = admission->registration_id,
+        .key = TAKE(registrant->attempt.key),
+        .lease_max_ms = (uint64_t)manifest->lease_s * 1000,
+        .scope = bundle_scope(bundle),
+        .tc_sign = registrant->trust.endorsement.tc_sign,
+        .ca_certificate = TAKE(admission->ca_certificate),
+        .certificate = TAKE(admission->certificate),
+        .boot = registrant->attempt.boot,
+    };
+    (void)snprintf(own->name, sizeof own->name, "%s", node ? node->name : "");
+    registrant->is_known = true;
+    keep_bundle(registrant);
+    registration_attempt_end(&registrant->attempt);
+    key_id = sha256(private_key_spki(own->key.sign));
+    log_event(LOG_NOTICE, "registered", "node=%s registration=%llu key=%s coordinator=%s",
+              own->name, (unsigned long long)own->id, hex_short(digest_view(&key_id)).text,
+              client_address(registrant->client));
+    registrant_lease_given(registrant, sent_ms, admission->lease_ms);
+    if (own->id != 0 && registrant->config.callbacks.on_registered) {
+        registrant->config.callbacks.on_registered(registrant->config.argument, own->id, own->name);
+    }
+    return STATUS_OK;
+}
+
+static void on_failure(void *argument, enum status reason, const struct refusal *refusal,
+                       const char *detail)
+{
+    if (refusal) {
+        registrant_refused(argument, refusal, true);
+    } else {
+        registrant_fail(argument, reason, "%s", detail);
+    }
+}
+
+void registrant_registration_begin(struct registrant *registrant)
+{
+    /* After the machine slept it may be, and the timer has not said so yet. */
+    registrant_forget_registration(registrant, "the lease is over");
+    registrant->state = REGISTRANT_REGISTERING;
+    registration_attempt_begin(&registrant->attempt,
+                               &(struct registration_attempt_config){
+                                   .role = ATTESTER_NODE,
+                                   .perimeter_id = registrant->config.perimeter_id,
+                                   .memory = registrant->memory,
+                                   .memory_is_locked = registrant->config.memory_is_locked,
+                                   .host = registrant->config.host,
+                                   .client = registrant->client,
+                                   .channel = registrant->channel,
+                                   .trust = &registrant->trust,
+                                   .bundle = bytes_view(&registrant->bundle),
+                                   .callbacks = {on_verified, on_accepted, on_failure},
+                                   .argument = registrant,
+                               });
+}

@@ -1,0 +1,209 @@
+/* `perimeter apply`: signed documents become a command, once it is sure that the coordinator lives
+ * on under them. */
+#include "lib/base/protobuf.h"
+#include "lib/net/timer.h"
+#include "tcd/admin/admin_call.h"
+#include "tcd/admin/change_check.h"
+
+#include <stdlib.h>
+
+/* As bytes of their own; the signed bytes inside stay as they came. */
+struct documents {
+    size_t succession_count;
+    struct bytes successions[CORE_SUCCESSION_COUNT_MAX];
+    struct bytes manifest, endorsement;
+};
+
+static void documents_free(struct documents *documents)
+{
+    for (size_t i = 0; i < documents->succession_count; i++) {
+        bytes_free(&documents->successions[i]);
+    }
+    bytes_free(&documents->manifest);
+    bytes_free(&documents->endorsement);
+}
+DEFINE_OWN_VALUE(documents, documents_free)
+
+static enum status documents_of(const Tccp__PerimeterApply *request,
+                                struct documents *ret_documents)
+{
+    if (request->n_successions > CORE_SUCCESSION_COUNT_MAX) {
+        return STATUS_TOO_LARGE;
+    }
+    for (size_t i = 0; i < request->n_successions; i++) {
+        TRY(protobuf_pack(&request->successions[i]->base, CORE_DOCUMENT_SIZE_MAX,
+                          &ret_documents->successions[i]));
+        ret_documents->succession_count++;
+    }
+    if (request->manifest) {
+        TRY(protobuf_pack(&request->manifest->base, CORE_DOCUMENT_SIZE_MAX,
+                          &ret_documents->manifest));
+    }
+    if (request->endorsement) {
+        TRY(protobuf_pack(&request->endorsement->base, CORE_DOCUMENT_SIZE_MAX,
+                          &ret_documents->endorsement));
+    }
+    return STATUS_OK;
+}
+
+/* What would be in force. Every member verifies it again when it applies it. */
+static enum status in_force_after(const struct tcd *tcd, const struct documents *documents,
+                                  struct in_force **ret_in_force, struct refusal *ret_refusal)
+{
+    const struct perimeter *perimeter = registry_perimeter(tcd_registry(tcd));
+    struct bytes successions[2 * CORE_SUCCESSION_COUNT_MAX];
+    OWN(in_force) struct in_force *in_force = NULL;
+    size_t count = 0;
+
+    for (unsigned i = 0; i < perimeter->succession_count; i++) {
+        successions[count++] = perimeter->successions[i];
+    }
+    for (size_t i = 0; i < documents->succession_count; i++) {
+        successions[count++] = documents->successions[i];
+    }
+    TRY(in_force_new(
+        &(struct in_force_documents){
+            .root = bytes_view(&perimeter->root),
+            .successions = successions,
+            .succession_count = count,
+            .manifest =
+                bytes_view(documents->manifest.size ? &documents->manifest : &perimeter->manifest),
+            .endorsement = bytes_view(documents->endorsement.size ? &documents->endorsement
+                                                                  : &perimeter->endorsement),
+        },
+        &tcd->config.perimeter_id, time_wall_s(), &in_force, ret_refusal));
+    if (in_force->bundle->manifest_expired) {
+        return refuse(ret_refusal, REFUSAL_MANIFEST_EXPIRED, "it would be in force expired");
+    }
+    *ret_in_force = TAKE(in_force);
+    return STATUS_OK;
+}
+
+/* A change on its way from the request to its proposal. */
+struct application {
+    struct admin_call *call;
+    struct documents documents;
+    struct in_force *after;
+};
+
+static void application_free(struct application *application)
+{
+    documents_free(&application->documents);
+    in_force_release(application->after);
+    free(application);
+}
+DEFINE_OWN_POINTER(application, application_free)
+
+static void application_propose(const struct application *application)
+{
+    const struct documents *documents = &application->documents;
+    struct command command = {
+        .kind = documents->succession_count ? COMMAND_SUCCESSION_APPLIED
+                : documents->manifest.size  ? COMMAND_MANIFEST_APPLIED
+                                            : COMMAND_ENDORSEMENT_APPLIED,
+    };
+
+    command.manifest_applied.succession_count = (unsigned)documents->succession_count;
+    for (size_t i = 0; i < documents->succession_count; i++) {
+        command.manifest_applied.successions[i] = bytes_view(&documents->successions[i]);
+    }
+    command.manifest_applied.manifest = bytes_view(&documents->manifest);
+    command.manifest_applied.endorsement = bytes_view(&documents->endorsement);
+    admin_propose(application->call, &command);
+}
+
+static void answer(struct admin_call *call, enum status status, const struct refusal *refusal)
+{
+    if (status == STATUS_REFUSED) {
+        admin_refuse(call, refusal);
+    } else {
+        admin_fail(call, status);
+    }
+}
+
+/* --- what the leader itself has booted --- */
+
+static void leader_shown(void *argument, enum status status, struct host_evidence *evidence)
+{
+    OWN(application) struct application *application = argument;
+    struct refusal refusal = {0};
+
+    if (status == STATUS_OK) {
+        status = change_check_leader(application->call->session->tcd, application->after->bundle,
+                                     evidence, &refusal);
+    }
+    if (status == STATUS_OK) {
+        application_propose(application);
+    } else {
+        answer(application->call, status, &refusal);
+    }
+}
+
+/* Nodes appraise the members by the new policy from then on: the leader looks at itself first. */
+static enum status leader_look(struct application *application, struct refusal *ret_refusal)
+{
+    const struct tcd *tcd = application->call->session->tcd;
+    const struct manifest_policy *policy = application->after->bundle->manifest->member_policy;
+    const struct evidence_demand demand = {.pcr_mask = pcr_policy_mask(&policy->pcrs)};
+    enum status status =
+        quoter_show(tcd->quoter, &policy->digest, &demand, leader_shown, application);
+
+    return status == STATUS_BUSY
+               ? refuse(ret_refusal, REFUSAL_RATE, "the TPM is quoting for somebody else")
+               : status;
+}
+
+/* --- the request --- */
+
+/* All but what the leader's TPM has to say. */
+static enum status application_check(struct application *application, struct refusal *ret_refusal)
+{
+    struct documents *documents = &application->documents;
+    const struct tcd *tcd = application->call->session->tcd;
+
+    if (!tcd_leads(tcd)) {
+        return STATUS_NOT_LEADER;
+    }
+    TRY(documents_of(application->call->request->perimeter_apply, documents));
+    if (!registry_perimeter(tcd_registry(tcd))) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "no perimeter was adopted yet");
+    }
+    TRY(in_force_after(tcd, documents, &application->after, ret_refusal));
+    return change_check(tcd, application->after->bundle, documents->endorsement.size > 0,
+                        ret_refusal);
+}
+
+static bool changes_member_policy(const struct application *application)
+{
+    const struct perimeter *perimeter =
+        registry_perimeter(tcd_registry(application->call->session->tcd));
+
+    return perimeter && !digest_equal(&application->after->bundle->manifest->member_policy->digest,
+                                      &perimeter->member_policy);
+}
+
+void admin_perimeter_apply(struct admin_call *call)
+{
+    OWN(application) struct application *application = calloc(1, sizeof *application);
+    struct refusal refusal = {0};
+    enum status status;
+
+    if (!application) {
+        admin_fail(call, STATUS_NO_MEMORY);
+        return;
+    }
+    application->call = call;
+    status = application_check(application, &refusal);
+    if (status == STATUS_OK && changes_member_policy(application)) {
+        status = leader_look(application, &refusal);
+        if (status == STATUS_OK) {
+            (void)TAKE(application); /* leader_shown()'s */
+            return;
+        }
+    }
+    if (status == STATUS_OK) {
+        application_propose(application);
+    } else {
+        answer(call, status, &refusal);
+    }
+}

@@ -1,0 +1,143 @@
+#include "tcd/keys/custody.h"
+
+#include "lib/base/log.h"
+#include "tcd/state/state_number.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+/*
+ * What the PCRs may be: as the members' policy lists them, but for PCR 10, which grows with every
+ * program that runs. The cap has to be as it is.
+ */
+static enum status pcrs_make(const struct manifest *manifest, struct tpm *tpm,
+                             struct pcr_policy *ret_pcrs)
+{
+    const struct pcr_policy *policy = &manifest->member_policy->pcrs;
+    uint32_t cap = 1u << AUTHORITY_CAP_PCR;
+
+    for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
+        if (!(policy->listed >> pcr & 1) || pcr == PCR_IMA) {
+            continue;
+        }
+        TRY(pcr_policy_list(ret_pcrs, pcr));
+        for (size_t i = 0; i < policy->allowed[pcr].count; i++) {
+            TRY(pcr_policy_allow(ret_pcrs, pcr, &policy->allowed[pcr].values[i]));
+        }
+    }
+    return policy->listed & cap ? STATUS_OK : tpm_pcr_allow_present(tpm, cap, ret_pcrs);
+}
+
+static enum status folder_begin(const struct tcd *tcd, struct tpm *tpm)
+{
+    char folder[PATH_MAX];
+    struct state_number_place place = {folder, tpm};
+    struct state_number_store store = state_number_store_of(&place);
+    enum status status;
+
+    (void)snprintf(folder, sizeof folder, "%s/raft", tcd->config.state_directory);
+    if (mkdir(folder, 0700) != 0 && errno != EEXIST) {
+        return STATUS_IO;
+    }
+    status = state_number_raise(&store);
+    return status == STATUS_UNSUPPORTED ? STATUS_OK : status; /* Which was logged. */
+}
+
+enum status custody_keep(const struct tcd *tcd, const struct authority *authority,
+                         const struct manifest *manifest, struct tpm *tpm)
+{
+    OWN(pcr_policy) struct pcr_policy pcrs = {0};
+
+    TRY(folder_begin(tcd, tpm));
+    TRY(pcrs_make(manifest, tpm, &pcrs));
+    return authority_store(authority, tpm, &pcrs, tcd->config.state_directory);
+}
+
+/* --- a manifest took effect --- */
+
+struct sealing {
+    struct tcd *tcd;
+    struct in_force *in_force;
+    struct refusal refusal; /* of the present boot */
+};
+
+static void sealing_free(void *argument)
+{
+    struct sealing *sealing = argument;
+
+    in_force_release(sealing->in_force);
+    free(sealing);
+}
+
+static enum status boot_check(struct tpm *tpm, const struct pcr_policy *pcrs,
+                              struct refusal *ret_refusal)
+{
+    uint32_t mask = pcr_policy_mask(pcrs);
+    OWN(bytes) struct bytes values = {0};
+    struct pcr_bank bank;
+
+    TRY(tpm_pcr_read(tpm, mask, &values));
+    TRY(pcr_bank_of_view(bytes_view(&values), mask, &bank));
+    return pcr_policy_check(pcrs, &bank, ret_refusal);
+}
+
+static enum status seal_anew(void *argument, struct tpm *tpm)
+{
+    struct sealing *sealing = argument;
+    const struct tcd *tcd = sealing->tcd;
+    OWN(pcr_policy) struct pcr_policy pcrs = {0};
+    enum status status;
+
+    TRY(pcrs_make(sealing->in_force->bundle->manifest, tpm, &pcrs));
+    if (authority_is_stored(tcd->authority, &pcrs, tcd->config.state_directory)) {
+        return STATUS_OK;
+    }
+    TRY(authority_store(tcd->authority, tpm, &pcrs, tcd->config.state_directory));
+    status = boot_check(tpm, &pcrs, &sealing->refusal);
+    return status == STATUS_REFUSED ? STATUS_OK : status;
+}
+
+static void sealed(void *argument, struct host_report *report)
+{
+    const struct sealing *sealing = argument;
+
+    if (report->status != STATUS_OK && report->status != STATUS_CLOSED) {
+        log_event(LOG_ERROR, "seed-not-sealed", "member=%s reason=\"%s\" manifest=%llu",
+                  sealing->tcd->config.member, status_text(report->status),
+                  (unsigned long long)sealing->in_force->bundle->manifest->version);
+    }
+    if (sealing->refusal.code != REFUSAL_NONE) {
+        log_event(LOG_WARNING, "boot-not-allowed",
+                  "member=%s detail=\"%s\" hint=\"the manifest in force allows members other boots "
+                  "than this one: reboot this machine into one of them; tcd does not start again "
+                  "in this one\"",
+                  sealing->tcd->config.member, sealing->refusal.detail);
+    }
+}
+
+void custody_follow(struct tcd *tcd, struct in_force *in_force)
+{
+    struct sealing *sealing;
+    enum status status = STATUS_NO_MEMORY;
+
+    if (registry_level(tcd_registry(tcd)) == LEVEL_FIRST) {
+        return;
+    }
+    sealing = calloc(1, sizeof *sealing);
+    if (sealing) {
+        *sealing = (struct sealing){.tcd = tcd, .in_force = in_force_hold(in_force)};
+        status = host_send(
+            tcd->host,
+            &(struct host_work){.run = seal_anew, .free = sealing_free, .argument = sealing},
+            sealed, sealing);
+    }
+    if (status != STATUS_OK) {
+        log_event(LOG_ERROR, "seed-not-sealed", "reason=\"%s\"", status_text(status));
+        if (sealing) {
+            sealing_free(sealing);
+        }
+    }
+}

@@ -1,0 +1,140 @@
+/* Inside vm_orders: what its files share. vm_orders.c carries out what is pending; vm_release.c
+ * seals keys; vm_migrations.c leads migrations; vm_reports.c takes what nodes say;
+ * vm_hosts.c what they have. */
+#ifndef TCCP_TCD_VM_ORDERS_INTERNAL_H
+#define TCCP_TCD_VM_ORDERS_INTERNAL_H
+
+#include "lib/base/table.h"
+#include "lib/net/timer.h"
+#include "lib/protocol/launch_proof.h"
+#include "lib/protocol/launched.h"
+#include "lib/protocol/migration_ticket.h"
+#include "tcd/core/pending.h"
+#include "tcd/core/recovery.h"
+#include "tcd/vms/vm_orders.h"
+
+#include "proto/node.pb-c.h"
+
+/* What this leader knows of a VM beside the state. */
+struct order_state {
+    struct digest vm;             /* key */
+    struct digest order;          /* H(order) that was sent last */
+    uint8_t nonce[VM_NONCE_SIZE]; /* n_U, for the customer's report */
+    uint64_t released_generation; /* of the last order that was sent in this leadership */
+    uint64_t sent_ms, proposed_ms, told_ms, told_peer_ms;
+    uint64_t generation, generation_since_ms; /* when this leader saw the VM at it first */
+    uint64_t migration;                       /* the open one that the rest of this line is about */
+    uint64_t migration_since_ms, ready_since_ms, failed_ms, reported_ms[SIDE_COUNT];
+    bool is_ready;              /* its destination waits for the source */
+    uint64_t paused_generation; /* at which its node said that it is frozen */
+    uint64_t fence_since_ms;    /* when this leader first saw that its owner has no lease */
+    uint64_t fence_registration;
+    uint64_t restart_at_ms; /* no earlier is it started anew by itself once more */
+    struct backoff restart_backoff;
+    struct sighting *sightings; /* vm_search.c */
+    size_t sighting_count;
+    /* The last launch, for the proof. */
+    struct launched launched;
+    struct bytes measurement, leaf;
+    struct launch_report report;
+    struct merkle_proof inclusion;
+    bool has_proof;
+};
+
+/* A registration of a bad node that is still to hear of its VMs. */
+struct obligation {
+    uint64_t registration; /* key */
+};
+
+struct vm_orders {
+    struct tcd *tcd;
+    struct table table;
+    struct table obligations; /* as of the last tick */
+    struct table unknown;     /* of struct unknown_vm */
+    uint64_t now_ms;          /* of the last tick */
+    size_t first_seeker;      /* of another place, whose turn it is at the next one */
+    uint64_t restarted_ms;    /* a new start was proposed then, and has not been decided; 0: none */
+    struct table hosts;       /* what nodes reported, until the state has it; vm_hosts.c */
+    /* vm_search.c */
+    struct table shown;
+    bool all_have_shown;
+    uint64_t search_since_ms; /* since when nodes can register; 0: they cannot */
+    uint64_t longest_lease_s;
+};
+
+/* What is known of this VM; made where there was nothing. */
+struct order_state *vm_orders_state(struct vm_orders *orders, const struct digest *vm);
+/* tc_sign, in the authority's custody. */
+struct signer vm_orders_signer(const struct tcd *tcd);
+/* refusal may be NULL. */
+void vm_orders_log_failure(const char *event, const struct digest *vm, enum status status,
+                           const struct refusal *refusal);
+/* Now, or not again before the interval is over. */
+bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_t interval_ms);
+/* After so long without a renewal no grant lets the VM run: the lease, D, the drift of a clock, and
+ * the time to kill. */
+uint64_t vm_orders_fence_ms(const struct vm *vm, uint64_t lease_s);
+/* Has the node end its copy. */
+void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
+                       const struct node *node, Tccp__VmAction action);
+/* Proposes the command, which rests on the versions of the state now; those of a peer are filled in
+ * already where it rests on them. */
+void vm_orders_propose_on(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                          struct command *command);
+/* The same of a command that names the VM by its id. */
+void vm_orders_propose(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                       struct command *command);
+
+/* --- vm_reports.c --- */
+
+/* Does what the state says about a copy that this node has. */
+void vm_reports_take_copy(struct vm_orders *orders, const struct digest *id,
+                          const struct node *node, const Tccp__VmCopy *copy);
+
+/* --- vm_search.c --- */
+
+void vm_search_init(struct vm_orders *orders);
+/* The node shows all that it has, in place of what it showed before ... */
+void vm_search_inventory(struct vm_orders *orders, const struct node *node);
+/* ... among it this copy of a VM that is sought. */
+void vm_search_sighted(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                       const Tccp__VmCopy *copy);
+/* Once a tick, and then for each VM. */
+void vm_search_tick(struct vm_orders *orders);
+void vm_search_look(struct vm_orders *orders, const struct vm *vm);
+void vm_search_clear(struct vm_orders *orders);
+
+/* --- vm_unknown.c --- */
+
+/* A node's inventory has a VM that the state does not know: it is frozen there. */
+void vm_unknown_found(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
+                      const struct node *node);
+/* The node does not have it any more. */
+void vm_unknown_gone(struct vm_orders *orders, const struct digest *vm, const struct node *node);
+void vm_unknown_clear(struct vm_orders *orders);
+
+/* --- vm_hosts.c --- */
+
+void vm_hosts_init(struct vm_orders *orders);
+/* What the node has for VMs, as it says. */
+void vm_hosts_take(struct vm_orders *orders, const struct node *node,
+                   const Tccp__HostReport *report);
+/* Proposes what the state does not have yet. */
+void vm_hosts_tick(struct vm_orders *orders);
+void vm_hosts_clear(struct vm_orders *orders);
+
+/* --- vm_migrations.c --- */
+
+/* A pending step of an open migration. */
+void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state,
+                             const struct pending *pending);
+/* The owner's node is quarantined, and the VM is to be brought to this one. */
+void vm_migrations_evacuate(struct vm_orders *orders, struct order_state *state,
+                            const struct vm *vm, const struct node *destination);
+/* Both nodes hear how the last migration was decided, as long as the owner has not resumed. */
+void vm_migrations_tell(const struct vm_orders *orders, const struct vm *vm);
+/* A side says that nothing comes of it. */
+void vm_migrations_failed(struct vm_orders *orders, const struct node *node, const struct vm *vm,
+                          const char *detail);
+
+#endif

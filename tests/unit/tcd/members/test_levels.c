@@ -1,0 +1,121 @@
+/* When the command level rises. The state is real; the other members, and the log, are the test's.
+ */
+#include "tcd/members/levels.h"
+
+#include "tcd/state/proposals.h"
+
+#include "tests/support/core_fixture.h"
+#include "tests/support/test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { NOW_MS = 100000 };
+
+static struct {
+    struct fixture fixture;
+    struct tcd tcd;
+    char directory[64];
+    uint32_t proposed; /* 0: nothing */
+} world;
+
+const struct registry *machine_registry(const struct machine *machine)
+{
+    (void)machine;
+    return world.fixture.registry;
+}
+
+void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
+{
+    (void)replica, (void)done, (void)argument;
+    assert_int_equal(command->kind, COMMAND_LEVEL_RAISED);
+    world.proposed = command->level_raised.level;
+}
+
+static void join(unsigned number)
+{
+    struct command command = fixture_command(&world.fixture, COMMAND_MEMBER_JOINED);
+
+    command.rests.policy = registry_perimeter(world.fixture.registry)->member_policy;
+    (void)snprintf(command.member_joined.name.text, sizeof command.member_joined.name.text, "tc-%u",
+                   number);
+    command.member_joined.ek_name = fixture_tpm_name(100 + number);
+    command.member_joined.ak_name = fixture_tpm_name(200 + number);
+    command.member_joined.key = fixture_digest("member", number);
+    assert_int_equal(fixture_do(&world.fixture, &command), REFUSAL_NONE);
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    memset(&world, 0, sizeof world);
+    fixture_start(&world.fixture, 1);
+    (void)strcpy(world.directory, "/tmp/tccp-levels-XXXXXX");
+    assert_non_null(mkdtemp(world.directory));
+    world.tcd.config.state_directory = world.directory;
+    world.tcd.raft_id = 1;
+    join(0);
+    join(1);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    char path[96];
+
+    (void)state;
+    (void)snprintf(path, sizeof path, "%s/level-held", world.directory);
+    (void)unlink(path);
+    fixture_stop(&world.fixture);
+    return rmdir(world.directory);
+}
+
+TESTS_HAVE(.before_each = setup, .after_each = teardown);
+
+/* The other member says so. */
+static void says(unsigned level, bool is_held)
+{
+    world.tcd.peers.count = 1;
+    world.tcd.peers.peers[0] = (struct peer){
+        .raft_id = 2,
+        .heard_ms = NOW_MS,
+        .reported_ms = NOW_MS,
+        .report = {.raft_id = 2, .command_level = level, .is_level_held = is_held},
+    };
+}
+
+static uint32_t tick(void)
+{
+    world.proposed = 0;
+    levels_tick(&world.tcd, NOW_MS);
+    return world.proposed;
+}
+
+TEST(it_rises_once_every_member_said_that_it_knows_the_next_one)
+{
+    assert_int_equal(tick(), 0); /* Nothing was heard of the other one. */
+    says(LEVEL_FIRST, false);
+    assert_int_equal(tick(), 0);
+    says(LEVEL_FIRST + 1, false);
+    assert_int_equal(tick(), LEVEL_FIRST + 1);
+    fixture_raise_level(world.fixture.registry);
+    says(LEVEL_LATEST + 1, false);
+    assert_int_equal(tick(), 0); /* We do not know that one ourselves. */
+}
+
+TEST(whoever_holds_it_keeps_it_where_it_is_over_a_restart)
+{
+    says(LEVEL_LATEST, true);
+    assert_int_equal(tick(), 0);
+    says(LEVEL_LATEST, false);
+    assert_ok(levels_hold(&world.tcd));
+    assert_int_equal(tick(), 0);
+    world.tcd.level_held = 0;
+    assert_ok(levels_load(&world.tcd));
+    assert_true(levels_is_held(&world.tcd));
+    assert_int_equal(tick(), 0);
+    fixture_raise_level(world.fixture.registry);
+    assert_false(levels_is_held(&world.tcd));
+}
