@@ -108,6 +108,7 @@ crash() {
     bash -c 'cd "$1" && ulimit -c unlimited && shift || exit; "$@" 2>>log >&2 3>&- & echo $! >pid; wait $!' crash \
         "$folder" "$@" >"$folder/end" 2>&1 3>&- &
     wait_until 20 grep -qs "$logged" "$folder/log"
+    wait_until 20 [ -s "$folder/pid" ]
     kill -"$signal" "$(cat "$folder/pid")"
     wait $! || true
     cat "$folder/end"
