@@ -156,13 +156,6 @@ const struct condition *conditions_find(const struct conditions *conditions, uin
     return NULL;
 }
 
-unsigned conditions_tolerance(const struct conditions *conditions)
-{
-    unsigned majority = conditions->voters / 2 + 1;
-
-    return conditions->voters_answering > majority ? conditions->voters_answering - majority : 0;
-}
-
 /* --- who could lead best --- */
 
 static bool is_better(const struct condition *one, const struct condition *other)

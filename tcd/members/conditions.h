@@ -71,8 +71,6 @@ struct conditions_source {
 struct conditions conditions_make(const struct conditions_source *source);
 /* NULL: no member. */
 const struct condition *conditions_find(const struct conditions *conditions, uint64_t raft_id);
-/* How many members may fail now before nothing is decided any more. */
-unsigned conditions_tolerance(const struct conditions *conditions);
 
 /*
  * The other voter that could lead best, of equal ones whose log is longest; 0: none that is better
