@@ -67,7 +67,7 @@ has_problem() {
     perimeter_start tc1
     perimeter_start tc2
     eventually 30 tc1 tc2 tc3 -- cluster_is_whole
-    customer vm launch image --name web --node n1 --may-migrate --wait --timeout 90s
+    customer vm launch image --name web --node n1 --may-migrate --after 1s --wait --timeout 90s
     eventually 20 tc1 tc2 tc3 -- digests_agree
     run -1 perimeter_local tc3 cluster recover --order early.order
     [[ $output == *"a member leads"* ]]
@@ -166,7 +166,9 @@ has_problem() {
     refute leader
 }
 
-@test "a second recovery follows the first, and the VM still migrates" {
+@test "a second recovery takes longer than a lease: the VM was paused, goes on, and still migrates" {
+    is_paused() { [ "$(process_field "$(cat web.pid)" 1)" = T ]; }
+    eventually 40 n2 -- is_paused
     signs again 1
     signs again 2
     perimeter_local tc3 cluster recover --order again.order --timeout 60s
