@@ -18,6 +18,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/config.c %D%/config.h \
 	%D%/joining.c %D%/joining.h \
 	%D%/lifecycle.c %D%/lifecycle.h \
+	%D%/startup.c %D%/startup.h \
 	%D%/survivor.c %D%/survivor.h \
 	%D%/tcd.h \
 	%D%/admin/admin_call.h \
