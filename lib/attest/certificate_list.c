@@ -42,8 +42,8 @@ static enum status list_add(struct certificate_list *list, struct view der)
     return STATUS_OK;
 }
 
-/* What lies around them goes to `text`, unless that is NULL: without blanks, ends of lines, and the
- * zeroes of UTF-16. */
+/* What lies around them goes to `text`, unless that is NULL: without blanks of any kind, ends of
+ * lines, and the zeroes of UTF-16. */
 static enum status der_add(struct certificate_list *list, struct view input, struct writer *text)
 {
     struct reader reader = reader_of(input);
@@ -61,7 +61,7 @@ static enum status der_add(struct certificate_list *list, struct view input, str
             status = STATUS_OK;
         } else {
             (void)reader_u8(&reader);
-            if (text && first > ' ') {
+            if (text && first > ' ' && first <= '~') {
                 writer_u8(text, first);
             }
         }
