@@ -4,7 +4,6 @@
 
 setup() {
     bats_require_minimum_version 1.5.0
-    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
     # shellcheck source=tests/hosts/image.sh
@@ -17,14 +16,14 @@ setup() {
 }
 
 teardown() {
-    [ -z "${perimeter:-}" ] || { logs n1 n2; perimeter_finish; }
+    logs n1 n2 || true
+    perimeter_finish
 }
 
-image_make() {
+disk_make() {
     as --32 "$host_source/nfs-guest.s" -o "$perimeter/guest.o"
     ld -m elf_i386 -Ttext 0x7c00 -e 0x7c00 --oformat binary "$perimeter/guest.o" -o "$perimeter/raw"
     truncate -s 256M "$perimeter/raw"
-    perimeter_step customer image seal "$perimeter/raw" --out "$perimeter/image" --memory 32M --vcpu 1
 }
 
 # switches_on NUMBER
@@ -60,15 +59,31 @@ has_ended_or_passed() {
     host_remembers "$1" 'wrong blocks: 1' || [ "0$(round_on "$1")" -gt "$2" ]
 }
 
+@test "the guest goes on over a good disk, and notices one that gives it zeroes" {
+    mkdir -p "$run"
+    disk_make
+    process_start plain-qemu qemu-system-x86_64 -nodefaults -display none -accel tcg -machine q35,memory-backend=ram \
+        -object memory-backend-memfd,id=ram,size=32M -drive "if=virtio,format=raw,file=$perimeter/raw"
+    eventually 30 plain-qemu -- has_ended_or_passed plain 10002
+    refute host_remembers plain 'wrong blocks: 1'
+    notices() {
+        dd if=/dev/zero of="$perimeter/raw" seek=1 count=1 conv=notrunc status=none
+        host_remembers plain 'wrong blocks: 1'
+    }
+    eventually 30 plain-qemu -- notices
+}
+
 @test "a VM that moves to and fro over NFS, under KVM, reads what it wrote" {
     local name
 
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
     perimeter_make 1 2
     perimeter_start tc1
     perimeter_bootstrap
     perimeter_enroll
     customer_user_make
-    image_make
+    disk_make
+    perimeter_step customer image seal "$perimeter/raw" --out "$perimeter/image" --memory 32M --vcpu 1
     host_root "$perimeter/root"
     host_image "$perimeter/root" "$perimeter/host.img"
     switches_on 1
