@@ -70,7 +70,8 @@ static enum exit_code request_get(const struct cli *cli, const char *out)
             STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "the member made no request for a recovery");
     }
-    exit_code = file_store(cli, out, 0644, bytes_view(&bytes));
+    exit_code =
+        file_store_message(cli, out, &tccp__recovery_request__descriptor, bytes_view(&bytes));
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }

@@ -62,6 +62,8 @@ has_problem() {
 @test "an order is void once the majority has been back" {
     crash tc1 tc2
     asks tc3 early
+    run -1 perimeter_local tc3 cluster recover --out operator.key
+    [[ $output == *"something of another kind"* ]]
     signs early 1
     signs early 2
     perimeter_start tc1
@@ -88,26 +90,26 @@ has_problem() {
     crash tc1 tc2
 
     perimeter_start tc3
-    asks tc3 request
+    asks tc3 asked
     run -1 perimeter_local tc3 cluster recover --order early.order
     [[ $output == *"part of a majority since"* ]]
 }
 
 @test "the key holders see how old the state is, and sign one order an era" {
-    run -3 signs request 1
+    run -3 signs asked 1
     [[ $output == *"another recovery into this era"*--era* ]]
-    run -64 signs request 1 --era 0
-    run -0 signs request 1 --era 2
+    run -64 signs asked 1 --era 0
+    run -0 signs asked 1 --era 2
     [[ $output == *"Its state is that of 2"*"two coordinators"* ]]
-    run -3 perimeter_local tc3 cluster recover --order request.order
+    run -3 perimeter_local tc3 cluster recover --order asked.order
     refute leader
-    [ "$(signs request 3 --era 2 -o json | jq -c '[.complete, .member, .era, .manifest_version]')" = '[true,"tc3",2,2]' ]
+    [ "$(signs asked 3 --era 2 -o json | jq -c '[.complete, .member, .era, .manifest_version]')" = '[true,"tc3",2,2]' ]
 }
 
 @test "the survivor is killed at each step of its recovery, and leads in the end" {
     local event client
 
-    perimeter_local tc3 cluster recover --order request.order --timeout 120s >answer 2>&1 3>&- &
+    perimeter_local tc3 cluster recover --order asked.order --timeout 120s >answer 2>&1 3>&- &
     client=$!
     for event in recovering running leading; do
         timeout 60 grep -q " $event " <(tail --pid "$(process_pid tc3)" -n +1 -f "$run/tc3.log" 3>&-)
@@ -115,8 +117,9 @@ has_problem() {
         : >"$run/tc3.log"
         perimeter_start tc3
     done
+    # Whether it got an answer between the kills is chance; asking again has to succeed.
     wait "$client" || true
-    perimeter_local tc3 cluster recover --order request.order --wait --timeout 60s
+    perimeter_local tc3 cluster recover --order asked.order --wait --timeout 60s
     [ "$(perimeter_json '"\(.era) \(.leader) \(.members)"' status)" = "2 tc3 1" ]
 }
 
@@ -154,7 +157,7 @@ has_problem() {
     eventually 60 tc1 tc2 tc3 -- cluster_is_whole
     eventually 20 tc1 tc2 tc3 -- digests_agree
     [ "$(perimeter_json '[.[].raft_id] | min' cluster members)" = $((2 * era_span)) ]
-    run -1 perimeter_local tc1 cluster recover --order request.order
+    run -1 perimeter_local tc1 cluster recover --order asked.order
     [[ $output == *"for member tc3"* ]]
 }
 
@@ -162,7 +165,7 @@ has_problem() {
     crash tc1 tc2 tc3
     perimeter_start tc3
     asks tc3 again
-    run -6 perimeter_local tc3 cluster recover --order request.order --timeout 1s
+    run -6 perimeter_local tc3 cluster recover --order asked.order --timeout 1s
     refute leader
 }
 
