@@ -137,7 +137,6 @@ struct conditions conditions_make(const struct conditions_source *source)
         condition->is_voter = source->members[i].role == REPLICA_VOTER;
         listen_to(source, condition);
         conditions.voters += condition->is_voter;
-        conditions.voters_answering += condition->is_voter && condition->contact != CONTACT_SILENT;
     }
     clocks_compare(source, &conditions);
     for (size_t i = 0; i < source->count; i++) {

@@ -52,7 +52,7 @@ struct condition {
 struct conditions {
     size_t count;
     struct condition members[REPLICA_MEMBER_MAX];
-    unsigned voters, voters_answering;
+    unsigned voters;
     bool clocks_differ; /* by more than CLOCK_OFF_S, and nobody can say whose is wrong */
 };
 

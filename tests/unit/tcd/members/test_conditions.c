@@ -133,12 +133,11 @@ TEST(the_dead_are_seen_and_count_no_more)
 
     world_start(&world);
     conditions = conditions_make(&world.source);
-    assert_int_equal(conditions.voters_answering, 3);
+    assert_int_equal(conditions.members[2].contact, CONTACT_ANSWERS);
     world.peers.peers[1].heard_ms = world.peers.peers[1].reported_ms = NOW_MS - PEER_SILENT_MS;
     conditions = conditions_make(&world.source);
     assert_int_equal(conditions.members[2].contact, CONTACT_SILENT);
     assert_int_equal(conditions.members[2].silent_since_ms, NOW_MS - PEER_SILENT_MS);
-    assert_int_equal(conditions.voters_answering, 2);
     /* Who only follows does not know, and who began to ask just now not yet. */
     world.source.attentive_ms = 0;
     conditions = conditions_make(&world.source);
