@@ -16,13 +16,20 @@ static struct world {
     struct tcd tcd;
     struct vm_orders *orders;
     uint64_t now_ms;
-    uint64_t commanded; /* the registration that was told last to end a copy */
+    uint64_t commanded;  /* the registration that was told last to end a copy */
+    bool lacks_launcher; /* the next node that comes back */
 } world;
 
 const struct registry *machine_registry(const struct machine *machine)
 {
     (void)machine;
     return world.core.registry;
+}
+
+bool replica_is_leader(const struct replica *replica)
+{
+    (void)replica;
+    return true;
 }
 
 bool node_server_reaches(const struct node_server *server, uint64_t registration_id)
@@ -144,8 +151,11 @@ static void comes_back(unsigned node, const struct sighting *has)
     Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
     Tccp__VmCopy copy = TCCP__VM_COPY__INIT, *copies = &copy;
     Tccp__VmHistory history = TCCP__VM_HISTORY__INIT;
+    Tccp__HostReport host = TCCP__HOST_REPORT__INIT;
     OWN(bytes) struct bytes bytes = {0};
 
+    host.accelerator = protobuf_string("none");
+    inventory.host = world.lacks_launcher ? &host : NULL;
     if (has) {
         history.grant_generation = has->grant_generation;
         history.start_generation = has->start_generation;
@@ -280,4 +290,34 @@ TEST(between_copies_that_older_agents_cannot_tell_apart_nobody_guesses)
     assert_int_equal(the_vm()->state, VM_LOST);
     comes_back(0, COPY(3, 1));
     assert_goes_on_at(1);
+}
+
+TEST(a_survivor_serves_nobody_before_its_recovery_is_committed)
+{
+    const struct tcd survivor = {.replica = (struct replica *)&world, .raft_id = ERA_SPAN};
+
+    assert_false(tcd_leads(&survivor));
+    recover();
+    assert_true(tcd_leads(&survivor));
+}
+
+TEST(an_agent_without_a_launcher_cannot_say_that_nothing_runs_there)
+{
+    recover();
+    comes_back(0, COPY(1, 1));
+    comes_back(1, NULL);
+    world.lacks_launcher = true;
+    comes_back(2, NULL);
+    assert_true(recovery_doubts(world.core.registry, the_vm()));
+    assert_int_equal(apply_to_vm(COMMAND_VM_STOP_REQUESTED), REFUSAL_NONE);
+}
+
+TEST(a_source_that_may_be_behind_goes_on_where_its_customer_allows_it)
+{
+    const struct sighting *source = COPY(2, 1, .was_handed_on = true, .node = the_vm()->owner.node);
+    struct vm vm = *the_vm();
+
+    assert_null(recovery_choose(&vm, source, 1));
+    vm.policy.may_revert = true;
+    assert_ptr_equal(recovery_choose(&vm, source, 1), source);
 }
