@@ -16,7 +16,7 @@ setup() {
 }
 
 teardown() {
-    logs n1 n2 || true
+    logs n1 n2 || true # There are none where no host was booted.
     perimeter_finish
 }
 

@@ -14,6 +14,7 @@ none()
     [ -z "$3" ] || printf '%s\n' "$3" | tail -n 20 | sed 's/^/#   /'
 }
 
+# configure refuses a second build folder for such a tree; ./check never makes one.
 if [ -e "$top/config.status" ]; then
     echo "1..0 # SKIP the source tree is configured itself"
     exit
