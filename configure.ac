@@ -35,6 +35,9 @@ PKG_CHECK_MODULES([JANSSON], [jansson >= 2.14])
 PKG_CHECK_MODULES([SMARTCOLS], [smartcols >= 2.38])
 PKG_CHECK_MODULES([ARCHIVE], [libarchive >= 3.6])
 PKG_CHECK_MODULES([SECCOMP], [libseccomp >= 2.5])
+PKG_CHECK_MODULES([NFTABLES], [libnftables >= 1.0.6])
+PKG_CHECK_MODULES([MNL], [libmnl >= 1.0.4])
+PKG_CHECK_MODULES([CURL], [libcurl >= 7.88])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5])
 
 # One list of strict warnings for every file; they are errors in ./check (CFLAGS gains -Werror there).

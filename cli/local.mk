@@ -61,6 +61,7 @@ cli_libcli_a_SOURCES = \
 	%D%/user.c \
 	%D%/value.c %D%/value.h \
 	%D%/vm.c %D%/vm.h \
+	%D%/vm_console.c \
 	%D%/vm_launch.c \
 	%D%/vm_migrate.c \
 	%D%/vm_proof.c \

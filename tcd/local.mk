@@ -23,6 +23,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/tcd.h \
 	%D%/admin/admin_call.h \
 	%D%/admin/admin_changes.c \
+	%D%/admin/admin_console.c \
 	%D%/admin/admin_evidence.c \
 	%D%/admin/admin_list.c %D%/admin/admin_list.h \
 	%D%/admin/admin_members.c %D%/admin/admin_members.h \
@@ -65,6 +66,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/set_aside.c %D%/state/set_aside.h \
 	%D%/state/state_keeper.c %D%/state/state_keeper.h \
 	%D%/state/state_number.c %D%/state/state_number.h \
+	%D%/vms/vm_guests.c \
 	%D%/vms/vm_hosts.c \
 	%D%/vms/vm_migrations.c \
 	%D%/vms/vm_orders.c %D%/vms/vm_orders.h %D%/vms/vm_orders_internal.h \

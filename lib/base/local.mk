@@ -4,6 +4,8 @@ lib_base_libbase_a_SOURCES = \
 	%D%/bytes.c %D%/bytes.h \
 	%D%/canonical.c %D%/canonical.h \
 	%D%/character.c %D%/character.h \
+	%D%/firewall.c %D%/firewall.h \
+	%D%/ip.c %D%/ip.h \
 	%D%/log.c %D%/log.h \
 	%D%/log_limit.c %D%/log_limit.h \
 	%D%/merkle.c %D%/merkle.h \

@@ -231,7 +231,26 @@ enum refusal_cause {
       "allow its values too; or boot the members into what is allowed, one by one, and then "      \
       "`tccpctl cluster step-down`")                                                               \
     X(NO_OPERATOR, "no-operator", FAILED, ASKER, "nobody could apply a manifest any more",         \
-      "name an operator in the manifest, or let one in: `tccpctl user add`")
+      "name an operator in the manifest, or let one in: `tccpctl user add`")                       \
+    /* networks, quotas, guests */                                                                 \
+    X(NODES_TOO_OLD, "nodes-too-old", FAILED, ASKER,                                               \
+      "the nodes that would take the VM are of a release without networks, consoles and boot "     \
+      "data",                                                                                      \
+      "ask the operator to upgrade agent and launcher")                                            \
+    X(QUOTA, "quota", DENIED, ASKER, "a quota of the customer is reached",                         \
+      "`tccpctl quota list` shows what is used; delete a VM, or ask the operator for more")        \
+    X(NETWORK_UNKNOWN, "network-unknown", NOT_FOUND, ASKER,                                        \
+      "there is no such network for this user",                                                    \
+      "`tccpctl network list` shows those that there are")                                         \
+    X(NETWORK_FULL, "network-full", FAILED, ASKER, "the network has no address left",              \
+      "delete a VM that is on it, or take another network")                                        \
+    X(NETWORK_IN_USE, "network-in-use", FAILED, ASKER, "VMs have cards on the network",            \
+      "`tccpctl vm list -o wide` shows them; they have to be deleted first")                       \
+    X(CARD, "card", FAILED, ASKER, "the node cannot make the VM's network card",                   \
+      "the operator finds the cause in the log of the node's launcher")                            \
+    X(NO_CONSOLE, "no-console", FAILED, ASKER, "the VM's console is not there", "")                \
+    X(IMAGE_SOURCE, "image-source", FAILED, ASKER,                                                 \
+      "the image cannot be fetched from its location", "")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

@@ -36,6 +36,9 @@ enum status image_manifest_build(const struct image_manifest *manifest, struct b
     }
     message.vcpu_count = manifest->vcpu_count;
     message.memory_size = manifest->memory_size;
+    message.firmware = (Tccp__Firmware)manifest->platform.firmware;
+    message.cpu = (Tccp__CpuLevel)manifest->platform.cpu;
+    message.board = (Tccp__Board)manifest->platform.board;
     TRY(protobuf_pack(&message.base, IMAGE_MANIFEST_SIZE_MAX, &document));
     if (image_manifest_parse(bytes_view(&document), &again, NULL) != STATUS_OK) {
         return STATUS_MALFORMED;
@@ -89,7 +92,10 @@ static const char *read_fields(const Tccp__ImageManifest *message, struct image_
         return "memory_size";
     }
     manifest->memory_size = message->memory_size;
-    return NULL;
+    manifest->platform =
+        (struct guest_platform){(enum guest_firmware)message->firmware,
+                                (enum cpu_level)message->cpu, (enum board_type)message->board};
+    return guest_platform_is_valid(&manifest->platform) ? NULL : "firmware, cpu or board";
 }
 
 enum status image_manifest_parse(struct view document, struct image_manifest *ret_manifest,

@@ -3,6 +3,7 @@
 #ifndef TCCP_PROTOCOL_IMAGE_MANIFEST_H
 #define TCCP_PROTOCOL_IMAGE_MANIFEST_H
 
+#include "lib/protocol/guest_platform.h"
 #include "lib/protocol/signed_message.h"
 
 enum {
@@ -26,6 +27,7 @@ struct image_manifest {
     struct digest kernel_profile;                         /* zeroes: none */
     uint32_t vcpu_count;
     uint64_t memory_size; /* bytes, a multiple of IMAGE_MEMORY_UNIT */
+    struct guest_platform platform;
 };
 
 /* The document's bytes. STATUS_MALFORMED where image_manifest_parse() would refuse them. */

@@ -3,6 +3,8 @@ noinst_LIBRARIES += lib/protocol/libprotocol.a
 lib_protocol_libprotocol_a_SOURCES = \
 	%D%/evidence_transfer.c %D%/evidence_transfer.h \
 	%D%/guest_machine.c %D%/guest_machine.h \
+	%D%/guest_card.c %D%/guest_card.h \
+	%D%/guest_platform.h \
 	%D%/inputs.c %D%/inputs.h \
 	%D%/node_message.c %D%/node_message.h \
 	%D%/registration.h \

@@ -160,6 +160,8 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_PAUSE:
         pause_do(vms, vm, command->generation);
         break;
+    case TCCP__VM_ACTION__VM_ACTION_REBOOT:
+    case TCCP__VM_ACTION__VM_ACTION_ALLOW:
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
     case _TCCP__VM_ACTION_IS_INT_SIZE:
         break;

@@ -49,6 +49,7 @@ enum admin_when {
     X(VM_MIGRATE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_migrate)                                  \
     X(VM_START, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_start)                                      \
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
+    X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \
     X(BOOTSTRAP_BEGIN, LOCAL, AT_ONCE, admin_bootstrap_begin)                                      \
     X(BOOTSTRAP_COMPLETE, LOCAL, AT_ONCE, admin_bootstrap_complete)                                \

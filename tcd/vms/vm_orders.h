@@ -52,6 +52,7 @@ void vm_orders_report(struct vm_orders *orders, const struct node *node, struct 
 void vm_orders_inventory(struct vm_orders *orders, const struct node *node, struct view message);
 void vm_orders_migration_report(struct vm_orders *orders, const struct node *node,
                                 struct view message);
+void vm_orders_guest_status(struct vm_orders *orders, const struct node *node, struct view message);
 void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node,
                                struct view message);
 

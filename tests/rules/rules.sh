@@ -6,7 +6,8 @@
 # A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
 # stand above its main(), is here.
 SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/members tcd/nodes tcd/vms tcd/admin
-nodeagent/launcher nodeagent/registration nodeagent/qmp nodeagent/qemu nodeagent/migration nodeagent/vm"
+nodeagent/launcher nodeagent/port nodeagent/fetch nodeagent/registration nodeagent/qmp nodeagent/qemu nodeagent/console
+nodeagent/migration nodeagent/vm"
 # The headers that are included against that order, and by whom: the whole that each part of a member is handed, the
 # head of its sessions, and where a node's messages about VMs go.
 CROSSINGS='
@@ -40,7 +41,7 @@ PURE_IMPORTS='
 abort calloc free malloc realloc reallocarray
 memchr memcmp memcpy memmem memmove memset strchr strcmp strcpy strdup strlen strncmp strndup strnlen strrchr strspn strcspn
 strcasecmp strncasecmp strstr strtok_r strtoul strtoull strtol stpcpy explicit_bzero __ctype_b_loc __ctype_tolower_loc
-qsort bsearch snprintf vsnprintf __snprintf_chk __vsnprintf_chk __memcpy_chk __memmove_chk __memset_chk __strcpy_chk
+inet_pton inet_ntop qsort bsearch snprintf vsnprintf __snprintf_chk __vsnprintf_chk __memcpy_chk __memmove_chk __memset_chk __strcpy_chk
 __strncpy_chk __explicit_bzero_chk __stack_chk_fail _GLOBAL_OFFSET_TABLE_ __popcountdi2
 SHA256 SHA256_Init SHA256_Update SHA256_Final CRYPTO_memcmp OPENSSL_cleanse
 CRYPTO_secure_malloc CRYPTO_secure_zalloc CRYPTO_secure_free CRYPTO_secure_clear_free CRYPTO_secure_malloc_init
