@@ -1,0 +1,65 @@
+/*
+ * The consoles of a node's VMs: each one's serial line is read into a log at all times, and its
+ * owners read and type through channels that the leader relays (docs/PROTOCOL.md, "Console").
+ */
+#ifndef TCCP_NODEAGENT_CONSOLE_H
+#define TCCP_NODEAGENT_CONSOLE_H
+
+#include "nodeagent/registration/registrant.h"
+
+enum {
+    CONSOLE_AREA_SIZE = 1024 * 1024 + 4096, /* bytes: the log, and where it stands */
+    CONSOLE_OWNER_COUNT_MAX = 2,
+};
+
+/* --- the node's --- */
+
+struct consoles;
+
+struct consoles_config {
+    struct uv_loop_s *loop;
+    /* The payload of a CONSOLE_FRAME, with the result of registrant_send_vm(). After STATUS_BUSY it
+     * is offered again. */
+    enum status (*send)(void *argument, struct view payload);
+    /* As registrant_identity(). */
+    enum status (*identity)(void *argument, struct registrant_identity *ret_identity);
+    void *argument;
+};
+
+WARN_UNUSED enum status consoles_new(const struct consoles_config *config,
+                                     struct consoles **ret_consoles);
+/* The payload of a CONSOLE_FRAME that came. */
+void consoles_take(struct consoles *consoles, struct view payload);
+/* The connection or the registration is new, or lost: all channels end. */
+void consoles_reset(struct consoles *consoles);
+/* After each of its consoles. NULL is ignored. */
+void consoles_free(struct consoles *consoles);
+
+/* --- one VM's; all but console_open() ignore NULL --- */
+
+struct console;
+
+/*
+ * serial_fd: a stream socket; duplicated. area: CONSOLE_AREA_SIZE bytes, aligned as a page, zeroes
+ * or what an earlier agent left there; the caller's, and mapped until console_free().
+ */
+WARN_UNUSED enum status console_open(struct consoles *consoles, const struct digest *vm,
+                                     int serial_fd, void *area, struct console **ret_console);
+
+/* Of an order. */
+struct console_keys {
+    uint64_t start_generation; /* tells this log from those of the VM's other starts */
+    struct view key;           /* K_VM; only a key derived from it is kept */
+    struct view owners[CONSOLE_OWNER_COUNT_MAX]; /* SubjectPublicKeyInfo; the second may be empty */
+};
+/* No channel is opened before this. May be called again. STATUS_MALFORMED: an owner is no key. */
+WARN_UNUSED enum status console_set_keys(struct console *console, const struct console_keys *keys);
+
+/* QEMU has ended: what it still wrote is read, and followers are told. The log stays readable. */
+void console_ended(struct console *console);
+/* Copies the last bytes that the guest has written by now, at most `size`; returns how many. */
+size_t console_last(struct console *console, uint8_t *ret_bytes, size_t size);
+/* Ends its channels; the area stays as it is. */
+void console_free(struct console *console);
+
+#endif
