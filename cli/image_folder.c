@@ -170,6 +170,26 @@ enum exit_code image_folder_check_blobs(const struct cli *cli, const struct imag
                                   : exit_code;
 }
 
+uint64_t image_folder_disk_size(const struct image_folder *folder)
+{
+    char path[IMAGE_PATH_SIZE + HEX_SIZE(SHA256_SIZE)];
+    struct refusal refusal;
+    uint64_t size;
+    int fd;
+
+    (void)snprintf(path, sizeof path, "%s/%s", folder->path,
+                   hex_digest(&folder->manifest.disk.digest).text);
+    fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    if (fd < 0) {
+        return 0;
+    }
+    if (luks_image_inspect(fd, &size, &refusal) != STATUS_OK) {
+        size = 0;
+    }
+    (void)close(fd);
+    return size;
+}
+
 /* --- the key --- */
 
 enum exit_code vm_key_load(const struct cli *cli, const char *folder, struct secret *ret_key)
@@ -190,11 +210,11 @@ enum exit_code vm_key_load(const struct cli *cli, const char *folder, struct sec
     if (stat(path, &about) == 0 && (about.st_mode & 077)) {
         return report(cli, EXIT_DENIED,
                       "chmod 600 it, if nobody read it; else seal the image again",
-                      "the VM's key %s can be read by others", path);
+                      "the image's key %s can be read by others", path);
     }
     exit_code = file_load_secret(cli, path, &key);
     if (exit_code == EXIT_DONE && (key.size != VM_KEY_SIZE || view_is_zero(secret_view(&key)))) {
-        exit_code = report(cli, EXIT_FAILED, "", "%s is no key of a VM: %d bytes are expected",
+        exit_code = report(cli, EXIT_FAILED, "", "%s is no key of an image: %d bytes are expected",
                            path, VM_KEY_SIZE);
     }
     if (exit_code == EXIT_DONE) {

@@ -4,7 +4,8 @@
  *     manifest        ImageManifest (proto/vm.proto), the exact bytes that are signed
  *     manifest.sig    the customer's signature
  *     HEX             blobs, named by their SHA-256: disk, kernel, initrd
- *     vm.key          K_VM, 32 bytes, mode 0600; the customer's own, unless it lies elsewhere
+ *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
+ *                     own key is derived from it
  *
  * All but vm.key may be published: the disk is encrypted, and whoever changes anything is noticed.
  */
@@ -48,7 +49,11 @@ enum exit_code image_folder_check_signature(const struct cli *cli,
 enum exit_code image_folder_check_blobs(const struct cli *cli, const struct image_folder *folder,
                                         bool whole);
 
-/* K_VM, from --key-file or the folder's vm.key. Its file must be its owner's alone. */
+/* The disk's size as the guest sees it, in bytes; 0 where its blob is not in the folder, or is no
+ * sealed disk. */
+uint64_t image_folder_disk_size(const struct image_folder *folder);
+
+/* The image's key, from --key-file or the folder's vm.key. Its file must be its owner's alone. */
 enum exit_code vm_key_load(const struct cli *cli, const char *folder, struct secret *ret_key);
 
 #endif

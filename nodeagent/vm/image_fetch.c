@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -111,6 +112,12 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     }
     TRY(blob_copy(order, "disk", &manifest->disk, IMAGE_IN_FOLDER, &set->disk, ret_refusal));
     TRY(luks_image_inspect(set->disk, &disk_size, ret_refusal));
+    /* Quotas count what the launch has stated. */
+    if (order->disk_size != 0 && order->disk_size != disk_size) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "the disk has %" PRIu64 " bytes, but the launch states %" PRIu64, disk_size,
+                      order->disk_size);
+    }
     return image_overlay_open(&overlay, disk_size, &set->overlay, ret_refusal);
 }
 

@@ -22,6 +22,7 @@ struct image_order {
     const struct image_manifest *manifest;
     const char *location; /* "file:///folder" or "/folder"; blobs are named by their digest */
     const char *folder;   /* of the agent's own: for the disk's copy and a private overlay */
+    uint64_t disk_size;   /* as the guest sees it, by the launch's word; 0: not stated */
     struct digest vm;
     enum overlay_mode overlay_mode;
     const char *shared_folder; /* for the overlay; NULL with OVERLAY_PRIVATE, and with no other */

@@ -195,6 +195,22 @@ static void disk_make(struct fixture *fixture)
     assert_int_equal(rename(path, target), 0);
 }
 
+TEST(a_disk_of_another_size_than_the_launch_states_is_refused)
+{
+    struct fixture *fixture = *state;
+    struct image_order order = shared_order(fixture, OVERLAY_SHARED_NEW);
+    struct image_set set = IMAGE_SET_NONE;
+    struct refusal refusal;
+
+    disk_make(fixture);
+    order.disk_size = 1 << 19;
+    assert_refused(image_fetch(&order, &set, &refusal), refusal, REFUSAL_MALFORMED);
+    assert_non_null(strstr(refusal.detail, "the launch states"));
+    order.disk_size = 1 << 20;
+    assert_ok(image_fetch(&order, &set, &refusal));
+    image_set_close(&set);
+}
+
 TEST(a_shared_disk_that_is_missing_is_told_before_anything_is_copied)
 {
     struct fixture *fixture = *state;
