@@ -36,7 +36,17 @@ WARN_UNUSED enum status hpke_seal(struct view recipient, struct view info, struc
 WARN_UNUSED enum status hpke_open(const struct private_key *key, struct view info, struct view aad,
                                   struct view sealed, struct secret *ret_plaintext);
 
-/* The same with a named AEAD. */
+/* The same to and by the key with which a user signs. An Ed25519 key is taken as the X25519 key
+ * that it is equivalent to, with DHKEM(X25519, HKDF-SHA256); enc has 32 bytes then. */
+WARN_UNUSED enum status hpke_seal_to_identity(const struct public_key *key, struct view info,
+                                              struct view aad, struct view plaintext,
+                                              const uint8_t entropy[HPKE_ENTROPY_SIZE],
+                                              struct bytes *ret_sealed);
+WARN_UNUSED enum status hpke_open_by_identity(const struct private_key *key, struct view info,
+                                              struct view aad, struct view sealed,
+                                              struct secret *ret_plaintext);
+
+/* The first two with a named AEAD. */
 WARN_UNUSED enum status hpke_seal_with(enum hpke_aead aead, struct view recipient, struct view info,
                                        struct view aad, struct view plaintext,
                                        const uint8_t entropy[HPKE_ENTROPY_SIZE],

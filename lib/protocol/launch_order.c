@@ -6,9 +6,10 @@
 #include "proto/vm.pb-c.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
-enum { ORDER_HEADER_SIZE_MAX = 512, ORDER_DOCUMENT_SIZE_MAX = 16 * 1024 };
+enum { ORDER_HEADER_SIZE_MAX = 512, ORDER_DOCUMENT_SIZE_MAX = SIGNED_DOCUMENT_BYTES_MAX };
 
 static Tccp__OrderPurpose purpose_to_message(enum order_purpose purpose)
 {
@@ -91,6 +92,35 @@ static enum status seal(const struct order_content *content, const struct scope 
                      ret_sealed);
 }
 
+struct guest_message {
+    Tccp__GuestOrder message;
+    struct bytes cards[GUEST_CARD_COUNT_MAX];
+    ProtobufCBinaryData card_data[GUEST_CARD_COUNT_MAX];
+};
+
+static void guest_message_free(struct guest_message *guest)
+{
+    for (unsigned i = 0; i < GUEST_CARD_COUNT_MAX; i++) {
+        bytes_free(&guest->cards[i]);
+    }
+}
+DEFINE_OWN_VALUE(guest_message, guest_message_free)
+
+static enum status guest_message_fill(const struct guest_order *order, struct guest_message *guest)
+{
+    ASSERT(order->card_count <= GUEST_CARD_COUNT_MAX);
+    for (unsigned i = 0; i < order->card_count; i++) {
+        TRY(guest_card_build(&order->cards[i], &guest->cards[i]));
+        guest->card_data[i] = protobuf_data(bytes_view(&guest->cards[i]));
+    }
+    guest->message.request = protobuf_data(order->request);
+    guest->message.cards = guest->card_data;
+    guest->message.n_cards = order->card_count;
+    guest->message.allow = message_string(order->allow);
+    guest->message.allow_number = order->allow_number;
+    return STATUS_OK;
+}
+
 enum status launch_order_make(const struct order_content *content, const struct scope *scope,
                               struct view tk_kem, const struct signer *tc_sign,
                               const uint8_t entropy[HPKE_ENTROPY_SIZE], struct bytes *ret_order)
@@ -99,6 +129,7 @@ enum status launch_order_make(const struct order_content *content, const struct 
     OWN(bytes) struct bytes header = {0};
     OWN(bytes) struct bytes sealed = {0};
     OWN(bytes) struct bytes document = {0};
+    OWN(guest_message) struct guest_message guest = {.message = TCCP__GUEST_ORDER__INIT};
     struct order_header again;
 
     TRY(header_build(&content->header, &header));
@@ -111,6 +142,10 @@ enum status launch_order_make(const struct order_content *content, const struct 
     message.sealed = protobuf_data(bytes_view(&sealed));
     message.image_manifest = protobuf_data(content->image_manifest);
     message.image_location = message_string(content->image_location);
+    if (content->guest) {
+        TRY(guest_message_fill(content->guest, &guest));
+        message.guest = &guest.message;
+    }
     TRY(protobuf_pack(&message.base, ORDER_DOCUMENT_SIZE_MAX, &document));
     return signed_message_make(SIGNED_LAUNCH_ORDER, scope, bytes_view(&document), tc_sign,
                                ret_order);
@@ -121,6 +156,34 @@ void launch_order_free(struct launch_order *order)
     bytes_free(&order->header_bytes);
     bytes_free(&order->sealed);
     bytes_free(&order->manifest_bytes);
+    if (order->guest) {
+        launch_request_free(&order->guest->request);
+        free(TAKE(order->guest));
+    }
+}
+
+static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_guest *guest,
+                              struct refusal *refusal)
+{
+    const struct guest_setup *setup;
+
+    TRY(launch_request_parse(protobuf_view(message->request), &guest->request, refusal));
+    setup = guest->request.guest;
+    if (!setup || message->n_cards != setup->network_count) {
+        return refuse(refusal, REFUSAL_ORDER, "the cards are not those of the request");
+    }
+    for (; guest->card_count < setup->network_count; guest->card_count++) {
+        struct guest_card *card = &guest->cards[guest->card_count];
+
+        if (guest_card_parse(protobuf_view(message->cards[guest->card_count]), card) != STATUS_OK) {
+            return refuse(refusal, REFUSAL_MALFORMED, "launch order: a card");
+        }
+        if (strcmp(card->network, setup->networks[guest->card_count]) != 0) {
+            return refuse(refusal, REFUSAL_ORDER, "the cards are not those of the request");
+        }
+    }
+    guest->allow_number = message->allow_number;
+    return firewall_parse(message->allow, &guest->firewall, refusal);
 }
 
 static enum status read_document(struct view document, struct launch_order *order,
@@ -141,7 +204,11 @@ static enum status read_document(struct view document, struct launch_order *orde
     TRY(bytes_copy(protobuf_view(message->image_manifest), &order->manifest_bytes));
     TRY(image_manifest_parse(bytes_view(&order->manifest_bytes), &order->manifest, refusal));
     order->digest = sha256(document);
-    return STATUS_OK;
+    if (!message->guest) {
+        return STATUS_OK;
+    }
+    order->guest = calloc(1, sizeof *order->guest);
+    return order->guest ? read_guest(message->guest, order->guest, refusal) : STATUS_NO_MEMORY;
 }
 
 enum status launch_order_check(struct view bytes, const struct order_expectation *expectation,
@@ -162,7 +229,8 @@ enum status launch_order_check(struct view bytes, const struct order_expectation
                       order.header.registration, expectation->registration);
     }
     image = image_manifest_digest(bytes_view(&order.manifest_bytes));
-    if (!digest_equal(&image, &order.header.image)) {
+    if (!digest_equal(&image, &order.header.image) ||
+        (order.guest && !digest_equal(&image, &order.guest->request.image))) {
         return refuse(refusal, REFUSAL_ORDER, "the image manifest is not the one of the order");
     }
     *ret_order = TAKE(order);
@@ -192,6 +260,10 @@ enum status launch_order_open(const struct launch_order *order, const struct sco
     TRY(status);
     if (vm_secret_parse(&plaintext, &secret) != STATUS_OK) {
         return refuse(refusal, REFUSAL_ORDER, "its contents");
+    }
+    if (order->guest) {
+        TRY(launch_request_authenticate(&order->guest->request, scope, &order->header.vm,
+                                        secret.nonce, refusal));
     }
     TRY(launch_policy_parse(secret.body, ret_policy, refusal));
     *ret_secret = TAKE(secret);

@@ -4,9 +4,9 @@
  *
  *     sealed   = HPKE-Seal(tk_kem, info = sealing_info(SEALING_ORDER), aad = the header's bytes,
  *                          SecretBody {n_U, K_VM, policy})
- *     order    = SignedMessage by tc_sign of LaunchOrder {header, sealed, manifest, location}
- *     header   = OrderHeader {order, vm, node, registration, generation, image, pseudonym, purpose,
- *                            migration, start_generation}
+ *     order    = SignedMessage by tc_sign of LaunchOrder {header, sealed, manifest, location,
+ * guest} header   = OrderHeader {order, vm, node, registration, generation, image, pseudonym,
+ * purpose, migration, start_generation}
  */
 #ifndef TCCP_PROTOCOL_LAUNCH_ORDER_H
 #define TCCP_PROTOCOL_LAUNCH_ORDER_H
@@ -36,11 +36,30 @@ struct order_header {
     uint64_t start_generation;
 };
 
+/* What an order has besides for a VM of guest version 2. */
+struct guest_order {
+    struct view request; /* the customer's, signed */
+    unsigned card_count;
+    struct guest_card cards[GUEST_CARD_COUNT_MAX];
+    const char *allow; /* a firewall's text */
+    uint64_t allow_number;
+};
+
+/* The same as a node reads it. The request is believed after launch_order_open(). */
+struct ordered_guest {
+    struct launch_request request; /* has a GuestSetup */
+    unsigned card_count;
+    struct guest_card cards[GUEST_CARD_COUNT_MAX];
+    struct firewall firewall;
+    uint64_t allow_number;
+};
+
 struct order_content {
     struct order_header header;
     struct view nonce, key, policy; /* of the opened ticket */
     struct view image_manifest;
     const char *image_location;
+    const struct guest_order *guest; /* NULL: of guest version 1 */
 };
 
 /* tk_kem: of the very registration that header.registration names. entropy: fresh. */
@@ -56,7 +75,8 @@ struct launch_order {
     struct bytes header_bytes, sealed, manifest_bytes;
     struct image_manifest manifest;
     char image_location[REQUEST_LOCATION_LENGTH_MAX + 1];
-    struct digest digest; /* H(order), for Launched */
+    struct digest digest;        /* H(order), for Launched */
+    struct ordered_guest *guest; /* NULL: of guest version 1 */
 };
 void launch_order_free(struct launch_order *order);
 DEFINE_OWN_VALUE(launch_order, launch_order_free)
@@ -71,7 +91,8 @@ struct order_expectation {
 
 /*
  * Refusals: MALFORMED, BAD_SIGNATURE; ORDER (for another node, or the manifest is not the one that
- * the header names); REGISTRATION (not our present one).
+ * the header names, or the cards not those that the customer asked for); REGISTRATION (not our
+ * present one).
  */
 WARN_UNUSED enum status launch_order_check(struct view bytes,
                                            const struct order_expectation *expectation,
@@ -80,7 +101,8 @@ WARN_UNUSED enum status launch_order_check(struct view bytes,
 /*
  * Opens the sealed part. generation_seen: the highest that this node (its launcher) saw for the VM,
  * 0 for none; an order of a lower one is refused (GENERATION). ORDER when it does not open. The
- * policy's bytes are the secret's body.
+ * policy's bytes are the secret's body. The customer's request, where the order has one, is
+ * authenticated (launch_request_authenticate()).
  */
 WARN_UNUSED enum status launch_order_open(const struct launch_order *order,
                                           const struct scope *scope, uint64_t generation_seen,

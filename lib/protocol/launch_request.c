@@ -1,6 +1,7 @@
 #include "lib/protocol/launch_request.h"
 
 #include "lib/base/time_text.h"
+#include "lib/protocol/guest_setup_message.h"
 #include "lib/protocol/message.h"
 
 #include "proto/vm.pb-c.h"
@@ -13,6 +14,7 @@ enum status launch_request_make(const struct launch_request_content *content,
                                 struct bytes *ret_request)
 {
     Tccp__LaunchRequest message;
+    struct guest_setup_message guest;
     OWN(bytes) struct bytes document = {0};
     OWN(bytes) struct bytes bytes = {0};
     OWN(launch_request) struct launch_request again = {.name = ""};
@@ -23,6 +25,7 @@ enum status launch_request_make(const struct launch_request_content *content,
     message.image_signature = protobuf_data(content->image_signature);
     message.ticket = protobuf_data(content->ticket);
     message.image_location = message_string(content->image_location);
+    message.guest = content->guest ? guest_setup_to_message(content->guest, &guest) : NULL;
     TRY(protobuf_pack(&message.base, REQUEST_SIZE_MAX, &document));
     TRY(signed_message_make(SIGNED_LAUNCH_REQUEST, scope, bytes_view(&document), cust_sign,
                             &bytes));
@@ -39,6 +42,7 @@ void launch_request_free(struct launch_request *request)
     bytes_free(&request->manifest_bytes);
     bytes_free(&request->manifest_signature);
     bytes_free(&request->ticket);
+    guest_setup_free(TAKE(request->guest));
 }
 
 enum status launch_request_parse(struct view bytes, struct launch_request *ret_request,
@@ -56,6 +60,11 @@ enum status launch_request_parse(struct view bytes, struct launch_request *ret_r
     if (!message || message->ticket.len == 0 || message->ticket.len > HPKE_SEALED_SIZE_MAX ||
         message->image_signature.len > SIGNATURE_SIZE_MAX) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch request");
+    }
+    if (message->guest) {
+        TRY(guest_setup_of_message(message->guest, &request.guest, refusal));
+    } else if (bytes.size > REQUEST_FIRST_SIZE_MAX) {
+        return refuse(refusal, REFUSAL_TOO_LARGE, "launch request of %zu bytes", bytes.size);
     }
     if (!protocol_text_good(message->name, REQUEST_NAME_LENGTH_MAX)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch request: name");
@@ -106,6 +115,9 @@ enum status launch_request_check(const struct launch_request *request, const str
     if (!digest_equal(&key_id, &context->customer)) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the ticket is another customer's");
     }
+    if (request->guest && !view_equal(bytes_view(&request->guest->owners[0].key), spki)) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the first owner is not the customer");
+    }
     TRY(public_key_parse(spki, &cust_sign));
     TRY(document_signature_check(SIGNED_LAUNCH_REQUEST, &context->scope,
                                  bytes_view(&request->message.document),
@@ -116,4 +128,21 @@ enum status launch_request_check(const struct launch_request *request, const str
     TRY(check_expiry(ticket, context, refusal));
     *ret_vm = vm_id_make(&context->scope.perimeter_id, spki, ticket->secret.nonce, &request->image);
     return STATUS_OK;
+}
+
+enum status launch_request_authenticate(const struct launch_request *request,
+                                        const struct scope *scope, const struct digest *vm,
+                                        struct view nonce, struct refusal *refusal)
+{
+    const struct view spki = bytes_view(&request->guest->owners[0].key);
+    const struct digest id = vm_id_make(&scope->perimeter_id, spki, nonce, &request->image);
+    OWN(public_key) struct public_key *cust_sign = NULL;
+
+    if (!digest_equal(&id, vm)) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the launch request is another VM's");
+    }
+    TRY(public_key_parse(spki, &cust_sign));
+    return document_signature_check(SIGNED_LAUNCH_REQUEST, scope,
+                                    bytes_view(&request->message.document),
+                                    bytes_view(&request->message.signature), cust_sign, refusal);
 }

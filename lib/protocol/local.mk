@@ -1,11 +1,15 @@
 # SANS-IO: both sides of every protocol, step by step.
 noinst_LIBRARIES += lib/protocol/libprotocol.a
 lib_protocol_libprotocol_a_SOURCES = \
+	%D%/boot_data.c %D%/boot_data.h \
+	%D%/boot_volume.c %D%/boot_volume.h \
 	%D%/evidence_transfer.c %D%/evidence_transfer.h \
 	%D%/guest_machine.c %D%/guest_machine.h \
 	%D%/guest_card.c %D%/guest_card.h \
 	%D%/guest_platform.h \
+	%D%/guest_setup.c %D%/guest_setup.h %D%/guest_setup_message.h \
 	%D%/inputs.c %D%/inputs.h \
+	%D%/iso9660.c %D%/iso9660.h \
 	%D%/node_message.c %D%/node_message.h \
 	%D%/registration.h \
 	%D%/registration_attester.c \
@@ -27,6 +31,8 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/problems.c %D%/problems.h \
 	%D%/run_grant.c %D%/run_grant.h \
 	%D%/signed_message.c %D%/signed_message.h %D%/signer.c \
+	%D%/ssh_key.c %D%/ssh_key.h \
 	%D%/ticket.c %D%/ticket.h \
+	%D%/vm_box.c %D%/vm_box.h \
 	%D%/vm_keys.c %D%/vm_keys.h \
 	%D%/vm_secret.c %D%/vm_secret.h

@@ -9,6 +9,8 @@ static const char *sealing_tag(enum sealing sealing)
         return "tccp-seed";
     case SEALING_ORDER:
         return "tccp-order";
+    case SEALING_OWNER:
+        return "tccp-owner";
     }
     ASSERT(!"a kind of sealing");
 }

@@ -36,7 +36,7 @@ enum signed_kind {
 const char *signed_kind_name(enum signed_kind kind);
 
 enum {
-    SIGNED_DOCUMENT_BYTES_MAX = 24 * 1024,
+    SIGNED_DOCUMENT_BYTES_MAX = 56 * 1024,
     SIGNED_MESSAGE_SIZE_MAX = SIGNED_DOCUMENT_BYTES_MAX + SIGNATURE_SIZE_MAX + 16,
 };
 

@@ -23,6 +23,26 @@ static enum status passphrase_derive(struct view key, struct view info,
     return STATUS_OK;
 }
 
+enum status vm_key_derive(struct view image_key, struct view salt, struct secret *ret_key)
+{
+    return salt.size == 0
+               ? secret_copy(image_key, ret_key)
+               : hkdf_secret(image_key, salt, view_string("tccp-vm-key"), VM_KEY_SIZE, ret_key);
+}
+
+enum status vm_subkey(struct view key, const char *tag, const struct digest *vm,
+                      struct secret *ret_subkey)
+{
+    OWN(writer) struct writer writer = writer_new(INFO_SIZE_MAX);
+    OWN(bytes) struct bytes info = {0};
+
+    ASSERT(key.size == VM_KEY_SIZE);
+    writer_view(&writer, view_string(tag));
+    writer_view(&writer, digest_view(vm));
+    TRY(writer_take(&writer, &info));
+    return hkdf_secret(key, (struct view){0}, bytes_view(&info), VM_KEY_SIZE, ret_subkey);
+}
+
 enum status vm_image_key(struct view key, struct secret *ret_passphrase)
 {
     return passphrase_derive(key, view_string("tccp-image-key"), ret_passphrase);

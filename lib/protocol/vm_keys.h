@@ -1,11 +1,13 @@
 /*
- * Keys of a VM's disks, derived from K_VM (docs/PROTOCOL.md, section 10): HKDF-SHA256 without salt,
+ * A VM's keys (docs/PROTOCOL.md, section 10), all by HKDF-SHA256 and of 32 bytes:
  *
- *     image key    info = "tccp-image-key"
- *     overlay key  info = "tccp-overlay-key" | vm (32 bytes) | generation (u64)
+ *     K_VM         of the image's key, with a salt    info = "tccp-vm-key"
+ *     image key    of the image's key                 info = "tccp-image-key"
+ *     overlay key  of K_VM                            info = "tccp-overlay-key" | vm | generation
+ * (u64) others       of K_VM                            info = their tag | vm
  *
- * 32 bytes each, as lower-case hexadecimal text: LUKS in QEMU takes text only. Neither perimeter
- * nor epoch is in them: the image was sealed before it was known where it would run, and outlives
+ * The two of disks are lower-case hexadecimal text: LUKS in QEMU takes text only. Neither perimeter
+ * nor epoch is in any: the image was sealed before it was known where it would run, and outlives
  * epochs; the vm id binds the perimeter.
  */
 #ifndef TCCP_PROTOCOL_VM_KEYS_H
@@ -14,9 +16,20 @@
 #include "lib/base/secret.h"
 #include "lib/base/sha256.h"
 
-enum { VM_PASSPHRASE_SIZE = 64 }; /* characters, without a NUL */
+enum {
+    VM_PASSPHRASE_SIZE = 64, /* characters, without a NUL */
+    VM_KEY_SALT_SIZE = 32,
+};
 
-/* Of the image that the customer seals. key: K_VM, VM_KEY_SIZE bytes. */
+/* K_VM of one VM: no node learns the image's key from it, nor the K_VM of another VM. With an empty
+ * salt it is the image's key itself, as guest version 1 has it. */
+WARN_UNUSED enum status vm_key_derive(struct view image_key, struct view salt,
+                                      struct secret *ret_key);
+/* For the one purpose that the tag names. key: K_VM. */
+WARN_UNUSED enum status vm_subkey(struct view key, const char *tag, const struct digest *vm,
+                                  struct secret *ret_subkey);
+
+/* Of the disk that the customer seals. key: the image's, VM_KEY_SIZE bytes. */
 WARN_UNUSED enum status vm_image_key(struct view key, struct secret *ret_passphrase);
 /* Of what the VM writes: another one for each VM and each generation. */
 WARN_UNUSED enum status vm_overlay_key(struct view key, const struct digest *vm,
