@@ -205,8 +205,9 @@ static void machine_start(struct by_hand *hand, unsigned index, bool is_incoming
     int overlay_fd;
 
     *machine = (struct machine){0};
-    check("QEMU cannot be started", guest_start(&settings, &request, index, hand->kernel_fd,
-                                                hand->initrd_fd, 0, &machine->guest, &refusal));
+    check("QEMU cannot be started",
+          guest_start(&settings, &request, index, (int[]){hand->kernel_fd, hand->initrd_fd}, 0,
+                      &machine->guest, &refusal));
     check("QEMU's monitor", vm_open(&hand->loop, machine->guest->qmp_fd, QMP_FRESH, &handlers,
                                     machine, &machine->vm));
     machine->guest->qmp_fd = -1;

@@ -1,11 +1,55 @@
 #include "lib/protocol/guest_machine.h"
 
+#include <stdio.h>
+#include <string.h>
+
+enum { CARD_ADDRESS_FIRST = 0x8 };
+
+#define ENTROPY                                                                                    \
+    "-device", "virtio-rng-pci,rng=entropy,addr=0x4", "-object", "rng-builtin,id=entropy"
+
 static const struct guest_device devices[] = {
     /* The console goes to a ring in QEMU, which the agent reads over QMP: a guest that talks never
      * waits for a reader, and a new agent finds what the old one did not read. */
     {"-serial", "chardev:console", "-chardev", "ringbuf,id=console,size=65536"},
-    {"-device", "virtio-rng-pci,rng=entropy,addr=0x4", "-object", "rng-builtin,id=entropy"},
+    {ENTROPY},
 };
+
+/* Guest version 2. It boots from its disk or not at all, and cannot go to sleep: nobody would wake
+ * it. */
+static const struct guest_device i440fx_devices[] = {
+    {.option = "-serial", .value = "chardev:console"},
+    {.option = "-boot", .value = "strict=on"},
+    {.option = "-global", .value = "PIIX4_PM.disable_s3=1"},
+    {.option = "-global", .value = "PIIX4_PM.disable_s4=1"},
+    {ENTROPY},
+    {.option = "-device", .value = "virtio-blk-pci,drive=boot-data,addr=0x6"},
+    {.option = "-device", .value = "pvpanic-pci,addr=0x7"},
+};
+
+/* Nothing can be plugged into this board's own bus, so the disk has a port. The boot data has one
+ * too: Linux would otherwise count it first, and call it vda. */
+static const struct guest_device q35_devices[] = {
+    {.option = "-serial", .value = "chardev:console"},
+    {.option = "-boot", .value = "strict=on"},
+    {.option = "-global", .value = "ICH9-LPC.disable_s3=1"},
+    {.option = "-global", .value = "ICH9-LPC.disable_s4=1"},
+    {ENTROPY},
+    {.option = "-device", .value = "pcie-root-port,id=disk-port,chassis=1,addr=0x5"},
+    {.option = "-device", .value = "pcie-root-port,id=boot-data-port,chassis=2,addr=0x6"},
+    {.option = "-device", .value = "virtio-blk-pci,drive=boot-data,bus=boot-data-port,addr=0x0"},
+    {.option = "-device", .value = "pvpanic-pci,addr=0x7"},
+    /* The last, and only with Secure Boot: nothing but the firmware's SMM writes its keys. */
+    {.option = "-global", .value = "driver=cfi.pflash01,property=secure,value=on"},
+};
+
+/* With `enforce` a QEMU that lacks a feature ends, instead of starting another machine. */
+#define V2 "qemu64,enforce,-svm,+popcnt,+pni,+sse4.1,+sse4.2,+ssse3"
+#define V2_AES V2 ",+aes,+pclmulqdq"
+#define V3 V2_AES ",+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave"
+#define V4 V3 ",+avx512f,+avx512bw,+avx512cd,+avx512dq,+avx512vl"
+static const char *const cpus[CPU_LEVEL_COUNT] = {
+    [CPU_V2] = V2, [CPU_V2_AES] = V2_AES, [CPU_V3] = V3, [CPU_V4] = V4};
 
 static const char *const firmware[] = {"bios-256k.bin", "kvmvapic.bin", "linuxboot_dma.bin"};
 
@@ -36,14 +80,96 @@ struct guest_machine guest_machine_of(const struct image_manifest *manifest)
         .vcpus = (uint16_t)manifest->vcpu_count,
         .has_kernel = manifest->kernel.size > 0,
         .command_line = view_string(manifest->command_line),
+        .version = guest_platform_is_first(&manifest->platform) ? GUEST_VERSION_FIRST
+                                                                : GUEST_VERSION_SETUP,
+        .platform = manifest->platform,
     };
+}
+
+struct guest_machine guest_machine_with_setup(const struct image_manifest *manifest,
+                                              const struct guest_card *cards, unsigned card_count)
+{
+    struct guest_machine machine = guest_machine_of(manifest);
+
+    ASSERT(card_count <= GUEST_CARD_COUNT_MAX);
+    machine.version = GUEST_VERSION_SETUP;
+    machine.card_count = card_count;
+    for (unsigned i = 0; i < card_count; i++) {
+        memcpy(machine.cards[i].mac, cards[i].mac, MAC_SIZE);
+        machine.cards[i].mtu = cards[i].mtu;
+    }
+    return machine;
+}
+
+static bool setup_is_served(const struct guest_machine *machine)
+{
+    bool is_served =
+        guest_platform_is_valid(&machine->platform) && machine->card_count <= GUEST_CARD_COUNT_MAX;
+
+    for (unsigned i = 0; is_served && i < machine->card_count; i++) {
+        const struct machine_card *card = &machine->cards[i];
+        const bool is_of_a_group = card->mac[0] & 1;
+
+        is_served = !is_of_a_group &&
+                    (card->mtu == 0 || (card->mtu >= CARD_MTU_MIN && card->mtu <= CARD_MTU_MAX));
+    }
+    return is_served;
 }
 
 bool guest_machine_is_served(const struct guest_machine *machine)
 {
     return machine->memory_mib >= GUEST_MEMORY_MIB_MIN &&
            machine->memory_mib <= GUEST_MEMORY_MIB_MAX && machine->vcpus >= 1 &&
-           machine->vcpus <= GUEST_VCPUS_MAX;
+           machine->vcpus <= GUEST_VCPUS_MAX &&
+           (guest_machine_has_setup(machine)
+                ? setup_is_served(machine)
+                : machine->version <= GUEST_VERSION_FIRST && machine->card_count == 0 &&
+                      guest_platform_is_first(&machine->platform));
+}
+
+struct guest_board guest_machine_board(const struct guest_machine *machine)
+{
+    const struct guest_platform *platform = &machine->platform;
+    const bool is_secure = platform->firmware == FIRMWARE_UEFI_SECURE_BOOT;
+    struct guest_board board = guest_board;
+
+    if (!guest_machine_has_setup(machine)) {
+        return board;
+    }
+    board.type = board_type_name(platform->board);
+    board.devices = i440fx_devices;
+    board.device_count = ARRAY_SIZE(i440fx_devices);
+    if (platform->board == BOARD_Q35_7_2) {
+        board.options = is_secure ? "usb=off,vmport=off,sata=off,smbus=off,smm=on"
+                                  : "usb=off,vmport=off,sata=off,smbus=off";
+        board.disk_bus = "disk-port";
+        board.disk_address = "0x0";
+        board.devices = q35_devices;
+        board.device_count = ARRAY_SIZE(q35_devices) - (is_secure ? 0 : 1);
+    }
+    if (platform->cpu != CPU_HOST) {
+        board.cpu_with_kvm = board.cpu_emulated = cpus[platform->cpu];
+    }
+    if (platform->firmware != FIRMWARE_BIOS) {
+        board.flash_code = is_secure ? "OVMF_CODE_4M.secboot.fd" : "OVMF_CODE_4M.fd";
+        board.flash_variables = is_secure ? "OVMF_VARS_4M.ms.fd" : "OVMF_VARS_4M.fd";
+    }
+    return board;
+}
+
+struct card_device guest_machine_card(const struct guest_machine *machine, unsigned index)
+{
+    const struct machine_card *card = &machine->cards[index];
+    const uint8_t *mac = card->mac;
+    struct card_device device;
+
+    /* Without a ROM to boot from the network, which would have to be the same on all nodes. */
+    (void)snprintf(device.text, sizeof device.text,
+                   "virtio-net-pci,netdev=card%u,mac=%02x:%02x:%02x:%02x:%02x:%02x,host_mtu=%u,"
+                   "addr=%#x,romfile=",
+                   index, mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], card->mtu,
+                   CARD_ADDRESS_FIRST + index);
+    return device;
 }
 
 static struct digest board_digest(const struct guest_board *board)
@@ -84,6 +210,30 @@ struct digest guest_machine_digest(const struct guest_board *board,
     canonical_field(&canonical, machine.command_line);
     if (!digest_equal(&of_board, &first_board)) {
         canonical_digest(&canonical, &of_board);
+    }
+    return canonical_hash(&canonical);
+}
+
+struct digest guest_machine_configuration(const struct guest_machine *machine,
+                                          const struct image_manifest *manifest,
+                                          const struct digest *perimeter_id)
+{
+    const struct guest_board board = guest_machine_board(machine);
+    const struct digest common = guest_machine_digest(&board, manifest, perimeter_id);
+    struct canonical canonical;
+
+    if (!guest_machine_has_setup(machine)) {
+        return common;
+    }
+    canonical = canonical_begin("tccp-machine-setup", &(struct scope){*perimeter_id, 0});
+    canonical_digest(&canonical, &common);
+    canonical_field(&canonical, view_string(board.disk_bus ? board.disk_bus : ""));
+    canonical_field(&canonical, view_string(board.flash_code ? board.flash_code : ""));
+    canonical_number(&canonical, machine->card_count);
+    for (unsigned i = 0; i < machine->card_count; i++) {
+        const struct card_device card = guest_machine_card(machine, i);
+
+        canonical_field(&canonical, view_string(card.text));
     }
     return canonical_hash(&canonical);
 }

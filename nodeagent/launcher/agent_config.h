@@ -10,7 +10,7 @@
 
 #include "lib/base/bytes.h"
 
-enum { AGENT_CONFIG_SIZE_MAX = 1 << 20 };
+enum { AGENT_CONFIG_SIZE_MAX = 1 << 20, AGENT_NETWORKS_MAX = 64 };
 
 /* Where an agent finds it: the number of a descriptor, and what errors call the file. */
 #define AGENT_CONFIG_FD_ENVIRONMENT "TCCP_CONFIG_FD"
@@ -20,6 +20,14 @@ enum { AGENT_CONFIG_SIZE_MAX = 1 << 20 };
  * of the accelerator, and `memory-mib-max`. An older launcher says neither. */
 #define AGENT_ACCELERATOR_ENVIRONMENT "TCCP_ACCELERATOR"
 #define AGENT_MEMORY_ENVIRONMENT "TCCP_VM_MEMORY_MIB"
+/* From guest version 2 on: the highest that it starts, its highest enum cpu_level, a bit for each
+ * enum guest_firmware, and the names of its networks, with a space after each. */
+#define AGENT_VERSION_ENVIRONMENT "TCCP_GUEST_VERSION"
+#define AGENT_CPU_LEVEL_ENVIRONMENT "TCCP_CPU_LEVEL"
+#define AGENT_FIRMWARES_ENVIRONMENT "TCCP_FIRMWARES"
+#define AGENT_NETWORKS_ENVIRONMENT "TCCP_NETWORKS"
+/* Where there are networks: the number of the socket between agent and tccp-port, for both. */
+#define AGENT_PORT_ENVIRONMENT "TCCP_PORT_FD"
 
 /* The launcher's side: a sealed copy of a regular file of at most AGENT_CONFIG_SIZE_MAX bytes,
  * under a descriptor that is closed on exec. STATUS_NOT_FOUND or STATUS_IO with errno;

@@ -43,19 +43,21 @@ void channel_message_free(struct channel_message *message)
     *message = (struct channel_message){0};
 }
 
+void channel_widen(int end, int size)
+{
+    /* SO_SNDBUFFORCE needs CAP_NET_ADMIN. */
+    if (setsockopt(end, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof size) != 0) {
+        (void)setsockopt(end, SOL_SOCKET, SO_SNDBUF, &size, sizeof size);
+    }
+}
+
 enum status channel_pair(int ret_ends[2])
 {
-    const int size = CHANNEL_BUFFER_SIZE;
-
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ret_ends) != 0) {
         return STATUS_IO;
     }
-    for (unsigned i = 0; i < 2; i++) {
-        /* SO_SNDBUFFORCE needs a privilege that only one side has. */
-        if (setsockopt(ret_ends[i], SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof size) != 0) {
-            (void)setsockopt(ret_ends[i], SOL_SOCKET, SO_SNDBUF, &size, sizeof size);
-        }
-    }
+    channel_widen(ret_ends[0], CHANNEL_BUFFER_SIZE);
+    channel_widen(ret_ends[1], CHANNEL_BUFFER_SIZE);
     return STATUS_OK;
 }
 

@@ -26,6 +26,8 @@ void channel_message_close_fds(struct channel_message *message);
 void channel_message_free(struct channel_message *message);
 DEFINE_OWN_VALUE(channel_message, channel_message_free)
 
+/* Room for `size` bytes that were sent at this end of any socket and not read; it may get less. */
+void channel_widen(int end, int size);
 /* Two connected ends, close-on-exec and non-blocking. */
 WARN_UNUSED enum status channel_pair(int ret_ends[2]);
 

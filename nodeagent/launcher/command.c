@@ -26,7 +26,7 @@ PRINTF_LIKE(2, 3) static void add(struct qemu_command *command, const char *form
     va_end(list);
 }
 
-static void add_confinement(struct qemu_command *command)
+static void add_confinement(struct qemu_command *command, const struct guest_machine *machine)
 {
     add(command, "-nodefaults");
     add(command, "-no-user-config");
@@ -36,23 +36,28 @@ static void add_confinement(struct qemu_command *command)
     add(command, "none");
     add(command, "-sandbox");
     add(command, "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny");
-    /* A guest that reboots is started again by the coordinator's word only. */
-    add(command, "-no-reboot");
+    if (guest_machine_has_setup(machine)) {
+        /* It reboots in this QEMU, under its grant, and decides itself what follows a panic. */
+        add(command, "-action");
+        add(command, "reboot=reset,shutdown=poweroff,panic=none");
+    } else {
+        /* A guest that reboots is started again by the coordinator's word only. */
+        add(command, "-no-reboot");
+    }
     /* CPUs stopped until `cont`. */
     add(command, "-S");
 }
 
 static void add_machine(struct qemu_command *command, enum accelerator accelerator,
-                        const struct guest_machine *machine)
+                        const struct guest_machine *machine, const struct guest_board *board)
 {
     add(command, "-accel");
     add(command, accelerator == ACCELERATOR_KVM ? "kvm" : "tcg");
     add(command, "-cpu");
-    add(command, "%s",
-        accelerator == ACCELERATOR_KVM ? guest_board.cpu_with_kvm : guest_board.cpu_emulated);
+    add(command, "%s", accelerator == ACCELERATOR_KVM ? board->cpu_with_kvm : board->cpu_emulated);
     add(command, "-machine");
-    add(command, "%s,memory-backend=ram,%s,dump-guest-core=off", guest_board.type,
-        guest_board.options);
+    add(command, "%s,memory-backend=ram,%s,dump-guest-core=off%s", board->type, board->options,
+        board->flash_code ? ",pflash0=flash-code,pflash1=flash-variables" : "");
     add(command, "-m");
     add(command, "%uM", machine->memory_mib);
     add(command, "-object");
@@ -65,7 +70,11 @@ static void add_machine(struct qemu_command *command, enum accelerator accelerat
          * could go to sleep without seeing a request, and the guest could believe it awake. So the
          * CPU's own thread takes the requests. */
         add(command, "-global");
-        add(command, "%s.ioeventfd=off", guest_board.disk_driver);
+        add(command, "%s.ioeventfd=off", board->disk_driver);
+        if (machine->card_count) {
+            add(command, "-global");
+            add(command, "virtio-net-pci.ioeventfd=off");
+        }
     }
 }
 
@@ -87,22 +96,54 @@ static void add_monitor(struct qemu_command *command, const char *id, int fd)
     add(command, "chardev=%s,mode=control", id);
 }
 
+static void add_file(struct qemu_command *command, const char *name, int fd, bool is_writable)
+{
+    add(command, "-add-fd");
+    add(command, "fd=%d,set=%d", fd, fd);
+    add(command, "-blockdev");
+    add(command, "driver=file,node-name=%s,filename=/dev/fdset/%d,locking=off,read-only=%s", name,
+        fd, is_writable ? "off" : "on");
+}
+
+/* What the descriptors of guest version 2 serve. */
+static void add_setup(struct qemu_command *command, const struct guest_machine *machine,
+                      const struct guest_board *board)
+{
+    add(command, "-chardev");
+    add(command, "socket,id=console,fd=%d", QEMU_FD_CONSOLE);
+    add_file(command, "boot-data", QEMU_FD_BOOT_DATA, false);
+    if (board->flash_code) {
+        add_file(command, "flash-code", QEMU_FD_FLASH_CODE, false);
+        add_file(command, "flash-variables", QEMU_FD_FLASH_VARIABLES, true);
+    }
+    for (unsigned i = 0; i < machine->card_count; i++) {
+        add(command, "-netdev");
+        add(command, "tap,id=card%u,fd=%u", i, QEMU_FD_CARD_FIRST + i);
+        add(command, "-device");
+        add(command, "%s", guest_machine_card(machine, i).text);
+    }
+}
+
 enum status qemu_command_build(const char *program, enum accelerator accelerator,
                                const struct launcher_request *start,
                                struct qemu_command *ret_command)
 {
     const struct guest_machine *machine = &start->machine;
+    const struct guest_board board = guest_machine_board(machine);
     OWN(qemu_command) struct qemu_command command = {0};
 
     add(&command, "%s", program);
     add(&command, "-name");
     add(&command, "tccp-%.8s", hex_short(digest_view(&start->vm)).text);
-    add_confinement(&command);
-    add_machine(&command, accelerator, machine);
+    add_confinement(&command, machine);
+    add_machine(&command, accelerator, machine, &board);
     add_monitor(&command, "qmp", QEMU_FD_QMP);
     add_monitor(&command, "witness", QEMU_FD_WITNESS);
-    for (size_t i = 0; i < guest_board.device_count; i++) {
-        add_device(&command, &guest_board.devices[i]);
+    for (size_t i = 0; i < board.device_count; i++) {
+        add_device(&command, &board.devices[i]);
+    }
+    if (guest_machine_has_setup(machine)) {
+        add_setup(&command, machine, &board);
     }
     if (machine->has_kernel) {
         add(&command, "-kernel");

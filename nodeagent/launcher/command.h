@@ -16,8 +16,13 @@ enum {
     QEMU_FD_SECRETS, /* a folder in memory that only the agent and this QEMU reach */
     QEMU_FD_KERNEL,  /* present where the machine has a kernel */
     QEMU_FD_INITRD,
-    QEMU_FD_END,
-    QEMU_ARGUMENTS_MAX = 64,
+    QEMU_FD_CONSOLE,         /* this and all below: of guest version 2 */
+    QEMU_FD_FLASH_CODE = 11, /* present where it has UEFI */
+    QEMU_FD_FLASH_VARIABLES,
+    QEMU_FD_BOOT_DATA,
+    QEMU_FD_CARD_FIRST = 16, /* a tap for each card */
+    QEMU_FD_END = QEMU_FD_CARD_FIRST + GUEST_CARD_COUNT_MAX,
+    QEMU_ARGUMENTS_MAX = 128,
 };
 
 enum accelerator { ACCELERATOR_TCG, ACCELERATOR_KVM };

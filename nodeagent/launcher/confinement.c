@@ -13,10 +13,10 @@
 #include <unistd.h>
 
 /* Namespaces and mounts, users, signals to other users' processes, ownership of what it makes,
- * dropping the rest, and the agent's limits. */
+ * dropping the rest, the agent's limits, the buffers of consoles, and what tccp-port inherits. */
 static const unsigned kept_capabilities[] = {
-    CAP_SYS_ADMIN, CAP_SETUID, CAP_SETGID, CAP_SETPCAP,      CAP_KILL,
-    CAP_CHOWN,     CAP_FOWNER, CAP_FSETID, CAP_SYS_RESOURCE, CAP_DAC_OVERRIDE,
+    CAP_SYS_ADMIN, CAP_SETUID, CAP_SETGID,       CAP_SETPCAP,      CAP_KILL,      CAP_CHOWN,
+    CAP_FOWNER,    CAP_FSETID, CAP_SYS_RESOURCE, CAP_DAC_OVERRIDE, CAP_NET_ADMIN, CAP_NET_RAW,
 };
 
 /*

@@ -1,8 +1,7 @@
 #include "nodeagent/launcher/firmware.h"
 
+#include "nodeagent/launcher/command.h"
 #include "nodeagent/launcher/sealed_file.h"
-
-#include "lib/protocol/guest_machine.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +16,8 @@
 enum { FIRMWARE_SIZE_MAX = 16 << 20 };
 
 /* Where distributions put them, and QEMU looks: beside the folder that its program lies in. */
-static const char *const folders[] = {"share/qemu", "share/seabios", "share/qemu-firmware"};
+static const char *const folders[] = {"share/qemu", "share/seabios", "share/qemu-firmware",
+                                      "share/OVMF"};
 static const char *const searched[] = {"share", "lib/ipxe"};
 
 /* /usr of /usr/bin/qemu-system-x86_64. */
@@ -30,17 +30,65 @@ static int prefix_length(const char *qemu)
     return (int)(end - qemu);
 }
 
+static bool locate(const char *qemu, const char *name, char ret_path[PATH_MAX])
+{
+    for (unsigned i = 0; i < ARRAY_SIZE(folders); i++) {
+        (void)snprintf(ret_path, PATH_MAX, "%.*s/%s/%s", prefix_length(qemu), qemu, folders[i],
+                       name);
+        if (access(ret_path, F_OK) == 0 || errno != ENOENT) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum status find(const char *qemu, const char *name, int *ret_fd)
 {
-    enum status status = STATUS_NOT_FOUND;
     char path[PATH_MAX];
 
-    for (unsigned i = 0; i < ARRAY_SIZE(folders) && status == STATUS_NOT_FOUND; i++) {
-        (void)snprintf(path, sizeof path, "%.*s/%s/%s", prefix_length(qemu), qemu, folders[i],
-                       name);
-        status = sealed_file_new(path, SEALED_CODE, FIRMWARE_SIZE_MAX, ret_fd);
+    return locate(qemu, name, path) ? sealed_file_new(path, SEALED_CODE, FIRMWARE_SIZE_MAX, ret_fd)
+                                    : STATUS_NOT_FOUND;
+}
+
+unsigned firmware_installed(const char *qemu)
+{
+    unsigned installed = 1U << FIRMWARE_BIOS;
+    char path[PATH_MAX];
+
+    for (enum guest_firmware each = FIRMWARE_UEFI; each < FIRMWARE_COUNT; each++) {
+        const struct guest_board board = guest_machine_board(&(struct guest_machine){
+            .version = GUEST_VERSION_SETUP, .platform = {each, CPU_HOST, BOARD_Q35_7_2}});
+
+        if (locate(qemu, board.flash_code, path) && locate(qemu, board.flash_variables, path)) {
+            installed |= 1U << each;
+        }
     }
-    return status;
+    return installed;
+}
+
+/* By way of a high number: `fd` may be `place` already, and would then be closed on exec. */
+static bool put(int fd, int place)
+{
+    return fd >= 0 && dup2(fcntl(fd, F_DUPFD_CLOEXEC, QEMU_FD_END), place) == place;
+}
+
+const char *firmware_add_flash(const char *qemu, const struct guest_board *board)
+{
+    int fd;
+
+    if (!board->flash_code) {
+        return NULL;
+    }
+    /* QEMU takes a descriptor only if it was opened as it would open the file. */
+    if (find(qemu, board->flash_code, &fd) != STATUS_OK ||
+        !put(sealed_file_reader(fd), QEMU_FD_FLASH_CODE)) {
+        return board->flash_code;
+    }
+    if (find(qemu, board->flash_variables, &fd) != STATUS_OK ||
+        !put(sealed_file_draft(fd, FIRMWARE_SIZE_MAX), QEMU_FD_FLASH_VARIABLES)) {
+        return board->flash_variables;
+    }
+    return NULL;
 }
 
 /* QEMU goes by the name; what is under it is a descriptor. */

@@ -1,9 +1,12 @@
 /*
- * What QEMU puts into a guest of its own accord: the BIOS and two ROMs that it runs. QEMU would
- * read them as the VM's user, which IMA's rules do not look at; so they are read here, as root.
+ * What QEMU puts into a guest of its own accord: the BIOS and two ROMs that it runs, or UEFI. QEMU
+ * would read them as the VM's user, which IMA's rules do not look at; so they are read here, as
+ * root.
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_FIRMWARE_H
 #define TCCP_NODEAGENT_LAUNCHER_FIRMWARE_H
+
+#include "lib/protocol/guest_machine.h"
 
 /* Where a sandboxed QEMU finds them; it has no other place to look. */
 #define FIRMWARE_FOLDER "/firmware"
@@ -15,5 +18,11 @@
  * came without is left out. Returns the name of the step that failed, NULL on success.
  */
 const char *firmware_add(const char *qemu, const char *root, int fd_min);
+/* For the same child, before that: the board's UEFI, if it has one, under QEMU_FD_FLASH_.... The
+ * variables are a copy of the VM's own. */
+const char *firmware_add_flash(const char *qemu, const struct guest_board *board);
+
+/* Bit n: the files of the enum guest_firmware n lie beside this QEMU. */
+unsigned firmware_installed(const char *qemu);
 
 #endif

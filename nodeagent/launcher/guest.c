@@ -1,19 +1,33 @@
 #include "nodeagent/launcher/guest.h"
 
+#include "nodeagent/launcher/channel.h"
 #include "nodeagent/launcher/guest_memory.h"
 #include "nodeagent/launcher/sealed_file.h"
 
 #include <errno.h>
+#include <linux/if.h>
+#include <linux/if_tun.h>
+#include <linux/major.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { READ_SIZE = 4096, READS_MAX = 64 };
+enum {
+    READ_SIZE = 4096,
+    READS_MAX = 64,
+    TUN_MINOR = 200,
+    /* QEMU sends each byte of a console by itself, and the kernel counts 768 for it, against twice
+     * this: a guest writes some 40 KiB before it has to wait for an agent. */
+    CONSOLE_BUFFER_SIZE = 16 * 1024 * 1024,
+};
 
 static void close_fd(int *fd)
 {
@@ -35,6 +49,45 @@ static enum status stream_pair(int *ret_ours, int *ret_theirs)
     return STATUS_OK;
 }
 
+static bool is_tap(int fd)
+{
+    struct ifreq interface = {0};
+    struct stat about;
+
+    /* To another device the same number would be another command. */
+    return fstat(fd, &about) == 0 && S_ISCHR(about.st_mode) &&
+           about.st_rdev == makedev(MISC_MAJOR, TUN_MINOR) &&
+           ioctl(fd, TUNGETIFF, &interface) == 0 && (interface.ifr_flags & IFF_TAP);
+}
+
+/* Puts the request's descriptors in their places. That of the boot data is a new one. */
+static enum status descriptors_take(const struct guest_machine *machine, const int *fds,
+                                    int inherited[QEMU_FD_END], struct refusal *ret_refusal)
+{
+    if (machine->has_kernel) {
+        if (sealed_file_check(fds[0]) != STATUS_OK || sealed_file_check(fds[1]) != STATUS_OK) {
+            return refuse(ret_refusal, REFUSAL_MALFORMED,
+                          "kernel and initrd must be sealed memfds");
+        }
+        inherited[QEMU_FD_KERNEL] = *fds++;
+        inherited[QEMU_FD_INITRD] = *fds++;
+    }
+    if (!guest_machine_has_setup(machine)) {
+        return STATUS_OK;
+    }
+    if (sealed_file_check(fds[0]) != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the boot data must be a sealed memfd");
+    }
+    for (unsigned i = 0; i < machine->card_count; i++) {
+        if (!is_tap(fds[1 + i])) {
+            return refuse(ret_refusal, REFUSAL_MALFORMED, "card %u must be a tap", i);
+        }
+        inherited[QEMU_FD_CARD_FIRST + i] = fds[1 + i];
+    }
+    inherited[QEMU_FD_BOOT_DATA] = sealed_file_reader(fds[0]);
+    return inherited[QEMU_FD_BOOT_DATA] >= 0 ? STATUS_OK : STATUS_IO;
+}
+
 static enum status spawn(struct guest *guest, const struct guest_settings *settings,
                          const struct launcher_request *request,
                          struct qemu_descriptors *descriptors)
@@ -45,6 +98,7 @@ static enum status spawn(struct guest *guest, const struct guest_settings *setti
         .uid = uid,
         .gid = (gid_t)uid,
         .needs_kvm = settings->accelerator == ACCELERATOR_KVM,
+        .board = guest_machine_board(&request->machine),
     };
     int *inherited = descriptors->inherited;
 
@@ -58,14 +112,18 @@ static enum status spawn(struct guest *guest, const struct guest_settings *setti
                          &inherited[QEMU_FD_MEMORY], &guest->memory_fd));
     TRY(secrets_folder_new(settings->agent_uid, sandbox.gid, &guest->secrets_fd));
     inherited[QEMU_FD_SECRETS] = guest->secrets_fd;
+    if (guest_machine_has_setup(&request->machine)) {
+        TRY(stream_pair(&guest->console_fd, &inherited[QEMU_FD_CONSOLE]));
+        channel_widen(inherited[QEMU_FD_CONSOLE], CONSOLE_BUFFER_SIZE);
+        TRY(guest_notes_new(VM_NOTES_SIZE, &guest->notes_fd));
+    }
     TRY(qemu_command_build(settings->qemu, settings->accelerator, request, &command));
     return sandbox_start(&sandbox, &command, descriptors, &guest->process);
 }
 
 enum status guest_start(const struct guest_settings *settings,
-                        const struct launcher_request *request, unsigned uid_slot, int kernel_fd,
-                        int initrd_fd, uint64_t now_ms, struct guest **ret_guest,
-                        struct refusal *ret_refusal)
+                        const struct launcher_request *request, unsigned uid_slot, const int *fds,
+                        uint64_t now_ms, struct guest **ret_guest, struct refusal *ret_refusal)
 {
     OWN(guest) struct guest *guest = NULL;
     struct qemu_descriptors descriptors;
@@ -74,14 +132,9 @@ enum status guest_start(const struct guest_settings *settings,
     for (int i = 0; i < QEMU_FD_END; i++) {
         descriptors.inherited[i] = -1;
     }
-    if (request->machine.has_kernel) {
-        if (sealed_file_check(kernel_fd) != STATUS_OK ||
-            sealed_file_check(initrd_fd) != STATUS_OK) {
-            return refuse(ret_refusal, REFUSAL_MALFORMED,
-                          "kernel and initrd must be sealed memfds");
-        }
-        descriptors.inherited[QEMU_FD_KERNEL] = kernel_fd;
-        descriptors.inherited[QEMU_FD_INITRD] = initrd_fd;
+    if (request->machine.platform.cpu > settings->cpu_level) {
+        return refuse(ret_refusal, REFUSAL_LIMIT, "this node's processor is no %s",
+                      cpu_level_name(request->machine.platform.cpu));
     }
     guest = calloc(1, sizeof *guest);
     if (!guest) {
@@ -89,14 +142,18 @@ enum status guest_start(const struct guest_settings *settings,
     }
     guest->process = (struct qemu_process){.pidfd = -1, .output = -1};
     guest->qmp_fd = guest->memory_fd = guest->secrets_fd = guest->witness_fd = -1;
+    guest->console_fd = guest->notes_fd = -1;
     guest->uid_slot = uid_slot;
     guest->memory_mib = request->machine.memory_mib;
     fence_start(&guest->fence, &request->vm, request->generation, now_ms + request->prepare_ms,
                 settings->fence_ms);
+    TRY(descriptors_take(&request->machine, fds, descriptors.inherited, ret_refusal));
     status = spawn(guest, settings, request, &descriptors);
     close_fd(&descriptors.inherited[QEMU_FD_QMP]);
     close_fd(&descriptors.inherited[QEMU_FD_WITNESS]);
     close_fd(&descriptors.inherited[QEMU_FD_MEMORY]);
+    close_fd(&descriptors.inherited[QEMU_FD_CONSOLE]);
+    close_fd(&descriptors.inherited[QEMU_FD_BOOT_DATA]);
     TRY(status);
     *ret_guest = TAKE(guest);
     return STATUS_OK;
@@ -113,6 +170,8 @@ void guest_free(struct guest *guest)
     close_fd(&guest->qmp_fd);
     close_fd(&guest->memory_fd);
     close_fd(&guest->secrets_fd);
+    close_fd(&guest->console_fd);
+    close_fd(&guest->notes_fd);
     close_fd(&guest->witness_fd);
     free(guest);
 }
@@ -134,6 +193,20 @@ void guest_signal(struct guest *guest, enum fence_signal signal)
     }
     /* Fails only for a process that has ended, and that is seen elsewhere. */
     (void)syscall(SYS_pidfd_send_signal, guest->process.pidfd, numbers[signal], NULL, 0);
+}
+
+void guest_press_button(struct guest *guest)
+{
+    /* A QEMU that does not read is killed in the end. */
+    (void)send(guest->witness_fd, WITNESS_BUTTON, strlen(WITNESS_BUTTON), MSG_NOSIGNAL);
+}
+
+void guest_drain_console(struct guest *guest)
+{
+    uint8_t data[READ_SIZE];
+
+    (void)!read(guest->console_fd, data, sizeof data);
+    explicit_bzero(data, sizeof data);
 }
 
 bool guest_watch(struct guest *guest)

@@ -13,10 +13,11 @@ struct guest {
     uint32_t memory_mib;
     unsigned uid_slot;
     struct qemu_process process;
-    int qmp_fd;     /* the agent's end; kept so that it outlives the agent */
-    int secrets_fd; /* see VM_FD_SECRETS */
-    int memory_fd;  /* can only read */
-    int witness_fd; /* -1 once QEMU closed it */
+    int qmp_fd;               /* the agent's end; kept so that it outlives the agent */
+    int secrets_fd;           /* see VM_FD_SECRETS */
+    int memory_fd;            /* can only read */
+    int console_fd, notes_fd; /* see VM_FD_CONSOLE and VM_FD_NOTES; -1 in guest version 1 */
+    int witness_fd;           /* -1 once QEMU closed it */
     struct guest_witness witness;
     bool was_killed;
     bool owes_state;                  /* its fence acted, and nobody was told yet */
@@ -29,24 +30,29 @@ struct guest {
 struct guest_settings {
     const char *qemu; /* absolute path */
     enum accelerator accelerator;
+    enum cpu_level cpu_level; /* the highest */
     uint64_t fence_ms; /* from SIGSTOP at a deadline to SIGKILL, where the VM's policy says stop */
     uid_t agent_uid;   /* who may write into a guest's folder of secrets */
     uid_t uid_first;   /* a guest's user and group: uid_first + its slot */
 };
 
 /*
- * Makes the memory, starts QEMU. kernel_fd and initrd_fd (-1 where the machine has none) stay the
- * caller's; refused unless sealed.
+ * Makes the memory, starts QEMU. `fds` are those of the request (message.h), and stay the
+ * caller's; refused unless they are what they should be.
  */
 WARN_UNUSED enum status guest_start(const struct guest_settings *settings,
                                     const struct launcher_request *request, unsigned uid_slot,
-                                    int kernel_fd, int initrd_fd, uint64_t now_ms,
-                                    struct guest **ret_guest, struct refusal *ret_refusal);
+                                    const int *fds, uint64_t now_ms, struct guest **ret_guest,
+                                    struct refusal *ret_refusal);
 /* Its QEMU must have ended, or ends now. */
 void guest_free(struct guest *guest);
 DEFINE_OWN_POINTER(guest, guest_free)
 
 void guest_signal(struct guest *guest, enum fence_signal signal);
+/* Presses its power button; QEMU ends when the guest is down. */
+void guest_press_button(struct guest *guest);
+/* Throws away what it wrote to its console, for which it would wait. */
+void guest_drain_console(struct guest *guest);
 /* Reads the witness; true when the guest was seen to run, or when it cannot be watched any more. */
 bool guest_watch(struct guest *guest);
 /* Reads QEMU's output, keeps its last line. */

@@ -64,3 +64,19 @@ enum status secrets_folder_new(uid_t writer, gid_t reader, int *ret_fd)
     *ret_fd = fd;
     return STATUS_OK;
 }
+
+enum status guest_notes_new(size_t size, int *ret_fd)
+{
+    int fd = memfd_create("tccp-notes", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+
+    if (fd < 0) {
+        return STATUS_IO;
+    }
+    if (ftruncate(fd, (off_t)size) != 0 || fchmod(fd, 0600) != 0 ||
+        fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0) {
+        (void)close(fd);
+        return STATUS_IO;
+    }
+    *ret_fd = fd;
+    return STATUS_OK;
+}

@@ -22,4 +22,7 @@ WARN_UNUSED enum status guest_memory_new(uint32_t size_mib, uid_t uid, gid_t gid
  */
 WARN_UNUSED enum status secrets_folder_new(uid_t writer, gid_t reader, int *ret_fd);
 
+/* Zeroes of this size, which it keeps: see VM_FD_NOTES. */
+WARN_UNUSED enum status guest_notes_new(size_t size, int *ret_fd);
+
 #endif

@@ -21,7 +21,7 @@ struct launcher {
     const struct launcher_settings *settings;
     const struct grant_verifier *verifier;
     int epoll_fd, timer_fd, signal_fd;
-    struct agent agent;
+    struct child agent, port;
     struct lease_mark lease;
     struct guest *guests;
     unsigned guest_count;
@@ -30,7 +30,10 @@ struct launcher {
     struct grant_record remembered[REMEMBERED_MAX]; /* a ring, oldest overwritten */
     size_t remembered_count;
     struct channel_message message;
+    /* From the first SIGTERM on. */
     bool is_stopping;
+    uint64_t stopping_since_ms, end_at_ms;
+    uint64_t button_at_ms; /* 0: not pressed yet */
 };
 
 static uint64_t now_ms(void)
@@ -81,7 +84,7 @@ static void tell(struct launcher *launcher, const struct launcher_notice *notice
     OWN(bytes) struct bytes message = {0};
     enum status status = launcher_notice_encode(notice, &message);
 
-    if (launcher->agent.channel < 0) {
+    if (launcher->agent.channel < 0 || launcher->is_stopping) {
         return;
     }
     if (status == STATUS_OK) {
@@ -90,7 +93,7 @@ static void tell(struct launcher *launcher, const struct launcher_notice *notice
     if (status != STATUS_OK) {
         /* An agent that missed something must not go on: the next one asks for everything. */
         log_event(LOG_WARNING, "agent-not-listening", "status=\"%s\"", status_text(status));
-        agent_kill(&launcher->agent);
+        child_kill(&launcher->agent);
     }
 }
 
@@ -105,6 +108,16 @@ static void tell_state(struct launcher *launcher, const struct guest *guest)
     };
 
     tell(launcher, &notice, NULL, 0);
+}
+
+static void tell_with_fds(struct launcher *launcher, const struct launcher_notice *notice,
+                          const struct guest *guest, bool knows_setup)
+{
+    const int fds[VM_FD_COUNT] = {guest->qmp_fd, guest->memory_fd, guest->secrets_fd,
+                                  guest->console_fd, guest->notes_fd};
+
+    tell(launcher, notice, fds,
+         knows_setup && guest->console_fd >= 0 ? VM_FD_COUNT : VM_FD_COUNT_FIRST);
 }
 
 /* --- guests --- */
@@ -213,16 +226,14 @@ static enum status do_start(struct launcher *launcher, const struct launcher_req
                             struct refusal *refusal)
 {
     OWN(guest) struct guest *guest = NULL;
-    const int *fds = launcher->message.fds;
     unsigned slot = 0;
 
     TRY(check_start(launcher, request, refusal));
     while (launcher->slot_taken[slot]) {
         slot++;
     }
-    TRY(guest_start(&launcher->settings->guests, request, slot,
-                    request->machine.has_kernel ? fds[0] : -1,
-                    request->machine.has_kernel ? fds[1] : -1, now_ms(), &guest, refusal));
+    TRY(guest_start(&launcher->settings->guests, request, slot, launcher->message.fds, now_ms(),
+                    &guest, refusal));
     TRY(watch(launcher, guest->process.pidfd));
     TRY(watch(launcher, guest->process.output));
     TRY(watch(launcher, guest->witness_fd));
@@ -291,13 +302,13 @@ static enum status do_vm(struct launcher *launcher, const struct launcher_reques
     return STATUS_OK;
 }
 
-static void do_list(struct launcher *launcher, uint32_t tag)
+static void do_list(struct launcher *launcher, const struct launcher_request *request)
 {
     for (const struct guest *guest = launcher->guests; guest; guest = guest->next) {
         const struct grant_record *record = &guest->fence.record;
         const struct launcher_notice notice = {
             .kind = LAUNCHER_INVENTORY,
-            .tag = tag,
+            .tag = request->tag,
             .vm = record->vm,
             .generation = record->generation,
             .registration = record->registration,
@@ -306,9 +317,8 @@ static void do_list(struct launcher *launcher, uint32_t tag)
             .memory_mib = guest->memory_mib,
             .has_run = record->has_run,
         };
-        const int fds[VM_FD_COUNT] = {guest->qmp_fd, guest->memory_fd, guest->secrets_fd};
 
-        tell(launcher, &notice, fds, ARRAY_SIZE(fds));
+        tell_with_fds(launcher, &notice, guest, request->knows_setup);
     }
 }
 
@@ -369,7 +379,7 @@ static enum status request_do(struct launcher *launcher, const struct launcher_r
     case LAUNCHER_DESTROY:
         return do_vm(launcher, request, refusal);
     case LAUNCHER_LIST:
-        do_list(launcher, request->tag);
+        do_list(launcher, request);
         return STATUS_OK;
     }
     return STATUS_MALFORMED;
@@ -385,10 +395,7 @@ static void request_answer(struct launcher *launcher, const struct launcher_requ
                   (int)request->kind, refusal_name(answer.refusal.code), answer.refusal.detail);
     }
     if (answer.status == STATUS_OK && request->kind == LAUNCHER_START) {
-        const struct guest *guest = launcher->guests;
-        const int fds[VM_FD_COUNT] = {guest->qmp_fd, guest->memory_fd, guest->secrets_fd};
-
-        tell(launcher, &answer, fds, ARRAY_SIZE(fds));
+        tell_with_fds(launcher, &answer, launcher->guests, true);
     } else {
         tell(launcher, &answer, NULL, 0);
     }
@@ -414,42 +421,74 @@ static void agent_read(struct launcher *launcher)
             log_event(LOG_WARNING, "agent-misbehaved", "status=\"%s\"", status_text(status));
         }
         (void)epoll_ctl(launcher->epoll_fd, EPOLL_CTL_DEL, launcher->agent.channel, NULL);
-        agent_kill(&launcher->agent);
+        child_kill(&launcher->agent);
     }
     channel_message_close_fds(&launcher->message);
 }
 
 /* --- time --- */
 
-static void agent_tick(struct launcher *launcher, uint64_t now)
+static uint64_t earlier(uint64_t one, uint64_t other)
 {
-    struct agent *agent = &launcher->agent;
-
-    if (agent->pidfd >= 0 || now < agent->restart_at_ms) {
-        return;
-    }
-    if (agent_start(agent, now) != STATUS_OK) {
-        agent->restart_at_ms = now + AGENT_RESTART_MAX_MS;
-        log_event(LOG_ERROR, "agent-not-started", "step=process error=\"%s\"", strerror(errno));
-        return;
-    }
-    if (watch(launcher, agent->pidfd) != STATUS_OK ||
-        watch(launcher, agent->channel) != STATUS_OK) {
-        /* Its end would not be noticed. */
-        agent_stop(agent, 0);
-        agent->restart_at_ms = now + AGENT_RESTART_MAX_MS;
-    }
+    return one < other ? one : other;
 }
 
-static void set_timer(struct launcher *launcher)
+/* Starts it if that is due. Returns when it has to be called again. */
+static uint64_t child_tick(struct launcher *launcher, struct child *child, uint64_t now)
 {
-    uint64_t next = launcher->agent.restart_at_ms;
+    if (!child->settings->arguments[0] || child->pidfd >= 0) {
+        return UINT64_MAX;
+    }
+    if (now < child->restart_at_ms) {
+        return child->restart_at_ms;
+    }
+    if (child_start(child, now) != STATUS_OK) {
+        child_log_failure(child, "process");
+    } else if (watch(launcher, child->pidfd) == STATUS_OK &&
+               (child->settings->is_port || watch(launcher, child->channel) == STATUS_OK)) {
+        return UINT64_MAX;
+    }
+    /* Its end would not be noticed. */
+    child_stop(child, 0);
+    child->restart_at_ms = now + CHILD_RESTART_MAX_MS;
+    return child->restart_at_ms;
+}
+
+/* The launcher's own end. The agent goes first: it would report guests that shut down as their
+ * owners' doing, and they would stay down. Returns when it has to be called again. */
+static uint64_t shutdown_tick(struct launcher *launcher, uint64_t now)
+{
+    const uint64_t agent_until = launcher->stopping_since_ms + CHILD_PATIENCE_MS;
+    const bool presses = launcher->agent.pidfd < 0 && now >= launcher->button_at_ms;
+
+    for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
+        if (guest->fence.state != GUEST_RUNNING || guest->console_fd < 0) {
+            guest_signal(guest, guest->was_killed ? FENCE_NO_SIGNAL : fence_destroy(&guest->fence));
+        } else if (presses) {
+            /* Where this fails, a guest that talks waits until it is killed. */
+            (void)(launcher->button_at_ms == 0 && watch(launcher, guest->console_fd) == STATUS_OK);
+            guest_press_button(guest);
+        }
+    }
+    if (presses) {
+        launcher->button_at_ms = now + SHUTDOWN_BUTTON_MS;
+    }
+    if (launcher->agent.pidfd < 0) {
+        return earlier(launcher->end_at_ms, launcher->button_at_ms);
+    }
+    if (now < agent_until) {
+        return earlier(launcher->end_at_ms, agent_until);
+    }
+    child_kill(&launcher->agent);
+    return launcher->end_at_ms;
+}
+
+static void set_timer(struct launcher *launcher, uint64_t next)
+{
     struct itimerspec when = {0};
 
     for (const struct guest *guest = launcher->guests; guest; guest = guest->next) {
-        uint64_t fence = fence_next_ms(&guest->fence);
-
-        next = fence < next ? fence : next;
+        next = earlier(next, fence_next_ms(&guest->fence));
     }
     if (next != UINT64_MAX) {
         /* Zero would disarm it. */
@@ -470,8 +509,12 @@ static void tick(struct launcher *launcher)
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         guest_tell(launcher, guest);
     }
-    agent_tick(launcher, now);
-    set_timer(launcher);
+    if (launcher->is_stopping) {
+        set_timer(launcher, shutdown_tick(launcher, now));
+    } else {
+        set_timer(launcher, earlier(child_tick(launcher, &launcher->agent, now),
+                                    child_tick(launcher, &launcher->port, now)));
+    }
 }
 
 /* --- events --- */
@@ -485,10 +528,17 @@ static void on_signal(struct launcher *launcher)
     }
     if (info.ssi_signo == SIGHUP) {
         log_event(LOG_NOTICE, "agent-replaced", "pid=%d", (int)launcher->agent.pid);
-        agent_replace(&launcher->agent);
+        child_replace(&launcher->agent);
+        child_replace(&launcher->port);
+    } else if (launcher->is_stopping) {
+        launcher->end_at_ms = 0;
     } else {
         log_event(LOG_NOTICE, "stopping", "signal=%u", info.ssi_signo);
         launcher->is_stopping = true;
+        launcher->stopping_since_ms = now_ms();
+        launcher->end_at_ms = launcher->stopping_since_ms + launcher->settings->shutdown_ms;
+        (void)epoll_ctl(launcher->epoll_fd, EPOLL_CTL_DEL, launcher->agent.channel, NULL);
+        child_replace(&launcher->agent);
     }
 }
 
@@ -497,7 +547,7 @@ static void on_guest_event(struct launcher *launcher, int fd)
     struct guest *guest = launcher->guests;
 
     while (guest && fd != guest->process.pidfd && fd != guest->process.output &&
-           fd != guest->witness_fd) {
+           fd != guest->witness_fd && fd != guest->console_fd) {
         guest = guest->next;
     }
     if (!guest) {
@@ -507,6 +557,8 @@ static void on_guest_event(struct launcher *launcher, int fd)
         guest_ended(launcher, guest);
     } else if (fd == guest->witness_fd) {
         guest_look(launcher, guest);
+    } else if (fd == guest->console_fd) {
+        guest_drain_console(guest);
     } else {
         guest_read_output(guest);
     }
@@ -526,7 +578,9 @@ static void on_event(struct launcher *launcher, const struct epoll_event *event)
     } else if (fd == launcher->agent.channel) {
         agent_read(launcher);
     } else if (fd == launcher->agent.pidfd) {
-        (void)agent_collect(&launcher->agent, now_ms());
+        (void)child_collect(&launcher->agent, now_ms());
+    } else if (fd == launcher->port.pidfd) {
+        (void)child_collect(&launcher->port, now_ms());
     } else {
         on_guest_event(launcher, fd);
         if (event->events & EPOLLHUP) {
@@ -556,7 +610,14 @@ static enum status launcher_open(struct launcher *launcher)
     TRY(watch(launcher, launcher->timer_fd));
     TRY(watch(launcher, launcher->signal_fd));
     TRY(channel_message_new(&launcher->message));
-    agent_init(&launcher->agent, &launcher->settings->agent);
+    if (launcher->settings->port.arguments[0]) {
+        int ends[2];
+
+        /* Both stay here too: what one of the two sends waits for the other's next start. */
+        TRY(channel_pair(ends));
+        launcher->agent.port_fd = ends[0];
+        launcher->port.port_fd = ends[1];
+    }
     return STATUS_OK;
 }
 
@@ -566,11 +627,15 @@ static void launcher_free(struct launcher *launcher)
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         guest_signal(guest, FENCE_KILL);
     }
-    agent_stop(&launcher->agent, AGENT_PATIENCE_MS);
+    child_stop(&launcher->agent, CHILD_PATIENCE_MS);
     while (launcher->guests) {
         guest_remove(launcher, launcher->guests);
     }
+    /* Last: no card is without its filter. */
+    child_stop(&launcher->port, CHILD_PATIENCE_MS);
     channel_message_free(&launcher->message);
+    (void)close(launcher->agent.port_fd);
+    (void)close(launcher->port.port_fd);
     (void)close(launcher->epoll_fd);
     (void)close(launcher->timer_fd);
     (void)close(launcher->signal_fd);
@@ -590,10 +655,11 @@ enum status launcher_run(const struct launcher_settings *settings,
     launcher->settings = settings;
     launcher->verifier = verifier;
     launcher->epoll_fd = launcher->timer_fd = launcher->signal_fd = -1;
-    agent_init(&launcher->agent, &settings->agent);
+    child_init(&launcher->agent, &settings->agent, -1);
+    child_init(&launcher->port, &settings->port, -1);
     TRY(launcher_open(launcher));
     tick(launcher);
-    while (!launcher->is_stopping) {
+    while (!launcher->is_stopping || (launcher->guests && now_ms() < launcher->end_at_ms)) {
         struct epoll_event event;
         /* One at a time: handling one may end what the next would be about. */
         int count = epoll_wait(launcher->epoll_fd, &event, 1, -1);

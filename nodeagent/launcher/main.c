@@ -79,13 +79,15 @@ static int run(struct launcher_config *settings)
 
     trust_init(&trust, &settings->perimeter_id);
     settings->launcher.guests.accelerator = accelerator_choose(settings->accelerator);
-    settings->launcher.agent.accelerator =
-        settings->launcher.guests.accelerator == ACCELERATOR_KVM ? "kvm" : "tcg";
+    settings->launcher.guests.cpu_level =
+        accelerator_cpu_level(settings->launcher.guests.accelerator);
+    settings->launcher.agent.guests = &settings->launcher.guests;
     status = confinement_enter(&settings->launcher.agent.network_fd, &step);
     if (status != STATUS_OK) {
         (void)fprintf(stderr, "tccp-launcher: cannot confine itself (%s): run it as root\n", step);
         return EXIT_FAILED;
     }
+    settings->launcher.port.network_fd = settings->launcher.agent.network_fd;
     notify_ready();
     status = launcher_run(&settings->launcher, &verifier);
     notify_stopping();

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { FLAG_INCOMING = 1, FLAG_KERNEL = 2, FLAGS_ALL = 3 };
+enum { FLAG_INCOMING = 1, FLAG_KERNEL = 2, FLAG_SETUP = 4, FLAGS_ALL = 7 };
 
 static const char *const state_names[GUEST_STATE_COUNT] = {
     [GUEST_PREPARING] = "preparing", [GUEST_RUNNING] = "running", [GUEST_SETTLING] = "settling",
@@ -17,13 +17,19 @@ const char *guest_state_name(enum guest_state state)
 
 unsigned launcher_request_fd_count(const struct launcher_request *request)
 {
-    return request->kind == LAUNCHER_START && request->machine.has_kernel ? 2 : 0;
+    const struct guest_machine *machine = &request->machine;
+
+    if (request->kind != LAUNCHER_START) {
+        return 0;
+    }
+    return (machine->has_kernel ? 2U : 0) +
+           (guest_machine_has_setup(machine) ? 1 + machine->card_count : 0);
 }
 
 unsigned launcher_notice_fd_count(const struct launcher_notice *notice)
 {
     /* Only START's answer has them; whoever asked knows, so an answer may have none or all. */
-    return notice->kind == LAUNCHER_INVENTORY ? VM_FD_COUNT : 0;
+    return notice->kind == LAUNCHER_INVENTORY ? VM_FD_COUNT_FIRST : 0;
 }
 
 static struct digest read_digest(struct reader *reader)
@@ -35,6 +41,32 @@ static struct digest read_digest(struct reader *reader)
 }
 
 /* --- requests --- */
+
+static void parse_setup(struct reader *reader, struct guest_machine *machine)
+{
+    machine->version = GUEST_VERSION_SETUP;
+    machine->platform.firmware = (enum guest_firmware)reader_u8(reader);
+    machine->platform.cpu = (enum cpu_level)reader_u8(reader);
+    machine->platform.board = (enum board_type)reader_u8(reader);
+    machine->card_count = reader_u8(reader);
+    for (unsigned i = 0; i < machine->card_count && i < GUEST_CARD_COUNT_MAX; i++) {
+        reader_copy(reader, machine->cards[i].mac, MAC_SIZE);
+        machine->cards[i].mtu = reader_u16(reader);
+    }
+}
+
+static void encode_setup(struct writer *writer, const struct guest_machine *machine)
+{
+    ASSERT(machine->card_count <= GUEST_CARD_COUNT_MAX);
+    writer_u8(writer, (uint8_t)machine->platform.firmware);
+    writer_u8(writer, (uint8_t)machine->platform.cpu);
+    writer_u8(writer, (uint8_t)machine->platform.board);
+    writer_u8(writer, (uint8_t)machine->card_count);
+    for (unsigned i = 0; i < machine->card_count; i++) {
+        writer_view(writer, (struct view){machine->cards[i].mac, MAC_SIZE});
+        writer_u16(writer, machine->cards[i].mtu);
+    }
+}
 
 static void parse_start(struct reader *reader, struct launcher_request *request)
 {
@@ -50,6 +82,10 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
     machine->command_line = reader_sized16(reader, GUEST_COMMAND_LINE_SIZE_MAX);
     request->is_incoming = flags & FLAG_INCOMING;
     machine->has_kernel = flags & FLAG_KERNEL;
+    machine->version = GUEST_VERSION_FIRST;
+    if (flags & FLAG_SETUP) {
+        parse_setup(reader, machine);
+    }
     reader_require(reader, !(flags & ~FLAGS_ALL));
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);
     reader_require(reader, guest_machine_is_served(machine));
@@ -92,6 +128,8 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
         request.vm = read_digest(&reader);
         break;
     case LAUNCHER_LIST:
+        request.knows_setup = !reader_done(&reader);
+        reader_require(&reader, !request.knows_setup || reader_u8(&reader) == GUEST_VERSION_SETUP);
         break;
     }
     if (!reader_done(&reader)) {
@@ -125,8 +163,12 @@ enum status launcher_request_encode(const struct launcher_request *request,
         writer_u32(&writer, machine->memory_mib);
         writer_u16(&writer, machine->vcpus);
         writer_u8(&writer, (uint8_t)((request->is_incoming ? FLAG_INCOMING : 0) |
-                                     (machine->has_kernel ? FLAG_KERNEL : 0)));
+                                     (machine->has_kernel ? FLAG_KERNEL : 0) |
+                                     (guest_machine_has_setup(machine) ? FLAG_SETUP : 0)));
         writer_sized16(&writer, machine->command_line);
+        if (guest_machine_has_setup(machine)) {
+            encode_setup(&writer, machine);
+        }
         break;
     case LAUNCHER_SETTLE:
     case LAUNCHER_FREEZE:
@@ -134,6 +176,9 @@ enum status launcher_request_encode(const struct launcher_request *request,
         writer_view(&writer, digest_view(&request->vm));
         break;
     case LAUNCHER_LIST:
+        if (request->knows_setup) {
+            writer_u8(&writer, GUEST_VERSION_SETUP);
+        }
         break;
     }
     return writer_take(&writer, ret_message);

@@ -5,6 +5,9 @@
  *
  * The launcher trusts nothing that the agent says: it may start a sandboxed QEMU with a bounded
  * machine, and stop it; that a guest runs takes a grant that the coordinator signed.
+ *
+ * Either side may be the older one. An agent asks only for what the launcher's version
+ * (agent_config.h) has, and gets descriptors of guest version 2 only where it asked for them.
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_MESSAGE_H
 #define TCCP_NODEAGENT_LAUNCHER_MESSAGE_H
@@ -14,12 +17,13 @@
 #include "lib/protocol/guest_machine.h"
 
 enum {
-    LAUNCHER_MESSAGE_SIZE_MAX = 64 * 1024, /* bytes */
-    LAUNCHER_FDS_MAX = 3,                  /* descriptors beside one message */
-    GUEST_COMMAND_LINE_SIZE_MAX = 2048,    /* bytes, of the guest kernel's command line */
-    GRANT_SIZE_MAX = 4096,                 /* bytes, of a signed run grant */
-    CA_CERTIFICATE_SIZE_MAX = 32 * 1024,   /* bytes, DER */
-    EXIT_DETAIL_SIZE = 256,                /* characters, with the NUL */
+    LAUNCHER_MESSAGE_SIZE_MAX = 64 * 1024,       /* bytes */
+    LAUNCHER_FDS_MAX = 3 + GUEST_CARD_COUNT_MAX, /* descriptors beside one message */
+    GUEST_COMMAND_LINE_SIZE_MAX = 2048,          /* bytes, of the guest kernel's command line */
+    GRANT_SIZE_MAX = 4096,                       /* bytes, of a signed run grant */
+    CA_CERTIFICATE_SIZE_MAX = 32 * 1024,         /* bytes, DER */
+    EXIT_DETAIL_SIZE = 256,                      /* characters, with the NUL */
+    VM_NOTES_SIZE = (1024 + 8) * 1024,           /* bytes */
 };
 
 enum launcher_request_kind {
@@ -54,12 +58,14 @@ struct launcher_request {
                               which renewal or registration was accepted */
     uint32_t prepare_ms;   /* START: until when it must have a grant or be frozen */
     bool is_incoming;      /* START: waits for a migration instead of booting */
+    bool knows_setup;      /* LIST: the agent takes VM_FD_CONSOLE and VM_FD_NOTES */
     struct guest_machine machine; /* START */
     struct view payload;          /* TRUST: CA certificate; GRANT: signed grant */
 };
 
-/* Descriptors that belong to a request: a machine's kernel and initrd, as memfds sealed against
- * every change. */
+/* Descriptors that belong to a START, in this order and without gaps: kernel and initrd, where the
+ * machine has them; of guest version 2 the volume of boot data, and a tap for each card. All but
+ * the taps are memfds sealed against every change. */
 unsigned launcher_request_fd_count(const struct launcher_request *request);
 
 enum guest_state {
@@ -86,7 +92,11 @@ enum {
     VM_FD_MEMORY,  /* the guest's memory; can only read */
     VM_FD_SECRETS, /* an empty folder in memory, QEMU_FD_SECRETS in QEMU: for the one secret that
                       QEMU takes only as a file with a name, the key of a migration */
-    VM_FD_COUNT
+    /* Of guest version 2 only: */
+    VM_FD_CONSOLE, /* the agent's end of the serial port: a stream socket, non-blocking */
+    VM_FD_NOTES,   /* VM_NOTES_SIZE bytes of memory, zeroes at first, from each agent to the next */
+    VM_FD_COUNT,
+    VM_FD_COUNT_FIRST = VM_FD_CONSOLE,
 };
 
 struct launcher_notice {
@@ -105,6 +115,7 @@ struct launcher_notice {
     bool was_killed;                   /* GONE: by the launcher */
     char detail[EXIT_DETAIL_SIZE];     /* GONE: exit status and QEMU's last line */
 };
+/* Descriptors that it has at least. */
 unsigned launcher_notice_fd_count(const struct launcher_notice *notice);
 
 /* Views of a parsed message point into `message`. STATUS_MALFORMED; nothing outside the limits

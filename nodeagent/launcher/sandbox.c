@@ -129,12 +129,23 @@ const char *sandbox_end_with_launcher(int fd)
     return poll(&other_end, 1, 0) != 0 ? "launcher is gone" : NULL;
 }
 
-const char *sandbox_drop_privileges(uid_t uid, gid_t gid, const gid_t *groups, size_t group_count)
+const char *sandbox_bound_capabilities(uint64_t kept)
 {
     for (int capability = 0; capability <= CAPABILITY_MAX; capability++) {
-        if (prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) != 0 && errno != EINVAL) {
+        if (!(kept >> capability & 1) && prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) != 0 &&
+            errno != EINVAL) {
             return "capability bounding set";
         }
+    }
+    return NULL;
+}
+
+const char *sandbox_drop_privileges(uid_t uid, gid_t gid, const gid_t *groups, size_t group_count)
+{
+    const char *failed = sandbox_bound_capabilities(0);
+
+    if (failed) {
+        return failed;
     }
     if (setgroups(group_count, groups) != 0) {
         return "setgroups";
@@ -211,6 +222,7 @@ _Noreturn static void child_run(const struct sandbox *sandbox, const struct qemu
     /* The new root is root's, and QEMU's user has to get through its folders: to /dev/kvm. */
     (void)umask(022);
     if (!(failed = arrange_descriptors(descriptors, output)) && !(failed = set_limits()) &&
+        !(failed = firmware_add_flash(command->arguments[0], &sandbox->board)) &&
         !(failed = confine(sandbox, command->arguments[0]))) {
         if (setsid() < 0 && errno != EPERM) {
             failed = "setsid";

@@ -13,7 +13,8 @@
 struct sandbox {
     uid_t uid;
     gid_t gid;
-    bool needs_kvm; /* /dev/kvm is visible, and its group is kept */
+    bool needs_kvm;           /* /dev/kvm is visible, and its group is kept */
+    struct guest_board board; /* whose UEFI it is given */
 };
 
 /* Descriptors for the child, in the order of QEMU_FD_...; -1 where there is none. */
@@ -43,6 +44,8 @@ WARN_UNUSED enum status sandbox_start(const struct sandbox *sandbox,
  */
 const char *sandbox_end_with_launcher(int fd);
 
+/* After exec() root has no capabilities but these: bit n is the capability n. */
+const char *sandbox_bound_capabilities(uint64_t kept);
 /* What the agent gets: its own user, no capability; used in its child by the supervisor. Returns
  * the name of the step that failed, NULL on success. */
 const char *sandbox_drop_privileges(uid_t uid, gid_t gid, const gid_t *groups, size_t group_count);

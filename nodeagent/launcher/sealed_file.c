@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
@@ -77,6 +78,26 @@ enum status sealed_file_new(const char *path, enum sealed_kind kind, size_t size
     *ret_fd = sealed.fd;
     sealed.fd = -1;
     return STATUS_OK;
+}
+
+int sealed_file_reader(int fd)
+{
+    char path[32];
+
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    return open(path, O_RDONLY | O_CLOEXEC);
+}
+
+int sealed_file_draft(int fd, size_t size_max)
+{
+    struct descriptor draft = {memfd_create("draft", MFD_CLOEXEC | MFD_ALLOW_SEALING)};
+
+    if (draft.fd >= 0 && (copy(fd, draft.fd, size_max) != STATUS_OK ||
+                          fcntl(draft.fd, F_ADD_SEALS, SEALS & ~F_SEAL_WRITE) != 0)) {
+        descriptor_close(&draft);
+        return -1;
+    }
+    return draft.fd;
 }
 
 enum status sealed_file_check(int fd)

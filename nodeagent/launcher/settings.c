@@ -4,12 +4,22 @@
 #include "lib/perimeter/root.h"
 
 #include <grp.h>
+#include <limits.h>
+#include <net/if.h>
 #include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 /* Users of guests: far from those of people and services, and below what user namespaces map. */
 enum { GUEST_UID_FIRST = 720000, GUEST_UID_MIN = 10000, GUEST_UID_MAX = 2000000000 };
+/* Those of tccp-port, counted from the guests' first. */
+enum { PORT_UID_OFFSET = 4096, PORT_UID_COUNT = 2 };
+
+struct port_texts {
+    char program[PATH_MAX], uid[16], instance[16];
+};
 
 static const struct config_key keys[] = {
     {.name = "perimeter", .type = CONFIG_STRING, .is_required = true},
@@ -43,15 +53,24 @@ static const struct config_key keys[] = {
      .default_number = 5,
      .number_min = 1,
      .number_max = 3600},
+    {.name = "shutdown-seconds", .type = CONFIG_NUMBER, .default_number = 30, .number_max = 600},
+    {.name = "networks", .type = CONFIG_STRINGS},
+    {.name = "port-helper", .type = CONFIG_STRING},
     {.name = "log-level", .type = CONFIG_STRING, .default_string = "notice"},
 };
 
+/* execv() takes them without const, and changes nothing. */
+static char *argument_of(const char *text)
+{
+    return (char *)(uintptr_t)text;
+}
+
 static enum status agent_read(struct launcher_config *settings, char *ret_error)
 {
-    struct agent_settings *agent = &settings->launcher.agent;
+    struct child_settings *agent = &settings->launcher.agent;
     size_t count = config_list_size(settings->file, "agent");
 
-    if (count == 0 || count > AGENT_ARGUMENTS_MAX ||
+    if (count == 0 || count > CHILD_ARGUMENTS_MAX ||
         config_list_item(settings->file, "agent", 0)[0] != '/') {
         return config_error(settings->file, "agent", ret_error,
                             "the agent's program by its absolute path, and its arguments");
@@ -66,8 +85,7 @@ static enum status agent_read(struct launcher_config *settings, char *ret_error)
         }
     }
     for (size_t i = 0; i < count; i++) {
-        /* execv() takes them without const, and changes nothing. */
-        agent->arguments[i] = (char *)(uintptr_t)config_list_item(settings->file, "agent", i);
+        agent->arguments[i] = argument_of(config_list_item(settings->file, "agent", i));
     }
     agent->config_path = config_string(settings->file, "agent-config");
     if (agent->config_path[0] != '/') {
@@ -79,7 +97,7 @@ static enum status agent_read(struct launcher_config *settings, char *ret_error)
 
 static enum status agent_user_read(struct launcher_config *settings, char *ret_error)
 {
-    struct agent_settings *agent = &settings->launcher.agent;
+    struct child_settings *agent = &settings->launcher.agent;
     const char *name = config_string(settings->file, "agent-user");
     const struct passwd *user = getpwnam(name);
     int count = ARRAY_SIZE(agent->groups);
@@ -109,12 +127,95 @@ static enum status numbers_read(struct launcher_config *settings, char *ret_erro
     launcher->agent.memory_mib_max = launcher->memory_mib_max;
     launcher->prepare_max_ms = config_number(settings->file, "prepare-seconds-max") * 1000;
     launcher->guests.fence_ms = config_number(settings->file, "fence-seconds") * 1000;
+    launcher->shutdown_ms = config_number(settings->file, "shutdown-seconds") * 1000;
     launcher->guests.uid_first = (uid_t)config_number(settings->file, "vm-uid-first");
     if (launcher->agent.uid >= launcher->guests.uid_first &&
         launcher->agent.uid - launcher->guests.uid_first < GUESTS_MAX) {
         return config_error(settings->file, "vm-uid-first", ret_error,
                             "the agent's own user is among the VMs'");
     }
+    return STATUS_OK;
+}
+
+/* NAME=BRIDGE; the name is added to those that the agent is told. */
+static enum status network_read(struct launcher_config *settings, size_t index, char *ret_error)
+{
+    const char *text = config_list_item(settings->file, "networks", index);
+    const size_t length = strcspn(text, "=");
+    const char *bridge = text[length] ? text + length + 1 : "";
+    char name[NAME_LENGTH_MAX + 1], *names = settings->launcher.agent.networks;
+
+    (void)snprintf(name, sizeof name, "%.*s", (int)length, text);
+    if (length > NAME_LENGTH_MAX || name[0] == '-' || !typed_is_valid(TYPED_NAME, name, NULL) ||
+        !typed_is_valid(TYPED_MANIFEST_NAME, bridge, NULL) || strlen(bridge) >= IF_NAMESIZE) {
+        return config_error(settings->file, "networks", ret_error,
+                            "item %zu is not the names of a network and of its bridge, such as "
+                            "\"lan=br0\"",
+                            index + 1);
+    }
+    for (size_t i = 0; i < index; i++) {
+        if (strncmp(config_list_item(settings->file, "networks", i), text, length + 1) == 0) {
+            return config_error(settings->file, "networks", ret_error,
+                                "\"%s\" is named twice: give it one bridge", name);
+        }
+    }
+    (void)stpcpy(stpcpy(names + strlen(names), name), " ");
+    return STATUS_OK;
+}
+
+static enum status port_program_find(const struct config_file *file, char ret_path[PATH_MAX],
+                                     char *ret_error)
+{
+    char own[PATH_MAX - sizeof "/tccp-port"] = "";
+
+    if (config_has(file, "port-helper")) {
+        (void)snprintf(ret_path, PATH_MAX, "%s", config_string(file, "port-helper"));
+    } else if (readlink("/proc/self/exe", own, sizeof own - 1) > 0) {
+        (void)snprintf(ret_path, PATH_MAX, "%.*s/tccp-port", (int)(strrchr(own, '/') - own), own);
+    }
+    return ret_path[0] == '/' ? STATUS_OK
+                              : config_error(file, "port-helper", ret_error,
+                                             "name tccp-port by its absolute path");
+}
+
+static enum status port_read(struct launcher_config *settings, char *ret_error)
+{
+    struct launcher_settings *launcher = &settings->launcher;
+    const size_t count = config_list_size(settings->file, "networks");
+    const uid_t uid = launcher->guests.uid_first + PORT_UID_OFFSET;
+    char **argument = launcher->port.arguments;
+    struct port_texts *texts;
+
+    if (count == 0) {
+        return STATUS_OK;
+    }
+    if (count > AGENT_NETWORKS_MAX) {
+        return config_error(settings->file, "networks", ret_error, "name at most %d",
+                            AGENT_NETWORKS_MAX);
+    }
+    if (launcher->agent.uid - uid < PORT_UID_COUNT) {
+        return config_error(settings->file, "vm-uid-first", ret_error,
+                            "the agent's own user is one of tccp-port's");
+    }
+    texts = settings->port_texts = calloc(1, sizeof *texts);
+    if (!texts) {
+        return config_error(settings->file, "networks", ret_error, "out of memory");
+    }
+    TRY(port_program_find(settings->file, texts->program, ret_error));
+    (void)snprintf(texts->uid, sizeof texts->uid, "%u", (unsigned)uid);
+    (void)snprintf(texts->instance, sizeof texts->instance, "%d", (int)getpid());
+    *argument++ = texts->program;
+    *argument++ = argument_of("--uid");
+    *argument++ = texts->uid;
+    *argument++ = argument_of("--instance");
+    *argument++ = texts->instance;
+    *argument++ = argument_of("--log-level");
+    *argument++ = argument_of(config_string(settings->file, "log-level"));
+    for (size_t i = 0; i < count; i++) {
+        TRY(network_read(settings, i, ret_error));
+        *argument++ = argument_of(config_list_item(settings->file, "networks", i));
+    }
+    launcher->port.is_port = true;
     return STATUS_OK;
 }
 
@@ -146,6 +247,7 @@ enum status launcher_config_read(const char *path, struct launcher_config *ret_s
     TRY(agent_read(&settings, ret_error));
     TRY(agent_user_read(&settings, ret_error));
     TRY(numbers_read(&settings, ret_error));
+    TRY(port_read(&settings, ret_error));
     *ret_settings = TAKE(settings);
     return STATUS_OK;
 }
@@ -155,5 +257,6 @@ void launcher_config_free(struct launcher_config *settings)
     if (settings->file) {
         config_file_free(settings->file);
     }
+    free(settings->port_texts);
     *settings = (struct launcher_config){0};
 }

@@ -1,12 +1,12 @@
 #include "nodeagent/launcher/supervisor.h"
 
-#include "nodeagent/launcher/agent_config.h"
-#include "nodeagent/launcher/sandbox.h"
+#include "nodeagent/launcher/firmware.h"
 
 #include "lib/base/log.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <linux/sched.h>
 #include <poll.h>
 #include <sched.h>
@@ -19,27 +19,35 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* The agent gets its descriptors under fixed numbers; on their way there they stay clear of them.
- */
-enum { CHANNEL_FD = 3, CONFIG_FD = 4, ASIDE_FD = 16, EXIT_BEFORE_EXEC = 127 };
+/* A child gets its descriptors under fixed numbers; on their way there they stay clear of them. */
+enum { CHANNEL_FD = 3, CONFIG_FD = 4, PORT_FD = 5, ASIDE_FD = 16, EXIT_BEFORE_EXEC = 127 };
 
-void agent_init(struct agent *agent, const struct agent_settings *settings)
+/* Taps, filters and announcements; and what it takes to give up root and the rest. */
+static const uint64_t port_capabilities = 1U << CAP_NET_ADMIN | 1U << CAP_NET_RAW |
+                                          1U << CAP_SETUID | 1U << CAP_SETGID | 1U << CAP_SETPCAP;
+
+void child_init(struct child *child, const struct child_settings *settings, int port_fd)
 {
-    *agent = (struct agent){
+    *child = (struct child){
         .settings = settings,
         .pidfd = -1,
         .channel = -1,
+        .port_fd = port_fd,
         .restart_at_ms = 0,
-        .delay_ms = AGENT_RESTART_MIN_MS,
+        .delay_ms = CHILD_RESTART_MIN_MS,
     };
 }
 
-/* Only the channel and the standard three remain. */
-static const char *arrange_descriptors(int end)
+/* Only the two sockets and the standard three remain. */
+static const char *arrange_descriptors(const struct child *child, int end)
 {
+    const int port = child->port_fd < 0 ? -1 : fcntl(child->port_fd, F_DUPFD_CLOEXEC, ASIDE_FD);
+
     end = fcntl(end, F_DUPFD_CLOEXEC, ASIDE_FD);
-    return end < 0 || dup2(end, CHANNEL_FD) < 0 ||
-                   syscall(SYS_close_range, CHANNEL_FD + 1, ~0U, 0) != 0
+    (void)syscall(SYS_close_range, CHANNEL_FD, PORT_FD, 0);
+    return dup3(end, CHANNEL_FD, child->settings->is_port ? O_CLOEXEC : 0) < 0 ||
+                   (child->port_fd >= 0 && dup2(port, PORT_FD) < 0) ||
+                   syscall(SYS_close_range, PORT_FD + 1, ~0U, 0) != 0
                ? "descriptors"
                : NULL;
 }
@@ -57,38 +65,63 @@ static const char *arrange_config(const char *path)
     return config < 0 || dup2(config, CONFIG_FD) < 0 ? "descriptors" : NULL;
 }
 
-static const char *arrange_environment(const struct agent_settings *settings)
+static bool say(const char *name, const char *text)
 {
-    char channel[32], config[32], memory[32];
+    return setenv(name, text, 1) == 0;
+}
+
+static bool say_number(const char *name, uint64_t number)
+{
+    char text[32];
+
+    (void)snprintf(text, sizeof text, "%llu", (unsigned long long)number);
+    return say(name, text);
+}
+
+/* Firmware is looked for anew: what was installed since needs no more than another agent. */
+static bool say_resources(const struct child_settings *settings)
+{
+    const struct guest_settings *guests = settings->guests;
+
+    return say(AGENT_ACCELERATOR_ENVIRONMENT,
+               guests->accelerator == ACCELERATOR_KVM ? "kvm" : "tcg") &&
+           say_number(AGENT_MEMORY_ENVIRONMENT, settings->memory_mib_max) &&
+           say_number(AGENT_VERSION_ENVIRONMENT, GUEST_VERSION_SETUP) &&
+           say_number(AGENT_CPU_LEVEL_ENVIRONMENT, guests->cpu_level) &&
+           say_number(AGENT_FIRMWARES_ENVIRONMENT, firmware_installed(guests->qemu)) &&
+           say(AGENT_NETWORKS_ENVIRONMENT, settings->networks);
+}
+
+static const char *arrange_environment(const struct child *child)
+{
+    const struct child_settings *settings = child->settings;
 
     /* The service manager listens to the launcher alone. */
     (void)unsetenv("NOTIFY_SOCKET");
     (void)unsetenv("WATCHDOG_USEC");
-    (void)snprintf(channel, sizeof channel, "%d", CHANNEL_FD);
-    (void)snprintf(config, sizeof config, "%d", CONFIG_FD);
-    (void)snprintf(memory, sizeof memory, "%llu", (unsigned long long)settings->memory_mib_max);
-    if (setenv(CHANNEL_ENVIRONMENT, channel, 1) != 0 ||
-        (settings->accelerator &&
-         (setenv(AGENT_ACCELERATOR_ENVIRONMENT, settings->accelerator, 1) != 0 ||
-          setenv(AGENT_MEMORY_ENVIRONMENT, memory, 1) != 0)) ||
-        (settings->config_path &&
-         (setenv(AGENT_CONFIG_FD_ENVIRONMENT, config, 1) != 0 ||
-          setenv(AGENT_CONFIG_PATH_ENVIRONMENT, settings->config_path, 1) != 0))) {
+    (void)unsetenv(AGENT_PORT_ENVIRONMENT);
+    if ((!settings->is_port && !say_number(CHANNEL_ENVIRONMENT, CHANNEL_FD)) ||
+        (child->port_fd >= 0 && !say_number(AGENT_PORT_ENVIRONMENT, PORT_FD)) ||
+        (settings->guests && !say_resources(settings)) ||
+        (settings->config_path && !(say_number(AGENT_CONFIG_FD_ENVIRONMENT, CONFIG_FD) &&
+                                    say(AGENT_CONFIG_PATH_ENVIRONMENT, settings->config_path)))) {
         return "environment";
     }
     return NULL;
 }
 
 /* The name of the step that failed, or NULL. */
-static const char *child_prepare(const struct agent_settings *settings, int end)
+static const char *child_prepare(const struct child *child, int end)
 {
+    const struct child_settings *settings = child->settings;
     const char *failed;
 
     if (settings->network_fd >= 0 && setns(settings->network_fd, CLONE_NEWNET) != 0) {
         return "network namespace";
     }
-    if ((failed = arrange_descriptors(end)) || (failed = arrange_environment(settings)) ||
+    if ((failed = arrange_descriptors(child, end)) || (failed = arrange_environment(child)) ||
         (settings->config_path && (failed = arrange_config(settings->config_path))) ||
+        (settings->is_port && (failed = sandbox_bound_capabilities(port_capabilities))) ||
         (settings->changes_user &&
          (failed = sandbox_drop_privileges(settings->uid, settings->gid, settings->groups,
                                            settings->group_count)))) {
@@ -98,102 +131,111 @@ static const char *child_prepare(const struct agent_settings *settings, int end)
                                                        : sandbox_end_with_launcher(CHANNEL_FD);
 }
 
-_Noreturn static void child_run(const struct agent_settings *settings, int end)
+void child_log_failure(const struct child *child, const char *step)
 {
+    log_event(LOG_ERROR, child->settings->is_port ? "port-not-started" : "agent-not-started",
+              "step=\"%s\" error=\"%s\"", step, strerror(errno));
+}
+
+_Noreturn static void child_run(const struct child *child, int end)
+{
+    const struct child_settings *settings = child->settings;
     const char *failed;
     sigset_t none;
 
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     (void)signal(SIGPIPE, SIG_DFL);
-    failed = child_prepare(settings, end);
+    failed = child_prepare(child, end);
     if (!failed) {
         (void)execv(settings->arguments[0], settings->arguments);
         failed = settings->arguments[0];
     }
-    log_event(LOG_ERROR, "agent-not-started", "step=\"%s\" error=\"%s\"", failed, strerror(errno));
+    child_log_failure(child, failed);
     _exit(EXIT_BEFORE_EXEC);
 }
 
-enum status agent_start(struct agent *agent, uint64_t now_ms)
+enum status child_start(struct child *child, uint64_t now_ms)
 {
     int ends[2], pidfd = -1;
     long pid;
 
-    ASSERT(agent->pidfd < 0 && agent->channel < 0);
+    ASSERT(child->pidfd < 0 && child->channel < 0);
     TRY(channel_pair(ends));
     pid = syscall(SYS_clone, CLONE_PIDFD | SIGCHLD, 0, &pidfd, 0, 0);
     if (pid == 0) {
-        child_run(agent->settings, ends[1]);
+        child_run(child, ends[1]);
     }
     (void)close(ends[1]);
     if (pid < 0) {
         (void)close(ends[0]);
         return STATUS_IO;
     }
-    agent->pid = (pid_t)pid;
-    agent->pidfd = pidfd;
-    agent->channel = ends[0];
-    agent->started_ms = now_ms;
-    agent->restart_at_ms = UINT64_MAX;
-    log_event(LOG_NOTICE, "agent-started", "pid=%d", (int)pid);
+    child->pid = (pid_t)pid;
+    child->pidfd = pidfd;
+    child->channel = ends[0];
+    child->started_ms = now_ms;
+    child->restart_at_ms = UINT64_MAX;
+    log_event(LOG_NOTICE, child->settings->is_port ? "port-started" : "agent-started", "pid=%d",
+              (int)pid);
     return STATUS_OK;
 }
 
-bool agent_collect(struct agent *agent, uint64_t now_ms)
+bool child_collect(struct child *child, uint64_t now_ms)
 {
     siginfo_t info = {0};
 
-    if (agent->pidfd < 0 || waitid(P_PIDFD, (id_t)agent->pidfd, &info, WEXITED | WNOHANG) != 0 ||
+    if (child->pidfd < 0 || waitid(P_PIDFD, (id_t)child->pidfd, &info, WEXITED | WNOHANG) != 0 ||
         info.si_pid == 0) {
         return false;
     }
-    (void)close(agent->pidfd);
-    (void)close(agent->channel);
-    agent->pidfd = agent->channel = -1;
-    if (now_ms - agent->started_ms >= AGENT_STEADY_MS) {
-        agent->delay_ms = AGENT_RESTART_MIN_MS;
+    (void)close(child->pidfd);
+    (void)close(child->channel);
+    child->pidfd = child->channel = -1;
+    if (now_ms - child->started_ms >= CHILD_STEADY_MS) {
+        child->delay_ms = CHILD_RESTART_MIN_MS;
     }
-    agent->restart_at_ms = now_ms + agent->delay_ms;
-    log_event(LOG_WARNING, "agent-ended", "%s=%d restart_in_ms=%u",
-              info.si_code == CLD_EXITED ? "status" : "signal", info.si_status, agent->delay_ms);
-    agent->delay_ms *= 2;
-    if (agent->delay_ms > AGENT_RESTART_MAX_MS) {
-        agent->delay_ms = AGENT_RESTART_MAX_MS;
+    child->restart_at_ms = now_ms + child->delay_ms;
+    log_event(LOG_WARNING, child->settings->is_port ? "port-ended" : "agent-ended",
+              "%s=%d restart_in_ms=%u", info.si_code == CLD_EXITED ? "status" : "signal",
+              info.si_status, child->delay_ms);
+    child->delay_ms *= 2;
+    if (child->delay_ms > CHILD_RESTART_MAX_MS) {
+        child->delay_ms = CHILD_RESTART_MAX_MS;
     }
     return true;
 }
 
-static void agent_signal(const struct agent *agent, int number)
+static void child_signal(const struct child *child, int number)
 {
-    if (agent->pidfd >= 0) {
-        (void)syscall(SYS_pidfd_send_signal, agent->pidfd, number, NULL, 0);
+    if (child->pidfd >= 0) {
+        (void)syscall(SYS_pidfd_send_signal, child->pidfd, number, NULL, 0);
     }
 }
 
-void agent_replace(struct agent *agent)
+void child_replace(struct child *child)
 {
-    agent_signal(agent, SIGTERM);
+    child_signal(child, SIGTERM);
 }
 
-void agent_kill(struct agent *agent)
+void child_kill(struct child *child)
 {
-    agent_signal(agent, SIGKILL);
+    child_signal(child, SIGKILL);
 }
 
-void agent_stop(struct agent *agent, unsigned patience_ms)
+void child_stop(struct child *child, unsigned patience_ms)
 {
-    struct pollfd end = {.fd = agent->pidfd, .events = POLLIN};
+    struct pollfd end = {.fd = child->pidfd, .events = POLLIN};
 
-    if (agent->pidfd < 0) {
+    if (child->pidfd < 0) {
         return;
     }
-    agent_signal(agent, SIGTERM);
+    child_signal(child, SIGTERM);
     if (poll(&end, 1, (int)patience_ms) != 1) {
-        agent_kill(agent);
+        child_kill(child);
     }
-    (void)waitid(P_PIDFD, (id_t)agent->pidfd, NULL, WEXITED);
-    (void)close(agent->pidfd);
-    (void)close(agent->channel);
-    agent->pidfd = agent->channel = -1;
+    (void)waitid(P_PIDFD, (id_t)child->pidfd, NULL, WEXITED);
+    (void)close(child->pidfd);
+    (void)close(child->channel);
+    child->pidfd = child->channel = -1;
 }

@@ -1,7 +1,8 @@
 /*
  * The launcher's own eye on a guest: a second QMP monitor, on which it says nothing but the
- * handshake and looks for one event, RESUME: the guest runs. So a guest that runs without a grant
- * (an agent's mistake, or QEMU's own resumption after a failed migration) is stopped at once. PURE.
+ * handshake (and WITNESS_BUTTON when it ends itself) and looks for one event, RESUME: the guest
+ * runs. So a guest that runs without a grant (an agent's mistake, or QEMU's own resumption after a
+ * failed migration) is stopped at once. PURE.
  *
  * This is no JSON parser: QEMU writes each event as one line, and a quotation mark inside a string
  * is always escaped there, so the text below cannot come from a guest.
@@ -12,6 +13,10 @@
 #include "lib/base/bytes.h"
 
 #define WITNESS_HELLO "{\"execute\":\"qmp_capabilities\"}\n"
+/* An agent may have been in the middle of a reboot. */
+#define WITNESS_BUTTON                                                                             \
+    "{\"execute\":\"set-action\",\"arguments\":{\"shutdown\":\"poweroff\"}}\n"                     \
+    "{\"execute\":\"system_powerdown\"}\n"
 
 /* The text that is looked for, and how much of it has been seen. All zeroes at the start. */
 struct guest_witness {

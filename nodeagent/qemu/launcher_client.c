@@ -1,5 +1,6 @@
 #include "nodeagent/qemu/launcher_client.h"
 
+#include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/launcher/channel.h"
 
 #include <errno.h>
@@ -50,6 +51,38 @@ enum status launcher_client_inherited(int *ret_fd)
     }
     *ret_fd = (int)fd;
     return STATUS_OK;
+}
+
+unsigned launcher_client_guest_version(void)
+{
+    const char *text = getenv(AGENT_VERSION_ENVIRONMENT);
+
+    return text && strtoul(text, NULL, 10) >= GUEST_VERSION_SETUP ? GUEST_VERSION_SETUP
+                                                                  : GUEST_VERSION_FIRST;
+}
+
+static struct launcher_reply reply_of(enum status status, const struct refusal *refusal)
+{
+    static const struct refusal nothing;
+    struct launcher_reply reply = {.status = status, .refusal = refusal ? refusal : &nothing};
+
+    for (unsigned i = 0; i < VM_FD_COUNT; i++) {
+        reply.fds[i] = -1;
+    }
+    return reply;
+}
+
+/* False if they are not a VM's. */
+static bool fds_take(struct channel_message *message, int ret_fds[VM_FD_COUNT])
+{
+    if (message->fd_count != VM_FD_COUNT_FIRST && message->fd_count != VM_FD_COUNT) {
+        return false;
+    }
+    for (unsigned i = 0; i < VM_FD_COUNT; i++) {
+        ret_fds[i] = i < message->fd_count ? message->fds[i] : -1;
+    }
+    message->fd_count = 0;
+    return true;
 }
 
 static void client_maybe_free(struct launcher_client *client)
@@ -116,8 +149,7 @@ static void request_answer(struct launcher_client *client, struct request *reque
 
 static void client_break(struct launcher_client *client, enum status status)
 {
-    static const struct refusal nothing;
-    const struct launcher_reply reply = {status, &nothing, {-1, -1, -1}};
+    const struct launcher_reply reply = reply_of(status, NULL);
 
     client->broken = true;
     (void)uv_poll_stop(&client->poll);
@@ -131,19 +163,15 @@ static void client_break(struct launcher_client *client, enum status status)
 
 static enum status take_answer(struct launcher_client *client, const struct launcher_notice *notice)
 {
-    struct launcher_reply reply = {notice->status, &notice->refusal, {-1, -1, -1}};
+    struct launcher_reply reply = reply_of(notice->status, &notice->refusal);
     struct request **at = &client->requests;
     struct channel_message *message = &client->message;
 
     while (*at && (*at)->tag != notice->tag) {
         at = &(*at)->next;
     }
-    if (!*at || (message->fd_count != 0 && message->fd_count != VM_FD_COUNT)) {
+    if (!*at || (message->fd_count != 0 && !fds_take(message, reply.fds))) {
         return STATUS_MALFORMED;
-    }
-    if (message->fd_count == VM_FD_COUNT) {
-        memcpy(reply.fds, message->fds, sizeof reply.fds);
-        message->fd_count = 0;
     }
     request_answer(client, request_take(client, at), &reply);
     return STATUS_OK;
@@ -153,19 +181,23 @@ static enum status take_notice(struct launcher_client *client)
 {
     struct channel_message *message = &client->message;
     struct launcher_notice notice;
+    int fds[VM_FD_COUNT];
 
     TRY(launcher_notice_parse((struct view){message->data, message->size}, &notice));
+    if (message->fd_count < launcher_notice_fd_count(&notice)) {
+        return STATUS_MALFORMED;
+    }
     switch (notice.kind) {
     case LAUNCHER_ANSWER:
         return take_answer(client, &notice);
     case LAUNCHER_INVENTORY:
-        if (message->fd_count != launcher_notice_fd_count(&notice)) {
+        if (!client->handlers.on_inventory) {
+            return STATUS_OK;
+        }
+        if (!fds_take(message, fds)) {
             return STATUS_MALFORMED;
         }
-        if (client->handlers.on_inventory) {
-            message->fd_count = 0;
-            client->handlers.on_inventory(client->argument, &notice, message->fds);
-        }
+        client->handlers.on_inventory(client->argument, &notice, fds);
         return STATUS_OK;
     case LAUNCHER_STATE:
     case LAUNCHER_GONE:
@@ -201,12 +233,11 @@ static void on_poll(uv_poll_t *handle, int status, int events)
 static void on_timer(uv_timer_t *timer)
 {
     struct launcher_client *client = timer->data;
-    static const struct refusal nothing;
     struct request **at = &client->requests;
 
     client->calls++;
     while (*at && !client->closing) {
-        struct launcher_reply reply = {(*at)->preset, &nothing, {-1, -1, -1}};
+        struct launcher_reply reply = reply_of((*at)->preset, NULL);
 
         if (reply.status == STATUS_OK) {
             at = &(*at)->next;
@@ -228,6 +259,7 @@ void launcher_client_request(struct launcher_client *client, struct launcher_req
     /* Without these few bytes nobody could be told of anything. */
     ASSERT(waiting);
     request->tag = ++client->last_tag;
+    request->knows_setup = launcher_client_guest_version() >= GUEST_VERSION_SETUP;
     *waiting = (struct request){.tag = request->tag, .on_reply = on_reply, .argument = argument};
     while (*at) {
         at = &(*at)->next;

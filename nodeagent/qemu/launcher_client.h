@@ -15,7 +15,7 @@ struct launcher_client_handlers {
     /* A VM's state was changed by the launcher itself, or a VM has ended. */
     void (*on_notice)(void *argument, const struct launcher_notice *notice);
     /* One VM of the inventory that was asked for, with its descriptors (VM_FD_...; its monitor is
-     * to be opened with QMP_RESUMED). The handler owns them. */
+     * to be opened with QMP_RESUMED). The handler owns them. Those that a VM lacks are -1. */
     void (*on_inventory)(void *argument, const struct launcher_notice *notice,
                          const int fds[VM_FD_COUNT]);
     /* The launcher is gone or broke the protocol. Outstanding requests have been answered before.
@@ -34,14 +34,18 @@ typedef void (*launcher_on_reply)(void *argument, const struct launcher_reply *r
  * STATUS_NOT_FOUND when this process was not started by a launcher. */
 WARN_UNUSED enum status launcher_client_inherited(int *ret_fd);
 
+/* The highest guest version that this process's launcher starts. It would kill an agent that asked
+ * for more. */
+unsigned launcher_client_guest_version(void);
+
 /* Takes `fd` when it succeeds. */
 WARN_UNUSED enum status launcher_client_open(struct uv_loop_s *loop, int fd,
                                              const struct launcher_client_handlers *handlers,
                                              void *argument, struct launcher_client **ret_client);
 
-/* Sends a request (its tag is set here). fds: as launcher_request_fd_count() says; they stay the
- * caller's. on_reply (may be NULL) runs once, never from inside this call, unless
- * launcher_client_close() comes first. */
+/* Sends a request (its tag is set here, and what a LIST knows). fds: as launcher_request_fd_count()
+ * says; they stay the caller's. on_reply (may be NULL) runs once, never from inside this call,
+ * unless launcher_client_close() comes first. */
 void launcher_client_request(struct launcher_client *client, struct launcher_request *request,
                              const int *fds, launcher_on_reply on_reply, void *argument);
 

@@ -2,7 +2,6 @@
 
 #include "lib/base/text.h"
 #include "lib/net/timer.h"
-#include "lib/protocol/guest_machine.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -27,6 +26,7 @@ struct vm_handle {
     struct vm_handlers handlers;
     void *argument;
     struct qmp_script *script; /* the one that runs */
+    bool may_reset;            /* it is vm_run()'s, and has not tried that */
     vm_on_done on_done;
     void *done_argument;
     struct question *questions; /* that wait for an answer */
@@ -225,6 +225,14 @@ static void script_done(void *argument, enum status status, const char *error)
     struct vm_handle *vm = argument;
 
     vm->script = NULL;
+    /* QEMU's one sentence for a guest that has shut down. Its images are open: no keys. */
+    if (TAKE(vm->may_reset) && status == STATUS_REFUSED && strstr(error, "Resetting the Virtual")) {
+        vm->script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
+        qmp_script_add(vm->script, "system_reset", NULL);
+        qmp_script_add(vm->script, "cont", NULL);
+        qmp_script_run(vm->script, vm->qmp, script_done, vm);
+        return;
+    }
     vm->on_done(vm->done_argument, status, error);
 }
 
@@ -359,11 +367,41 @@ static void script_add_image(struct qmp_script *script, const char *name, int fd
     qmp_script_add(script, "blockdev-add", arguments);
 }
 
+static void script_add_disk(struct qmp_script *script, const struct guest_machine *machine)
+{
+    const struct guest_board board = guest_machine_board(machine);
+    struct qmp_arguments *arguments = qmp_arguments_new();
+
+    qmp_arguments_string(arguments, "driver", board.disk_driver);
+    qmp_arguments_string(arguments, "id", "disk");
+    qmp_arguments_string(arguments, "drive", "overlay");
+    qmp_arguments_string(arguments, "addr", board.disk_address);
+    if (board.disk_bus) {
+        qmp_arguments_string(arguments, "bus", board.disk_bus);
+    }
+    if (guest_machine_has_setup(machine)) {
+        /* After a kernel, which has 0. */
+        qmp_arguments_number(arguments, "bootindex", 1);
+    }
+    qmp_script_add(script, "device_add", arguments);
+    if (guest_machine_has_setup(machine)) {
+        /* Only at a reset does QEMU tell the firmware what to boot from, and give a port power. */
+        qmp_script_add(script, "system_reset", NULL);
+    }
+}
+
 void vm_attach_disk(struct vm_handle *vm, int base_fd, int overlay_fd, const struct vm_keys *keys,
                     vm_on_done on_done, void *argument)
 {
+    const struct guest_machine first = {.version = GUEST_VERSION_FIRST};
+
+    vm_plug_disk(vm, &first, base_fd, overlay_fd, keys, on_done, argument);
+}
+
+void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int base_fd,
+                  int overlay_fd, const struct vm_keys *keys, vm_on_done on_done, void *argument)
+{
     OWN(qmp_script) struct qmp_script *script = NULL;
-    struct qmp_arguments *arguments;
 
     if (vm->script) {
         vm_refuse(vm, STATUS_BUSY, on_done, argument);
@@ -378,12 +416,7 @@ void vm_attach_disk(struct vm_handle *vm, int base_fd, int overlay_fd, const str
                      false);
     script_add_image(script, "overlay", overlay_fd, FD_SET_IMAGE_OVERLAY, SLOT_IMAGE_OVERLAY,
                      "key-overlay", "base", true);
-    arguments = qmp_arguments_new();
-    qmp_arguments_string(arguments, "driver", guest_board.disk_driver);
-    qmp_arguments_string(arguments, "id", "disk");
-    qmp_arguments_string(arguments, "drive", "overlay");
-    qmp_arguments_string(arguments, "addr", guest_board.disk_address);
-    qmp_script_add(script, "device_add", arguments);
+    script_add_disk(script, machine);
     script_remove_keys(script);
     vm_run_script(vm, TAKE(script), on_done, argument);
 }
@@ -402,6 +435,7 @@ void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done
         return;
     }
     qmp_script_add(script, "cont", NULL);
+    vm->may_reset = true;
     if (keys) {
         script_remove_keys(script);
     }

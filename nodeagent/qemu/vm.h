@@ -11,6 +11,8 @@
 
 #include "nodeagent/qmp/qmp_script.h"
 
+#include "lib/protocol/guest_machine.h"
+
 struct vm_handle;
 
 enum {
@@ -52,13 +54,17 @@ bool vm_disk_is_direct(int fd);
  * layer only, as ciphers: not as text. An incoming VM (is_incoming) opens the overlay without
  * touching it; the source still has it.
  */
+void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int base_fd,
+                  int overlay_fd, const struct vm_keys *keys, vm_on_done on_done, void *argument);
+/* The same for a machine of guest version 1. */
 void vm_attach_disk(struct vm_handle *vm, int base_fd, int overlay_fd, const struct vm_keys *keys,
                     vm_on_done on_done, void *argument);
 
 /*
  * Lets the guest run: `cont`. keys are needed (not NULL) where its images were given away or have
  * not been taken over yet, that is after a migration, at both ends, aborted or not: QEMU opens
- * them again then. Ends when the guest runs.
+ * them again then. A guest that is down in the middle of a reboot (power.h) is reset first. Ends
+ * when the guest runs.
  */
 void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument);
 /* Ends a migration that an earlier agent may have left under way in QEMU; harmless where there is
@@ -76,8 +82,8 @@ void vm_status(struct vm_handle *vm,
                void (*on_status)(void *argument, enum status status, const char *state),
                void *argument);
 
-/* What the guest wrote to its console since the last call, at most VM_CONSOLE_READ_MAX bytes of
- * it; older output than QEMU's ring holds is lost. */
+/* Of guest version 1: what the guest wrote to its console since the last call, at most
+ * VM_CONSOLE_READ_MAX bytes of it; older output than QEMU's ring holds is lost. */
 void vm_console_read(struct vm_handle *vm,
                      void (*on_text)(void *argument, enum status status, struct view text),
                      void *argument);

@@ -1,6 +1,6 @@
 #include "nodeagent/vm/resources.h"
 
-#include "nodeagent/launcher/agent_config.h"
+#include "nodeagent/qemu/launcher_client.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,19 +64,47 @@ static void read_cpu_model(char *ret_model, size_t size)
 #endif
 }
 
+/* 0 where the launcher does not say. */
+static uint64_t number_said(const char *name)
+{
+    const char *text = getenv(name);
+
+    return text ? strtoull(text, NULL, 10) : 0;
+}
+
+/* A newer launcher may have more than this agent knows. */
+static void read_platform(struct resources *resources)
+{
+    const char *names = getenv(AGENT_NETWORKS_ENVIRONMENT);
+
+    resources->guest_version = launcher_client_guest_version();
+    resources->cpu_level =
+        (enum cpu_level)smaller(number_said(AGENT_CPU_LEVEL_ENVIRONMENT), CPU_LEVEL_COUNT - 1);
+    resources->firmwares =
+        1U << FIRMWARE_BIOS |
+        (unsigned)(number_said(AGENT_FIRMWARES_ENVIRONMENT) & ((1U << FIRMWARE_COUNT) - 1));
+    while (names && *names && resources->network_count < AGENT_NETWORKS_MAX) {
+        const size_t length = strcspn(names, " ");
+
+        (void)snprintf(resources->networks[resources->network_count++], NAME_LENGTH_MAX + 1, "%.*s",
+                       (int)length, names);
+        names += length + strspn(names + length, " ");
+    }
+}
+
 void resources_read(struct resources *ret_resources)
 {
     const char *accelerator = getenv(AGENT_ACCELERATOR_ENVIRONMENT);
-    const char *mib_max = getenv(AGENT_MEMORY_ENVIRONMENT);
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);
     struct sysinfo info = {0};
 
     *ret_resources = (struct resources){.cpu_count = cpus > 0 ? (uint32_t)cpus : 0};
     if (sysinfo(&info) == 0) {
         ret_resources->memory_size = resources_memory((uint64_t)info.totalram * info.mem_unit,
-                                                      mib_max ? strtoull(mib_max, NULL, 10) : 0);
+                                                      number_said(AGENT_MEMORY_ENVIRONMENT));
     }
     (void)snprintf(ret_resources->accelerator, sizeof ret_resources->accelerator, "%s",
                    accelerator ? accelerator : "");
     read_cpu_model(ret_resources->cpu_model, sizeof ret_resources->cpu_model);
+    read_platform(ret_resources);
 }

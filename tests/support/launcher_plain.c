@@ -47,17 +47,20 @@ int main(int argc, char **argv)
     struct launcher_settings settings = {
         .guests = {.qemu = "/usr/bin/qemu-system-x86_64",
                    .accelerator = ACCELERATOR_TCG,
+                   .cpu_level = CPU_V3,
                    .fence_ms = 700},
         .agent = {.network_fd = -1},
         .guest_count_max = 4,
         .memory_mib_max = 1024,
         .prepare_max_ms = 60000,
+        .shutdown_ms = 60000,
     };
 
     if (argc != 4) {
         return 64;
     }
     settings.guests.uid_first = (uid_t)strtoul(argv[1], NULL, 10);
+    settings.agent.guests = &settings.guests;
     settings.agent.arguments[0] = argv[2];
     settings.agent.arguments[1] = argv[3];
     log_set_sink(to_stderr, getenv("TCCP_TEST_VERBOSE") ? LOG_DEBUG : LOG_ERROR);

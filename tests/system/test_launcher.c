@@ -161,8 +161,9 @@ static bool status_has(pid_t pid, const char *line)
     return process_file_has(pid, "status", line);
 }
 
-/* CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, SETGID, SETUID, SETPCAP, SYS_ADMIN, SYS_RESOURCE */
-#define KEPT_CAPABILITIES UINT64_C(0x12001fb)
+/* CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, SETGID, SETUID, SETPCAP, NET_ADMIN, NET_RAW,
+ * SYS_ADMIN, SYS_RESOURCE */
+#define KEPT_CAPABILITIES UINT64_C(0x12031fb)
 
 static uint64_t capabilities(pid_t pid, const char *name)
 {

@@ -157,14 +157,14 @@ TEST(the_bytes_are_those_that_were_read_whatever_becomes_of_the_file)
     close(again);
 }
 
-static void agent_run(struct agent *agent)
+static void agent_run(struct child *agent)
 {
     struct pollfd end;
 
-    assert_ok(agent_start(agent, 1000));
+    assert_ok(child_start(agent, 1000));
     end = (struct pollfd){.fd = agent->pidfd, .events = POLLIN};
     assert_int_equal(poll(&end, 1, PATIENCE_MS), 1);
-    assert_true(agent_collect(agent, 2000));
+    assert_true(child_collect(agent, 2000));
 }
 
 /* A shell in the agent's place tells what it was given, tries to change it, and has the file
@@ -174,8 +174,8 @@ TEST(an_agent_is_given_what_the_file_held_when_it_was_started)
     struct fixture *fixture = *state;
     char script[8 * PATH_SIZE], next[PATH_SIZE + 8], expected[2 * PATH_SIZE];
     char shell[] = "/bin/sh", option[] = "-c";
-    struct agent_settings settings = {.config_path = fixture->config, .network_fd = -1};
-    struct agent agent;
+    struct child_settings settings = {.config_path = fixture->config, .network_fd = -1};
+    struct child agent;
 
     (void)snprintf(next, sizeof next, "%s.next", fixture->config);
     (void)snprintf(script, sizeof script,
@@ -188,7 +188,7 @@ TEST(an_agent_is_given_what_the_file_held_when_it_was_started)
     settings.arguments[0] = shell;
     settings.arguments[1] = option;
     settings.arguments[2] = script;
-    agent_init(&agent, &settings);
+    child_init(&agent, &settings, -1);
     file_write(fixture->config, "first\n", 6);
     file_write(next, "second\n", 7);
 
@@ -213,12 +213,12 @@ TEST(a_disk_that_hangs_holds_up_the_agent_and_not_its_launcher)
 {
     struct fixture *fixture = *state;
     char program[] = "/bin/true";
-    struct agent_settings settings = {
+    struct child_settings settings = {
         .arguments = {program}, .config_path = fixture->config, .network_fd = -1};
     int group = fanotify_init(FAN_CLASS_CONTENT | FAN_CLOEXEC, O_RDONLY);
     struct fanotify_event_metadata event;
     struct fanotify_response response = {.response = FAN_ALLOW};
-    struct agent agent;
+    struct child agent;
     struct pollfd end;
 
     if (group < 0) {
@@ -227,18 +227,18 @@ TEST(a_disk_that_hangs_holds_up_the_agent_and_not_its_launcher)
     file_write(fixture->config, "first\n", 6);
     assert_int_equal(fanotify_mark(group, FAN_MARK_ADD, FAN_OPEN_PERM, AT_FDCWD, fixture->config),
                      0);
-    agent_init(&agent, &settings);
+    child_init(&agent, &settings, -1);
     (void)alarm(PATIENCE_MS / 1000);
-    assert_ok(agent_start(&agent, 1000));
+    assert_ok(child_start(&agent, 1000));
     assert_int_equal(read(group, &event, sizeof event), sizeof event);
     (void)alarm(0);
     assert_int_equal(event.pid, agent.pid);
-    assert_false(agent_collect(&agent, 2000));
+    assert_false(child_collect(&agent, 2000));
     response.fd = event.fd;
     assert_int_equal(write(group, &response, sizeof response), sizeof response);
     end = (struct pollfd){.fd = agent.pidfd, .events = POLLIN};
     assert_int_equal(poll(&end, 1, PATIENCE_MS), 1);
-    assert_true(agent_collect(&agent, 2000));
+    assert_true(child_collect(&agent, 2000));
     (void)close(event.fd);
     (void)close(group);
 }
