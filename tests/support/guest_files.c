@@ -62,11 +62,22 @@ int guest_files_open_overlay(const struct guest_files *files)
     return fd;
 }
 
+void guest_files_seal(struct guest_files *files, const char *path)
+{
+    struct refusal refusal = {0};
+
+    (void)close(files->base_fd);
+    (void)unlink(files->base);
+    if (luks_image_seal(path, files->base, files->keys.base, &refusal) != STATUS_OK) {
+        fail_msg("%s is not sealed: %s", path, refusal.detail);
+    }
+    files->base_fd = copy_in_memory(files->base);
+}
+
 void guest_files_open(struct guest_files *files)
 {
     const char *source = getenv("TOP_SRCDIR"), *build = getenv("TOP_BUILDDIR");
     char command[1200], path[600];
-    struct refusal refusal = {0};
 
     memset(files, 0, sizeof *files);
     (void)snprintf(command, sizeof command, "%s/tests/guest/build-guest %s/tests/guest/demo",
@@ -78,10 +89,8 @@ void guest_files_open(struct guest_files *files)
     (void)snprintf(files->overlay, sizeof files->overlay, "%s/overlay.qcow2", files->folder);
     files->keys = (struct vm_keys){view_string(base_key), view_string(overlay_key)};
     (void)snprintf(path, sizeof path, "%s/tests/guest/demo/disk.raw", build);
-    if (luks_image_seal(path, files->base, files->keys.base, &refusal) != STATUS_OK) {
-        fail_msg("%s is not sealed: %s", path, refusal.detail);
-    }
-    files->base_fd = copy_in_memory(files->base);
+    files->base_fd = -1;
+    guest_files_seal(files, path);
     (void)snprintf(path, sizeof path, "%s/tests/guest/demo/kernel", build);
     files->kernel_fd = copy_in_memory(path);
     (void)snprintf(path, sizeof path, "%s/tests/guest/demo/initrd", build);

@@ -32,8 +32,7 @@ int pair_group_close(void **state)
     return 0;
 }
 
-/* A guest that counts on the source; an empty one that waits on the destination. */
-int pair_open(void **state)
+int pair_open_nodes(void **state)
 {
     struct pair *pair = *state;
 
@@ -43,6 +42,14 @@ int pair_open(void **state)
     memset(&pair->destination, 0, sizeof pair->destination);
     node_open(&pair->source.node, &pair->loop, UID_FIRST);
     node_open(&pair->destination.node, &pair->loop, UID_FIRST + 100);
+    return 0;
+}
+
+int pair_open(void **state)
+{
+    struct pair *pair = *state;
+
+    (void)pair_open_nodes(state);
     guest_files_renew_overlay(&pair->files);
     node_vm_start(&pair->source.vm, &pair->source.node, &pair->files, &pair_vm_id, 1, false);
     pair->source.has_vm = true;

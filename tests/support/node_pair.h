@@ -35,6 +35,8 @@ struct pair {
 int pair_group_open(void **state);
 int pair_group_close(void **state);
 int pair_open(void **state);
+/* Without a guest. */
+int pair_open_nodes(void **state);
 int pair_close(void **state);
 
 /* An incoming QEMU with its disk. */

@@ -1,5 +1,7 @@
 #include "tests/support/node_world.h"
 
+#include "nodeagent/launcher/agent_config.h"
+
 #include "lib/base/bytes.h"
 
 #include <dirent.h>
@@ -59,6 +61,8 @@ void node_listen(struct node *node, uv_loop_t *loop, unsigned uid_first)
     assert_int_equal(bind(node->listen_fd, (const struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(listen(node->listen_fd, 4), 0);
     node->stub_fd = -1;
+    /* As the launcher tells its agent, which the test plays. */
+    assert_int_equal(setenv(AGENT_VERSION_ENVIRONMENT, "2", 1), 0);
 }
 
 void node_start(struct node *node, char *const arguments[])
@@ -291,23 +295,25 @@ void node_vm_start(struct node_vm *vm, struct node *node, const struct guest_fil
 
     assert_ok(node_request(node, &request, fds));
     node_vm_open(vm, node, id, node->reply_fds, QMP_FRESH);
-    assert_ok(node_vm_attach(vm, files));
+    assert_ok(node_vm_attach(vm, &request.machine, files));
 }
 
 void node_vm_close(struct node_vm *vm)
 {
     vm_close(vm->vm);
-    (void)close(vm->fds[VM_FD_MEMORY]);
-    (void)close(vm->fds[VM_FD_SECRETS]);
+    for (unsigned i = VM_FD_QMP + 1; i < VM_FD_COUNT; i++) {
+        (void)close(vm->fds[i]);
+    }
     loop_run_for(vm->node->loop, TICK_MS);
 }
 
-enum status node_vm_attach(struct node_vm *vm, const struct guest_files *files)
+enum status node_vm_attach(struct node_vm *vm, const struct guest_machine *machine,
+                           const struct guest_files *files)
 {
     int overlay_fd = guest_files_open_overlay(files);
 
     vm->done = false;
-    vm_attach_disk(vm->vm, files->base_fd, overlay_fd, &files->keys, on_vm_done, vm);
+    vm_plug_disk(vm->vm, machine, files->base_fd, overlay_fd, &files->keys, on_vm_done, vm);
     (void)close(overlay_fd);
     loop_wait(vm->node->loop, &vm->done, NODE_PATIENCE_MS);
     return vm->status;
@@ -347,6 +353,16 @@ static void on_console(void *argument, enum status status, struct view text)
         memcpy(vm->console + vm->console_size, text.data, text.size);
         vm->console_size += text.size;
         vm->console[vm->console_size] = '\0';
+    }
+}
+
+void node_vm_read_socket(struct node_vm *vm)
+{
+    uint8_t data[4096];
+    ssize_t size;
+
+    while ((size = read(vm->fds[VM_FD_CONSOLE], data, sizeof data)) > 0) {
+        on_console(vm, STATUS_OK, (struct view){data, (size_t)size});
     }
 }
 

@@ -72,7 +72,7 @@ struct node_vm {
     char event[64];
     unsigned events;
     char console[256 * 1024];
-    size_t console_size;
+    size_t console_size, console_seen;
     bool done;
     enum status status;
     char error[QMP_SCRIPT_ERROR_SIZE];
@@ -90,7 +90,10 @@ void node_vm_start(struct node_vm *vm, struct node *node, const struct guest_fil
 void node_vm_open(struct node_vm *vm, struct node *node, const struct digest *id,
                   const int fds[VM_FD_COUNT], enum qmp_start start);
 void node_vm_close(struct node_vm *vm);
-enum status node_vm_attach(struct node_vm *vm, const struct guest_files *files);
+enum status node_vm_attach(struct node_vm *vm, const struct guest_machine *machine,
+                           const struct guest_files *files);
+/* Of guest version 2: adds to `console` what has come. */
+void node_vm_read_socket(struct node_vm *vm);
 enum status node_vm_run(struct node_vm *vm, const struct vm_keys *keys);
 /* QEMU's run state; "" when it does not answer in 2 s. */
 const char *node_vm_state(struct node_vm *vm);
