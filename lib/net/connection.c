@@ -362,14 +362,14 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
 
 /* --- writing --- */
 
-static size_t queue_size(const struct connection *connection)
+size_t connection_queued_size(const struct connection *connection)
 {
     return connection->plain.size + connection->writing_size;
 }
 
 static void congestion_update(struct connection *connection)
 {
-    size_t size = queue_size(connection);
+    size_t size = connection_queued_size(connection);
 
     if (!connection->is_congested && size > connection->limits.queue_high) {
         connection->is_congested = true;
@@ -515,7 +515,7 @@ enum status connection_send(struct connection *connection, struct view content)
     if (connection->phase != PHASE_OPEN) {
         return STATUS_CLOSED;
     }
-    if (queue_size(connection) + content.size > connection->limits.queue_max) {
+    if (connection_queued_size(connection) + content.size > connection->limits.queue_max) {
         connection_drop(connection, STATUS_BUSY, "the peer does not read what it is sent");
         return STATUS_BUSY;
     }

@@ -159,6 +159,8 @@ const struct connection_peer *connection_peer(const struct connection *connectio
  */
 WARN_UNUSED enum status connection_send(struct connection *connection, struct view content);
 bool connection_is_congested(const struct connection *connection);
+/* Bytes that the socket has not taken yet: for what is to give way long before congestion. */
+size_t connection_queued_size(const struct connection *connection);
 
 /* Stops and resumes the delivery of frames (and the reading behind it). Pauses count. */
 void connection_pause(struct connection *connection);

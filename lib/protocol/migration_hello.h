@@ -1,5 +1,5 @@
 /*
- * MigrationHello: the only message on the session between two node agents, from the source, and
+ * MigrationHello: the first message on the session between two node agents, from the source, and
  * back as the answer (docs/PROTOCOL.md, section 5). That both name one session shows that both have
  * the same connection and the same ticket.
  */

@@ -3,6 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/net/timer.h"
 #include "lib/protocol/migration_session.h"
+#include "nodeagent/migration/migration_log.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -62,17 +63,49 @@ struct migration_link {
     struct secret secret;          /* K_S of the session */
     struct digest session;
     char reason[REASON_SIZE]; /* why the last attempt failed, or the link */
+    struct console *console;
 
     /* source */
     char address[ADDRESS_TEXT_SIZE];
     struct tls_context *tls;
     struct channel_dial *channel;
+    struct migration_log *log;
     /* destination */
     struct migration_port *port; /* NULL: not expected there any more */
     struct migration_expected expected;
 };
 
 static void attempt(struct migration_link *link);
+
+/* --- the console's log --- */
+
+static bool receives_log(const struct migration_link *link)
+{
+    return link->console && link->side == SIDE_DESTINATION;
+}
+
+static void log_begin(struct migration_link *link)
+{
+    if (receives_log(link)) {
+        console_await(link->console, link->ticket.generation);
+        connection_resume(link->connection);
+    } else if (link->console) {
+        link->log = migration_log_start(link->loop, link->console, link->connection);
+    }
+}
+
+void migration_link_finish_log(struct migration_link *link)
+{
+    if (link) {
+        migration_log_finish(TAKE(link->log));
+    }
+}
+
+bool migration_link_awaits_log(const struct migration_link *link)
+{
+    return link && receives_log(link) && link->phase == LINK_READY &&
+           console_is_awaiting(link->console);
+}
 
 /* --- ending --- */
 
@@ -105,6 +138,10 @@ static void session_drop(struct migration_link *link, const char *reason)
     struct connection *connection = TAKE(link->connection);
 
     channel_give_up(link);
+    migration_log_free(TAKE(link->log));
+    if (migration_link_awaits_log(link)) {
+        console_give_up(link->console);
+    }
     if (connection) {
         connection_disown(connection);
         connection_abort(connection, STATUS_REFUSED, reason);
@@ -182,6 +219,7 @@ static void ready(struct migration_link *link, int fd)
     log_event(LOG_NOTICE, "migration-link-ready", "migration=%llu peer=%s",
               (unsigned long long)link->ticket.migration,
               connection_peer(link->connection)->address);
+    log_begin(link);
     /* Whatever is made of K_S is made in there. */
     secret = TAKE(link->secret);
     link->callbacks.on_ready(link->argument, fd, secret_view(&secret), &session);
@@ -357,7 +395,11 @@ static void on_frame(struct connection *connection, void *argument, struct view 
         break;
     case LINK_READY:
     case LINK_FAILED:
-        fail(link, "the other agent speaks out of turn");
+        if (receives_log(link)) {
+            console_receive(link->console, frame);
+        } else {
+            fail(link, "the other agent speaks out of turn");
+        }
         break;
     }
 }
@@ -425,6 +467,11 @@ static void on_session(void *argument, struct connection *connection,
     if (status != STATUS_OK) {
         attempt_over(link, "the session cannot begin: %s", status_text(status));
         return;
+    }
+    if (receives_log(link)) {
+        /* The source is ready a moment earlier, and its first piece may overtake the channel. */
+        connection_set_frame_size_max(connection, CONSOLE_MESSAGE_SIZE_MAX);
+        connection_pause(connection);
     }
     link->phase = LINK_ANSWERED;
     timer_start(link->timer, CHANNEL_TIMEOUT_MS);
@@ -508,6 +555,7 @@ static enum status link_new(const struct migration_link_config *config, enum mig
     link->ticket = *config->ticket;
     link->side = side;
     link->scope = config->scope;
+    link->console = config->console;
     link->callbacks = config->callbacks;
     link->argument = config->argument;
     link->deadline_ms = lifetime_ms > UINT64_MAX - config->received_ms

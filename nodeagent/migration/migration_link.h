@@ -15,6 +15,7 @@
 #include "lib/protocol/migration_ticket.h"
 #include "nodeagent/migration/migration_port.h"
 
+struct console;
 struct migration_link;
 
 /* At most one on_ready, then at most one on_failed, never from inside a call of this header. Both
@@ -23,7 +24,7 @@ struct migration_link_callbacks {
     /*
      * Both sides have K_S and a socket. channel_fd: connected, blocking, close-on-exec; the
      * callee's own. secret: K_S, valid for the call. session: migration_session_id().
-     * From now on the session only shows that the other agent lives.
+     * From now on the session only shows that the other agent lives, and carries the console's log.
      */
     void (*on_ready)(void *argument, int channel_fd, struct view secret,
                      const struct digest *session);
@@ -42,6 +43,8 @@ struct migration_link_config {
     /* Source only: the own TK. Copied. */
     struct view certificate;
     const struct private_key *tk_sign;
+    /* Whose log goes along; outlives the link. NULL, at both ends, for a VM that has none. */
+    struct console *console;
     struct migration_link_callbacks callbacks;
     void *argument;
 };
@@ -58,7 +61,12 @@ WARN_UNUSED enum status migration_link_expect(struct migration_port *port,
  * certificate is not that key's. */
 WARN_UNUSED enum status migration_link_dial(const struct migration_link_config *config,
                                             const char *address, struct migration_link **ret_link);
-/* Ends the session, and wipes K_S. No callback comes any more. NULL is ignored. */
+
+/* These three ignore NULL. Source: the guest is frozen for good, and the rest of its log goes. */
+void migration_link_finish_log(struct migration_link *link);
+/* Destination: the rest of the log is still on its way, and lost if the link is closed. */
+bool migration_link_awaits_log(const struct migration_link *link);
+/* Ends the session, and wipes K_S. No callback comes any more. */
 void migration_link_close(struct migration_link *link);
 
 #endif
