@@ -22,3 +22,28 @@ LINK_CONSOLE = nodeagent/libconsole.a lib/net/libnet.a $(LINK_PROTOCOL) $(SSL_LI
 nodeagent_libmigrationlink_a_SOURCES += nodeagent/migration/migration_log.c nodeagent/migration/migration_log.h
 LINK_MIGRATION_LINK += $(LINK_CONSOLE)
 LINK_VMS += $(LINK_CONSOLE)
+
+# tests/protocol/local.mk (PROTOCOL_TESTS)
+check_PROGRAMS += tests/protocol/test_console
+TESTS += tests/protocol/test_console
+tests_protocol_test_console_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+
+# tests/unit/nodeagent/local.mk
+UNIT_CONSOLE = tests/unit/nodeagent/console/test_console tests/unit/nodeagent/migration/test_migration_log
+check_PROGRAMS += $(UNIT_CONSOLE)
+TESTS += $(UNIT_CONSOLE)
+tests_unit_nodeagent_console_test_console_SOURCES = tests/unit/nodeagent/console/test_console.c \
+	tests/support/console_fixture.c tests/support/console_fixture.h
+tests_unit_nodeagent_console_test_console_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_nodeagent_console_test_console_LDADD = tests/support/libnettest.a $(LINK_CONSOLE) $(LINK_TEST)
+tests_unit_nodeagent_migration_test_migration_log_SOURCES = tests/unit/nodeagent/migration/test_migration_log.c \
+	tests/support/console_fixture.c tests/support/console_fixture.h \
+	tests/support/migration_link_fixture.c tests/support/migration_link_fixture.h
+tests_unit_nodeagent_migration_test_migration_log_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_nodeagent_migration_test_migration_log_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
+
+# fuzz/local.mk
+FUZZ_TARGETS += fuzz/fuzz_console
+fuzz_fuzz_console_SOURCES = fuzz/fuzz_console.c $(FUZZ_DRIVER)
+fuzz_fuzz_console_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_console_LDFLAGS = $(FUZZ_LDFLAGS)
