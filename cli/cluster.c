@@ -310,6 +310,10 @@ static const struct answer_rule status_rules[] = {
     {"nodes_revoked", .show = SHOW_NEVER},
     {"nodes_ek_ending", .show = SHOW_NEVER},
     {"nodes_ek_first_end_s", .show = SHOW_NEVER},
+    {"vms_panicked", .show = SHOW_NEVER},
+    {"vms_network_problem", .show = SHOW_NEVER},
+    {"networks_without_node", .show = SHOW_NEVER},
+    {"networks_nearly_full", .show = SHOW_NEVER},
     {0},
 };
 

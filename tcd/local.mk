@@ -25,16 +25,19 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_changes.c \
 	%D%/admin/admin_console.c \
 	%D%/admin/admin_evidence.c \
+	%D%/admin/admin_launch.c \
 	%D%/admin/admin_list.c %D%/admin/admin_list.h \
 	%D%/admin/admin_members.c %D%/admin/admin_members.h \
+	%D%/admin/admin_networks.c %D%/admin/admin_networks.h \
 	%D%/admin/admin_nodes.c \
 	%D%/admin/admin_perimeter.c \
+	%D%/admin/admin_quotas.c \
 	%D%/admin/admin_reads.c \
 	%D%/admin/admin_references.c \
 	%D%/admin/admin_requests.h \
 	%D%/admin/admin_server.c %D%/admin/admin_server.h \
 	%D%/admin/admin_vm_list.c \
-	%D%/admin/admin_vms.c \
+	%D%/admin/admin_vms.c %D%/admin/admin_vms.h \
 	%D%/admin/authorize.c %D%/admin/authorize.h \
 	%D%/admin/change_check.c %D%/admin/change_check.h \
 	%D%/keys/credentials.c %D%/keys/credentials.h \

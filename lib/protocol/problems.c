@@ -203,6 +203,16 @@ static void look_at_guests(const struct finder *finder)
              "`tccpctl vm list` says why, `tccpctl vm start NAME` starts one anew",
              "VMs are lost (%u)", status->vms_lost);
     }
+    if (status->vms_panicked) {
+        tell(finder, "vms-panicked", "",
+             "`tccpctl vm list` names them; to an owner `tccpctl vm get NAME` quotes the log",
+             "the kernels of VMs have panicked (%u)", status->vms_panicked);
+    }
+    if (status->vms_network_problem) {
+        tell(finder, "vms-network-problem", "",
+             "`tccpctl vm list` names them, `tccpctl vm get NAME` says what it is",
+             "the cards of VMs are not as they should be (%u)", status->vms_network_problem);
+    }
     if (status->vms_sought) {
         tell(
             finder, "vms-sought", "", "`tccpctl node list` says which nodes are not back",
@@ -214,6 +224,24 @@ static void look_at_guests(const struct finder *finder)
              "`tccpctl vm list` names them, `tccpctl vm delete NAME` destroys one",
              "nodes hold VMs, frozen, that this coordinator does not know (%u)",
              status->vms_unknown);
+    }
+}
+
+static void look_at_networks(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+
+    for (size_t i = 0; i < status->n_networks_without_node; i++) {
+        tell(finder, "network-without-node", status->networks_without_node[i],
+             "name its bridge under `networks` in launcher.conf of the nodes, or `tccpctl network "
+             "remove NAME`",
+             "no live node has the network %s", status->networks_without_node[i]);
+    }
+    for (size_t i = 0; i < status->n_networks_nearly_full; i++) {
+        tell(finder, "network-nearly-full", status->networks_nearly_full[i],
+             "`tccpctl network list` shows what is left; have VMs deleted, or add another network",
+             "a tenth or less of the addresses of network %s is free",
+             status->networks_nearly_full[i]);
     }
 }
 
@@ -237,4 +265,5 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
     }
     look_at_documents(&finder);
     look_at_guests(&finder);
+    look_at_networks(&finder);
 }

@@ -19,8 +19,8 @@ enum {
 };
 
 struct problem {
-    const char *code;    /* stable: "member-silent" */
-    const char *subject; /* which member; "" where it is nobody's alone. Lasts as the answers do */
+    const char *code;             /* stable: "member-silent" */
+    const char *subject;          /* which member or network, or "". Lasts as the answers do */
     char text[PROBLEM_TEXT_SIZE]; /* what is wrong */
     char next[PROBLEM_TEXT_SIZE]; /* what to do */
 };

@@ -77,15 +77,38 @@ static void fill_node(const struct tcd *tcd, Tccp__NodeStatus *item, const struc
     item->attributes = attribute_pointers;
 }
 
-static void count(const struct registry *registry, size_t *ret_nodes, size_t *ret_attributes)
+/* In a list of all nodes: so many names of their networks, which leaves room for the rest. */
+enum { LISTED_NETWORK_COUNT_MAX = 20000 };
+
+/* names: room for FIRMWARE_COUNT, and for the node's networks where they are wanted. */
+static void fill_guests(Tccp__NodeStatus *item, const struct host_resources *host,
+                        bool with_networks, char **names)
+{
+    item->guest_version = host->guest_version;
+    item->cpu_level = protobuf_string(host->cpu_level ? cpu_level_name(host->cpu_level) : "");
+    item->firmwares = names;
+    for (enum guest_firmware firmware = 0; firmware < FIRMWARE_COUNT; firmware++) {
+        if (host->firmwares & 1U << firmware) {
+            item->firmwares[item->n_firmwares++] = protobuf_string(guest_firmware_name(firmware));
+        }
+    }
+    item->networks = names + item->n_firmwares;
+    for (; with_networks && item->n_networks < host->network_count; item->n_networks++) {
+        item->networks[item->n_networks] = protobuf_string(host->networks[item->n_networks].text);
+    }
+}
+
+static void count(const struct registry *registry, size_t *ret_nodes, size_t *ret_attributes,
+                  size_t *ret_networks)
 {
     const struct node *node;
     size_t cursor = 0;
 
-    *ret_nodes = *ret_attributes = 0;
+    *ret_nodes = *ret_attributes = *ret_networks = 0;
     while ((node = registry_node_next(registry, &cursor))) {
         *ret_nodes += 1;
         *ret_attributes += node->attribute_count;
+        *ret_networks += node->host.network_count;
     }
 }
 
@@ -93,15 +116,19 @@ void admin_nodes_list(struct admin_call *call)
 {
     const struct tcd *tcd = call->session->tcd;
     const struct registry *registry = tcd_registry(tcd);
-    size_t node_count, attribute_count, cursor = 0, used = 0;
+    size_t node_count, attribute_count, network_count, cursor = 0, used = 0, named = 0;
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__NodesReply reply = TCCP__NODES_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
     OWN(admin_list) struct admin_list attributes = {0};
+    OWN(admin_list) struct admin_list names = {0};
     Tccp__NodeStatus *items;
 
-    count(registry, &node_count, &attribute_count);
-    if (!admin_list_make(call, node_count, sizeof *items, &list) ||
+    count(registry, &node_count, &attribute_count, &network_count);
+    network_count = network_count <= LISTED_NETWORK_COUNT_MAX ? network_count : 0;
+    if (!admin_list_make(call, node_count * FIRMWARE_COUNT + network_count, sizeof(char *),
+                         &names) ||
+        !admin_list_make(call, node_count, sizeof *items, &list) ||
         !admin_list_make(call, attribute_count, sizeof(Tccp__Attribute), &attributes)) {
         return;
     }
@@ -112,6 +139,8 @@ void admin_nodes_list(struct admin_call *call)
         fill_node(tcd, &items[i], node, (Tccp__Attribute *)attributes.items + used,
                   (Tccp__Attribute **)attributes.pointers + used);
         used += node->attribute_count;
+        fill_guests(&items[i], &node->host, network_count > 0, (char **)names.items + named);
+        named += items[i].n_firmwares + items[i].n_networks;
     }
     reply.n_nodes = node_count;
     reply.nodes = (Tccp__NodeStatus **)list.pointers;
@@ -195,6 +224,7 @@ void admin_node_get(struct admin_call *call)
     const char *name = call->request->node_get->node;
     const struct node *node = find_node(tcd_registry(tcd), name);
     Tccp__Attribute attributes[CORE_ATTRIBUTE_COUNT_MAX], *pointers[CORE_ATTRIBUTE_COUNT_MAX];
+    char *names[FIRMWARE_COUNT + CORE_HOST_NETWORK_COUNT_MAX];
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__NodeDetail detail = TCCP__NODE_DETAIL__INIT;
     Tccp__NodeStatus status;
@@ -209,6 +239,7 @@ void admin_node_get(struct admin_call *call)
         return;
     }
     fill_node(tcd, &status, node, attributes, pointers);
+    fill_guests(&status, &node->host, true, names);
     detail.status = &status;
     detail.detail = protobuf_string(node->detail);
     detail.finding = fill_finding(&finding, &node->finding);

@@ -2,6 +2,8 @@
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
 #include "tcd/admin/admin_members.h"
+#include "tcd/admin/admin_networks.h"
+#include "tcd/admin/admin_vms.h"
 #include "tcd/core/recovery.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/members/levels.h"
@@ -53,6 +55,14 @@ static void count_nodes(const struct tcd *tcd, Tccp__StatusReply *reply)
     }
 }
 
+static void count_guest(const struct tcd *tcd, const struct vm *vm, Tccp__StatusReply *reply)
+{
+    const struct guest_condition condition = vm_orders_guest(tcd->vm_orders, vm);
+
+    reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
+    reply->vms_network_problem += condition.problem[0] != '\0';
+}
+
 static void count_vms(const struct admin_session *session, const struct registry *registry,
                       Tccp__StatusReply *reply)
 {
@@ -65,10 +75,11 @@ static void count_vms(const struct admin_session *session, const struct registry
     }
     cursor = 0;
     while ((vm = registry_vm_next(registry, &cursor))) {
-        if (session->caller == CALLER_CUSTOMER && !digest_equal(&vm->customer, &session->key_id)) {
+        if (!admin_may_see(session, vm)) {
             continue;
         }
         reply->vms_sought += recovery_doubts(registry, vm);
+        count_guest(session->tcd, vm, reply);
         switch (vm->state) {
         case VM_RUNNING:
             reply->vms_running++;
@@ -104,6 +115,7 @@ void admin_status(struct admin_call *call)
     struct replica_statistics statistics = {0};
     Tccp__MembersReply members = TCCP__MEMBERS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
+    struct network_troubles troubles;
 
     if (!admin_members_fill(call, &list, &members)) {
         return;
@@ -140,6 +152,9 @@ void admin_status(struct admin_call *call)
     reply.now_s = time_wall_s();
     count_nodes(tcd, &reply);
     count_vms(call->session, registry, &reply);
+    if (call->session->caller != CALLER_CUSTOMER) {
+        admin_networks_look(registry, &troubles, &reply);
+    }
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_STATUS;
     response.status = &reply;
     admin_answer(call, &response);

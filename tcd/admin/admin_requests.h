@@ -42,12 +42,21 @@ enum admin_when {
     X(LEVEL_RAISE, OPERATOR, AT_ONCE, admin_level_raise)                                           \
     X(NODE_REVOKE, OPERATOR, AT_ONCE, admin_node_revoke)                                           \
     X(NODE_CORDON, OPERATOR, AT_ONCE, admin_node_cordon)                                           \
+    X(NETWORK_ADD, OPERATOR, AT_ONCE, admin_network_add)                                           \
+    X(NETWORK_REMOVE, OPERATOR, AT_ONCE, admin_network_remove)                                     \
+    X(NETWORKS_LIST, ENROLLED | LOCAL, CONFIRMED, admin_networks_list)                             \
+    X(QUOTA_SET, OPERATOR, AT_ONCE, admin_quota_set)                                               \
+    X(QUOTA_REMOVE, OPERATOR, AT_ONCE, admin_quota_remove)                                         \
+    X(QUOTAS_LIST, ENROLLED | LOCAL, CONFIRMED, admin_quotas_list)                                 \
     /* Only who sealed the ticket launches with it; the state checks whose VM it is too. */        \
     X(VM_LAUNCH, CUSTOMER, AT_ONCE, admin_vm_launch)                                               \
     X(VM_STOP, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_stop)                                        \
     X(VM_DELETE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_delete)                                    \
     X(VM_MIGRATE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_migrate)                                  \
     X(VM_START, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_start)                                      \
+    X(VM_REBOOT, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_reboot)                                    \
+    /* Who reaches a guest is its owners' business alone. */                                       \
+    X(VM_ALLOW, CUSTOMER, AT_ONCE, admin_vm_allow)                                                 \
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \

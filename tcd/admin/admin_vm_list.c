@@ -1,8 +1,8 @@
 /* The list of VMs, as each caller may see it. */
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/protocol/guest_machine.h"
 #include "tcd/admin/admin_list.h"
+#include "tcd/admin/admin_vms.h"
 #include "tcd/vms/vm_orders.h"
 
 #include <stdio.h>
@@ -17,9 +17,55 @@ static const char *detail_of(const struct vm *vm)
                : vm->detail;
 }
 
+/* The messages of a card, and the texts that they point to. */
+struct card_item {
+    Tccp__CardStatus message; /* first */
+    struct ip_text mac, addresses[FAMILY_COUNT];
+};
+
+static void fill_card(struct card_item *item, const struct vm_card *card)
+{
+    item->mac = mac_show(card->mac);
+    item->addresses[FAMILY_IP4] = ip_address_show(&card->addresses[FAMILY_IP4]);
+    item->addresses[FAMILY_IP6] = ip_address_show(&card->addresses[FAMILY_IP6]);
+    tccp__card_status__init(&item->message);
+    item->message.network = protobuf_string(card->network.text);
+    item->message.mac = item->mac.text;
+    item->message.address = item->addresses[FAMILY_IP4].text;
+    item->message.address6 = item->addresses[FAMILY_IP6].text;
+}
+
+/* cards: room for those of the VM. */
+static void fill_guest(const struct admin_call *call, Tccp__VmStatus *item, const struct vm *vm,
+                       void **cards)
+{
+    const struct admin_session *session = call->session;
+    const struct guest_condition condition = vm_orders_guest(session->tcd->vm_orders, vm);
+    const struct vm_guest *guest = &vm->guest;
+
+    item->guest_version = vm->guest_version;
+    item->cards = (Tccp__CardStatus **)cards;
+    for (; item->n_cards < guest->card_count; item->n_cards++) {
+        fill_card(cards[item->n_cards], &guest->cards[item->n_cards]);
+    }
+    item->allow = guest->allow;
+    item->allow_pending = condition.is_allow_pending;
+    item->reboot_pending = guest->reboot_requested;
+    item->panicked_at_s = condition.panicked_at_s;
+    item->network_problem = protobuf_string(condition.problem);
+    if (!digest_is_zero(&guest->traits.second_key)) {
+        item->second_key = protobuf_data(digest_view(&guest->traits.second_key));
+    }
+    if (call->request->vms_list->whole && session->caller == CALLER_CUSTOMER) {
+        item->request = protobuf_data(bytes_view(&vm->request));
+        item->last_words = protobuf_data(condition.last_words);
+    }
+}
+
 static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, const struct vm *vm)
 {
     const struct node *node = registry_node(tcd_registry(session->tcd), vm->owner.node);
+    const struct user *customer = registry_user_by_key(tcd_registry(session->tcd), &vm->customer);
 
     tccp__vm_status__init(item);
     item->vm = protobuf_data(digest_view(&vm->id));
@@ -38,14 +84,33 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->migration = vm->migration;
     item->last_migration = vm->last_migration;
     item->last_migration_done = vm->last_migration_done;
+    item->stop_pending = vm->stop_requested;
+    item->customer_name = protobuf_string(customer ? customer->name.text : "");
 }
 
 /* In one answer: far below what a message may be long. */
-enum { VMS_REPLY_COUNT_MAX = 4096, VMS_UNKNOWN_COUNT_MAX = 1024 };
+enum {
+    VMS_REPLY_COUNT_MAX = 4096,
+    VMS_REPLY_CARD_COUNT_MAX = 8192,
+    VMS_REPLY_SIZE_MAX = 2 * 1024 * 1024,
+    VMS_UNKNOWN_COUNT_MAX = 1024,
+};
+
+/* Every VM where there is no word. */
+static bool is_meant(const char *word, const char *name, const struct digest *id)
+{
+    char text[HEX_SIZE(SHA256_SIZE)];
+
+    if (*word == '\0' || strcmp(name, word) == 0) {
+        return true;
+    }
+    hex_encode(digest_view(id), text);
+    return strncmp(text, word, strlen(word)) == 0;
+}
 
 /* After all others, for those who run the cloud. `names`: a place for each. */
-static void add_unknown(const struct admin_session *session, Tccp__VmStatus *items,
-                        struct hex_short *names, Tccp__VmsReply *reply)
+static void add_unknown(const struct admin_session *session, const char *word,
+                        Tccp__VmStatus *items, struct hex_short *names, Tccp__VmsReply *reply)
 {
     const struct registry *registry = tcd_registry(session->tcd);
     const struct unknown_vm *unknown;
@@ -54,8 +119,12 @@ static void add_unknown(const struct admin_session *session, Tccp__VmStatus *ite
     while (count < VMS_UNKNOWN_COUNT_MAX &&
            (unknown = vm_orders_unknown_next(session->tcd->vm_orders, &cursor))) {
         const struct node *node = registry_node(registry, unknown->copy.node);
-        Tccp__VmStatus *item = &items[reply->n_vms++];
+        Tccp__VmStatus *item = &items[reply->n_vms];
 
+        if (!is_meant(word, "", &unknown->copy.vm)) {
+            continue;
+        }
+        reply->n_vms++;
         names[count] = hex_short(digest_view(&unknown->copy.vm));
         tccp__vm_status__init(item);
         item->vm = protobuf_data(digest_view(&unknown->copy.vm));
@@ -88,39 +157,66 @@ static bool list_go_on(const struct registry *registry, struct view after, size_
     return false;
 }
 
+/* As many as one answer has room for. */
+static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStatus *items,
+                      const struct admin_list *cards, Tccp__VmsReply *reply)
+{
+    const struct registry *registry = tcd_registry(call->session->tcd);
+    size_t card_count = 0, size = 0;
+    const struct vm *vm;
+
+    while ((vm = registry_vm_next(registry, &cursor))) {
+        Tccp__VmStatus *item = &items[reply->n_vms];
+
+        if (!admin_may_see(call->session, vm) ||
+            !is_meant(call->request->vms_list->word, vm->name.text, &vm->id)) {
+            continue;
+        }
+        if (reply->n_vms == VMS_REPLY_COUNT_MAX || size > VMS_REPLY_SIZE_MAX ||
+            card_count + vm->guest.card_count > cards->capacity) {
+            reply->has_more = true;
+            return;
+        }
+        fill_vm(call->session, item, vm);
+        if (vm->guest_version >= GUEST_VERSION_SETUP) {
+            fill_guest(call, item, vm, cards->pointers + card_count);
+        }
+        card_count += item->n_cards;
+        size += tccp__vm_status__get_packed_size(item);
+        reply->n_vms++;
+    }
+}
+
 void admin_vms_list(struct admin_call *call)
 {
     const struct admin_session *session = call->session;
-    const struct registry *registry = tcd_registry(session->tcd);
+    const Tccp__VmsList *request = call->request->vms_list;
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__VmsReply reply = TCCP__VMS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
+    OWN(admin_list) struct admin_list cards = {0};
     struct hex_short unknown_names[VMS_UNKNOWN_COUNT_MAX];
-    struct refusal refusal;
+    struct refusal refusal = {0};
     size_t cursor = 0;
-    Tccp__VmStatus *items;
-    const struct vm *vm;
 
-    if (!list_go_on(registry, protobuf_view(call->request->vms_list->after), &cursor)) {
+    if (request->whole && *request->word == '\0') {
+        refusal = refusal_make(REFUSAL_MALFORMED, "all of a VM is shown by its name or id only");
+    } else if (!list_go_on(tcd_registry(session->tcd), protobuf_view(request->after), &cursor)) {
         refusal =
             refusal_make(REFUSAL_STALE_VERSION, "VMs were forgotten meanwhile: list them anew");
+    }
+    if (refusal.code != REFUSAL_NONE) {
         admin_refuse(call, &refusal);
         return;
     }
-    if (!admin_list_make(call, VMS_REPLY_COUNT_MAX + VMS_UNKNOWN_COUNT_MAX, sizeof *items, &list)) {
+    if (!admin_list_make(call, VMS_REPLY_COUNT_MAX + VMS_UNKNOWN_COUNT_MAX, sizeof(Tccp__VmStatus),
+                         &list) ||
+        !admin_list_make(call, VMS_REPLY_CARD_COUNT_MAX, sizeof(struct card_item), &cards)) {
         return;
     }
-    items = list.items;
-    while ((vm = registry_vm_next(registry, &cursor)) && !reply.has_more) {
-        if (session->caller != CALLER_CUSTOMER || digest_equal(&vm->customer, &session->key_id)) {
-            reply.has_more = reply.n_vms == VMS_REPLY_COUNT_MAX;
-            if (!reply.has_more) {
-                fill_vm(session, &items[reply.n_vms++], vm);
-            }
-        }
-    }
+    add_known(call, cursor, list.items, &cards, &reply);
     if (!reply.has_more && session->caller != CALLER_CUSTOMER) {
-        add_unknown(session, items, unknown_names, &reply);
+        add_unknown(session, request->word, list.items, unknown_names, &reply);
     }
     reply.vms = (Tccp__VmStatus **)list.pointers;
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VMS;

@@ -1,15 +1,9 @@
-/* Requests about one VM. A customer's ticket is opened here for placing the VM; its key goes
- * nowhere before the commit. */
-#include "lib/base/log.h"
+/* Requests about one VM that exists. */
+#include "tcd/admin/admin_vms.h"
+
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/guest_machine.h"
-#include "lib/protocol/launch_request.h"
-#include "tcd/admin/admin_call.h"
-#include "tcd/core/level.h"
-#include "tcd/core/placement.h"
 #include "tcd/state/proposals.h"
 #include "tcd/vms/vm_orders.h"
 
@@ -17,40 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* --- launch --- */
-
-struct launch {
-    struct admin_call *call;
-    struct launch_request request;
-    struct digest vm;
-    struct command command; /* that was proposed last */
-    unsigned placements;
-};
-
-/* Other launches may have taken the memory that was seen: so often another place is sought. */
-enum { PLACEMENT_COUNT_MAX = 32 };
-
-static void launch_free(struct launch *launch)
-{
-    launch_request_free(&launch->request);
-    free(launch);
-}
-
-static void launch_refuse(struct launch *launch, enum status status, const struct refusal *refusal)
-{
-    if (status == STATUS_REFUSED) {
-        admin_refuse(launch->call, refusal);
-    } else {
-        admin_fail(launch->call, status);
-    }
-    launch_free(launch);
-}
-
-/* The node that an outside scheduler asks for is appraised like any other. besides: where it is
- * (node id), or 0. */
-static const struct node *place(const struct admin_session *session, const char *wanted,
-                                const struct placement_demand *demand, uint64_t besides,
-                                struct refusal *ret_refusal)
+const struct node *admin_place(const struct admin_session *session, const char *wanted,
+                               const struct placement_demand *demand, uint64_t besides,
+                               struct refusal *ret_refusal)
 {
     const struct registry *registry = tcd_registry(session->tcd);
     const struct node *node = wanted[0] ? registry_node_by_name(registry, wanted)
@@ -74,182 +37,50 @@ static const struct node *place(const struct admin_session *session, const char 
     return NULL;
 }
 
-static void launch_committed(void *argument, enum status status, const struct outcome *outcome);
-
-static enum status launch_place(struct launch *launch, struct refusal *ret_refusal)
+bool admin_may_see(const struct admin_session *session, const struct vm *vm)
 {
-    const struct admin_session *session = launch->call->session;
-    const struct registry *registry = tcd_registry(session->tcd);
-    struct command *command = &launch->command;
-    const struct placement_demand demand = {.policy = &command->launch_authorized.policy,
-                                            .memory_size = command->launch_authorized.memory_size,
-                                            .vcpu_count = command->launch_authorized.vcpu_count};
-    const struct node *node =
-        place(session, launch->call->request->vm_launch->node, &demand, 0, ret_refusal);
+    return session->caller != CALLER_CUSTOMER || vm_is_owned_by(vm, &session->key_id);
+}
 
-    if (!node) {
-        return STATUS_REFUSED;
+enum status admin_find_customer(const struct registry *registry, const char *name,
+                                struct digest *ret_key_id, struct refusal *ret_refusal)
+{
+    const struct user *user = registry_user(registry, name);
+
+    if (!user) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no user %s: `tccpctl user list` shows them",
+                      typed_is_valid(TYPED_NAME, name, NULL) ? name : "of such a name");
     }
-    launch->placements++;
-    registry_rest(registry, &command->rests);
-    registry_rest_on_node(node, &command->rests);
-    propose(session->tcd->replica, command, launch_committed, launch);
+    if (user->role != USER_CUSTOMER) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%s is an %s, and only customers have VMs",
+                      name, user_role_name(user->role));
+    }
+    *ret_key_id = user->key_id;
     return STATUS_OK;
 }
 
-static void launch_committed(void *argument, enum status status, const struct outcome *outcome)
+bool admin_has_guests(struct admin_call *call, const char *what)
 {
-    struct launch *launch = argument;
-    struct admin_call *call = launch->call;
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
-    Tccp__Done done = TCCP__DONE__INIT;
-    struct refusal refusal = {0};
-    char vm[HEX_SIZE(SHA256_SIZE)];
+    const uint32_t level = registry_level(tcd_registry(call->session->tcd));
+    struct refusal refusal;
 
-    if (status == STATUS_OK && outcome->verdict == REFUSAL_STALE_VERSION &&
-        launch->placements < PLACEMENT_COUNT_MAX) {
-        status = launch_place(launch, &refusal);
-        if (status == STATUS_OK) {
-            return;
-        }
-    } else if (status == STATUS_OK && outcome->verdict != REFUSAL_NONE) {
-        status = refuse(&refusal, outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
+    if (!tcd_leads(call->session->tcd)) {
+        admin_fail(call, STATUS_NOT_LEADER);
+        return false;
     }
-    if (status != STATUS_OK) {
-        launch_refuse(launch, status, &refusal);
-        return;
+    if (level < LEVEL_GUESTS) {
+        refusal =
+            refusal_make(REFUSAL_LEVEL, "%s need command level %d, and the perimeter is at %u",
+                         what, LEVEL_GUESTS, level);
+        admin_refuse(call, &refusal);
+        return false;
     }
-    if (!outcome->repeated) {
-        vm_orders_release(call->session->tcd->vm_orders, &launch->vm, ORDER_LAUNCH);
-        vm_orders_look(call->session->tcd->vm_orders, &launch->vm);
-    }
-    hex_encode(digest_view(&launch->vm), vm);
-    done.revision = outcome->revision;
-    done.leaf_index = outcome->leaf_index;
-    done.name = vm;
-    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
-    response.done = &done;
-    launch_free(launch);
-    admin_answer(call, &response);
-}
-
-/* A request and its ticket can hold more than the state takes. */
-static enum status words_check(const struct registry *registry, const char *name,
-                               const struct launch_policy *policy, struct refusal *ret_refusal)
-{
-    uint32_t level = level_of_after(policy->after_ms);
-    struct typed_fault fault;
-
-    if (!typed_is_valid(TYPED_NAME, name, &fault)) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "the VM's name: %s", fault.text);
-    }
-    if (level > registry_level(registry)) {
-        return refuse(ret_refusal, REFUSAL_LEVEL,
-                      "--after of more than 24h needs command level %u, and the perimeter is at %u",
-                      level, registry_level(registry));
-    }
-    return STATUS_OK;
-}
-
-static enum status authorize_launch(struct launch *launch, const struct ticket *ticket,
-                                    struct refusal *ret_refusal)
-{
-    const struct guest_machine machine = guest_machine_of(&launch->request.manifest);
-    struct admin_call *call = launch->call;
-    const struct tcd *tcd = call->session->tcd;
-    const Tccp__RequestId *id = call->request->id;
-    struct launch_request_context context = {
-        .scope = *authority_scope(tcd->authority),
-        .customer = call->session->key_id,
-        .now_s = time_wall_s(),
-        .tombstone_horizon_s = registry_tombstone_horizon_s(tcd_registry(tcd)),
-    };
-    struct command *command = &launch->command;
-
-    TRY(launch_request_check(&launch->request, ticket, &context, &launch->vm, ret_refusal));
-    TRY(words_check(tcd_registry(tcd), launch->request.name, &ticket->policy, ret_refusal));
-    /* The manifest's word for it is no proof, and applying the command goes by nothing else. */
-    if (ticket->policy.needs_host_profile) {
-        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
-                      "this version cannot tell which nodes have the hardened host profile: launch "
-                      "without needs-host-profile where their root is trusted");
-    }
-    if (vm_orders_has_unknown(call->session->tcd->vm_orders, &launch->vm)) {
-        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
-                      "a node holds it, frozen, from before the coordinator's recovery: an "
-                      "operator can delete it");
-    }
-    command->kind = COMMAND_LAUNCH_AUTHORIZED;
-    command->actor = call->session->key_id;
-    command->session = id->session;
-    command->number = id->number;
-    command->launch_authorized.vm = launch->vm;
-    (void)snprintf(command->launch_authorized.name.text,
-                   sizeof command->launch_authorized.name.text, "%s", launch->request.name);
-    command->launch_authorized.customer = call->session->key_id;
-    command->launch_authorized.request = protobuf_view(call->request->vm_launch->request);
-    command->launch_authorized.image = launch->request.image;
-    command->launch_authorized.policy = ticket->policy;
-    entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
-    command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
-    command->launch_authorized.vcpu_count = machine.vcpus;
-    command->launch_authorized.memory_size = machine.memory_mib * IMAGE_MEMORY_UNIT;
-    return launch_place(launch, ret_refusal);
-}
-
-static void ticket_was_opened(void *argument, enum status status, struct secret *plaintext)
-{
-    struct launch *launch = argument;
-    OWN(ticket) struct ticket ticket = {0};
-    struct refusal refusal = {0};
-
-    if (status != STATUS_OK) {
-        status = refuse(&refusal, REFUSAL_TICKET, "%s", status_text(status));
-    } else {
-        status = ticket_parse(plaintext, &ticket, &refusal);
-    }
-    if (status == STATUS_OK) {
-        status = authorize_launch(launch, &ticket, &refusal);
-    }
-    if (status != STATUS_OK) {
-        launch_refuse(launch, status, &refusal);
-    }
-}
-
-void admin_vm_launch(struct admin_call *call)
-{
-    const struct tcd *tcd = call->session->tcd;
-    const Tccp__RequestId *id = call->request->id;
-    struct launch *launch = calloc(1, sizeof *launch);
-    struct refusal refusal = {0};
-    enum status status = launch ? STATUS_OK : STATUS_NO_MEMORY;
-
-    if (status == STATUS_OK && !tcd_leads(tcd)) {
-        status = STATUS_NOT_LEADER;
-    }
-    if (status == STATUS_OK && (!id || id->session == 0 || id->number == 0)) {
-        status = refuse(&refusal, REFUSAL_MALFORMED, "a change without a request id");
-    }
-    if (status == STATUS_OK) {
-        launch->call = call;
-        status = launch_request_parse(protobuf_view(call->request->vm_launch->request),
-                                      &launch->request, &refusal);
-    }
-    if (status == STATUS_OK) {
-        authority_open_ticket(tcd->authority, bytes_view(&launch->request.ticket),
-                              &launch->request.image, ticket_was_opened, launch);
-    } else if (launch) {
-        launch->call = call;
-        launch_refuse(launch, status, &refusal);
-    } else {
-        admin_fail(call, status);
-    }
+    return true;
 }
 
 /* --- one VM --- */
 
-/* The VM that is named, if the caller may know of it: a customer's own, anybody's for those who run
- * the cloud. */
+/* The VM that is named, if the caller may know of it. NULL: the call was answered. */
 static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData name)
 {
     const struct admin_session *session = call->session;
@@ -260,8 +91,7 @@ static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData nam
     if (digest_of_view(protobuf_view(name), &id) == STATUS_OK) {
         vm = registry_vm(tcd_registry(session->tcd), &id);
     }
-    if (vm && session->caller == CALLER_CUSTOMER &&
-        !digest_equal(&vm->customer, &session->key_id)) {
+    if (vm && !admin_may_see(session, vm)) {
         vm = NULL;
     }
     if (!vm && !tcd_leads(session->tcd)) {
@@ -273,21 +103,67 @@ static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData nam
     return vm;
 }
 
-static void change_vm(struct admin_call *call, ProtobufCBinaryData name, enum command_kind kind)
+static void change_vm(struct admin_call *call, const struct vm *vm, struct command *command)
 {
-    const struct vm *vm = find_vm(call, name);
-    struct command command = {.kind = kind};
+    command->vm.vm = vm->id;
+    command->rests.generation = vm->generation;
+    admin_propose(call, command);
+}
 
-    if (vm) {
-        command.vm.vm = vm->id;
-        command.rests.generation = vm->generation;
-        admin_propose(call, &command);
+/* False: the call was answered. */
+static bool grace_is_possible(struct admin_call *call, uint64_t grace_ms)
+{
+    struct refusal refusal;
+
+    if (grace_ms > CORE_GRACE_MAX_MS) {
+        refusal = refusal_make(REFUSAL_MALFORMED, "a guest is given at most 1h to shut down");
+        admin_refuse(call, &refusal);
     }
+    return grace_ms <= CORE_GRACE_MAX_MS;
 }
 
 void admin_vm_stop(struct admin_call *call)
 {
-    change_vm(call, call->request->vm_stop->vm, COMMAND_VM_STOP_REQUESTED);
+    const Tccp__VmStop *request = call->request->vm_stop;
+    const struct vm *vm = find_vm(call, request->vm);
+    struct command command = {.kind = COMMAND_VM_STOP_REQUESTED};
+
+    if (vm && grace_is_possible(call, request->grace_ms)) {
+        /* Others have no button, and the level in use may have no such field. */
+        command.vm.grace_ms = vm->guest_version >= GUEST_VERSION_SETUP ? request->grace_ms : 0;
+        change_vm(call, vm, &command);
+    }
+}
+
+void admin_vm_reboot(struct admin_call *call)
+{
+    const Tccp__VmReboot *request = call->request->vm_reboot;
+    const struct vm *vm = admin_has_guests(call, "reboots") ? find_vm(call, request->vm) : NULL;
+    struct command command = {.kind = COMMAND_VM_REBOOT_REQUESTED,
+                              .vm = {.grace_ms = request->grace_ms}};
+
+    if (vm && grace_is_possible(call, request->grace_ms)) {
+        change_vm(call, vm, &command);
+    }
+}
+
+void admin_vm_allow(struct admin_call *call)
+{
+    const Tccp__VmAllow *request = call->request->vm_allow;
+    const struct vm *vm = admin_has_guests(call, "firewalls") ? find_vm(call, request->vm) : NULL;
+    struct command command = {.kind = COMMAND_VM_ALLOWED};
+    struct firewall firewall;
+    struct refusal refusal;
+
+    if (!vm) {
+        return;
+    }
+    if (firewall_parse(request->allow, &firewall, &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
+        return;
+    }
+    command.vm.allow = firewall_show(&firewall);
+    change_vm(call, vm, &command);
 }
 
 /* --- one that the state does not know --- */
@@ -352,6 +228,7 @@ static void destroy_unknown(struct admin_call *call, const struct digest *vm)
 void admin_vm_delete(struct admin_call *call)
 {
     const struct tcd *tcd = call->session->tcd;
+    const struct vm *known;
     struct digest vm;
 
     if (call->session->caller == CALLER_OPERATOR && tcd_leads(tcd) &&
@@ -360,7 +237,9 @@ void admin_vm_delete(struct admin_call *call)
         destroy_unknown(call, &vm);
         return;
     }
-    change_vm(call, call->request->vm_delete->vm, COMMAND_VM_DELETED);
+    if ((known = find_vm(call, call->request->vm_delete->vm))) {
+        change_vm(call, known, &(struct command){.kind = COMMAND_VM_DELETED});
+    }
 }
 
 /* --- migrate, start --- */
@@ -502,8 +381,8 @@ void admin_vm_migrate(struct admin_call *call)
         refusal = refusal_make(REFUSAL_NO_PLACEMENT, "its policy forbids migration");
     } else {
         demand = placement_demand_of(vm, registry_node(registry, vm->owner.node));
-        destination = place(call->session, call->request->vm_migrate->node, &demand, vm->owner.node,
-                            &refusal);
+        destination = admin_place(call->session, call->request->vm_migrate->node, &demand,
+                                  vm->owner.node, &refusal);
     }
     destination = place_or_repeat(call, vm, destination);
     if (destination) {
@@ -529,7 +408,8 @@ static void start_tried(void *argument, enum status status)
                                                "the VM anew from its image");
     } else {
         demand = placement_demand_of(vm, NULL);
-        destination = place(call->session, call->request->vm_start->node, &demand, 0, &refusal);
+        destination =
+            admin_place(call->session, call->request->vm_start->node, &demand, 0, &refusal);
         destination = place_or_repeat(call, vm, destination);
     }
     if (destination) {

@@ -46,6 +46,17 @@ const char *user_role_name(enum user_role role)
     return names[role];
 }
 
+const char *quota_bound_name(enum quota_bound bound)
+{
+    static const char *const names[BOUND_COUNT] = {
+        [BOUND_VMS] = "vms",   [BOUND_MEMORY] = "memory",       [BOUND_VCPUS] = "vcpus",
+        [BOUND_DISK] = "disk", [BOUND_ADDRESSES] = "addresses",
+    };
+
+    ASSERT(bound < BOUND_COUNT);
+    return names[bound];
+}
+
 void command_free(struct command *command)
 {
     if (!command) {
@@ -53,6 +64,8 @@ void command_free(struct command *command)
     }
     if (command->kind == COMMAND_RENEWAL_BATCH) {
         free(command->renewal_batch.items);
+    } else if (command->kind == COMMAND_HOST_REPORTED) {
+        free(command->host_reported.networks);
     } else if (command->kind == COMMAND_MANIFEST_APPLIED ||
                command->kind == COMMAND_ENDORSEMENT_APPLIED ||
                command->kind == COMMAND_SUCCESSION_APPLIED) {

@@ -11,7 +11,11 @@
 #define TCCP_CORE_COMMAND_H
 
 #include "lib/attest/tpm_structures.h"
+#include "lib/base/firewall.h"
+#include "lib/base/ip_range.h"
 #include "lib/base/refusal.h"
+#include "lib/protocol/guest_card.h"
+#include "lib/protocol/guest_platform.h"
 #include "lib/protocol/launch_policy.h"
 #include "lib/protocol/migration_side.h"
 #include "tcd/core/limits.h"
@@ -37,6 +41,10 @@
     X(REFERENCE_CHUNK, "reference-chunk", 0, BY_OPERATOR)                                          \
     X(LEVEL_RAISED, "level-raised", 0, BY_OPERATOR)                                                \
     X(RECOVERED, "recovered", 0, 0)                                                                \
+    X(NETWORK_ADDED, "network-added", 0, BY_OPERATOR)                                              \
+    X(NETWORK_REMOVED, "network-removed", 0, BY_OPERATOR)                                          \
+    X(QUOTA_SET, "quota-set", 0, BY_OPERATOR)                                                      \
+    X(QUOTA_REMOVED, "quota-removed", 0, BY_OPERATOR)                                              \
     X(NODE_REGISTERED, "node-registered", RESTS_MANIFEST | RESTS_EPOCH | RESTS_POLICY, 0)          \
     X(RENEWAL_BATCH, "renewal-batch", RESTS_EPOCH, 0)                                              \
     X(LEASE_EXPIRED, "lease-expired", RESTS_REGISTRATION | RESTS_RENEWAL, 0)                       \
@@ -54,6 +62,9 @@
     X(GRANT_ISSUED, "grant-issued", RESTS_REGISTRATION | RESTS_RENEWAL | RESTS_GENERATION, 0)      \
     X(GRANT_WITHDRAWN, "grant-withdrawn", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
     X(VM_LOCATED, "vm-located", RESTS_GENERATION, 0)                                               \
+    X(VM_REBOOT_REQUESTED, "vm-reboot-requested", RESTS_GENERATION, BY_USER)                       \
+    X(VM_REBOOTED, "vm-rebooted", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
+    X(VM_ALLOWED, "vm-allowed", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(COPY_DESTROYED, "copy-destroyed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
     X(TOMBSTONES_PURGED, "tombstones-purged", 0, 0)                                                \
     X(MIGRATION_AUTHORIZED, "migration-authorized",                                                \
@@ -154,7 +165,65 @@ struct host_resources {
     uint32_t cpu_count;
     char accelerator[CORE_NAME_LENGTH_MAX + 1]; /* "kvm", "tcg"; "none": no VM runs there */
     char cpu_model[CORE_VALUE_LENGTH_MAX + 1];
+    /* From LEVEL_GUESTS on. Here 0 means that it has none of it. */
+    uint32_t guest_version;
+    enum cpu_level cpu_level;
+    uint32_t firmwares; /* bit n: enum guest_firmware n */
+    unsigned network_count;
+    struct core_name *networks;
 };
+
+enum ip_family { FAMILY_IP4, FAMILY_IP6, FAMILY_COUNT };
+
+struct subnet {
+    struct ip_range range; /* none: the coordinator gives out no address of this family */
+    struct ip_address gateway;
+};
+
+/* What an operator says of a network; it stays so until the network is removed. */
+struct network_settings {
+    struct core_name name;
+    struct subnet subnets[FAMILY_COUNT];
+    unsigned dns_count;
+    struct ip_address dns[CARD_DNS_COUNT_MAX];
+    uint64_t rate; /* these three as in struct guest_card */
+    uint32_t mtu;
+    bool is_open;
+    unsigned customer_count;                                  /* 0: it is for all */
+    struct digest customers[CORE_NETWORK_CUSTOMER_COUNT_MAX]; /* key ids */
+};
+
+enum quota_bound { BOUND_VMS, BOUND_MEMORY, BOUND_VCPUS, BOUND_DISK, BOUND_ADDRESSES, BOUND_COUNT };
+const char *quota_bound_name(enum quota_bound bound); /* "vms", "memory", ... */
+
+#define QUOTA_UNLIMITED UINT64_MAX
+struct quota_limit {
+    bool is_set; /* else the default's holds */
+    uint64_t most;
+};
+struct quota {
+    struct digest customer; /* key id; zero: the default */
+    struct quota_limit limits[BOUND_COUNT];
+};
+
+/* What stays for the life of a VM of guest version 2. */
+struct guest_traits {
+    struct guest_platform platform;
+    struct digest second_key; /* key id; zero: none */
+    uint64_t disk_size;       /* bytes; 0: not known */
+};
+
+/* Without a firewall's text there is none: the VM is of guest version 1. */
+struct guest_launch {
+    struct guest_traits traits;
+    unsigned network_count;
+    struct core_name networks[GUEST_CARD_COUNT_MAX];
+    struct firewall_text allow;
+};
+static inline bool guest_launch_is_present(const struct guest_launch *guest)
+{
+    return guest->allow.text[0] != '\0';
+}
 
 enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };
 
@@ -238,6 +307,11 @@ struct command {
             struct core_name member;
             struct digest order;
         } recovered;
+        struct network_settings network_added;
+        struct {
+            struct core_name name;
+        } network_removed;
+        struct quota quota; /* QUOTA_SET, QUOTA_REMOVED */
         struct {
             struct core_name node;
             struct tpm_name ek_name, ak_name;
@@ -271,6 +345,7 @@ struct command {
             uint64_t ticket_expiry_s;
             uint32_t vcpu_count;
             uint64_t memory_size;
+            struct guest_launch guest;
         } launch_authorized;
         /* All the others that concern one VM; each uses what it needs. The vm stands first here
          * and in launch_authorized. */
@@ -284,6 +359,10 @@ struct command {
             struct digest source_nonce, destination_nonce; /* MIGRATION_AUTHORIZED */
             uint64_t lifetime_ms;
             uint64_t node, start_generation; /* VM_LOCATED */
+            uint64_t grace_ms;               /* VM_STOP_REQUESTED, VM_REBOOT_REQUESTED */
+            uint64_t reboot_number;          /* VM_REBOOTED */
+            struct view last_words;          /* VM_STOPPED */
+            struct firewall_text allow;      /* VM_ALLOWED */
         } vm;
         struct {
             uint64_t migration;

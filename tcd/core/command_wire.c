@@ -4,6 +4,7 @@
 #include "tcd/core/documents.h"
 #include "tcd/core/fields.h"
 #include "tcd/core/level.h"
+#include "tcd/core/networks.h"
 #include "tcd/core/schema.h"
 
 #include <stdlib.h>
@@ -64,6 +65,16 @@ static bool chunk_lies_in_its_set(const struct command *command)
     return offset <= size && command->reference_chunk.data.size <= size - offset;
 }
 
+static bool launch_is_possible(const struct command *command)
+{
+    const struct guest_launch *guest = &command->launch_authorized.guest;
+
+    return !launch_policy_contradiction(&command->launch_authorized.policy) &&
+           guest_platform_is_valid(&guest->traits.platform) &&
+           (guest_launch_is_present(guest) ||
+            command->launch_authorized.request.size <= LAUNCH_REQUEST_SIZE_MAX);
+}
+
 /* For the few kinds of which a layout cannot say all. */
 static enum status body_finish(struct command *command)
 {
@@ -85,7 +96,9 @@ static enum status body_finish(struct command *command)
     case COMMAND_LEVEL_RAISED:
         return command->level_raised.level <= LEVEL_LATEST ? STATUS_OK : STATUS_UNSUPPORTED;
     case COMMAND_LAUNCH_AUTHORIZED:
-        return malformed_unless(!launch_policy_contradiction(&command->launch_authorized.policy));
+        return malformed_unless(launch_is_possible(command));
+    case COMMAND_NETWORK_ADDED:
+        return malformed_unless(network_settings_check(&command->network_added, NULL) == STATUS_OK);
     }
     return STATUS_OK;
 }

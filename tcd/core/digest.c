@@ -9,6 +9,8 @@ enum touched {
     TOUCHED_NODE,
     TOUCHED_VM,
     TOUCHED_REFERENCE,
+    TOUCHED_NETWORK,
+    TOUCHED_QUOTA,
 };
 
 static void chain_u32(struct registry *registry, uint32_t value)
@@ -73,6 +75,16 @@ void digest_touch_vm(struct registry *registry, const struct vm *vm)
 void digest_touch_reference(struct registry *registry, const struct reference_blob *reference)
 {
     touch(registry, TOUCHED_REFERENCE, record_of_reference(reference));
+}
+
+void digest_touch_network(struct registry *registry, const struct network *network)
+{
+    touch(registry, TOUCHED_NETWORK, record_of_network(network));
+}
+
+void digest_touch_quota(struct registry *registry, const struct quota *quota)
+{
+    touch(registry, TOUCHED_QUOTA, record_of_quota(quota));
 }
 
 void digest_end(struct registry *registry)

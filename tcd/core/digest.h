@@ -21,6 +21,8 @@ void digest_touch_user(struct registry *registry, const struct user *user);
 void digest_touch_node(struct registry *registry, const struct node *node);
 void digest_touch_vm(struct registry *registry, const struct vm *vm);
 void digest_touch_reference(struct registry *registry, const struct reference_blob *reference);
+void digest_touch_network(struct registry *registry, const struct network *network);
+void digest_touch_quota(struct registry *registry, const struct quota *quota);
 /* Counts the revision and notes the digest in the history. */
 void digest_end(struct registry *registry);
 

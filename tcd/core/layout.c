@@ -23,6 +23,13 @@ static enum status read_enum(const struct field *field, uint32_t value, uint32_t
     return STATUS_MALFORMED;
 }
 
+static enum status read_string(const struct field *field, const char *text, char **ret_copy)
+{
+    TRY(malformed_unless(within(field, strlen(text)) && typed_is_valid(TYPED_LINE, text, NULL)));
+    *ret_copy = strdup(text);
+    return *ret_copy ? STATUS_OK : STATUS_NO_MEMORY;
+}
+
 static enum status read_value(const struct field *field, const void *source, void *member)
 {
     const ProtobufCBinaryData *data = source;
@@ -44,10 +51,14 @@ static enum status read_value(const struct field *field, const void *source, voi
     case FIELD_TEXT:
         return malformed_unless(strlen(*text) >= field->min &&
                                 field_text(*text, member, field->max));
+    case FIELD_STRING:
+        return read_string(field, *text, member);
     case FIELD_NAME:
         return malformed_unless(field_name(*text, member));
     case FIELD_TPM_NAME:
         return malformed_unless(field_tpm_name(*data, member));
+    case FIELD_IP_ADDRESS:
+        return malformed_unless(ip_address_of_view(protobuf_view(*data), member));
     case FIELD_FIXED:
         TRY(malformed_unless(data->len == field->size));
         memcpy(member, data->data, field->size);
@@ -162,6 +173,12 @@ __attribute__((always_inline)) static inline enum status write_value(const struc
     case FIELD_TEXT:
     case FIELD_NAME:
         *(char **)target = protobuf_string(member);
+        break;
+    case FIELD_STRING:
+        *(char **)target = *(char *const *)member;
+        break;
+    case FIELD_IP_ADDRESS:
+        *data = protobuf_data(ip_address_view(member));
         break;
     case FIELD_TPM_NAME:
         *data = protobuf_data(tpm_name_view(member));

@@ -14,8 +14,10 @@ enum field_kind {
     FIELD_U64,             /* uint64_t; its value */
     FIELD_ENUM,            /* an index into `values`, up to max */
     FIELD_TEXT,            /* char[], see field_text(); its length */
+    FIELD_STRING,          /* the same as a char *, a copy */
     FIELD_NAME,            /* struct core_name */
     FIELD_TPM_NAME,        /* struct tpm_name */
+    FIELD_IP_ADDRESS,      /* struct ip_address; none is an empty field */
     FIELD_FIXED,           /* exactly `size` bytes */
     FIELD_OPTIONAL_DIGEST, /* struct digest; zero is an empty field */
     FIELD_VIEW,            /* struct view, into the message; its size */

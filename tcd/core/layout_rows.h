@@ -54,9 +54,11 @@
 #define TEXT(f, m) ROW(f, char *, m, char[], FIELD_TEXT, .max = sizeof OURS(m) - 1)
 #define NONEMPTY_TEXT(f, m)                                                                        \
     ROW(f, char *, m, char[], FIELD_TEXT, .min = 1, .max = sizeof OURS(m) - 1)
+#define STRING(f, m, most) ROW(f, char *, m, char *, FIELD_STRING, .min = 1, .max = (most))
 #define NAME(f, m) ROW(f, char *, m, struct core_name, FIELD_NAME)
 
 #define TPM_NAME(f, m) ROW(f, ProtobufCBinaryData, m, struct tpm_name, FIELD_TPM_NAME)
+#define IP_ADDRESS(f, m) ROW(f, ProtobufCBinaryData, m, struct ip_address, FIELD_IP_ADDRESS)
 #define FIXED(f, m) ROW(f, ProtobufCBinaryData, m, uint8_t[], FIELD_FIXED)
 #define DIGEST(f, m) ROW(f, ProtobufCBinaryData, m, struct digest, FIELD_FIXED)
 #define OPTIONAL_DIGEST(f, m) ROW(f, ProtobufCBinaryData, m, struct digest, FIELD_OPTIONAL_DIGEST)
@@ -80,6 +82,13 @@
 #define TEXT_LIST(f, m, count, least)                                                              \
     LIST_ROW(f, char *, m, char[], count, least, ARRAY_SIZE(OURS(m)), FIELD_TEXT,                  \
              .max = sizeof OURS(m)[0] - 1)
+#define NAME_LIST(f, m, count, most)                                                               \
+    LIST_ROW(f, char *, m, struct core_name, count, 0, most, FIELD_NAME)
+#define DIGEST_LIST(f, m, count)                                                                   \
+    LIST_ROW(f, ProtobufCBinaryData, m, struct digest, count, 0, ARRAY_SIZE(OURS(m)), FIELD_FIXED)
+#define IP_ADDRESS_LIST(f, m, count)                                                               \
+    LIST_ROW(f, ProtobufCBinaryData, m, struct ip_address, count, 0, ARRAY_SIZE(OURS(m)),          \
+             FIELD_IP_ADDRESS)
 #define VIEW_LIST(f, m, count, size_max)                                                           \
     LIST_ROW(f, ProtobufCBinaryData, m, struct view, count, 0, ARRAY_SIZE(OURS(m)), FIELD_VIEW,    \
              .max = (size_max))

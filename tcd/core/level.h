@@ -11,7 +11,8 @@
 
 enum {
     LEVEL_FIRST = 1,
-    LEVEL_LATEST = 3, /* that this version knows */
+    LEVEL_GUESTS = 4, /* networks, quotas, and VMs of guest version 2 */
+    LEVEL_LATEST = 4, /* that this version knows */
 };
 
 /*

@@ -24,6 +24,15 @@ enum {
     REFERENCE_SIZE_MAX = 16 * 1024 * 1024,       /* bytes of one */
     REFERENCE_TOTAL_SIZE_MAX = 64 * 1024 * 1024, /* of all, counted as large as they will be */
     RENEWAL_COUNT_MAX = CORE_NODE_COUNT_MAX,     /* in one batch of renewals */
+    CORE_NETWORK_COUNT_MAX = 4096,
+    CORE_QUOTA_COUNT_MAX = CORE_USER_COUNT_MAX,
+    /* What requests have beyond their ordinary size: of all VMs, of those of one customer. */
+    REQUEST_ORDINARY_SIZE = 4096,
+    REQUEST_EXCESS_SIZE_MAX = 64 * 1024 * 1024,
+    REQUEST_EXCESS_OF_CUSTOMER_SIZE_MAX = 16 * 1024 * 1024,
+    /* Last words, likewise; what does not fit is not kept. */
+    LAST_WORDS_TOTAL_SIZE_MAX = 32 * 1024 * 1024,
+    LAST_WORDS_OF_CUSTOMER_SIZE_MAX = 2 * 1024 * 1024,
 
     /* fields; strings without their NUL */
     CORE_NAME_LENGTH_MAX = 63,
@@ -40,6 +49,11 @@ enum {
     CORE_SIGNATURE_SIZE_MAX = 512,
     AUDIT_NOTE_LENGTH_MAX = 1024,
     LAUNCH_REQUEST_SIZE_MAX = 16 * 1024,
+    CORE_GUEST_REQUEST_SIZE_MAX = 40 * 1024, /* one with a GuestSetup */
+    CORE_LAST_WORDS_SIZE_MAX = 4200,
+    CORE_GRACE_MAX_MS = 3600 * 1000,
+    CORE_HOST_NETWORK_COUNT_MAX = 256,
+    CORE_NETWORK_CUSTOMER_COUNT_MAX = 64,
     PSEUDONYM_SIZE = 16,
     REFERENCE_CHUNK_SIZE_MAX = 256 * 1024, /* in one command */
     CORE_POLICY_REFERENCE_COUNT_MAX = 8,   /* that a policy names */
@@ -49,5 +63,8 @@ enum {
         64 * 1024, /* of a set's bytes in one record; a restored one may differ */
     SNAPSHOT_RECORD_SIZE_MAX = 2 * CORE_DOCUMENT_SIZE_MAX + 1024 * 1024,
 };
+
+/* Bytes; the disks of all VMs together still fit into 64 bits. */
+#define CORE_DISK_SIZE_MAX (1ULL << 47)
 
 #endif

@@ -1,23 +1,28 @@
 # PURE: no I/O, clock or randomness; of OpenSSL only SHA-256.
 noinst_LIBRARIES += tcd/core/libcore.a
 tcd_core_libcore_a_SOURCES = \
+	%D%/accounts.c %D%/accounts.h \
 	%D%/audit.c %D%/audit.h \
+	%D%/cards.c \
 	%D%/command.c %D%/command.h \
 	%D%/command_weight.c \
 	%D%/command_wire.c \
 	%D%/digest.c %D%/digest.h \
 	%D%/documents.c %D%/documents.h \
 	%D%/fields.c %D%/fields.h \
+	%D%/guests.c %D%/guests.h \
 	%D%/layout.c %D%/layout.h %D%/layout_rows.h \
 	%D%/leases.c \
 	%D%/level.c %D%/level.h \
 	%D%/limits.h \
 	%D%/manifest.c %D%/manifest.h \
 	%D%/members.c %D%/members.h \
+	%D%/networks.c %D%/networks.h \
 	%D%/nodes.c %D%/nodes.h \
 	%D%/operations.c %D%/operations.h \
 	%D%/pending.c %D%/pending.h \
 	%D%/placement.c %D%/placement.h \
+	%D%/quotas.c %D%/quotas.h \
 	%D%/records.h \
 	%D%/records_pack.c %D%/records_pack.h \
 	%D%/records_restore.c \

@@ -80,6 +80,7 @@ void node_insert(struct registry *registry, struct node *node)
 
 void node_free(struct node *node)
 {
+    free(node->host.networks);
     free(node->attributes);
     free(node);
 }
@@ -293,9 +294,16 @@ enum refusal_code node_quarantine(struct registry *registry, const struct comman
 
 enum refusal_code host_report(struct registry *registry, const struct command *command)
 {
+    const struct host_resources *host = &command->host_reported;
     struct node *node = node_find_registration(registry, command->rests.registration);
 
-    node->host = command->host_reported;
+    free(node->host.networks);
+    node->host = *host;
+    node->host.networks = NULL;
+    if (host->network_count > 0) {
+        node->host.networks = state_alloc(host->network_count, sizeof *host->networks);
+        memcpy(node->host.networks, host->networks, host->network_count * sizeof *host->networks);
+    }
     digest_touch_node(registry, node);
     return REFUSAL_NONE;
 }

@@ -53,6 +53,11 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
     if (vm->stop_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is to be stopped");
     }
+    /* Only its node knows how far the reboot is. From a bad node the VM is saved all the same, and
+     * the destination reboots it. */
+    if (vm->guest.reboot_requested && !digest_is_zero(&command->actor)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "it is being rebooted");
+    }
     /* Its node was to be granted it, and would not be any more: nobody could say that it runs. */
     if (vm->granted_generation != vm->generation) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "its node is just being granted it");

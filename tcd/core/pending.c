@@ -98,6 +98,29 @@ static void of_response(enum response response, const struct node *owner,
     }
 }
 
+uint64_t pending_stop_grace_ms(const struct vm *vm, const struct node *owner)
+{
+    return owner->standing == NODE_GOOD && (vm->state == VM_RUNNING || vm->state == VM_RESUMING)
+               ? vm->guest.stop_grace_ms
+               : 0;
+}
+
+/* A guest that is to shut down has to run for it. */
+static void of_stop(const struct node *owner, struct list *list)
+{
+    const struct vm *vm = list->vm;
+    const bool has_grace = pending_stop_grace_ms(vm, owner) > 0;
+
+    if (has_grace && vm->granted_generation != vm->generation) {
+        add(list, PENDING_GRANT, owner);
+        return;
+    }
+    if (has_grace && vm->state == VM_RESUMING) {
+        add(list, PENDING_RESUME, owner);
+    }
+    add(list, PENDING_STOP, owner);
+}
+
 static void of_owner(const struct registry *registry, const struct node *owner, struct list *list)
 {
     const struct vm *vm = list->vm;
@@ -113,7 +136,7 @@ static void of_owner(const struct registry *registry, const struct node *owner, 
         return;
     }
     if (vm->stop_requested) {
-        add(list, PENDING_STOP, owner);
+        of_stop(owner, list);
         return;
     }
     if (owner->standing != NODE_GOOD) {

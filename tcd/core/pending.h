@@ -48,6 +48,10 @@ enum { PENDING_COUNT_MAX = 4 }; /* for one VM */
  * may take its place or is to be destroyed, and never after a start that failed. */
 bool pending_is_to_restart(const struct registry *registry, const struct vm *vm);
 
+/* How long the guest has to shut down at PENDING_STOP: not at all on a bad node, or where it does
+ * not run. */
+uint64_t pending_stop_grace_ms(const struct vm *vm, const struct node *owner);
+
 /* Is a new place sought for it? Then pending_of_vm() looks at all nodes. */
 bool pending_seeks_place(const struct registry *registry, const struct vm *vm);
 

@@ -8,10 +8,35 @@
 
 struct placement_demand placement_demand_of(const struct vm *vm, const struct node *runs_on)
 {
-    return (struct placement_demand){.policy = &vm->policy,
-                                     .memory_size = vm->memory_size,
-                                     .vcpu_count = vm->vcpu_count,
-                                     .runs_on = runs_on};
+    struct placement_demand demand = {.policy = &vm->policy,
+                                      .memory_size = vm->memory_size,
+                                      .vcpu_count = vm->vcpu_count,
+                                      .runs_on = runs_on,
+                                      .guest_version = vm->guest_version,
+                                      .platform = vm->guest.traits.platform,
+                                      .network_count = vm->guest.card_count};
+
+    for (unsigned i = 0; i < demand.network_count; i++) {
+        demand.networks[i] = vm->guest.cards[i].network.text;
+    }
+    return demand;
+}
+
+struct placement_demand placement_demand_of_launch(const struct command *launch)
+{
+    const struct guest_launch *guest = &launch->launch_authorized.guest;
+    struct placement_demand demand = {
+        .policy = &launch->launch_authorized.policy,
+        .memory_size = launch->launch_authorized.memory_size,
+        .vcpu_count = launch->launch_authorized.vcpu_count,
+        .guest_version = guest_launch_is_present(guest) ? GUEST_VERSION_SETUP : GUEST_VERSION_FIRST,
+        .platform = guest->traits.platform,
+        .network_count = guest->network_count};
+
+    for (unsigned i = 0; i < demand.network_count; i++) {
+        demand.networks[i] = guest->networks[i].text;
+    }
+    return demand;
 }
 
 static bool rule_holds(const struct node *node, const struct policy_rule *rule)
@@ -47,11 +72,56 @@ static bool differ(const char *one, const char *other)
     return *one && *other && strcmp(one, other) != 0;
 }
 
-/* Under KVM a guest sees the host's own CPU; one that is emulated is the same everywhere. */
-static bool cpu_differs(const struct host_resources *from, const struct host_resources *to)
+/* Under KVM a guest without a level sees the host's own CPU; a level, and one that is emulated, are
+ * the same everywhere. */
+static bool cpu_differs(enum cpu_level level, const struct host_resources *from,
+                        const struct host_resources *to)
 {
     return differ(from->accelerator, to->accelerator) ||
-           (strcmp(from->accelerator, "kvm") == 0 && differ(from->cpu_model, to->cpu_model));
+           (level == CPU_HOST && strcmp(from->accelerator, "kvm") == 0 &&
+            differ(from->cpu_model, to->cpu_model));
+}
+
+static bool has_network(const struct host_resources *host, const char *name)
+{
+    for (unsigned i = 0; i < host->network_count; i++) {
+        if (strcmp(host->networks[i].text, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The first one; NULL where it has all. */
+static const char *lacking_network(const struct host_resources *host,
+                                   const struct placement_demand *demand)
+{
+    for (unsigned i = 0; i < demand->network_count; i++) {
+        if (!has_network(host, demand->networks[i])) {
+            return demand->networks[i];
+        }
+    }
+    return NULL;
+}
+
+static enum objection guest_objection(const struct host_resources *host,
+                                      const struct placement_demand *demand)
+{
+    if (demand->guest_version <= GUEST_VERSION_FIRST) {
+        return OBJECTION_NONE;
+    }
+    if (host->guest_version < demand->guest_version) {
+        return OBJECTION_RELEASE;
+    }
+    /* The BIOS comes with QEMU. */
+    if (demand->platform.firmware != FIRMWARE_BIOS &&
+        (host->firmwares & 1U << demand->platform.firmware) == 0) {
+        return OBJECTION_FIRMWARE;
+    }
+    if (host->cpu_level < demand->platform.cpu) {
+        return OBJECTION_CPU_LEVEL;
+    }
+    return lacking_network(host, demand) ? OBJECTION_NETWORK : OBJECTION_NONE;
 }
 
 uint64_t placement_memory_left(const struct node *node)
@@ -66,6 +136,8 @@ uint64_t placement_memory_left(const struct node *node)
 enum objection placement_objection(const struct registry *registry, const struct node *node,
                                    const struct placement_demand *demand)
 {
+    enum objection objection;
+
     if (registry_node_admits(registry, node) != REFUSAL_NONE) {
         return OBJECTION_UNFIT;
     }
@@ -78,7 +150,10 @@ enum objection placement_objection(const struct registry *registry, const struct
     if (node->cordoned) {
         return OBJECTION_CORDONED;
     }
-    if (demand->runs_on && cpu_differs(&demand->runs_on->host, &node->host)) {
+    if ((objection = guest_objection(&node->host, demand)) != OBJECTION_NONE) {
+        return objection;
+    }
+    if (demand->runs_on && cpu_differs(demand->platform.cpu, &demand->runs_on->host, &node->host)) {
         return OBJECTION_CPU;
     }
     return placement_memory_left(node) < demand->memory_size ? OBJECTION_MEMORY : OBJECTION_NONE;
@@ -112,12 +187,30 @@ const struct node *placement_pick(const struct registry *registry,
     return best;
 }
 
+bool placement_is_for_old_node(const struct registry *registry,
+                               const struct placement_demand *demand, const struct node *only)
+{
+    struct placement_demand plain = *demand;
+    const struct node *node;
+    size_t cursor = 0;
+
+    plain.guest_version = GUEST_VERSION_FIRST;
+    while ((node = registry_node_next(registry, &cursor))) {
+        if ((!only || node == only) && guest_objection(&node->host, demand) == OBJECTION_RELEASE &&
+            placement_objection(registry, node, &plain) == OBJECTION_NONE) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Nodes with one objection, as they are found. */
 struct objectors {
     unsigned count;
     uint64_t memory_left; /* the most */
     char names[96];       /* "n1, n2", as many as fit */
     unsigned named;
+    const struct node *first;
 };
 
 static void note_objector(struct objectors *objectors, const struct node *node)
@@ -125,7 +218,9 @@ static void note_objector(struct objectors *objectors, const struct node *node)
     size_t length = strlen(objectors->names), size = sizeof objectors->names - length;
     uint64_t left = placement_memory_left(node);
 
-    objectors->count++;
+    if (objectors->count++ == 0) {
+        objectors->first = node;
+    }
     if (left != UINT64_MAX && left > objectors->memory_left) {
         objectors->memory_left = left;
     }
@@ -136,14 +231,19 @@ static void note_objector(struct objectors *objectors, const struct node *node)
     }
 }
 
-static void write_objectors(struct writer *writer, enum objection objection,
-                            const struct objectors *objectors, bool names_nodes)
+static void write_objectors(struct writer *writer, const struct placement_demand *demand,
+                            enum objection objection, const struct objectors *objectors,
+                            bool names_nodes)
 {
     static const char *const words[OBJECTION_COUNT] = {
         [OBJECTION_UNFIT] = "not live or not trusted",
         [OBJECTION_POLICY] = "not what its policy asks for",
         [OBJECTION_IDLE] = "without a tccp-launcher, and so without VMs",
         [OBJECTION_CORDONED] = "cordoned",
+        [OBJECTION_RELEASE] = "of a release without networks, consoles and boot data",
+        [OBJECTION_FIRMWARE] = "without the firmware",
+        [OBJECTION_CPU_LEVEL] = "without the CPU level",
+        [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
         [OBJECTION_MEMORY] = "too little memory left",
     };
@@ -151,6 +251,13 @@ static void write_objectors(struct writer *writer, enum objection objection,
     writer_format(writer, "%s%s", writer->size ? "; " : "", words[objection]);
     if (objection == OBJECTION_MEMORY) {
         writer_format(writer, " (%" PRIu64 " MiB at most)", objectors->memory_left >> 20);
+    } else if (objection == OBJECTION_FIRMWARE) {
+        writer_format(writer, " %s", guest_firmware_name(demand->platform.firmware));
+    } else if (objection == OBJECTION_CPU_LEVEL) {
+        writer_format(writer, " %s", cpu_level_name(demand->platform.cpu));
+    } else if (objection == OBJECTION_NETWORK) {
+        writer_format(writer, " %s%s", lacking_network(&objectors->first->host, demand),
+                      objectors->count > 1 && demand->network_count > 1 ? ", or another" : "");
     }
     if (!names_nodes) {
         writer_format(writer, ": %u node%s", objectors->count, objectors->count == 1 ? "" : "s");
@@ -180,7 +287,7 @@ struct placement_reasons placement_reasons(const struct registry *registry,
     }
     for (unsigned i = OBJECTION_COUNT - 1; i > OBJECTION_NONE; i--) {
         if (objectors[i].count > 0) {
-            write_objectors(&writer, (enum objection)i, &objectors[i], names_nodes);
+            write_objectors(&writer, demand, (enum objection)i, &objectors[i], names_nodes);
         }
     }
     (void)snprintf(reasons.text, sizeof reasons.text, "%.*s", (int)writer.size,

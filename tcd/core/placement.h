@@ -10,22 +10,32 @@ struct placement_demand {
     uint64_t memory_size;
     uint32_t vcpu_count;
     const struct node *runs_on; /* it moves from there with its memory; NULL: it starts */
+    uint32_t guest_version;     /* 0: GUEST_VERSION_FIRST */
+    struct guest_platform platform;
+    unsigned network_count;
+    const char *networks[GUEST_CARD_COUNT_MAX];
 };
+/* Both point into what they are made of. */
+struct placement_demand placement_demand_of_launch(const struct command *launch);
 struct placement_demand placement_demand_of(const struct vm *vm, const struct node *runs_on);
 
 /* Does the node satisfy the VM's own policy? REFUSAL_NONE or REFUSAL_NO_PLACEMENT. */
 enum refusal_code placement_allows(const struct node *node, const struct launch_policy *policy);
 
 /* Why a node does not take a VM, in the order in which it is looked at. What a node never reported
- * is no reason. */
+ * is no reason, unless a guest of version 2 needs it. */
 enum objection {
     OBJECTION_NONE,
     OBJECTION_UNFIT,    /* registry_node_admits() says why */
     OBJECTION_POLICY,   /* the VM's own */
     OBJECTION_IDLE,     /* it runs no VMs at all */
     OBJECTION_CORDONED, /* no new VMs */
-    OBJECTION_CPU,      /* a guest that saw the one CPU does not survive on the other */
-    OBJECTION_MEMORY,   /* less is left than it needs */
+    OBJECTION_RELEASE,  /* it does not run VMs of that guest version */
+    OBJECTION_FIRMWARE,
+    OBJECTION_CPU_LEVEL,
+    OBJECTION_NETWORK, /* it lacks one of them */
+    OBJECTION_CPU,     /* a guest that saw the one CPU does not survive on the other */
+    OBJECTION_MEMORY,  /* less is left than it needs */
     OBJECTION_COUNT
 };
 enum objection placement_objection(const struct registry *registry, const struct node *node,
@@ -40,6 +50,11 @@ uint64_t placement_memory_left(const struct node *node);
  */
 const struct node *placement_pick(const struct registry *registry,
                                   const struct placement_demand *demand, uint64_t besides);
+
+/* Would a node, or the `only` one (or NULL), take the VM if it were of guest version 1, and does
+ * not run later ones? */
+bool placement_is_for_old_node(const struct registry *registry,
+                               const struct placement_demand *demand, const struct node *only);
 
 /* Why no node but `besides` (node id, or 0), or not the `only` one (or NULL), takes the VM: a line
  * for people, each node under its reason. Customers know no nodes: they read how many. "" where

@@ -137,6 +137,39 @@ struct node {
 };
 enum node_state node_state(const struct node *node);
 
+enum { NETWORK_CARD_COUNT_MAX = 0xffffff }; /* three bytes of a MAC, and never zero */
+
+struct network {
+    struct network_settings settings;
+    uint32_t number; /* the second and third byte of its cards' MACs; no other network has it */
+    /* What was given out last. What follows it comes next, not what somebody has just left. */
+    uint32_t last_card;
+    struct ip_address last_addresses[FAMILY_COUNT];
+    uint32_t card_count;
+};
+
+struct vm_card {
+    struct core_name network;
+    uint8_t mac[MAC_SIZE];
+    struct ip_address addresses[FAMILY_COUNT]; /* none where the network has no such range */
+};
+
+/* All zeroes for a VM of guest version 1. */
+struct vm_guest {
+    struct guest_traits traits;
+    unsigned card_count;
+    struct vm_card *cards;
+    /* A copy that its node has lost sight of may run so long: even a tombstone keeps the cards. */
+    uint64_t cards_held_until_s;
+    char *allow;                             /* a firewall's text */
+    uint64_t allow_number;                   /* rises with every change; 0: as it was launched */
+    uint64_t stop_grace_ms;                  /* while stop_requested */
+    bool reboot_requested;                   /* and its node has not carried that out yet */
+    uint64_t reboot_number, reboot_grace_ms; /* of the last request */
+    uint64_t rebooted_at_s;
+    struct bytes last_words; /* sealed under K_VM; from its end to its next start */
+};
+
 enum vm_state {
     VM_LAUNCHING, /* its key was released, the node has not reported yet */
     VM_RUNNING,
@@ -192,6 +225,16 @@ struct vm {
     /* The last one that was decided, and how; 0: none. Until RESUMED both nodes are to hear it. */
     uint64_t last_migration;
     bool last_migration_done;
+
+    uint32_t guest_version; /* GUEST_VERSION_FIRST or GUEST_VERSION_SETUP */
+    struct vm_guest guest;
 };
+
+/* Is this the key of its customer, or its second key? */
+bool vm_is_owned_by(const struct vm *vm, const struct digest *key_id);
+/* Nothing of it is in its node's memory any more. */
+bool vm_has_ended(const struct vm *vm);
+/* A tombstone that may be forgotten at this horizon. */
+bool vm_is_purgeable(const struct vm *vm, uint64_t horizon_s);
 
 #endif

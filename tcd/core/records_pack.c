@@ -127,6 +127,20 @@ struct bytes record_of_seen(const struct registry *registry)
     return bytes;
 }
 
+struct bytes record_of_network(const struct network *network)
+{
+    OWN(draft) struct draft draft = {0};
+
+    return PACK(NETWORK, network, message_of(network_record_layout(), network, &draft));
+}
+
+struct bytes record_of_quota(const struct quota *quota)
+{
+    OWN(draft) struct draft draft = {0};
+
+    return PACK(QUOTA, quota, message_of(quota_layout(), quota, &draft));
+}
+
 struct bytes record_of_vm(const struct vm *vm, bool with_request)
 {
     OWN(draft) struct draft draft = {0};

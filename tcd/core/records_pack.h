@@ -13,6 +13,8 @@ struct bytes record_of_user(const struct user *user);
 struct bytes record_of_node(const struct node *node);
 struct bytes record_of_session(const struct session *session);
 struct bytes record_of_seen(const struct registry *registry);
+struct bytes record_of_network(const struct network *network);
+struct bytes record_of_quota(const struct quota *quota);
 /* Without the request, which never changes and may be large, where only the digest is wanted. */
 struct bytes record_of_vm(const struct vm *vm, bool with_request);
 /* Without the bytes: the digests stand for them. */

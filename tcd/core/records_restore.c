@@ -5,6 +5,7 @@
 #include "tcd/core/fields.h"
 #include "tcd/core/manifest.h"
 #include "tcd/core/members.h"
+#include "tcd/core/networks.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/references.h"
 #include "tcd/core/schema.h"
@@ -20,6 +21,8 @@ DEFINE_OWN_POINTER(user, free)
 DEFINE_OWN_POINTER(node, node_free)
 DEFINE_OWN_POINTER(session, session_free)
 DEFINE_OWN_POINTER(vm, vm_free)
+DEFINE_OWN_POINTER(network, free)
+DEFINE_OWN_POINTER(quota, free)
 
 static enum status restore_header(struct registry *registry,
                                   const Tccp__Log__SnapshotHeader *message)
@@ -256,6 +259,40 @@ static enum status restore_seen(struct registry *registry, const Tccp__Log__Seen
     return STATUS_OK;
 }
 
+static enum status restore_network(struct registry *registry,
+                                   const Tccp__Log__NetworkRecord *message)
+{
+    OWN(network) struct network *network = calloc(1, sizeof *network);
+
+    if (!network) {
+        return STATUS_NO_MEMORY;
+    }
+    TRY(layout_read(network_record_layout(), &message->base, network));
+    if (network_settings_check(&network->settings, NULL) != STATUS_OK ||
+        network_check_beside_others(registry, &network->settings, NULL) != STATUS_OK ||
+        table_find(&registry->networks_by_number, &network->number)) {
+        return STATUS_MALFORMED;
+    }
+    network_insert(registry, TAKE(network));
+    return STATUS_OK;
+}
+
+static enum status restore_quota(struct registry *registry, const Tccp__Log__Quota *message)
+{
+    OWN(quota) struct quota *quota = calloc(1, sizeof *quota);
+
+    if (!quota) {
+        return STATUS_NO_MEMORY;
+    }
+    TRY(layout_read(quota_layout(), &message->base, quota));
+    if (table_find(&registry->quotas, &quota->customer) ||
+        registry->quotas.count >= CORE_QUOTA_COUNT_MAX) {
+        return STATUS_MALFORMED;
+    }
+    table_insert(&registry->quotas, TAKE(quota));
+    return STATUS_OK;
+}
+
 /* Nowhere, or on a node that is known, under a registration that was given. */
 static bool place_is_known(const struct registry *registry, const struct vm_place *place)
 {
@@ -281,6 +318,19 @@ static bool vm_is_consistent(const struct registry *registry, const struct vm *v
            (vm->missed_generation == 0 || vm->state == VM_LOST || vm->state == VM_STOPPED);
 }
 
+static bool guest_is_consistent(const struct vm *vm)
+{
+    const struct vm_guest *guest = &vm->guest;
+
+    if (vm->guest_version == GUEST_VERSION_FIRST) {
+        return vm->request.size <= LAUNCH_REQUEST_SIZE_MAX;
+    }
+    return guest_platform_is_valid(&guest->traits.platform) &&
+           (guest->stop_grace_ms == 0 || vm->stop_requested) &&
+           (!guest->reboot_requested || (guest->reboot_number > 0 && !vm_has_ended(vm))) &&
+           (guest->last_words.size == 0 || vm->state == VM_STOPPED || vm->state == VM_LOST);
+}
+
 static enum status restore_vm(struct registry *registry, const Tccp__Log__VmRecord *message)
 {
     OWN(vm) struct vm *vm = calloc(1, sizeof *vm);
@@ -292,13 +342,15 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
     TRY(layout_read(vm_record_layout(), &message->base, vm));
     vm->reported[SIDE_SOURCE] = (message->reported & 1U) != 0;
     vm->reported[SIDE_DESTINATION] = (message->reported & 2U) != 0;
+    vm->guest_version = message->guest ? GUEST_VERSION_SETUP : GUEST_VERSION_FIRST;
     /* It lies nowhere until it is put there below, so that the nodes count it. */
     owner = TAKE(vm->owner);
     peer = TAKE(vm->peer);
     if (message->reported > 3 || launch_policy_contradiction(&vm->policy) ||
         !place_is_known(registry, &owner) || !place_is_known(registry, &peer) ||
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
-        registry->vms.count >= CORE_VM_COUNT_MAX) {
+        registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
+        !cards_restore(registry, &vm->guest)) {
         return STATUS_MALFORMED;
     }
     vm_set_owner(registry, vm, owner);
@@ -365,6 +417,10 @@ enum status record_restore(struct registry *registry, const Tccp__Log__SnapshotR
         return restore_session(registry, record->session);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SEEN:
         return restore_seen(registry, record->seen);
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_NETWORK:
+        return restore_network(registry, record->network);
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_QUOTA:
+        return restore_quota(registry, record->quota);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_VM:
         return restore_vm(registry, record->vm);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_REFERENCE:

@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/guests.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/operations.h"
 #include "tcd/core/sessions.h"
@@ -111,6 +112,7 @@ static void leases_end(struct registry *registry)
 static void vm_doubt(struct registry *registry, struct vm *vm)
 {
     operations_forget(registry, vm);
+    guest_doubt(registry, vm);
     vm->lost_with_node = false;
     if (vm->state != VM_STOPPED && vm->state != VM_LOST) {
         vm_set_state(registry, vm, VM_RESUMING);

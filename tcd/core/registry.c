@@ -1,11 +1,15 @@
 #include "tcd/core/registry.h"
 
+#include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/guests.h"
 #include "tcd/core/manifest.h"
 #include "tcd/core/members.h"
+#include "tcd/core/networks.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/operations.h"
+#include "tcd/core/quotas.h"
 #include "tcd/core/recovery.h"
 #include "tcd/core/references.h"
 #include "tcd/core/responses.h"
@@ -66,6 +70,11 @@ enum refusal_code state_refuse(struct registry *registry, enum refusal_code code
     return code;
 }
 
+enum refusal_code state_refuse_as(struct registry *registry, const struct refusal *refusal)
+{
+    return state_refuse(registry, refusal->code, "%s", refusal->detail);
+}
+
 struct registry *registry_new(void)
 {
     struct registry *registry = calloc(1, sizeof *registry);
@@ -91,6 +100,14 @@ struct registry *registry_new(void)
     TABLE_INIT(&registry->vms, struct vm, id);
     TABLE_INIT(&registry->migrations, struct vm, migration);
     TABLE_INIT(&registry->references, struct reference_blob, digest);
+    TABLE_INIT(&registry->networks, struct network, settings.name);
+    TABLE_INIT(&registry->networks_by_number, struct network, number);
+    TABLE_INIT(&registry->quotas, struct quota, customer);
+    TABLE_INIT(&registry->cards_by_mac, struct vm_card, mac);
+    TABLE_INIT(&registry->cards_by_address[FAMILY_IP4], struct vm_card, addresses[FAMILY_IP4]);
+    TABLE_INIT(&registry->cards_by_address[FAMILY_IP6], struct vm_card, addresses[FAMILY_IP6]);
+    TABLE_INIT(&registry->accounts, struct account, customer);
+    TABLE_INIT(&registry->vm_names, struct name_use, key);
     return registry;
 }
 
@@ -135,6 +152,14 @@ void registry_free(struct registry *registry)
     table_free(&registry->nodes_by_name);
     table_free(&registry->nodes_by_registration);
     table_free(&registry->migrations);
+    table_free(&registry->networks_by_number);
+    table_free(&registry->cards_by_mac);
+    table_free(&registry->cards_by_address[FAMILY_IP4]);
+    table_free(&registry->cards_by_address[FAMILY_IP6]);
+    table_free_with(&registry->networks, free);
+    table_free_with(&registry->quotas, free);
+    table_free_with(&registry->accounts, free);
+    table_free_with(&registry->vm_names, free);
     table_free_with(&registry->members, free);
     table_free_with(&registry->users, free);
     table_free_with(&registry->nodes, free_node);
@@ -193,6 +218,10 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_REFERENCE_CHUNK] = reference_add_chunk,
     [COMMAND_LEVEL_RAISED] = level_raise,
     [COMMAND_RECOVERED] = recovery_apply,
+    [COMMAND_NETWORK_ADDED] = network_add,
+    [COMMAND_NETWORK_REMOVED] = network_remove,
+    [COMMAND_QUOTA_SET] = quota_set,
+    [COMMAND_QUOTA_REMOVED] = quota_remove,
     [COMMAND_NODE_REGISTERED] = node_register,
     [COMMAND_RENEWAL_BATCH] = leases_renew,
     [COMMAND_LEASE_EXPIRED] = lease_expire,
@@ -210,6 +239,9 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_GRANT_ISSUED] = vm_grant,
     [COMMAND_GRANT_WITHDRAWN] = vm_withdraw,
     [COMMAND_VM_LOCATED] = recovery_locate,
+    [COMMAND_VM_REBOOT_REQUESTED] = guest_request_reboot,
+    [COMMAND_VM_REBOOTED] = guest_rebooted,
+    [COMMAND_VM_ALLOWED] = guest_allow,
     [COMMAND_COPY_DESTROYED] = vm_copy_destroyed,
     [COMMAND_TOMBSTONES_PURGED] = tombstones_purge,
     [COMMAND_MIGRATION_AUTHORIZED] = migration_authorize,

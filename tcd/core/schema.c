@@ -58,7 +58,30 @@ static bool host_is_empty(const void *part)
 {
     const struct host_resources *host = part;
 
-    return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0];
+    return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
+           !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count;
+}
+
+static bool subnet_is_empty(const void *part)
+{
+    const struct subnet *subnet = part;
+
+    return subnet->range.first.size == 0 && subnet->gateway.size == 0;
+}
+
+static bool limit_is_empty(const void *limit)
+{
+    return !((const struct quota_limit *)limit)->is_set;
+}
+
+static bool guest_launch_is_empty(const void *guest)
+{
+    return !guest_launch_is_present(guest);
+}
+
+static bool guest_is_empty(const void *guest)
+{
+    return !((const struct vm_guest *)guest)->allow;
 }
 
 static bool place_is_empty(const void *place)
@@ -86,7 +109,46 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE(memory_size, memory_size),
     VALUE(cpu_count, cpu_count),
     TEXT(accelerator, accelerator),
-    TEXT(cpu_model, cpu_model));
+    TEXT(cpu_model, cpu_model),
+    VALUE(guest_version, guest_version),
+    VALUE_IN(cpu_level, cpu_level, 0, CPU_LEVEL_COUNT - 1),
+    VALUE_IN(firmwares, firmwares, 0, (1U << FIRMWARE_COUNT) - 1),
+    NAME_LIST(networks, networks, network_count, CORE_HOST_NETWORK_COUNT_MAX));
+
+static LAYOUT(subnet, struct subnet,
+    IP_ADDRESS(first, range.first),
+    IP_ADDRESS(last, range.last),
+    VALUE(prefix_length, range.prefix_length),
+    IP_ADDRESS(gateway, gateway));
+
+static LAYOUT(network_settings, struct network_settings,
+    NAME(name, name),
+    OPTIONAL_PART(ip4, subnets[FAMILY_IP4], subnet, subnet_is_empty),
+    OPTIONAL_PART(ip6, subnets[FAMILY_IP6], subnet, subnet_is_empty),
+    IP_ADDRESS_LIST(dns, dns, dns_count),
+    VALUE(rate, rate),
+    VALUE(mtu, mtu),
+    VALUE(open, is_open),
+    DIGEST_LIST(customers, customers, customer_count));
+
+static LAYOUT(quota_limit, struct quota_limit,
+    VALUE(set, is_set),
+    VALUE(most, most));
+
+LAYOUT(quota, struct quota,
+    OPTIONAL_DIGEST(customer, customer),
+    OPTIONAL_PART(vms, limits[BOUND_VMS], quota_limit, limit_is_empty),
+    OPTIONAL_PART(memory, limits[BOUND_MEMORY], quota_limit, limit_is_empty),
+    OPTIONAL_PART(vcpus, limits[BOUND_VCPUS], quota_limit, limit_is_empty),
+    OPTIONAL_PART(disk, limits[BOUND_DISK], quota_limit, limit_is_empty),
+    OPTIONAL_PART(addresses, limits[BOUND_ADDRESSES], quota_limit, limit_is_empty));
+
+static LAYOUT(guest_traits, struct guest_traits,
+    VALUE(firmware, platform.firmware),
+    VALUE(cpu, platform.cpu),
+    VALUE(board, platform.board),
+    OPTIONAL_DIGEST(second_key, second_key),
+    VALUE_IN(disk_size, disk_size, 0, CORE_DISK_SIZE_MAX));
 
 static LAYOUT(finding, struct finding,
     TEXT(subject, subject),
@@ -131,6 +193,11 @@ static LAYOUT(renewal, struct renewal,
     DIGEST(policy, policy),
     PART(boot, boot, boot_counters),
     OPTIONAL_PART(progress, progress, appraisal_progress, NULL));
+
+static LAYOUT(guest_launch, struct guest_launch,
+    PART(traits, traits, guest_traits),
+    NAME_LIST(networks, networks, network_count, GUEST_CARD_COUNT_MAX),
+    NONEMPTY_TEXT(allow, allow.text));
 
 /* A kind of COMMAND_LIST, its message, the rows. */
 #define BODY(kind, message, ...)                                                                   \
@@ -186,6 +253,14 @@ BODY(RECOVERED, recovered,
     NAME(member, recovered.member),
     VALUE(manifest_version, recovered.manifest_version),
     DIGEST(order, recovered.order));
+BODY(NETWORK_ADDED, network_added,
+    PART(network, network_added, network_settings));
+BODY(NETWORK_REMOVED, network_removed,
+    NAME(name, network_removed.name));
+BODY(QUOTA_SET, quota_change,
+    PART(quota, quota, quota));
+BODY(QUOTA_REMOVED, quota_change,
+    PART(quota, quota, quota));
 
 BODY(NODE_REGISTERED, node_registered,
     NAME(node, node_registered.node),
@@ -213,13 +288,14 @@ BODY(LAUNCH_AUTHORIZED, launch_authorized,
     DIGEST(vm, launch_authorized.vm),
     NAME(name, launch_authorized.name),
     DIGEST(customer, launch_authorized.customer),
-    VIEW(request, launch_authorized.request, 1, LAUNCH_REQUEST_SIZE_MAX),
+    VIEW(request, launch_authorized.request, 1, CORE_GUEST_REQUEST_SIZE_MAX),
     DIGEST(image, launch_authorized.image),
     PART(policy, launch_authorized.policy, vm_policy),
     FIXED(pseudonym, launch_authorized.pseudonym),
     VALUE(ticket_expiry_s, launch_authorized.ticket_expiry_s),
     VALUE(vcpu_count, launch_authorized.vcpu_count),
-    VALUE(memory_size, launch_authorized.memory_size));
+    VALUE(memory_size, launch_authorized.memory_size),
+    OPTIONAL_PART(guest, launch_authorized.guest, guest_launch, guest_launch_is_empty));
 BODY(RESTART_AUTHORIZED, restart_authorized,
     DIGEST(vm, vm.vm),
     FIXED(pseudonym, vm.pseudonym));
@@ -231,11 +307,13 @@ BODY(LAUNCHED, launched,
     DIGEST(measurement, vm.measurement),
     DIGEST(proof, vm.proof));
 BODY(VM_STOP_REQUESTED, vm_stop_requested,
-    DIGEST(vm, vm.vm));
+    DIGEST(vm, vm.vm),
+    VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS));
 BODY(VM_STOPPED, vm_stopped,
     DIGEST(vm, vm.vm),
     ENUM(cause, vm.cause, stop_causes),
-    TEXT(detail, vm.detail));
+    TEXT(detail, vm.detail),
+    VIEW(last_words, vm.last_words, 0, CORE_LAST_WORDS_SIZE_MAX));
 BODY(VM_FENCED, vm_fenced,
     DIGEST(vm, vm.vm));
 BODY(VM_DELETED, vm_deleted,
@@ -252,6 +330,15 @@ BODY(VM_LOCATED, vm_located,
     VALUE(node, vm.node),
     FIXED(pseudonym, vm.pseudonym),
     VALUE(start_generation, vm.start_generation));
+BODY(VM_REBOOT_REQUESTED, vm_reboot_requested,
+    DIGEST(vm, vm.vm),
+    VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS));
+BODY(VM_REBOOTED, vm_rebooted,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.reboot_number));
+BODY(VM_ALLOWED, vm_allowed,
+    DIGEST(vm, vm.vm),
+    NONEMPTY_TEXT(allow, vm.allow.text));
 BODY(COPY_DESTROYED, copy_destroyed,
     DIGEST(vm, vm.vm));
 BODY(TOMBSTONES_PURGED, tombstones_purged,
@@ -304,7 +391,8 @@ LAYOUT(snapshot_header, struct registry,
     VALUE(stale_count, counters.stale),
     VALUE(renewal_count, counters.renewals),
     VALUE(refused_renewal_count, counters.refused_renewals),
-    BY_HAND(level));
+    BY_HAND(level),
+    VALUE(network_turn, network_turn));
 
 LAYOUT(perimeter_record, struct perimeter,
     BYTES(root, root, 1, CORE_ROOT_SIZE_MAX),
@@ -392,6 +480,25 @@ static LAYOUT(vm_place, struct vm_place,
     VALUE_IN(node, node, 1, UINT64_MAX),
     VALUE_IN(registration, registration, 1, UINT64_MAX));
 
+static LAYOUT(card_record, struct vm_card,
+    NAME(network, network),
+    FIXED(mac, mac),
+    IP_ADDRESS(ip4, addresses[FAMILY_IP4]),
+    IP_ADDRESS(ip6, addresses[FAMILY_IP6]));
+
+static LAYOUT(guest_record, struct vm_guest,
+    PART(traits, traits, guest_traits),
+    PART_LIST(cards, cards, card_count, card_record, 0, GUEST_CARD_COUNT_MAX),
+    VALUE(cards_held_until_s, cards_held_until_s),
+    STRING(allow, allow, FIREWALL_TEXT_LENGTH_MAX),
+    VALUE(allow_number, allow_number),
+    VALUE_IN(stop_grace_ms, stop_grace_ms, 0, CORE_GRACE_MAX_MS),
+    VALUE(reboot_requested, reboot_requested),
+    VALUE(reboot_number, reboot_number),
+    VALUE_IN(reboot_grace_ms, reboot_grace_ms, 0, CORE_GRACE_MAX_MS),
+    VALUE(rebooted_at_s, rebooted_at_s),
+    BYTES(last_words, last_words, 0, CORE_LAST_WORDS_SIZE_MAX));
+
 LAYOUT(vm_record, struct vm,
     DIGEST(id, id),
     ENUM(state, state, vm_states),
@@ -402,7 +509,7 @@ LAYOUT(vm_record, struct vm,
     NAME(name, name),
     DIGEST(customer, customer),
     DIGEST(image, image),
-    BYTES(request, request, 0, LAUNCH_REQUEST_SIZE_MAX),
+    BYTES(request, request, 0, CORE_GUEST_REQUEST_SIZE_MAX),
     PART(policy, policy, vm_policy),
     FIXED(pseudonym, pseudonym),
     VALUE(ticket_expiry_s, ticket_expiry_s),
@@ -427,6 +534,14 @@ LAYOUT(vm_record, struct vm,
     OPTIONAL_DIGEST(destination_nonce, destination_nonce),
     VALUE(lifetime_ms, lifetime_ms),
     VALUE(last_migration, last_migration),
-    VALUE(last_migration_done, last_migration_done));
+    VALUE(last_migration_done, last_migration_done),
+    OPTIONAL_PART(guest, guest, guest_record, guest_is_empty));
+
+LAYOUT(network_record, struct network,
+    PART(settings, settings, network_settings),
+    VALUE_IN(number, number, 0, UINT16_MAX),
+    VALUE_IN(last_card, last_card, 0, NETWORK_CARD_COUNT_MAX),
+    IP_ADDRESS(last_ip4, last_addresses[FAMILY_IP4]),
+    IP_ADDRESS(last_ip6, last_addresses[FAMILY_IP6]));
 
 /* clang-format on */

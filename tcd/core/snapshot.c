@@ -105,6 +105,8 @@ static void add_records(struct sink *sink, const struct registry *registry,
     ADD_ALL(&registry->nodes, node, record_of_node(record));
     ADD_ALL(&registry->sessions, session, record_of_session(record));
     add(sink, record_of_seen(registry));
+    ADD_ALL(&registry->networks, network, record_of_network(record));
+    ADD_ALL(&registry->quotas, quota, record_of_quota(record));
     ADD_ALL(&registry->vms, vm, record_of_vm(record, true));
     add_references(sink, &registry->references, snapshot);
     digest = sha256_final(&sink->hash);
@@ -172,12 +174,18 @@ struct source {
     struct sha256 hash;
 };
 
-enum { PLACE_DATA = 1000, PLACE_END };
+enum { PLACE_NETWORK = 1000, PLACE_QUOTA, PLACE_VM, PLACE_DATA, PLACE_END };
 
-/* The order of the kinds: that of their fields, but for the end. Data follow their reference. */
+/* The order of the kinds: the first ones in that of their fields. Data follow their reference. */
 static unsigned place_of(const Tccp__Log__SnapshotRecord *record)
 {
     switch (record->kind_case) {
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_NETWORK:
+        return PLACE_NETWORK;
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_QUOTA:
+        return PLACE_QUOTA;
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_VM:
+        return PLACE_VM;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_END:
         return PLACE_END;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_REFERENCE:
@@ -190,7 +198,6 @@ static unsigned place_of(const Tccp__Log__SnapshotRecord *record)
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_NODE:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SESSION:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SEEN:
-    case TCCP__LOG__SNAPSHOT_RECORD__KIND_VM:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND__NOT_SET:
     case _TCCP__LOG__SNAPSHOT_RECORD__KIND__CASE_IS_INT_SIZE:
         break;

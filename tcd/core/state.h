@@ -16,6 +16,7 @@ struct registry {
     struct registry_counters counters;
     uint64_t next_raft_id, next_session, next_node, next_registration, next_migration;
     uint64_t tombstone_horizon_s;
+    uint32_t network_turn;
 
     struct perimeter perimeter;
     unsigned member_entry_count;
@@ -32,6 +33,13 @@ struct registry {
     struct table migrations;  /* VMs with an open one, by its id */
     struct table references;  /* in the order in which their uploads began */
     uint64_t reference_bytes; /* their sizes, of incomplete ones too */
+    struct table networks, networks_by_number;
+    struct table quotas;
+
+    /* Follows from the VMs. */
+    struct table cards_by_mac, cards_by_address[FAMILY_COUNT];
+    struct table accounts, vm_names;
+    uint64_t request_excess_size, last_words_size;
 
     /* Of a snapshot that is being restored: the set whose data are to come. */
     struct {
@@ -62,6 +70,7 @@ struct registry {
 PRINTF_LIKE(3, 4)
 enum refusal_code state_refuse(struct registry *registry, enum refusal_code code,
                                const char *format, ...);
+enum refusal_code state_refuse_as(struct registry *registry, const struct refusal *refusal);
 
 /* malloc and calloc that abort: see registry.h. */
 void *state_alloc(size_t count, size_t size);

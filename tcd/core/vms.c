@@ -1,10 +1,14 @@
 #include "tcd/core/vms.h"
 
+#include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/guests.h"
+#include "tcd/core/networks.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/pending.h"
 #include "tcd/core/placement.h"
+#include "tcd/core/quotas.h"
 #include "tcd/core/recovery.h"
 #include "tcd/core/responses.h"
 
@@ -30,6 +34,9 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_GRANT_ISSUED] = IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_RESUMING),
     [COMMAND_GRANT_WITHDRAWN] = IN(VM_RUNNING) | IN(VM_RESUMING),
     [COMMAND_VM_LOCATED] = IN(VM_RESUMING) | IN(VM_STOPPED) | IN(VM_LOST),
+    [COMMAND_VM_REBOOT_REQUESTED] = IN(VM_RUNNING),
+    [COMMAND_VM_REBOOTED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_PAUSED) | IN(VM_RESUMING),
+    [COMMAND_VM_ALLOWED] = ~IN(VM_DELETED),
     [COMMAND_COPY_DESTROYED] =
         IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_PAUSED) | IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_MIGRATION_AUTHORIZED] = IN(VM_RUNNING),
@@ -83,6 +90,12 @@ static struct vm *checked_vm(const struct registry *registry, const struct comma
     return vm;
 }
 
+bool vm_is_owned_by(const struct vm *vm, const struct digest *key_id)
+{
+    return digest_equal(&vm->customer, key_id) ||
+           (digest_equal(&vm->guest.traits.second_key, key_id) && !digest_is_zero(key_id));
+}
+
 enum refusal_code vm_authorize(struct registry *registry, const struct vm *vm,
                                const struct command *command)
 {
@@ -92,7 +105,7 @@ enum refusal_code vm_authorize(struct registry *registry, const struct vm *vm,
         return REFUSAL_NONE;
     }
     user = table_find(&registry->users_by_key, &command->actor);
-    if (user->role == USER_CUSTOMER && !digest_equal(&vm->customer, &command->actor)) {
+    if (user->role == USER_CUSTOMER && !vm_is_owned_by(vm, &command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "the VM belongs to another customer");
     }
     return REFUSAL_NONE;
@@ -104,7 +117,7 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
     const unsigned later = registry_level(registry) >= 2 ? vm_moves_later[kind] : 0;
 
     if (recovery_doubts(registry, vm) && kind != COMMAND_VM_LOCATED &&
-        kind != COMMAND_VM_STOP_REQUESTED) {
+        kind != COMMAND_VM_STOP_REQUESTED && kind != COMMAND_VM_ALLOWED) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "the coordinator was recovered, and still looks for the VM");
     }
@@ -139,6 +152,12 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "node %s runs no VMs", node->name.text);
     case OBJECTION_CORDONED:
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "node %s", node->name.text);
+    case OBJECTION_RELEASE:
+    case OBJECTION_FIRMWARE:
+    case OBJECTION_CPU_LEVEL:
+    case OBJECTION_NETWORK:
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT, "%s",
+                            placement_reasons(registry, demand, node, 0, false).text);
     case OBJECTION_CPU:
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "node %s has another CPU",
                             node->name.text);
@@ -152,10 +171,9 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     return REFUSAL_NONE;
 }
 
-/* Nothing of it is in the owner's memory any more. */
-static bool has_ended(enum vm_state state)
+bool vm_has_ended(const struct vm *vm)
 {
-    return state == VM_STOPPED || state == VM_LOST || state == VM_DELETED;
+    return vm->state == VM_STOPPED || vm->state == VM_LOST || vm->state == VM_DELETED;
 }
 
 enum change { ADDED, REMOVED };
@@ -179,9 +197,13 @@ static void count_on(const struct registry *registry, uint64_t node_id, enum cha
     }
 }
 
-static void count_owner(const struct registry *registry, const struct vm *vm, enum change change)
+/* A VM has an owner from its launch to its deletion: so long it counts for its customer, too. */
+static void count_owner(struct registry *registry, const struct vm *vm, enum change change)
 {
-    count_on(registry, vm->owner.node, change, has_ended(vm->state) ? 0 : vm->memory_size);
+    count_on(registry, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size);
+    if (vm->owner.node != 0) {
+        (change == ADDED ? account_add : account_remove)(registry, vm);
+    }
 }
 
 void vm_set_owner(struct registry *registry, struct vm *vm, struct vm_place place)
@@ -202,6 +224,7 @@ void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
 {
     count_owner(registry, vm, REMOVED);
     vm->state = state;
+    guest_follow_state(vm);
     count_owner(registry, vm, ADDED);
     if (state != VM_LOST && state != VM_STOPPED) {
         vm->missed_generation = 0;
@@ -242,9 +265,8 @@ static struct node *resting_node(const struct registry *registry, const struct c
     return node;
 }
 
-/* The command speaks for the registration under which the owner holds the VM. */
-static enum refusal_code check_owner(struct registry *registry, const struct vm *vm,
-                                     const struct command *command)
+enum refusal_code vm_check_owner(struct registry *registry, const struct vm *vm,
+                                 const struct command *command)
 {
     const struct node *node = resting_node(registry, command);
 
@@ -262,10 +284,24 @@ static struct vm_place place_of(const struct node *node)
     return (struct vm_place){.node = node->id, .registration = node->registration.id};
 }
 
+enum status vm_check_admission(const struct registry *registry, const struct command *launch,
+                               struct refusal *ret_refusal)
+{
+    if (registry_level(registry) < LEVEL_GUESTS) {
+        return STATUS_OK;
+    }
+    TRY(account_check_launch(registry, launch, ret_refusal));
+    TRY(cards_check(registry, &launch->launch_authorized.guest, &launch->launch_authorized.customer,
+                    ret_refusal));
+    return quota_check_launch(registry, launch, ret_refusal);
+}
+
 static enum refusal_code check_launch(struct registry *registry, const struct node *node,
                                       const struct command *command)
 {
     const struct vm *former = vm_of_command(registry, command);
+    const struct placement_demand demand = placement_demand_of_launch(command);
+    struct refusal refusal;
 
     if (!digest_is_zero(&command->actor) &&
         !digest_equal(&command->actor, &command->launch_authorized.customer)) {
@@ -282,11 +318,10 @@ static enum refusal_code check_launch(struct registry *registry, const struct no
     if (registry->vms.count >= CORE_VM_COUNT_MAX) {
         return state_refuse(registry, REFUSAL_LIMIT, "%u VMs", (unsigned)CORE_VM_COUNT_MAX);
     }
-    return vm_check_placement(
-        registry, node,
-        &(struct placement_demand){.policy = &command->launch_authorized.policy,
-                                   .memory_size = command->launch_authorized.memory_size,
-                                   .vcpu_count = command->launch_authorized.vcpu_count});
+    if (vm_check_admission(registry, command, &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
+    }
+    return vm_check_placement(registry, node, &demand);
 }
 
 enum refusal_code vm_launch(struct registry *registry, const struct command *command)
@@ -310,12 +345,14 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     vm->vcpu_count = command->launch_authorized.vcpu_count;
     vm->memory_size = command->launch_authorized.memory_size;
     vm->release_count = 1;
+    guest_launch(registry, vm, &command->launch_authorized.guest);
     table_insert(&registry->vms, vm);
     vm_set_owner(registry, vm, place_of(node));
     vm_decide(registry, vm, VM_LAUNCHING);
     vm->start_generation = vm->generation;
     audit_digest(registry, "customer", &vm->customer);
     audit_digest(registry, "image", &vm->image);
+    guest_audit(registry, vm);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }
@@ -327,9 +364,10 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
 {
     const struct node *former = vm->peer.node != 0 ? node_find(registry, vm->peer.node) : NULL;
     struct placement_demand demand = placement_demand_of(vm, NULL);
+    struct refusal refusal;
 
     if (vm->state == VM_LOST && !vm->policy.may_restart &&
-        (registry_level(registry) < 2 || !digest_equal(&command->actor, &vm->customer))) {
+        (registry_level(registry) < 2 || !vm_is_owned_by(vm, &command->actor))) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its policy does not allow a new start after a loss");
     }
@@ -347,6 +385,9 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     /* Its node may have come back since that was proposed. */
     if (digest_is_zero(&command->actor) && !pending_is_to_restart(registry, vm)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "its node may still have it");
+    }
+    if (quota_check_start(registry, vm, &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
     }
     return vm_check_placement(registry, node, &demand);
 }
@@ -422,7 +463,7 @@ enum refusal_code vm_reissue_key(struct registry *registry, const struct command
 enum refusal_code vm_launched(struct registry *registry, const struct command *command)
 {
     struct vm *vm = checked_vm(registry, command);
-    enum refusal_code verdict = check_owner(registry, vm, command);
+    enum refusal_code verdict = vm_check_owner(registry, vm, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
@@ -440,6 +481,7 @@ enum refusal_code vm_request_stop(struct registry *registry, const struct comman
 {
     struct vm *vm = checked_vm(registry, command);
 
+    guest_request_stop(vm, command->vm.grace_ms);
     vm->stop_requested = true;
     vm_note(registry, vm, vm->state);
     digest_touch_vm(registry, vm);
@@ -493,6 +535,7 @@ enum refusal_code vm_stopped(struct registry *registry, const struct command *co
         vm->peer_complete = false;
     }
     vm_decide(registry, vm, command->vm.cause == STOP_ENDED ? VM_STOPPED : VM_LOST);
+    guest_stopped(registry, vm, node, command);
     audit_text(registry, "detail", vm->detail);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
@@ -530,6 +573,9 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     vm->peer_complete = false;
     vm->lost_with_node = false;
     bytes_free(&vm->request);
+    if (vm->guest.cards_held_until_s <= registry->time_s) {
+        cards_take_back(registry, &vm->guest);
+    }
     vm_decide(registry, vm, VM_DELETED);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
@@ -568,7 +614,7 @@ enum refusal_code vm_grant(struct registry *registry, const struct command *comm
 {
     struct vm *vm = checked_vm(registry, command);
     const struct node *node = resting_node(registry, command);
-    enum refusal_code verdict = check_owner(registry, vm, command);
+    enum refusal_code verdict = vm_check_owner(registry, vm, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
@@ -605,6 +651,12 @@ enum refusal_code vm_copy_destroyed(struct registry *registry, const struct comm
     return REFUSAL_NONE;
 }
 
+bool vm_is_purgeable(const struct vm *vm, uint64_t horizon_s)
+{
+    return vm->state == VM_DELETED && vm->ticket_expiry_s <= horizon_s &&
+           vm->guest.cards_held_until_s <= horizon_s;
+}
+
 enum refusal_code tombstones_purge(struct registry *registry, const struct command *command)
 {
     uint64_t horizon_s = command->tombstones_purged.horizon_s;
@@ -616,7 +668,8 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
     }
     registry->tombstone_horizon_s = horizon_s;
     while ((vm = table_next(&registry->vms, &cursor))) {
-        if (vm->state == VM_DELETED && vm->ticket_expiry_s <= horizon_s) {
+        if (vm_is_purgeable(vm, horizon_s)) {
+            cards_take_back(registry, &vm->guest);
             ASSERT(table_remove(&registry->vms, &vm->id) == vm);
             vm_free(vm);
         }
@@ -629,6 +682,9 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
 void vm_free(struct vm *vm)
 {
     bytes_free(&vm->request);
+    bytes_free(&vm->guest.last_words);
+    free(vm->guest.cards);
+    free(vm->guest.allow);
     free(vm);
 }
 

@@ -21,9 +21,17 @@ enum refusal_code vm_grant(struct registry *registry, const struct command *comm
 enum refusal_code vm_copy_destroyed(struct registry *registry, const struct command *command);
 enum refusal_code tombstones_purge(struct registry *registry, const struct command *command);
 
+/* All that a launch needs but a node: for who finds none, and wants to name the first obstacle. */
+WARN_UNUSED enum status vm_check_admission(const struct registry *registry,
+                                           const struct command *launch,
+                                           struct refusal *ret_refusal);
+/* The command speaks for the live registration under which the owner holds the VM. */
+enum refusal_code vm_check_owner(struct registry *registry, const struct vm *vm,
+                                 const struct command *command);
+
 /* The VM that a command concerns: by id, or by its open migration. NULL: none. */
 struct vm *vm_of_command(const struct registry *registry, const struct command *command);
-/* A customer acts on VMs of its own only. */
+/* A customer acts only on VMs that it owns. */
 enum refusal_code vm_authorize(struct registry *registry, const struct vm *vm,
                                const struct command *command);
 /* The table of legal moves: REFUSAL_NONE, or REFUSAL_WRONG_STATE. */

@@ -48,6 +48,7 @@ static void state_free(struct order_state *state)
 {
     bytes_free(&state->measurement);
     bytes_free(&state->leaf);
+    bytes_free(&state->guest.last_words);
     free(state->sightings);
     free(state);
 }
@@ -78,7 +79,7 @@ void vm_orders_free(struct vm_orders *orders)
         obligations_clear(orders);
         vm_unknown_clear(orders);
         table_free(&orders->unknown);
-        vm_hosts_clear(orders);
+        vm_hosts_clear(orders, STATUS_BUSY);
         vm_search_clear(orders);
         table_free(&orders->table);
         table_free(&orders->hosts);
@@ -92,7 +93,7 @@ void vm_orders_restart(struct vm_orders *orders, uint64_t now_ms)
 {
     clear(orders);
     vm_unknown_clear(orders);
-    vm_hosts_clear(orders);
+    vm_hosts_clear(orders, STATUS_NOT_LEADER);
     vm_search_clear(orders);
     orders->restarted_ms = 0;
     orders->now_ms = now_ms;
@@ -274,7 +275,7 @@ void vm_orders_resumed(struct vm_orders *orders, const struct node *node)
     }
     while ((vm = registry_vm_next(registry, &cursor))) {
         if (vm->owner.node != node->id || vm->owner.registration != node->registration.id ||
-            vm->stop_requested) {
+            (vm->stop_requested && pending_stop_grace_ms(vm, node) == 0)) {
             continue;
         }
         if (vm->state == VM_LAUNCHING) {
@@ -287,17 +288,14 @@ void vm_orders_resumed(struct vm_orders *orders, const struct node *node)
     }
 }
 
-void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
-                       const struct node *node, Tccp__VmAction action)
+void vm_orders_send_command(struct vm_orders *orders, const struct digest *vm,
+                            const struct node *node, Tccp__VmCommand *message)
 {
-    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
     OWN(bytes) struct bytes bytes = {0};
     enum status status;
 
-    message.vm = protobuf_data(digest_view(vm));
-    message.generation = generation;
-    message.action = action;
-    status = protobuf_pack(&message.base, 1024, &bytes);
+    message->vm = protobuf_data(digest_view(vm));
+    status = protobuf_pack(&message->base, 1024 + FIREWALL_TEXT_LENGTH_MAX, &bytes);
     if (status == STATUS_OK) {
         status = node_server_send(orders->tcd->node_server, node->registration.id,
                                   TCCP__NODE_MESSAGE_KIND__VM_COMMAND, bytes_view(&bytes));
@@ -305,6 +303,16 @@ void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64
     if (status != STATUS_OK) {
         vm_orders_log_failure("command-not-sent", vm, status, NULL);
     }
+}
+
+void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
+                       const struct node *node, Tccp__VmAction action)
+{
+    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
+
+    message.generation = generation;
+    message.action = action;
+    vm_orders_send_command(orders, vm, node, &message);
 }
 
 bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_t interval_ms)
@@ -452,7 +460,9 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
         }
         break;
     case PENDING_STOP:
-        if (vm_orders_is_due(orders, &state->told_ms, REPEAT_MS)) {
+        if (vm->guest_version >= GUEST_VERSION_SETUP) {
+            vm_guests_stop(orders, vm, node);
+        } else if (vm_orders_is_due(orders, &state->told_ms, REPEAT_MS)) {
             vm_orders_command(orders, &vm->id, vm->generation, node,
                               TCCP__VM_ACTION__VM_ACTION_STOP);
         }
@@ -559,6 +569,7 @@ static void look_at(struct vm_orders *orders, const struct vm *vm)
     for (size_t i = 0; i < count; i++) {
         carry_out(orders, &pending[i]);
     }
+    vm_guests_look(orders, vm);
     vm_search_look(orders, vm);
 }
 

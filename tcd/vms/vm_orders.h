@@ -56,6 +56,22 @@ void vm_orders_guest_status(struct vm_orders *orders, const struct node *node, s
 void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node,
                                struct view message);
 
+/* How a guest is, by the state and by what its node has told this leader. Valid until the next
+ * message of a node is taken. orders may be NULL. */
+struct guest_condition {
+    bool
+        is_allow_pending; /* its node is to have the VM's firewall, and has not said that it does */
+    uint64_t panicked_at_s; /* since its last start; 0: it did not */
+    const char *problem;    /* with its cards; "": none */
+    struct view last_words; /* sealed under K_VM */
+};
+struct guest_condition vm_orders_guest(const struct vm_orders *orders, const struct vm *vm);
+
+/* Is the state about to learn what a node runs? Then `done` is called at the next tick, or with a
+ * failure when the leadership ends before. */
+typedef void (*hosts_awaited)(void *argument, enum status status);
+bool vm_orders_await_hosts(struct vm_orders *orders, hosts_awaited done, void *argument);
+
 /* A VM that a node holds and the state does not know, frozen there (vm_unknown.c). */
 struct unknown_vm {
     struct {

@@ -1,6 +1,6 @@
 /* Inside vm_orders: what its files share. vm_orders.c carries out what is pending; vm_release.c
  * seals keys; vm_migrations.c leads migrations; vm_reports.c takes what nodes say;
- * vm_hosts.c what they have. */
+ * vm_hosts.c what they have; vm_guests.c how their guests are. */
 #ifndef TCCP_TCD_VM_ORDERS_INTERNAL_H
 #define TCCP_TCD_VM_ORDERS_INTERNAL_H
 
@@ -14,6 +14,20 @@
 #include "tcd/vms/vm_orders.h"
 
 #include "proto/node.pb-c.h"
+
+enum { GUEST_PROBLEM_LENGTH_MAX = 200 };
+
+/* What the owner's node said last of a guest, and what it was told. */
+struct guest_news {
+    uint64_t start_generation, generation; /* that it is about */
+    uint64_t allow_number, panicked_at_s;
+    struct bytes last_words;
+    char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
+    struct told_number {
+        uint64_t number, at_ms;
+    } told_allow, told_reboot, told_stop;
+    uint64_t rebooted_ms; /* when that was proposed last */
+};
 
 /* What this leader knows of a VM beside the state. */
 struct order_state {
@@ -39,6 +53,7 @@ struct order_state {
     struct launch_report report;
     struct merkle_proof inclusion;
     bool has_proof;
+    struct guest_news guest;
 };
 
 /* A registration of a bad node that is still to hear of its VMs. */
@@ -55,6 +70,7 @@ struct vm_orders {
     size_t first_seeker;      /* of another place, whose turn it is at the next one */
     uint64_t restarted_ms;    /* a new start was proposed then, and has not been decided; 0: none */
     struct table hosts;       /* what nodes reported, until the state has it; vm_hosts.c */
+    struct host_waiter *host_waiters;
     /* vm_search.c */
     struct table shown;
     bool all_have_shown;
@@ -77,6 +93,9 @@ uint64_t vm_orders_fence_ms(const struct vm *vm, uint64_t lease_s);
 /* Has the node end its copy. */
 void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
                        const struct node *node, Tccp__VmAction action);
+/* The same with all fields but the VM's id filled in. */
+void vm_orders_send_command(struct vm_orders *orders, const struct digest *vm,
+                            const struct node *node, Tccp__VmCommand *message);
 /* Proposes the command, which rests on the versions of the state now; those of a peer are filled in
  * already where it rests on them. */
 void vm_orders_propose_on(struct vm_orders *orders, const struct vm *vm, const struct node *node,
@@ -121,7 +140,15 @@ void vm_hosts_take(struct vm_orders *orders, const struct node *node,
                    const Tccp__HostReport *report);
 /* Proposes what the state does not have yet. */
 void vm_hosts_tick(struct vm_orders *orders);
-void vm_hosts_clear(struct vm_orders *orders);
+/* Who waits hears the status. */
+void vm_hosts_clear(struct vm_orders *orders, enum status status);
+
+/* --- vm_guests.c --- */
+
+/* Tells its node of a reboot or a firewall that is still to come. */
+void vm_guests_look(struct vm_orders *orders, const struct vm *vm);
+/* PENDING_STOP. */
+void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct node *node);
 
 /* --- vm_migrations.c --- */
 

@@ -1,6 +1,7 @@
 /* Release after commit: the only place where a VM's key is sealed to a node. See vm_orders.h. */
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/launch_request.h"
+#include "tcd/core/networks.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/vms/vm_orders_internal.h"
 
@@ -30,12 +31,26 @@ static void release_free(struct release *release)
     free(release);
 }
 
+static struct guest_order guest_order_of(const struct registry *registry, const struct vm *vm)
+{
+    struct guest_order order = {.request = bytes_view(&vm->request),
+                                .card_count = vm->guest.card_count,
+                                .allow = vm->guest.allow,
+                                .allow_number = vm->guest.allow_number};
+
+    for (unsigned i = 0; i < order.card_count; i++) {
+        order.cards[i] = registry_card(registry, &vm->guest.cards[i]);
+    }
+    return order;
+}
+
 static enum status make_order(const struct release *release, const struct vm *vm,
                               const struct node *node, const struct ticket *ticket,
                               struct bytes *ret_order)
 {
     const struct tcd *tcd = release->orders->tcd;
     struct signer signer = vm_orders_signer(tcd);
+    const struct guest_order guest = guest_order_of(tcd_registry(tcd), vm);
     struct order_content content = {
         .header = {.vm = vm->id,
                    .node_size = node->ek_name.size,
@@ -50,6 +65,7 @@ static enum status make_order(const struct release *release, const struct vm *vm
         .policy = bytes_view(&ticket->policy_bytes),
         .image_manifest = bytes_view(&release->request.manifest_bytes),
         .image_location = release->request.image_location,
+        .guest = vm->guest_version >= GUEST_VERSION_SETUP ? &guest : NULL,
     };
     uint8_t entropy[HPKE_ENTROPY_SIZE];
     enum status status;

@@ -15,6 +15,7 @@
 
 enum {
     DETAIL_SIZE = 160,
+    VM_REPORT_SIZE_MAX = 8192,
     COPY_COUNT_MAX = 4096, /* of one node: each is compared with each that it had before */
 };
 
@@ -195,8 +196,8 @@ static void take_detail(const char *source, char *detail, size_t size)
 
 void vm_orders_report(struct vm_orders *orders, const struct node *node, struct view message)
 {
-    Tccp__VmReport *report =
-        (Tccp__VmReport *)protobuf_unpack(&tccp__vm_report__descriptor, message, 4096);
+    Tccp__VmReport *report = (Tccp__VmReport *)protobuf_unpack(&tccp__vm_report__descriptor,
+                                                               message, VM_REPORT_SIZE_MAX);
     struct command command = {0};
     const struct vm *vm = NULL;
     struct digest id = {{0}};
@@ -225,6 +226,10 @@ void vm_orders_report(struct vm_orders *orders, const struct node *node, struct 
     } else if (vm && report->generation == vm->generation &&
                command_of_event(report->event, &command)) {
         take_detail(report->detail, command.vm.detail, sizeof command.vm.detail);
+        if (vm->guest_version >= GUEST_VERSION_SETUP &&
+            report->last_words.len <= CORE_LAST_WORDS_SIZE_MAX) {
+            command.vm.last_words = protobuf_view(report->last_words);
+        }
         vm_orders_propose(orders, vm, node, &command);
     } else {
         log_event(LOG_NOTICE, "vm-report-ignored", "node=%s", node->name.text);

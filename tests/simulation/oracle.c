@@ -236,9 +236,16 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_LAUNCHED:
     case COMMAND_RESUMED:
     case COMMAND_VM_STOP_REQUESTED:
+    case COMMAND_VM_REBOOT_REQUESTED:
+    case COMMAND_VM_REBOOTED:
+    case COMMAND_VM_ALLOWED:
     case COMMAND_COPY_DESTROYED:
         check_generation(world, vm, outcome, false);
         break;
+    case COMMAND_NETWORK_ADDED:
+    case COMMAND_NETWORK_REMOVED:
+    case COMMAND_QUOTA_SET:
+    case COMMAND_QUOTA_REMOVED:
     case COMMAND_PERIMETER_ADOPTED:
     case COMMAND_ENDORSEMENT_APPLIED:
     case COMMAND_SUCCESSION_APPLIED:

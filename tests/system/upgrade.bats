@@ -125,6 +125,8 @@ changes_are_made() {
     run -1 perimeter_ctl cluster raise-level
     grep -q "not every member" <<<"$output"
     [ "$(id -u)" != 0 ] || long_after_is_refused
+    run -1 perimeter_ctl network add lan
+    grep -q "need command level 4" <<<"$output"
     # Such a client leaves names to the coordinator.
     programs=$last run -1 perimeter_ctl node cordon "n 2"
     grep -q "character 2 is a space" <<<"$output"
@@ -134,10 +136,12 @@ changes_are_made() {
     upgrade tc2
     level_is 1
     upgrade tc3
-    eventually 20 tc1 tc2 tc3 -- level_is 3
-    [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = 3 ]
+    eventually 20 tc1 tc2 tc3 -- level_is 4
+    [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = 4 ]
     run -1 perimeter_ctl cluster raise-level
     grep -q "the latest" <<<"$output"
+    # What was launched before counts, too.
+    [ "$(id -u)" != 0 ] || [ "$(customer quota list -o json | jq '.[0].vms.used')" = 1 ]
     changes_are_made
     nobody_halted
     nodes_kept_their_leases

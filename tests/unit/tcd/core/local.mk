@@ -1,6 +1,8 @@
 # tests of tcd/core
 check_LIBRARIES += tests/support/libcorefixture.a
-tests_support_libcorefixture_a_SOURCES = tests/support/core_fixture.c tests/support/core_fixture.h
+tests_support_libcorefixture_a_SOURCES = \
+	tests/support/core_fixture.c tests/support/core_fixture.h \
+	tests/support/guest_fixture.c tests/support/guest_fixture.h
 LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
 UNIT_CORE = \

@@ -84,4 +84,6 @@ TEST(every_field_of_a_record_has_one_row)
     assert_complete(session_record_layout(), NULL);
     assert_complete(result_record_layout(), NULL);
     assert_complete(vm_record_layout(), NULL);
+    assert_complete(network_record_layout(), NULL);
+    assert_complete(quota_layout(), NULL);
 }

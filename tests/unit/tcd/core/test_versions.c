@@ -4,7 +4,7 @@
  * shows that it is accepted when none has. The table in tcd/core/command.h is written down here
  * once more, so that taking a version out of it fails.
  */
-#include "tests/support/core_fixture.h"
+#include "tests/support/guest_fixture.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>
@@ -33,6 +33,13 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_REFERENCE_CHUNK] = "",
     [COMMAND_LEVEL_RAISED] = "",
     [COMMAND_RECOVERED] = "",
+    [COMMAND_NETWORK_ADDED] = "",
+    [COMMAND_NETWORK_REMOVED] = "",
+    [COMMAND_QUOTA_SET] = "",
+    [COMMAND_QUOTA_REMOVED] = "",
+    [COMMAND_VM_REBOOT_REQUESTED] = "generation",
+    [COMMAND_VM_REBOOTED] = "registration generation",
+    [COMMAND_VM_ALLOWED] = "generation",
     [COMMAND_VM_LOCATED] = "generation",
     [COMMAND_NODE_REGISTERED] = "manifest epoch policy",
     [COMMAND_RENEWAL_BATCH] = "epoch",
@@ -245,6 +252,27 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         fixture_run(fixture, 1, 0);
         must(fixture, fixture_recovery(fixture));
         command = fixture_vm_command(fixture, kind, 1);
+        break;
+    case COMMAND_NETWORK_ADDED:
+    case COMMAND_NETWORK_REMOVED:
+        fixture_add_guests(fixture);
+        strcpy(command.network_added.name.text, kind == COMMAND_NETWORK_ADDED ? "dmz" : "lan");
+        break;
+    case COMMAND_QUOTA_SET:
+    case COMMAND_QUOTA_REMOVED:
+        fixture_add_guests(fixture);
+        must(fixture, fixture_quota(fixture, 0, BOUND_VMS, 1));
+        break;
+    case COMMAND_VM_REBOOT_REQUESTED:
+    case COMMAND_VM_REBOOTED:
+    case COMMAND_VM_ALLOWED:
+        fixture_add_guests(fixture);
+        must(fixture, fixture_guest_launch(fixture, 1, 0));
+        fixture_bring_up(fixture, 1);
+        must(fixture, fixture_vm_command(fixture, COMMAND_VM_REBOOT_REQUESTED, 1));
+        command = fixture_vm_command(fixture, kind, 1);
+        command.vm.reboot_number = 1;
+        strcpy(command.vm.allow.text, "none");
         break;
     case COMMAND_LEVEL_RAISED:
         command.level_raised.level = LEVEL_FIRST + 1;

@@ -229,7 +229,7 @@ TEST(a_vm_is_not_lost_with_its_node_for_an_agent_without_a_launcher)
     vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
     assert_int_equal(fixture.command.kind, COMMAND_VM_STOPPED);
     assert_int_equal(fixture.command.vm.cause, STOP_FAILED);
-    vm_hosts_clear(&fixture.orders);
+    vm_hosts_clear(&fixture.orders, STATUS_NOT_LEADER);
     table_free(&fixture.orders.hosts);
     fixture_stop(&fixture.core);
 }

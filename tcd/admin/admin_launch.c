@@ -1,0 +1,295 @@
+/* The launch of a VM. A customer's ticket is opened here for placing the VM; its key goes nowhere
+ * before the commit. */
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/crypto/entropy.h"
+#include "lib/net/timer.h"
+#include "lib/protocol/guest_machine.h"
+#include "lib/protocol/launch_request.h"
+#include "tcd/admin/admin_vms.h"
+#include "tcd/core/vms.h"
+#include "tcd/state/proposals.h"
+#include "tcd/vms/vm_orders.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+_Static_assert((int)REQUEST_SIZE_MAX <= CORE_GUEST_REQUEST_SIZE_MAX, "the state keeps a request");
+
+struct launch {
+    struct admin_call *call;
+    struct launch_request request;
+    struct digest vm;
+    struct command command; /* that was proposed last */
+    unsigned placements, waits;
+};
+
+/* Other launches may have taken the memory that was seen: so often another place is sought. */
+enum { PLACEMENT_COUNT_MAX = 32 };
+/* Ticks for which a node that has just come is given time to say what it runs. */
+enum { WAIT_COUNT_MAX = 25 };
+
+static void launch_free(struct launch *launch)
+{
+    launch_request_free(&launch->request);
+    free(launch);
+}
+
+static void launch_refuse(struct launch *launch, enum status status, const struct refusal *refusal)
+{
+    if (status == STATUS_REFUSED) {
+        admin_refuse(launch->call, refusal);
+    } else {
+        admin_fail(launch->call, status);
+    }
+    launch_free(launch);
+}
+
+static void launch_committed(void *argument, enum status status, const struct outcome *outcome);
+
+static enum status launch_place(struct launch *launch, struct refusal *ret_refusal);
+
+static void launch_waited(void *argument, enum status status)
+{
+    struct launch *launch = argument;
+    struct refusal refusal = {0};
+
+    if (status == STATUS_OK) {
+        status = launch_place(launch, &refusal);
+    }
+    if (status != STATUS_OK) {
+        launch_refuse(launch, status, &refusal);
+    }
+}
+
+/* No node takes it, and *refusal says why; there may be something better to say, or to wait for. */
+static enum status launch_without_place(struct launch *launch,
+                                        const struct placement_demand *demand,
+                                        struct refusal *refusal)
+{
+    const struct tcd *tcd = launch->call->session->tcd;
+    const struct registry *registry = tcd_registry(tcd);
+    const char *wanted = launch->call->request->vm_launch->node;
+
+    /* A VM that exists is not to be told that its own name is taken. */
+    if (!registry_vm(registry, &launch->vm)) {
+        TRY(vm_check_admission(registry, &launch->command, refusal));
+    }
+    if (refusal->code != REFUSAL_NO_PLACEMENT ||
+        !placement_is_for_old_node(registry, demand, registry_node_by_name(registry, wanted))) {
+        return STATUS_REFUSED;
+    }
+    if (launch->waits++ < WAIT_COUNT_MAX &&
+        vm_orders_await_hosts(tcd->vm_orders, launch_waited, launch)) {
+        return STATUS_OK;
+    }
+    refusal->code = REFUSAL_NODES_TOO_OLD;
+    return STATUS_REFUSED;
+}
+
+static enum status launch_place(struct launch *launch, struct refusal *ret_refusal)
+{
+    const struct admin_session *session = launch->call->session;
+    const struct registry *registry = tcd_registry(session->tcd);
+    struct command *command = &launch->command;
+    const struct placement_demand demand = placement_demand_of_launch(command);
+    const struct node *node =
+        admin_place(session, launch->call->request->vm_launch->node, &demand, 0, ret_refusal);
+
+    if (!node) {
+        return launch_without_place(launch, &demand, ret_refusal);
+    }
+    launch->placements++;
+    registry_rest(registry, &command->rests);
+    registry_rest_on_node(node, &command->rests);
+    propose(session->tcd->replica, command, launch_committed, launch);
+    return STATUS_OK;
+}
+
+static void launch_committed(void *argument, enum status status, const struct outcome *outcome)
+{
+    struct launch *launch = argument;
+    struct admin_call *call = launch->call;
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__Done done = TCCP__DONE__INIT;
+    struct refusal refusal = {0};
+    char vm[HEX_SIZE(SHA256_SIZE)];
+
+    if (status == STATUS_OK && outcome->verdict == REFUSAL_STALE_VERSION &&
+        launch->placements < PLACEMENT_COUNT_MAX) {
+        status = launch_place(launch, &refusal);
+        if (status == STATUS_OK) {
+            return;
+        }
+    } else if (status == STATUS_OK && outcome->verdict != REFUSAL_NONE) {
+        status = refuse(&refusal, outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
+    }
+    if (status != STATUS_OK) {
+        launch_refuse(launch, status, &refusal);
+        return;
+    }
+    if (!outcome->repeated) {
+        vm_orders_release(call->session->tcd->vm_orders, &launch->vm, ORDER_LAUNCH);
+        vm_orders_look(call->session->tcd->vm_orders, &launch->vm);
+    }
+    hex_encode(digest_view(&launch->vm), vm);
+    done.revision = outcome->revision;
+    done.leaf_index = outcome->leaf_index;
+    done.name = vm;
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
+    response.done = &done;
+    launch_free(launch);
+    admin_answer(call, &response);
+}
+
+/* A request and its ticket can hold more than the state takes. */
+static enum status words_check(const struct registry *registry, const char *name,
+                               const struct launch_policy *policy, struct refusal *ret_refusal)
+{
+    uint32_t level = level_of_after(policy->after_ms);
+    struct typed_fault fault;
+
+    if (!typed_is_valid(TYPED_NAME, name, &fault)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the VM's name: %s", fault.text);
+    }
+    if (level > registry_level(registry)) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "--after of more than 24h needs command level %u, and the perimeter is at %u",
+                      level, registry_level(registry));
+    }
+    return STATUS_OK;
+}
+
+/* What the state is to know of the request's GuestSetup; nothing where it has none. */
+static enum status guest_take(const struct registry *registry, const struct launch_request *request,
+                              struct guest_launch *guest, struct refusal *ret_refusal)
+{
+    const struct guest_setup *setup = request->guest;
+
+    if (!setup) {
+        return guest_platform_is_first(&request->manifest.platform)
+                   ? STATUS_OK
+                   : refuse(
+                         ret_refusal, REFUSAL_MALFORMED,
+                         "the image names a firmware, a CPU or a board, which a request of an "
+                         "earlier release cannot ask for: launch it with this release's tccpctl");
+    }
+    if (registry_level(registry) < LEVEL_GUESTS) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "networks, consoles and boot data need command level %d, and the perimeter "
+                      "is at %u",
+                      LEVEL_GUESTS, registry_level(registry));
+    }
+    if (setup->disk_size > CORE_DISK_SIZE_MAX) {
+        return refuse(ret_refusal, REFUSAL_TOO_LARGE, "a VM's disk has at most %lluT",
+                      CORE_DISK_SIZE_MAX >> 40);
+    }
+    guest->traits.platform = request->manifest.platform;
+    guest->traits.disk_size = setup->disk_size;
+    if (setup->owner_count > 1) {
+        guest->traits.second_key = sha256(bytes_view(&setup->owners[1].key));
+    }
+    for (; guest->network_count < setup->network_count; guest->network_count++) {
+        strcpy(guest->networks[guest->network_count].text, setup->networks[guest->network_count]);
+    }
+    strcpy(guest->allow.text, setup->allow);
+    return STATUS_OK;
+}
+
+static enum status authorize_launch(struct launch *launch, const struct ticket *ticket,
+                                    struct refusal *ret_refusal)
+{
+    const struct guest_machine machine = guest_machine_of(&launch->request.manifest);
+    struct admin_call *call = launch->call;
+    const struct tcd *tcd = call->session->tcd;
+    const Tccp__RequestId *id = call->request->id;
+    struct launch_request_context context = {
+        .scope = *authority_scope(tcd->authority),
+        .customer = call->session->key_id,
+        .now_s = time_wall_s(),
+        .tombstone_horizon_s = registry_tombstone_horizon_s(tcd_registry(tcd)),
+    };
+    struct command *command = &launch->command;
+
+    TRY(launch_request_check(&launch->request, ticket, &context, &launch->vm, ret_refusal));
+    TRY(words_check(tcd_registry(tcd), launch->request.name, &ticket->policy, ret_refusal));
+    TRY(guest_take(tcd_registry(tcd), &launch->request, &command->launch_authorized.guest,
+                   ret_refusal));
+    /* The manifest's word for it is no proof, and applying the command goes by nothing else. */
+    if (ticket->policy.needs_host_profile) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
+                      "this version cannot tell which nodes have the hardened host profile: launch "
+                      "without needs-host-profile where their root is trusted");
+    }
+    if (vm_orders_has_unknown(call->session->tcd->vm_orders, &launch->vm)) {
+        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
+                      "a node holds it, frozen, from before the coordinator's recovery: an "
+                      "operator can delete it");
+    }
+    command->kind = COMMAND_LAUNCH_AUTHORIZED;
+    command->actor = call->session->key_id;
+    command->session = id->session;
+    command->number = id->number;
+    command->launch_authorized.vm = launch->vm;
+    (void)snprintf(command->launch_authorized.name.text,
+                   sizeof command->launch_authorized.name.text, "%s", launch->request.name);
+    command->launch_authorized.customer = call->session->key_id;
+    command->launch_authorized.request = protobuf_view(call->request->vm_launch->request);
+    command->launch_authorized.image = launch->request.image;
+    command->launch_authorized.policy = ticket->policy;
+    entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
+    command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
+    command->launch_authorized.vcpu_count = machine.vcpus;
+    command->launch_authorized.memory_size = machine.memory_mib * IMAGE_MEMORY_UNIT;
+    return launch_place(launch, ret_refusal);
+}
+
+static void ticket_was_opened(void *argument, enum status status, struct secret *plaintext)
+{
+    struct launch *launch = argument;
+    OWN(ticket) struct ticket ticket = {0};
+    struct refusal refusal = {0};
+
+    if (status != STATUS_OK) {
+        status = refuse(&refusal, REFUSAL_TICKET, "%s", status_text(status));
+    } else {
+        status = ticket_parse(plaintext, &ticket, &refusal);
+    }
+    if (status == STATUS_OK) {
+        status = authorize_launch(launch, &ticket, &refusal);
+    }
+    if (status != STATUS_OK) {
+        launch_refuse(launch, status, &refusal);
+    }
+}
+
+void admin_vm_launch(struct admin_call *call)
+{
+    const struct tcd *tcd = call->session->tcd;
+    const Tccp__RequestId *id = call->request->id;
+    struct launch *launch = calloc(1, sizeof *launch);
+    struct refusal refusal = {0};
+    enum status status = launch ? STATUS_OK : STATUS_NO_MEMORY;
+
+    if (status == STATUS_OK && !tcd_leads(tcd)) {
+        status = STATUS_NOT_LEADER;
+    }
+    if (status == STATUS_OK && (!id || id->session == 0 || id->number == 0)) {
+        status = refuse(&refusal, REFUSAL_MALFORMED, "a change without a request id");
+    }
+    if (status == STATUS_OK) {
+        launch->call = call;
+        status = launch_request_parse(protobuf_view(call->request->vm_launch->request),
+                                      &launch->request, &refusal);
+    }
+    if (status == STATUS_OK) {
+        authority_open_ticket(tcd->authority, bytes_view(&launch->request.ticket),
+                              &launch->request.image, ticket_was_opened, launch);
+    } else if (launch) {
+        launch->call = call;
+        launch_refuse(launch, status, &refusal);
+    } else {
+        admin_fail(call, status);
+    }
+}

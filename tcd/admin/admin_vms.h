@@ -1,0 +1,24 @@
+/* Inside the admin server: what the requests about VMs, networks and quotas share. */
+#ifndef TCCP_TCD_ADMIN_VMS_H
+#define TCCP_TCD_ADMIN_VMS_H
+
+#include "tcd/admin/admin_call.h"
+#include "tcd/core/placement.h"
+
+/* The node that an outside scheduler asks for (`wanted`, or "") is appraised like any other.
+ * besides: where the VM is (node id), or 0. NULL: none takes it. */
+const struct node *admin_place(const struct admin_session *session, const char *wanted,
+                               const struct placement_demand *demand, uint64_t besides,
+                               struct refusal *ret_refusal);
+
+/* Customers know of the VMs that they own, who runs the cloud knows of all. */
+bool admin_may_see(const struct admin_session *session, const struct vm *vm);
+
+/* The key that a customer has now. REFUSAL_NOT_FOUND for other names, and other users. */
+WARN_UNUSED enum status admin_find_customer(const struct registry *registry, const char *name,
+                                            struct digest *ret_key_id, struct refusal *ret_refusal);
+
+/* This member leads, at LEVEL_GUESTS or later. False: the call was answered. `what`: "networks". */
+bool admin_has_guests(struct admin_call *call, const char *what);
+
+#endif

@@ -1,0 +1,118 @@
+#include "tcd/core/accounts.h"
+
+#include "tcd/core/state.h"
+
+#include <stdlib.h>
+
+static uint64_t excess_of(size_t request_size)
+{
+    return request_size > REQUEST_ORDINARY_SIZE ? request_size - REQUEST_ORDINARY_SIZE : 0;
+}
+
+static struct account share_of(const struct vm *vm)
+{
+    struct account share = {
+        .used = {[BOUND_VMS] = 1, [BOUND_DISK] = vm->guest.traits.disk_size},
+        .request_excess_size = excess_of(vm->request.size),
+        .last_words_size = vm->guest.last_words.size,
+    };
+
+    if (vm->state != VM_STOPPED) {
+        share.used[BOUND_MEMORY] = vm->memory_size;
+        share.used[BOUND_VCPUS] = vm->vcpu_count;
+    }
+    for (unsigned i = 0; i < vm->guest.card_count; i++) {
+        for (unsigned family = 0; family < FAMILY_COUNT; family++) {
+            share.used[BOUND_ADDRESSES] += vm->guest.cards[i].addresses[family].size > 0;
+        }
+    }
+    return share;
+}
+
+void account_add(struct registry *registry, const struct vm *vm)
+{
+    const struct name_use wanted = {.key = {vm->customer, vm->name}};
+    const struct account share = share_of(vm);
+    struct account *account = table_find(&registry->accounts, &vm->customer);
+    struct name_use *name = table_find(&registry->vm_names, &wanted.key);
+
+    if (!account) {
+        account = state_alloc(1, sizeof *account);
+        account->customer = vm->customer;
+        table_insert(&registry->accounts, account);
+    }
+    if (!name) {
+        name = state_alloc(1, sizeof *name);
+        *name = wanted;
+        table_insert(&registry->vm_names, name);
+    }
+    name->count++;
+    for (unsigned bound = 0; bound < BOUND_COUNT; bound++) {
+        account->used[bound] += share.used[bound];
+    }
+    account->request_excess_size += share.request_excess_size;
+    account->last_words_size += share.last_words_size;
+    registry->request_excess_size += share.request_excess_size;
+    registry->last_words_size += share.last_words_size;
+}
+
+void account_remove(struct registry *registry, const struct vm *vm)
+{
+    const struct name_use wanted = {.key = {vm->customer, vm->name}};
+    const struct account share = share_of(vm);
+    struct account *account = table_find(&registry->accounts, &vm->customer);
+    struct name_use *name = table_find(&registry->vm_names, &wanted.key);
+
+    ASSERT(account && name);
+    for (unsigned bound = 0; bound < BOUND_COUNT; bound++) {
+        account->used[bound] -= share.used[bound];
+    }
+    account->request_excess_size -= share.request_excess_size;
+    account->last_words_size -= share.last_words_size;
+    registry->request_excess_size -= share.request_excess_size;
+    registry->last_words_size -= share.last_words_size;
+    if (account->used[BOUND_VMS] == 0) {
+        free(table_remove(&registry->accounts, &vm->customer));
+    }
+    if (--name->count == 0) {
+        free(table_remove(&registry->vm_names, &wanted.key));
+    }
+}
+
+struct account registry_account(const struct registry *registry, const struct digest *customer)
+{
+    const struct account *account = table_find(&registry->accounts, customer);
+
+    return account ? *account : (struct account){.customer = *customer};
+}
+
+enum status account_check_launch(const struct registry *registry, const struct command *launch,
+                                 struct refusal *ret_refusal)
+{
+    const struct name_use wanted = {
+        .key = {launch->launch_authorized.customer, launch->launch_authorized.name}};
+    const struct account account = registry_account(registry, &wanted.key.customer);
+    const uint64_t excess = excess_of(launch->launch_authorized.request.size);
+
+    if (table_find(&registry->vm_names, &wanted.key)) {
+        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
+                      "the customer has a VM named %s: delete it, or give another --name",
+                      wanted.key.name.text);
+    }
+    if (excess > 0 && (account.request_excess_size + excess > REQUEST_EXCESS_OF_CUSTOMER_SIZE_MAX ||
+                       registry->request_excess_size + excess > REQUEST_EXCESS_SIZE_MAX)) {
+        return refuse(ret_refusal, REFUSAL_LIMIT,
+                      "the coordinator keeps %d MiB of large boot data for a customer and %d MiB "
+                      "in all: launch with less user data, or delete VMs that have much",
+                      REQUEST_EXCESS_OF_CUSTOMER_SIZE_MAX >> 20, REQUEST_EXCESS_SIZE_MAX >> 20);
+    }
+    return STATUS_OK;
+}
+
+bool account_has_room_for_last_words(const struct registry *registry, const struct vm *vm,
+                                     size_t size)
+{
+    return registry->last_words_size + size <= LAST_WORDS_TOTAL_SIZE_MAX &&
+           registry_account(registry, &vm->customer).last_words_size + size <=
+               LAST_WORDS_OF_CUSTOMER_SIZE_MAX;
+}

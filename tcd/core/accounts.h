@@ -1,0 +1,42 @@
+/*
+ * What each customer's VMs take, and the names that they have. It follows from the VMs, is kept up
+ * to date as they change, and is in no snapshot. A VM counts for its customer, whoever holds its
+ * second key.
+ */
+#ifndef TCCP_CORE_ACCOUNTS_H
+#define TCCP_CORE_ACCOUNTS_H
+
+#include "tcd/core/registry.h"
+
+/* Of a key that has VMs. Memory and vCPUs count unless a VM is stopped: one that is lost may come
+ * back by itself. The others count until it is deleted. */
+struct account {
+    struct digest customer;
+    uint64_t used[BOUND_COUNT];
+    uint64_t request_excess_size, last_words_size;
+};
+/* All zeroes where the key has no VM. */
+struct account registry_account(const struct registry *registry, const struct digest *customer);
+
+/* --- internal to the core --- */
+
+struct name_use {
+    struct {
+        struct digest customer;
+        struct core_name name;
+    } key;
+    unsigned count; /* VMs from before LEVEL_GUESTS may share one */
+};
+
+/* Around every change of what is counted. */
+void account_add(struct registry *registry, const struct vm *vm);
+void account_remove(struct registry *registry, const struct vm *vm);
+
+/* Its name is free, and the state has room for its request. */
+WARN_UNUSED enum status account_check_launch(const struct registry *registry,
+                                             const struct command *launch,
+                                             struct refusal *ret_refusal);
+bool account_has_room_for_last_words(const struct registry *registry, const struct vm *vm,
+                                     size_t size);
+
+#endif

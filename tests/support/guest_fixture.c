@@ -1,0 +1,134 @@
+#include "tests/support/guest_fixture.h"
+
+#include <stdio.h>
+#include <string.h>
+
+const char *fixture_try(struct fixture *fixture, struct command command)
+{
+    return refusal_name(fixture_do(fixture, &command));
+}
+
+const char *fixture_try_as(struct fixture *fixture, uint64_t actor, struct command command)
+{
+    command.actor = fixture_key_id(actor);
+    return fixture_try(fixture, command);
+}
+
+void fixture_must(struct fixture *fixture, struct command command)
+{
+    if (fixture_do(fixture, &command) != REFUSAL_NONE) {
+        (void)printf("# %s: %s (%s)\n", command_kind_name(command.kind),
+                     refusal_name(fixture->outcome.verdict), fixture->outcome.detail);
+        (void)fflush(stdout);
+    }
+    ASSERT(fixture->outcome.verdict == REFUSAL_NONE);
+}
+
+struct command fixture_host(const struct fixture *fixture, unsigned node)
+{
+    static struct core_name networks[] = {{"lan"}, {"dmz"}};
+    struct command command = fixture_node_command(fixture, COMMAND_HOST_REPORTED, node);
+
+    command.host_reported = (struct host_resources){.accelerator = "kvm",
+                                                    .cpu_model = "one",
+                                                    .guest_version = GUEST_VERSION_SETUP,
+                                                    .cpu_level = CPU_V3,
+                                                    .firmwares = (1U << FIRMWARE_COUNT) - 1,
+                                                    .network_count = ARRAY_SIZE(networks),
+                                                    .networks = networks};
+    return command;
+}
+
+struct command fixture_network(const struct fixture *fixture, const char *name, const char *range,
+                               const char *gateway)
+{
+    struct command command = fixture_command(fixture, COMMAND_NETWORK_ADDED);
+    const bool is_ip6 = strchr(range, ':') != NULL;
+    struct subnet *subnet = &command.network_added.subnets[is_ip6 ? FAMILY_IP6 : FAMILY_IP4];
+
+    strcpy(command.network_added.name.text, name);
+    ASSERT(!*range ||
+           !ip_range_parse(view_string(range), is_ip6 ? IP6_SIZE : IP4_SIZE, &subnet->range));
+    ASSERT(!*gateway || ip_address_parse(view_string(gateway), &subnet->gateway));
+    return command;
+}
+
+struct command fixture_quota(const struct fixture *fixture, uint64_t customer,
+                             enum quota_bound bound, uint64_t most)
+{
+    struct command command = fixture_command(fixture, COMMAND_QUOTA_SET);
+
+    if (customer != 0) {
+        command.quota.customer = fixture_key_id(customer);
+    }
+    command.quota.limits[bound] = (struct quota_limit){true, most};
+    return command;
+}
+
+struct command fixture_guest_launch(const struct fixture *fixture, unsigned vm, unsigned node)
+{
+    struct command command = fixture_launch(fixture, vm, node);
+
+    command.launch_authorized.customer = fixture_key_id(FIXTURE_ALICE);
+    command.launch_authorized.guest =
+        (struct guest_launch){.traits = {.disk_size = FIXTURE_DISK_SIZE},
+                              .network_count = 1,
+                              .networks = {{"lan"}},
+                              .allow = {FIREWALL_DEFAULT}};
+    return command;
+}
+
+void fixture_add_guests(struct fixture *fixture)
+{
+    static const char *const customers[] = {"alice", "bob", "carol"};
+    uint8_t key[CORE_KEY_SIZE_MAX];
+
+    fixture_raise_level(fixture->registry);
+    for (unsigned i = 0; i < ARRAY_SIZE(customers); i++) {
+        struct command command = fixture_command(fixture, COMMAND_USER_ADDED);
+
+        strcpy(command.user_added.name.text, customers[i]);
+        command.user_added.role = USER_CUSTOMER;
+        command.user_added.key = fixture_key(FIXTURE_ALICE + i, key);
+        fixture_must(fixture, command);
+    }
+    for (unsigned i = 0; i < FIXTURE_NODE_MAX; i++) {
+        if (fixture_node(fixture, i) && fixture_node(fixture, i)->registration.live) {
+            fixture_must(fixture, fixture_host(fixture, i));
+        }
+    }
+    fixture_must(fixture, fixture_network(fixture, "lan", "10.9.0.0/29", "10.9.0.1"));
+}
+
+void fixture_start_guests(struct fixture *fixture, unsigned nodes)
+{
+    fixture_start(fixture, nodes);
+    for (unsigned i = 0; i < nodes; i++) {
+        fixture_register(fixture, i);
+    }
+    fixture_add_guests(fixture);
+}
+
+void fixture_bring_up(struct fixture *fixture, unsigned vm)
+{
+    fixture_grant(fixture, vm);
+    fixture_must(fixture, fixture_vm_command(fixture, COMMAND_LAUNCHED, vm));
+}
+
+void fixture_delete(struct fixture *fixture, unsigned vm)
+{
+    fixture_must(fixture, fixture_vm_command(fixture, COMMAND_VM_STOPPED, vm));
+    fixture_must(fixture, fixture_vm_command(fixture, COMMAND_VM_DELETED, vm));
+}
+
+void fixture_restore(struct fixture *fixture)
+{
+    OWN(bytes) struct bytes first = {0};
+    OWN(bytes) struct bytes second = {0};
+
+    ASSERT(registry_snapshot(fixture->registry, &first) == STATUS_OK);
+    registry_free(TAKE(fixture->registry));
+    ASSERT(registry_restore(bytes_view(&first), &fixture->registry) == STATUS_OK);
+    ASSERT(registry_snapshot(fixture->registry, &second) == STATUS_OK);
+    ASSERT(view_equal(bytes_view(&first), bytes_view(&second)));
+}

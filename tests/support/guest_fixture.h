@@ -1,0 +1,39 @@
+/* On top of core_fixture.h: networks, quotas, and VMs of guest version 2. */
+#ifndef TCCP_TESTS_SUPPORT_GUEST_FIXTURE_H
+#define TCCP_TESTS_SUPPORT_GUEST_FIXTURE_H
+
+#include "tests/support/core_fixture.h"
+
+enum { FIXTURE_ALICE = 3000, FIXTURE_BOB, FIXTURE_CAROL }; /* keys of customers */
+#define FIXTURE_DISK_SIZE (UINT64_C(1) << 30)
+
+/* fixture_start(), with all nodes registered, and then: */
+void fixture_start_guests(struct fixture *fixture, unsigned nodes);
+/* The latest level; the customers alice, bob and carol; the network "lan", which gives out
+ * 10.9.0.2 to 10.9.0.6; and fixture_host() of each registered node. */
+void fixture_add_guests(struct fixture *fixture);
+
+/* It runs guests of version 2 up to CPU_V3, with all firmwares, and has "lan" and "dmz". */
+struct command fixture_host(const struct fixture *fixture, unsigned node);
+/* A range of either family, or ""; a gateway, or "". */
+struct command fixture_network(const struct fixture *fixture, const char *name, const char *range,
+                               const char *gateway);
+/* customer: a key, or 0 for the default. */
+struct command fixture_quota(const struct fixture *fixture, uint64_t customer,
+                             enum quota_bound bound, uint64_t most);
+/* Alice's, with a card on "lan". */
+struct command fixture_guest_launch(const struct fixture *fixture, unsigned vm, unsigned node);
+
+/* The command is accepted. */
+void fixture_must(struct fixture *fixture, struct command command);
+/* The verdict's name. */
+const char *fixture_try(struct fixture *fixture, struct command command);
+/* The same, as this key asks for it. */
+const char *fixture_try_as(struct fixture *fixture, uint64_t actor, struct command command);
+/* Of one that is launching, until it runs; of one that runs, until it is deleted. */
+void fixture_bring_up(struct fixture *fixture, unsigned vm);
+void fixture_delete(struct fixture *fixture, unsigned vm);
+/* The registry is replaced by what its snapshot restores, whose snapshot is the same. */
+void fixture_restore(struct fixture *fixture);
+
+#endif
