@@ -7,6 +7,7 @@ PROTO_SCHEMAS = \
 	proto/node.proto \
 	proto/perimeter.proto \
 	proto/policy.proto \
+	proto/port.proto \
 	proto/vm.proto
 
 noinst_LIBRARIES += proto/libproto.a

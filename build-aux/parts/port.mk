@@ -1,1 +1,26 @@
 # Sources and tests that are on their way into their folders' local.mk.
+
+# nodeagent/local.mk
+# Network cards: the agent's client, and tccp-port, whose parts are a library for tests.
+noinst_LIBRARIES += nodeagent/port/libportclient.a nodeagent/port/libport.a
+nodeagent_port_libportclient_a_SOURCES = \
+	nodeagent/port/port_client.c nodeagent/port/port_client.h \
+	nodeagent/port/port_message.c nodeagent/port/port_message.h
+LINK_PORT_CLIENT = nodeagent/port/libportclient.a nodeagent/launcher/liblauncher.a lib/net/libnet.a $(LINK_PROTOCOL) \
+	$(LIBUV_LIBS)
+nodeagent_port_libport_a_SOURCES = \
+	nodeagent/port/card_name.c nodeagent/port/card_name.h \
+	nodeagent/port/card_rules.c nodeagent/port/card_rules.h \
+	nodeagent/port/device.c nodeagent/port/device.h \
+	nodeagent/port/dhcp_message.c nodeagent/port/dhcp_message.h \
+	nodeagent/port/dhcp_responder.c nodeagent/port/dhcp_responder.h \
+	nodeagent/port/leftovers.c nodeagent/port/leftovers.h \
+	nodeagent/port/netlink.c nodeagent/port/netlink.h \
+	nodeagent/port/port_server.c nodeagent/port/port_server.h \
+	nodeagent/port/privileges.c nodeagent/port/privileges.h \
+	nodeagent/port/ruleset.c nodeagent/port/ruleset.h \
+	nodeagent/port/wiring.c nodeagent/port/wiring.h
+LINK_PORT = nodeagent/port/libport.a $(LINK_PORT_CLIENT) $(NFTABLES_LIBS) $(MNL_LIBS) $(SECCOMP_LIBS)
+sbin_PROGRAMS += nodeagent/port/tccp-port
+nodeagent_port_tccp_port_SOURCES = nodeagent/port/main.c
+nodeagent_port_tccp_port_LDADD = $(LINK_PORT) $(LINK_DAEMON)

@@ -6,11 +6,7 @@
 #ifndef TCCP_NODEAGENT_PORT_PORT_CLIENT_H
 #define TCCP_NODEAGENT_PORT_PORT_CLIENT_H
 
-#include "lib/base/firewall.h"
-#include "lib/protocol/guest_card.h"
-
-/* Agent and tccp-port find the number of their end of the socket pair in this variable. */
-#define PORT_ENVIRONMENT "TCCP_PORT_FD"
+#include "nodeagent/port/port_message.h"
 
 enum { PORT_PATIENCE_MS = 20 * 1000 }; /* how long taps are waited for */
 
