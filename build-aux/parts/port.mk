@@ -24,3 +24,17 @@ LINK_PORT = nodeagent/port/libport.a $(LINK_PORT_CLIENT) $(NFTABLES_LIBS) $(MNL_
 sbin_PROGRAMS += nodeagent/port/tccp-port
 nodeagent_port_tccp_port_SOURCES = nodeagent/port/main.c
 nodeagent_port_tccp_port_LDADD = $(LINK_PORT) $(LINK_DAEMON)
+
+# tests/system/local.mk
+# Network cards, without QEMU.
+check_LIBRARIES += tests/support/libportworld.a
+tests_support_libportworld_a_SOURCES = \
+	tests/support/port_frames.c tests/support/port_frames.h \
+	tests/support/port_world.c tests/support/port_world.h
+LINK_PORT_WORLD = tests/support/libportworld.a $(LINK_PORT) $(LINK_NETTEST)
+SYSTEM_PORT = tests/system/test_port tests/system/test_port_filter tests/system/test_port_guests
+check_PROGRAMS += $(SYSTEM_PORT)
+TESTS += $(SYSTEM_PORT)
+tests_system_test_port_LDADD = $(LINK_PORT_WORLD)
+tests_system_test_port_filter_LDADD = $(LINK_PORT_WORLD)
+tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
