@@ -12,6 +12,7 @@
 #include "tcd/members/ek_ends.h"
 #include "tcd/members/leadership.h"
 #include "tcd/members/membership.h"
+#include "tcd/nodes/console_routes.h"
 #include "tcd/nodes/evidence_tap.h"
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/node_server.h"
@@ -236,6 +237,10 @@ static void on_applied(void *argument, const struct command *command, const stru
     if (tcd->node_server) {
         node_server_applied(tcd->node_server, command, outcome);
     }
+    /* At once: a console follows its VM, and ends with its user. */
+    if (tcd->console_relay && outcome->verdict == REFUSAL_NONE) {
+        console_relay_review(tcd->console_relay);
+    }
 }
 
 static void on_restored(void *argument)
@@ -254,6 +259,7 @@ static void on_leadership(void *argument, bool is_leader, uint64_t term)
     leases_restart(tcd->leases, tcd_registry(tcd), time_boot_ms());
     evidence_tap_clear(tcd->evidence_tap);
     vm_orders_restart(tcd->vm_orders, time_boot_ms());
+    console_relay_review(tcd->console_relay);
     node_server_leadership(tcd->node_server, is_leader);
     if (is_leader) {
         notify_status("leads, term %llu", (unsigned long long)term);
@@ -487,6 +493,7 @@ static enum status make_parts(struct tcd *tcd, struct refusal *ret_refusal)
     TRY(evidence_tap_new(&tcd->evidence_tap));
     TRY(quoter_new(tcd->host, &tcd->quoter));
     TRY(node_server_new(tcd, &tcd->node_server));
+    TRY(console_routes_open(tcd, &tcd->console_relay));
     TRY(membership_new(tcd, &tcd->membership));
     TRY(vm_orders_new(tcd, &tcd->vm_orders));
     TRY(timer_new(tcd->loop, on_tick, tcd, &tcd->ticker));
@@ -512,6 +519,7 @@ static void finish(struct tcd *tcd)
     daemon_end_within(0);
     reference_sets_free(tcd->reference_sets);
     node_server_free(tcd->node_server);
+    console_relay_free(tcd->console_relay);
     quoter_free(tcd->quoter);
     membership_free(tcd->membership);
     vm_orders_free(tcd->vm_orders);

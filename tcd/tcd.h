@@ -75,6 +75,7 @@ struct tcd {
     struct refusals *refusals;
     struct evidence_tap *evidence_tap;
     struct vm_orders *vm_orders;
+    struct console_relay *console_relay;
     struct membership *membership;
     struct timer *ticker;
     uint64_t started_wall_s, started_boot_ms;

@@ -5,6 +5,7 @@
 #include "tcd/admin/admin_requests.h"
 #include "tcd/admin/admin_server.h"
 #include "tcd/admin/authorize.h"
+#include "tcd/nodes/console_relay.h"
 #include "tcd/nodes/shares.h"
 
 #include "proto/admin.pb-c.h"
@@ -25,6 +26,8 @@ struct admin_session {
     struct digest key_id; /* of the caller's key; zero on the local socket */
     struct bytes spki;    /* likewise; empty */
     char address[64];
+    struct console_user console;
+    uint64_t console_tag; /* of its last request about a console, which all frames to it bear */
 };
 
 struct admin_call {
@@ -37,6 +40,8 @@ struct admin_call {
 void admin_answer(struct admin_call *call, Tccp__AdminResponse *response);
 void admin_refuse(struct admin_call *call, const struct refusal *refusal);
 void admin_fail(struct admin_call *call, enum status status);
+/* Without an answer: for a frame that was passed on. */
+void admin_end(struct admin_call *call);
 /* Turns a command into an answer: proposes it as the caller's, and answers Done, SessionOpened or a
  * failure. */
 void admin_propose(struct admin_call *call, struct command *command);

@@ -43,7 +43,7 @@ static void session_throttle(struct admin_session *session)
     }
 }
 
-static void call_free(struct admin_call *call)
+void admin_end(struct admin_call *call)
 {
     struct admin_session *session = call->session;
 
@@ -76,7 +76,7 @@ void admin_answer(struct admin_call *call, Tccp__AdminResponse *response)
             connection_abort(call->session->connection, STATUS_IO, "an answer could not be sent");
         }
     }
-    call_free(call);
+    admin_end(call);
 }
 
 static void answer_failure(struct admin_call *call, const char *reason, const char *detail,
@@ -316,6 +316,7 @@ static void on_close(struct api_session *api, enum status reason, const char *de
     log_event(LOG_DEBUG, "client-disconnected", "peer=%s reason=\"%s\" detail=\"%s\"",
               session->address, status_text(reason), detail);
     session->open = false;
+    console_relay_user_gone(session->tcd->console_relay, &session->console);
     share_give_back(session->users, session->share);
     if (session->stranger_timer) {
         timer_free(session->stranger_timer);

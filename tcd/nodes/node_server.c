@@ -3,6 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/net/timer.h"
 #include "lib/protocol/node_message.h"
+#include "tcd/nodes/console_relay.h"
 #include "tcd/nodes/node_session.h"
 #include "tcd/nodes/refusals.h"
 #include "tcd/vms/vm_orders.h"
@@ -119,6 +120,7 @@ void node_session_bind(struct node_session *session, uint64_t registration_id)
     ASSERT(registration_id != 0 && session->registration_id == 0);
     if (other) {
         other->is_bound = false;
+        console_relay_node_gone(server->tcd->console_relay, registration_id);
         /* Its room for evidence goes at once: a node has one share of it, however often it comes.
          */
         if (!other->has_job) {
@@ -163,6 +165,9 @@ static void on_close(struct api_session *api, enum status reason, const char *de
               "peer=%s registration=%llu reason=\"%s\" detail=\"%s\"",
               node_session_address(session), (unsigned long long)session->registration_id,
               status_text(reason), detail);
+    if (session->is_bound) {
+        console_relay_node_gone(session->server->tcd->console_relay, session->registration_id);
+    }
     connection_release(session->connection);
     session->connection = NULL;
     /* What the quoter forgets ends no job: nothing else would free the session then. */
@@ -318,6 +323,12 @@ static void out_of_order(struct node_session *session, Tccp__NodeMessageKind kin
 
 #define STATE(state) (1U << NODE_SESSION_##state)
 
+static void take_console(struct node_session *session, struct bytes *payload)
+{
+    console_relay_from_node(session->server->tcd->console_relay, session->registration_id,
+                            bytes_view(payload));
+}
+
 /* All that a node may send, and what takes it. */
 static const struct step {
     Tccp__NodeMessageKind kind;
@@ -343,6 +354,8 @@ static const struct step {
     {TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, .take_vm = vm_orders_guest_status},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, .take_vm = vm_orders_migration_report},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, .take_vm = vm_orders_migration_ready},
+    /* The relay takes only what is of a channel that it opened to this registration. */
+    {TCCP__NODE_MESSAGE_KIND__CONSOLE_FRAME, ~STATE(NEW), .take = take_console},
 };
 
 static const struct step *step_find(Tccp__NodeMessageKind kind)
