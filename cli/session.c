@@ -54,8 +54,10 @@ struct cli_session {
     bool saw_no_leader;
     const char *waiting, *waiting_hint;
     bool keeps_refusals;
-    char detail[DETAIL_SIZE];   /* of the last failure */
-    enum refusal_code answered; /* the refusal that was the answer */
+    char detail[DETAIL_SIZE];            /* of the last failure */
+    enum refusal_code answered;          /* the refusal that was the answer */
+    struct refusal said;        /* all of it */
+    const struct session_stream *stream; /* in the place of a question; NULL: none */
 
     /* For changes. */
     uint64_t server_session, number;
@@ -81,6 +83,11 @@ void session_set_waiting(struct cli_session *session, const char *message, const
 {
     session->waiting = message;
     session->waiting_hint = hint;
+}
+
+const struct refusal *session_refusal_said(const struct cli_session *session)
+{
+    return &session->said;
 }
 
 void session_keep_refusals(struct cli_session *session, bool keeps)
@@ -149,6 +156,23 @@ static void send_question(struct cli_session *session)
     }
 }
 
+static void stream_open(struct cli_session *session)
+{
+    struct connection *connection = client_connection(session->client);
+
+    if (session->stream && !session->done && connection) {
+        connection_set_idle_timeout(connection, SESSION_SILENCE_MS);
+        session->stream->on_open(session->stream->argument);
+    }
+}
+
+static void stream_lose(struct cli_session *session)
+{
+    if (session->stream && !session->done) {
+        session->stream->on_lost(session->stream->argument);
+    }
+}
+
 static void on_open(struct client *client, void *argument, const struct connection_peer *peer)
 {
     struct cli_session *session = argument;
@@ -163,6 +187,7 @@ static void on_open(struct client *client, void *argument, const struct connecti
         return;
     }
     send_question(session);
+    stream_open(session);
 }
 
 static bool is_reason(const Tccp__Failure *failure, const char *reason)
@@ -218,6 +243,7 @@ static void answer_failure(struct cli_session *session, const Tccp__Failure *fai
     }
     if (code != REFUSAL_CODE_COUNT) {
         (void)snprintf(refusal.detail, sizeof refusal.detail, "%s", detail);
+        session->said = refusal;
         session->answered = code == REFUSAL_UNKNOWN_REQUEST ? REFUSAL_NONE : code;
         finish(session, (session->keeps_refusals && session->answered != REFUSAL_NONE) ||
                                 (session->waiting && code == REFUSAL_NOT_READY)
@@ -253,12 +279,19 @@ static void on_frame(struct client *client, void *argument, struct view frame)
         return;
     }
     if (answer->kind_case == TCCP__ADMIN_RESPONSE__KIND_FAILURE) {
+        stream_lose(session);
         answer_failure(session, answer->failure);
         tccp__admin_response__free_unpacked(answer, NULL);
         return;
     }
     /* Only now: who does not lead must not be asked again and again without a pause. */
     client_confirm(client);
+    if (session->stream) {
+        session->detail[0] = '\0';
+        session->stream->on_answer(session->stream->argument, answer);
+        tccp__admin_response__free_unpacked(answer, NULL);
+        return;
+    }
     session->answer = answer;
     finish(session, EXIT_DONE);
 }
@@ -293,6 +326,7 @@ static void on_failure(struct client *client, void *argument, enum status reason
     if (session->cli->verbose) {
         note(session->cli, "%s", detail);
     }
+    stream_lose(session);
     if (session->done) {
         return;
     }
@@ -349,6 +383,62 @@ static void on_timeout(uv_timer_t *timer)
     if (!session->done) {
         time_is_up(session);
     }
+}
+
+void session_restart_timeout(struct cli_session *session)
+{
+    /* Writing to a slow reader may have taken longer than all of it. */
+    uv_update_time(&session->loop);
+    /* Again and again: between two questions nobody would hear of it. */
+    (void)uv_timer_start(&session->timer, on_timeout, (uint64_t)session->cli->timeout_s * 1000,
+                         TIMEOUT_REPEAT_MS);
+}
+
+/* --- streams --- */
+
+enum exit_code session_stream(struct cli_session *session, const char *what,
+                              const struct session_stream *stream)
+{
+    session->what = what;
+    session->tag++;
+    session->kind = SESSION_READ;
+    session->asked = TCCP__ADMIN_REQUEST__KIND__NOT_SET;
+    session->sent = session->done = session->saw_no_leader = false;
+    session->detail[0] = '\0';
+    session->stream = stream;
+    session_restart_timeout(session);
+    stream_open(session);
+    while (!session->done) {
+        (void)uv_run(&session->loop, UV_RUN_ONCE);
+    }
+    session->stream = NULL;
+    session_restart_timeout(session);
+    return session->result;
+}
+
+void session_stream_send(struct cli_session *session, Tccp__AdminRequest *request)
+{
+    struct connection *connection = client_connection(session->client);
+    OWN(bytes) struct bytes frame = {0};
+
+    request->tag = session->tag;
+    if (connection && (protobuf_pack(&request->base, FRAME_SIZE_MAX, &frame) != STATUS_OK ||
+                       connection_send(connection, bytes_view(&frame)) != STATUS_OK)) {
+        connection_abort(connection, STATUS_IO, "a request could not be sent");
+    }
+}
+
+void session_stream_end(struct cli_session *session, enum exit_code result)
+{
+    if (!session->done) {
+        finish(session, result);
+        uv_stop(&session->loop);
+    }
+}
+
+struct uv_loop_s *session_loop(struct cli_session *session)
+{
+    return &session->loop;
 }
 
 /* --- asking --- */
@@ -529,9 +619,7 @@ enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_ses
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    /* Again and again: between two questions nobody would hear of it. */
-    (void)uv_timer_start(&session->timer, on_timeout, (uint64_t)cli->timeout_s * 1000,
-                         TIMEOUT_REPEAT_MS);
+    session_restart_timeout(session);
     *ret_session = TAKE(session);
     return EXIT_DONE;
 }

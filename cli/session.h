@@ -53,11 +53,37 @@ void session_keep_refusals(struct cli_session *session, bool keeps);
 /* Why the last question was refused; REFUSAL_NONE where it was not, or where nobody knows whether
  * it was carried out. */
 enum refusal_code session_refusal(const struct cli_session *session);
+/* With its detail, where there is one. */
+const struct refusal *session_refusal_said(const struct cli_session *session);
+
+/* The time that cli->timeout_s says now begins anew. */
+void session_restart_timeout(struct cli_session *session);
 
 /* Opens, asks and closes. *ret_response is of the kind `expected`, or it is reported. */
 enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
                         Tccp__AdminRequest *request, Tccp__AdminResponse__KindCase expected,
                         Tccp__AdminResponse **ret_response);
+
+/* --- many requests and answers at once, through changes of leader --- */
+
+struct session_stream {
+    /* A connection is open, perhaps to the leader; nothing that was sent before counts. */
+    void (*on_open)(void *argument);
+    /* Never a Failure: that leads to another member, or is reported and ends the stream. */
+    void (*on_answer)(void *argument, const Tccp__AdminResponse *answer);
+    /* The connection is no more. Also one on which nothing came for SESSION_SILENCE_MS. */
+    void (*on_lost)(void *argument);
+    void *argument;
+};
+enum { SESSION_SILENCE_MS = 6000 };
+
+/* Runs session_loop() until session_stream_end(), a failure, or --timeout. */
+enum exit_code session_stream(struct cli_session *session, const char *what,
+                              const struct session_stream *stream);
+/* Nothing is sent while there is no connection. */
+void session_stream_send(struct cli_session *session, Tccp__AdminRequest *request);
+void session_stream_end(struct cli_session *session, enum exit_code result);
+struct uv_loop_s *session_loop(struct cli_session *session);
 
 /* How the coordinator was verified; NULL over a unix socket. Valid after a successful question. */
 const struct cluster_trust *session_trust(const struct cli_session *session);

@@ -47,3 +47,35 @@ FUZZ_TARGETS += fuzz/fuzz_console
 fuzz_fuzz_console_SOURCES = fuzz/fuzz_console.c $(FUZZ_DRIVER)
 fuzz_fuzz_console_LDADD = $(LINK_PROTOCOL)
 fuzz_fuzz_console_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_console_text
+fuzz_fuzz_console_text_SOURCES = fuzz/fuzz_console_text.c $(FUZZ_DRIVER)
+fuzz_fuzz_console_text_LDADD = $(LINK_CLI)
+fuzz_fuzz_console_text_LDFLAGS = $(FUZZ_LDFLAGS)
+
+# tcd/local.mk
+tcd_libtcd_a_SOURCES += \
+	tcd/nodes/console_relay.c tcd/nodes/console_relay.h \
+	tcd/nodes/console_routes.c tcd/nodes/console_routes.h
+
+# tests/unit/tcd/local.mk (UNIT_TCD)
+check_PROGRAMS += tests/unit/tcd/nodes/test_console_relay
+TESTS += tests/unit/tcd/nodes/test_console_relay
+tests_unit_tcd_nodes_test_console_relay_LDADD = $(LINK_TCD) $(LINK_TEST)
+
+# cli/local.mk; in LINK_CLI, lib/net/libnet.a has to stand before LINK_PROTOCOL
+cli_libcli_a_SOURCES += \
+	cli/vm_console_keyboard.c cli/vm_console_keyboard.h \
+	cli/vm_console_screen.c cli/vm_console_screen.h \
+	cli/vm_console_stream.c cli/vm_console_stream.h \
+	cli/vm_console_terminal.c cli/vm_console_terminal.h \
+	cli/vm_console_text.c cli/vm_console_text.h
+LINK_CLI += $(LINK_PROTOCOL)
+
+# tests/unit/cli/local.mk (UNIT_CLI)
+check_PROGRAMS += tests/unit/cli/test_vm_console_text
+TESTS += tests/unit/cli/test_vm_console_text
+tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)
+
+# bench/local.mk
+# bench/console_echo: see its head
+check_PROGRAMS += bench/console_echo
