@@ -8,7 +8,7 @@
 
 enum { NUMBER_MIN = 5, NUMBER_MAX = 600 };
 
-/* The agent has no numbers: other programs do. */
+/* Numbers, with bounds that are quickly reached. */
 static void try_numbers(struct view text)
 {
     static const struct config_key keys[] = {
@@ -53,6 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < config.coordinator_count; i++) {
         ASSERT(address_parse(config.coordinators[i], &address) == STATUS_OK && !address.is_unix);
     }
+    ASSERT(reach_parse(view_string(config.image_networks), &(struct reach){0}));
     ASSERT(tcti_check(config.tcti, &why) == STATUS_OK);
     ASSERT(!config.shared_directory || config.shared_directory[0] == '/');
     return 0;

@@ -6,12 +6,26 @@
 #include "lib/tpm/host_evidence.h"
 #include "lib/tpm/tcti.h"
 
+#include <stdio.h>
+#include <string.h>
+
 static const struct config_key keys[] = {
     {.name = "perimeter", .type = CONFIG_STRING, .is_required = true},
     {.name = "coordinators", .type = CONFIG_STRINGS, .is_required = true},
     {.name = "state-directory", .type = CONFIG_STRING, .default_string = "/var/lib/tccp/nodeagent"},
     {.name = "shared-directory", .type = CONFIG_STRING},
     {.name = "migration-address", .type = CONFIG_STRING},
+    {.name = "image-cache-mib",
+     .type = CONFIG_NUMBER,
+     .default_number = 20480,
+     .number_max = UINT32_MAX},
+    {.name = "image-networks", .type = CONFIG_STRINGS},
+    {.name = "image-ca", .type = CONFIG_STRING},
+    {.name = "image-patience-s",
+     .type = CONFIG_NUMBER,
+     .default_number = 60,
+     .number_min = 2,
+     .number_max = 86400},
     {.name = "tcti", .type = CONFIG_STRING, .default_string = "device:/dev/tpmrm0"},
     {.name = "ek-certificate", .type = CONFIG_STRING},
     {.name = "event-log", .type = CONFIG_STRING, .default_string = EVENT_LOG_PATH},
@@ -69,6 +83,47 @@ static enum status migration_read(struct nodeagent_config *config, char *ret_err
     return STATUS_OK;
 }
 
+static enum status image_networks_read(struct nodeagent_config *config, char *ret_error)
+{
+    const size_t count = config_list_size(config->file, "image-networks");
+    char *text = config->image_networks;
+    size_t length = 0;
+    struct reach reach;
+
+    if (!config_has_list(config->file, "image-networks")) {
+        strcpy(text, config->development ? REACH_PUBLIC "," REACH_LOOPBACK : REACH_PUBLIC);
+        return STATUS_OK;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const char *word = config_list_item(config->file, "image-networks", i);
+
+        if (!*word || !reach_parse(view_string(word), &reach)) {
+            return config_error(config->file, "image-networks", ret_error,
+                                "\"%s\" is none of \"public\", a network as \"10.1.0.0/16\", and "
+                                "one to leave out as \"!10.1.2.0/24\"",
+                                word);
+        }
+        length += (size_t)snprintf(text + length, REACH_TEXT_SIZE - length, i ? ",%s" : "%s", word);
+        if (length >= REACH_TEXT_SIZE || !reach_parse(view_string(text), &reach)) {
+            return config_error(config->file, "image-networks", ret_error, "more than %d networks",
+                                REACH_RULE_COUNT_MAX);
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status images_read(struct nodeagent_config *config, char *ret_error)
+{
+    config->image_cache_size = config_number(config->file, "image-cache-mib") << 20;
+    config->image_patience_s = (unsigned)config_number(config->file, "image-patience-s");
+    config->image_ca_path = optional_string(config, "image-ca");
+    if (config->image_ca_path && config->image_ca_path[0] != '/') {
+        return config_error(config->file, "image-ca", ret_error, "\"%s\" is no absolute path",
+                            config->image_ca_path);
+    }
+    return image_networks_read(config, ret_error);
+}
+
 static enum status tcti_read(struct nodeagent_config *config, char *ret_error)
 {
     const char *why;
@@ -93,6 +148,7 @@ static enum status config_take(struct config_file *file, struct nodeagent_config
     TRY(tcti_read(&config, ret_error));
     TRY(coordinators_read(&config, ret_error));
     TRY(migration_read(&config, ret_error));
+    TRY(images_read(&config, ret_error));
     if (perimeter_id_parse(config_string(file, "perimeter"), &config.perimeter_id) != STATUS_OK) {
         return config_error(file, "perimeter", ret_error, "not a perimeter id (tccp1-...)");
     }

@@ -2,6 +2,8 @@
 #ifndef TCCP_NODEAGENT_CONFIG_H
 #define TCCP_NODEAGENT_CONFIG_H
 
+#include "nodeagent/fetch/reach.h"
+
 #include "lib/base/log.h"
 #include "lib/base/sha256.h"
 #include "lib/daemon/config_file.h"
@@ -14,8 +16,12 @@ struct nodeagent_config {
     const char *coordinators[COORDINATOR_COUNT_MAX]; /* host:port */
     size_t coordinator_count;
     const char *state_directory;
-    const char *shared_directory;  /* absolute; NULL: this node's VMs cannot migrate */
-    const char *migration_address; /* host:port to take migrations on; NULL: takes none */
+    const char *shared_directory;         /* absolute; NULL: this node's VMs cannot migrate */
+    const char *migration_address;        /* host:port to take migrations on; NULL: takes none */
+    uint64_t image_cache_size;            /* bytes */
+    char image_networks[REACH_TEXT_SIZE]; /* for reach_parse() */
+    const char *image_ca_path;            /* absolute; NULL: the system's CAs */
+    unsigned image_patience_s;
     const char *tcti;
     const char *ek_certificate_path; /* "": none */
     const char *event_log_path, *ima_log_path;

@@ -422,6 +422,11 @@ bool config_has(const struct config_file *config, const char *name)
     return option_line(option) > 0;
 }
 
+bool config_has_list(const struct config_file *config, const char *name)
+{
+    return config_has(config, name) || (cfg_getopt(config->parsed, name)->flags & CFGF_MODIFIED);
+}
+
 enum status config_error(const struct config_file *config, const char *name, char *ret_error,
                          const char *format, ...)
 {

@@ -54,6 +54,8 @@ size_t config_list_size(const struct config_file *config, const char *name);
 const char *config_list_item(const struct config_file *config, const char *name, size_t index);
 /* True when the file itself has the key. */
 bool config_has(const struct config_file *config, const char *name);
+/* The same of a list, for which `{}` counts as well. */
+bool config_has_list(const struct config_file *config, const char *name);
 
 /* For a check of the program's own on a value that was read: writes "path:line: key: ..." of that
  * key to error and returns STATUS_MALFORMED. */

@@ -9,6 +9,9 @@
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
 
+/* Of a kernel or an initrd, in bytes: they are held in memory. */
+enum { IMAGE_KERNEL_SIZE_MAX = 512 << 20 };
+
 /* SHA-256 and size of all that can be read from `fd`, from its beginning. */
 WARN_UNUSED enum status image_digest(int fd, struct digest *ret_digest, uint64_t *ret_size);
 

@@ -13,6 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+/* By how much a sealed disk's file can be larger than the disk, generously. */
+enum { TABLES_SHARE = 64, HEADERS_SIZE_MAX = 16 << 20 };
+
 static void close_fd(int *fd)
 {
     if (*fd >= 0) {
@@ -29,62 +32,82 @@ void image_set_close(struct image_set *set)
     close_fd(&set->overlay);
 }
 
-const char *image_location_folder(const char *location)
-{
-    static const char scheme[] = "file://";
-
-    if (strncmp(location, scheme, strlen(scheme)) == 0) {
-        location += strlen(scheme);
-    }
-    return location[0] == '/' ? location : NULL;
-}
-
-/* A pipe or a device with that name would hold us up. */
-static enum status blob_open(const char *folder, const char *what, const struct digest *digest,
+/* Until the agent has a cache. */
+static enum status blob_copy(const struct image_order *order, const struct image_blob *blob,
                              int *ret_fd, struct refusal *ret_refusal)
 {
-    char name[HEX_SIZE(SHA256_SIZE)], path[PATH_MAX];
-    struct stat info;
+    const char *folder = image_location_folder(order->location);
+    char path[PATH_MAX];
+    enum status status;
     int fd;
 
-    hex_encode(digest_view(digest), name);
-    if (snprintf(path, sizeof path, "%s/%s", folder, name) >= (int)sizeof path) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s: the image's folder has too long a name",
-                      what);
-    }
+    (void)snprintf(path, sizeof path, "%s/%s", folder, hex_digest(&blob->digest).text);
     fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (fd < 0) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%s: %.150s: %s", what, path,
-                      strerror(errno));
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s: %s", path, strerror(errno));
     }
-    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
-        (void)close(fd);
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%s: %.150s is no regular file", what, path);
-    }
-    *ret_fd = fd;
-    return STATUS_OK;
+    status = image_copy(fd, blob->size, &blob->digest, IMAGE_IN_FOLDER, order->folder, ret_fd,
+                        ret_refusal);
+    (void)close(fd);
+    return status;
 }
 
-static enum status blob_copy(const struct image_order *order, const char *what,
-                             const struct image_blob *blob, enum image_storage storage, int *ret_fd,
-                             struct refusal *ret_refusal)
+static enum status blob_get(const struct image_order *order, const char *what,
+                            const struct image_blob *blob, int *ret_fd, struct refusal *ret_refusal)
 {
-    const char *folder = image_location_folder(order->location);
-    struct refusal refusal = {0};
-    enum status status;
-    int source;
+    const struct blob_request request = {blob, order->image_key, order->location,
+                                         order->is_cancelled};
+    struct refusal refusal;
+    const enum status status = order->cache
+                                   ? image_cache_get(order->cache, &request, ret_fd, &refusal)
+                                   : blob_copy(order, blob, ret_fd, &refusal);
 
-    if (!folder) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "the image's location is neither file:///FOLDER nor /FOLDER");
-    }
-    TRY(blob_open(folder, what, &blob->digest, &source, ret_refusal));
-    status =
-        image_copy(source, blob->size, &blob->digest, storage, order->folder, ret_fd, &refusal);
-    (void)close(source);
     return status == STATUS_REFUSED
                ? refuse(ret_refusal, refusal.code, "%s: %.200s", what, refusal.detail)
                : status;
+}
+
+/* The launcher takes only memory that is sealed. */
+static enum status blob_load(const struct image_order *order, const char *what,
+                             const struct image_blob *blob, int *ret_fd,
+                             struct refusal *ret_refusal)
+{
+    enum status status;
+    int fd = -1;
+
+    TRY(blob_get(order, what, blob, &fd, ret_refusal));
+    status = image_copy(fd, blob->size, &blob->digest, IMAGE_IN_MEMORY, NULL, ret_fd, ret_refusal);
+    (void)close(fd);
+    return status;
+}
+
+/* A server sends as much as a manifest asks for, so the manifest has to be modest. */
+static enum status order_check(const struct image_order *order, struct refusal *ret_refusal)
+{
+    const struct image_manifest *manifest = order->manifest;
+
+    if (!image_location_folder(order->location) &&
+        !(order->cache && image_location_is_url(order->location))) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "the image's location is none of /FOLDER, file:///FOLDER, http://... and "
+                      "https://...");
+    }
+    if (manifest->kernel.size > 0 && manifest->initrd.size == 0) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "a kernel without an initrd");
+    }
+    if (manifest->kernel.size > IMAGE_KERNEL_SIZE_MAX ||
+        manifest->initrd.size > IMAGE_KERNEL_SIZE_MAX) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "a kernel or initrd of more than %d MiB",
+                      IMAGE_KERNEL_SIZE_MAX >> 20);
+    }
+    if (order->disk_size != 0 && manifest->disk.size > order->disk_size &&
+        manifest->disk.size - order->disk_size >
+            order->disk_size / TABLES_SHARE + HEADERS_SIZE_MAX) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "the disk's file has %" PRIu64 " bytes, but the launch states %" PRIu64,
+                      manifest->disk.size, order->disk_size);
+    }
+    return STATUS_OK;
 }
 
 static enum status fetch(const struct image_order *order, struct image_set *set,
@@ -100,17 +123,13 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     };
     uint64_t disk_size;
 
+    TRY(order_check(order, ret_refusal));
     TRY(image_overlay_check(&overlay, ret_refusal));
     if (manifest->kernel.size > 0) {
-        if (manifest->initrd.size == 0) {
-            return refuse(ret_refusal, REFUSAL_MALFORMED, "a kernel without an initrd");
-        }
-        TRY(blob_copy(order, "kernel", &manifest->kernel, IMAGE_IN_MEMORY, &set->kernel,
-                      ret_refusal));
-        TRY(blob_copy(order, "initrd", &manifest->initrd, IMAGE_IN_MEMORY, &set->initrd,
-                      ret_refusal));
+        TRY(blob_load(order, "kernel", &manifest->kernel, &set->kernel, ret_refusal));
+        TRY(blob_load(order, "initrd", &manifest->initrd, &set->initrd, ret_refusal));
     }
-    TRY(blob_copy(order, "disk", &manifest->disk, IMAGE_IN_FOLDER, &set->disk, ret_refusal));
+    TRY(blob_get(order, "disk", &manifest->disk, &set->disk, ret_refusal));
     TRY(luks_image_inspect(set->disk, &disk_size, ret_refusal));
     /* Quotas count what the launch has stated. */
     if (order->disk_size != 0 && order->disk_size != disk_size) {

@@ -1,4 +1,4 @@
-/* What an agent's configuration says of migrations, and what it may not say. */
+/* What an agent's configuration says of migrations and images, and what it may not say. */
 #include "tests/support/test.h"
 
 #include "lib/perimeter/root.h"
@@ -58,6 +58,11 @@ TEST(a_wrong_value_is_told_in_one_line)
         {"migration-address = \":7442\"", "is not host:port"},
         {"migration-address = \"n1.example:70000\"", "is not host:port"},
         {"migration-address = \"unix:/run/agent.sock\"", "is not host:port"},
+        {"image-networks = {\"public\", \"10.0.0.1/8\"}", "\"10.0.0.1/8\" is none of"},
+        {"image-networks = {\"none\", \"public\"}", "\"none\" is none of"},
+        {"image-networks = {\"\"}", "is none of"},
+        {"image-ca = \"ca.pem\"", "is no absolute path"},
+        {"image-patience-s = 0", "image-patience-s"},
         {"migration-adress = \"n1.example:7442\"", "migration-adress"},
     };
 
@@ -98,4 +103,25 @@ TEST(what_is_said_is_read)
                         &config, error));
     assert_string_equal(config.shared_directory, "/srv/vms");
     assert_string_equal(config.migration_address, "[::1]:7442");
+}
+
+TEST(images_come_from_public_addresses_unless_the_operator_says_otherwise)
+{
+    static const struct {
+        const char *line, *networks;
+    } cases[] = {
+        {"", "public"},
+        {"development = true", "public,127.0.0.0/8,::1"},
+        {"development = true\nimage-networks = {\"10.0.0.0/8\", \"!10.0.0.1\"}",
+         "10.0.0.0/8,!10.0.0.1"},
+        {"image-networks = {}", ""},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        OWN(nodeagent_config) struct nodeagent_config config = {0};
+        char error[CONFIG_ERROR_SIZE];
+
+        assert_ok(read_with(*state, cases[i].line, &config, error));
+        assert_string_equal(config.image_networks, cases[i].networks);
+    }
 }

@@ -17,7 +17,8 @@
 static const char key[] = "0123456789abcdef0123456789abcdef";
 
 struct fixture {
-    char place[32], own[48], shared[48];
+    char place[32], own[48], shared[48], kept[48];
+    struct image_cache *cache;
     struct image_manifest manifest;
 };
 
@@ -47,6 +48,10 @@ static int set_up(void **state)
     (void)snprintf(fixture->shared, sizeof fixture->shared, "%s/shared", fixture->place);
     assert_int_equal(mkdir(fixture->own, 0700), 0);
     assert_int_equal(mkdir(fixture->shared, 0700), 0);
+    (void)snprintf(fixture->kept, sizeof fixture->kept, "%s/kept", fixture->place);
+    /* It keeps nothing: each fetch reads the folder. */
+    assert_ok(
+        image_cache_open(&(struct image_cache_config){.folder = fixture->kept}, &fixture->cache));
     blob_write(fixture, "a kernel", &fixture->manifest.kernel);
     blob_write(fixture, "an initrd", &fixture->manifest.initrd);
     blob_write(fixture, "no disk that anybody encrypted", &fixture->manifest.disk);
@@ -59,6 +64,7 @@ static int tear_down(void **state)
     struct fixture *fixture = *state;
     char command[80];
 
+    image_cache_close(fixture->cache);
     (void)snprintf(command, sizeof command, "rm -rf %s", fixture->place);
     assert_int_equal(system(command), 0);
     free(fixture);
@@ -87,6 +93,8 @@ static void expect_refused(const struct fixture *fixture, const char *location,
     const struct image_order order = {
         .manifest = &fixture->manifest,
         .location = location,
+        .image_key = view_string(key),
+        .cache = fixture->cache,
         .folder = fixture->own,
         .overlay_key = view_string(key),
     };
@@ -101,10 +109,10 @@ static void expect_refused(const struct fixture *fixture, const char *location,
     assert_int_equal(mkdir(fixture->own, 0700), 0);
 }
 
-TEST(only_folders_are_fetched_from)
+TEST(only_folders_and_servers_of_http_are_fetched_from)
 {
-    static const char *const locations[] = {"",          "image",           "./image",
-                                            "file://x/", "http://host/dir", "file:/image"};
+    static const char *const locations[] = {"",          "image",          "./image",
+                                            "file://x/", "ftp://host/dir", "file:/image"};
     struct fixture *fixture = *state;
 
     for (unsigned i = 0; i < ARRAY_SIZE(locations); i++) {
@@ -160,6 +168,14 @@ TEST(a_disk_that_is_not_encrypted_and_a_kernel_alone_are_refused)
     expect_refused(fixture, fixture->place, REFUSAL_MALFORMED, "without an initrd");
 }
 
+TEST(a_kernel_that_would_fill_the_memory_is_not_fetched)
+{
+    struct fixture *fixture = *state;
+
+    fixture->manifest.initrd.size = IMAGE_KERNEL_SIZE_MAX + 1;
+    expect_refused(fixture, fixture->place, REFUSAL_MALFORMED, "more than 512 MiB");
+}
+
 /* --- overlays that nodes share --- */
 
 static struct image_order shared_order(const struct fixture *fixture, enum overlay_mode mode)
@@ -167,6 +183,8 @@ static struct image_order shared_order(const struct fixture *fixture, enum overl
     return (struct image_order){
         .manifest = &fixture->manifest,
         .location = fixture->place,
+        .image_key = view_string(key),
+        .cache = fixture->cache,
         .folder = fixture->own,
         .vm = sha256(view_string("a VM")),
         .overlay_mode = mode,
@@ -209,6 +227,9 @@ TEST(a_disk_of_another_size_than_the_launch_states_is_refused)
     order.disk_size = 1 << 20;
     assert_ok(image_fetch(&order, &set, &refusal));
     image_set_close(&set);
+    fixture->manifest.disk.size = 1 << 30;
+    assert_refused(image_fetch(&order, &set, &refusal), refusal, REFUSAL_MALFORMED);
+    assert_non_null(strstr(refusal.detail, "the disk's file"));
 }
 
 TEST(a_shared_disk_that_is_missing_is_told_before_anything_is_copied)

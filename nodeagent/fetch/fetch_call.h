@@ -1,0 +1,16 @@
+/* What the agent and tccp-fetch have to agree on (docs/man/tccp-fetch.8). */
+#ifndef TCCP_NODEAGENT_FETCH_FETCH_CALL_H
+#define TCCP_NODEAGENT_FETCH_FETCH_CALL_H
+
+#define FETCH_PROGRAM "tccp-fetch"
+/* Not an argument, which everybody on the host could read: a location may hold a password. */
+#define FETCH_LOCATION_ENVIRONMENT "TCCP_FETCH_LOCATION"
+
+enum fetch_exit {
+    FETCH_WHOLE = 0,
+    FETCH_FAILED = 1,     /* what was written is worth going on from */
+    FETCH_OTHER_SIZE = 3, /* the server's file is not the blob */
+    FETCH_USAGE = 64,
+};
+
+#endif

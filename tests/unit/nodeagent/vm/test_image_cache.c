@@ -1,0 +1,171 @@
+/* What a node keeps of images, for whom, and what it believes of its own folder. */
+#include "tests/support/image_place.h"
+
+#include "lib/base/text.h"
+
+#include <sched.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+enum { MIB = 1 << 20 };
+
+TESTS_HAVE(.before_each = place_open, .after_each = place_close);
+
+static enum status blob_get(const struct place *place, const struct image_blob *blob,
+                            const char *location, struct refusal *ret_refusal)
+{
+    struct blob_request request = place_request(place, location);
+
+    request.blob = blob;
+    return place_get(place, request, ret_refusal);
+}
+
+static void blob_fetch(const struct place *place, const struct image_blob *blob)
+{
+    struct refusal refusal;
+
+    assert_ok(blob_get(place, blob, place->folder, &refusal));
+}
+
+static bool is_kept(const struct place *place, const struct image_blob *blob)
+{
+    return place_shell(place, "[ -e cache/%s.* ]", hex_digest(&blob->digest).text);
+}
+
+static void cache_damage(const struct place *place)
+{
+    /* File times are coarse: until this one's has moved. */
+    assert_true(place_shell(place, "f=$(ls cache/*) && before=$(stat -c %%z $f) && "
+                                   "while [ \"$(stat -c %%z $f)\" = \"$before\" ]; do "
+                                   "echo damage | dd of=$f conv=notrunc status=none; done"));
+}
+
+TEST(who_lacks_the_images_key_gets_nothing_learns_nothing_and_spoils_nothing)
+{
+    struct place *place = *state;
+    struct blob_request stranger = place_request(place, "/nowhere");
+    struct refusal before, after;
+
+    stranger.image_key = view_string("another key");
+    assert_refused(place_get(place, stranger, &before), before, REFUSAL_NOT_FOUND);
+    place_expect_blob(place, place->folder);
+    assert_refused(place_get(place, stranger, &after), after, REFUSAL_NOT_FOUND);
+    assert_string_equal(before.detail, after.detail);
+    assert_true(place_shell(place, "truncate -s 9 blob && truncate -s %d blob", PLACE_BLOB_SIZE));
+    stranger.location = place->folder;
+    assert_refused(place_get(place, stranger, &after), after, REFUSAL_IMAGE_DIGEST);
+    place_expect_blob(place, "/nowhere");
+}
+
+TEST(a_new_agent_believes_nothing_that_it_finds)
+{
+    struct place *place = *state;
+
+    place_expect_blob(place, place->folder);
+    cache_damage(place);
+    place_reopen(place);
+    place_expect_refusal(place, "/nowhere", REFUSAL_NOT_FOUND, "/nowhere");
+    place_expect_blob(place, place->folder);
+    assert_true(
+        place_shell(place, "ln -sf ../blob cache/* && touch cache/stray && chmod 777 cache"));
+    place_reopen(place);
+    assert_true(place_shell(place, "[ -z \"$(ls cache)\" ] && [ $(stat -c %%a cache) = 700 ]"));
+}
+
+TEST(a_file_that_was_changed_or_removed_meanwhile_is_fetched_again)
+{
+    struct place *place = *state;
+    const struct place_text url = place_url(place, "plain");
+
+    place_expect_blob(place, url.text);
+    cache_damage(place);
+    place_expect_blob(place, url.text);
+    assert_true(place_shell(place, "rm cache/*"));
+    place_expect_blob(place, url.text);
+    assert_string_equal(place_requests(place).text, "plain 0,plain 0,plain 0,");
+}
+
+TEST(a_blob_is_fetched_once_whatever_location_and_agent_come_next)
+{
+    struct place *place = *state;
+
+    place_expect_blob(place, place_url(place, "plain").text);
+    place_expect_blob(place, place_url(place, "plain").text);
+    place_expect_blob(place, "/nowhere");
+    place_reopen(place);
+    place_expect_blob(place, place_url(place, "silent").text);
+    assert_string_equal(place_requests(place).text, "plain 0,");
+}
+
+TEST(the_least_recently_used_goes_first)
+{
+    struct place *place = *state;
+    const struct image_blob first = place_blob_add(place, 1, MIB),
+                            second = place_blob_add(place, 2, MIB),
+                            third = place_blob_add(place, 3, MIB);
+
+    place->config.size_max = 2 * MIB;
+    place_reopen(place);
+    blob_fetch(place, &first);
+    blob_fetch(place, &second);
+    blob_fetch(place, &first);
+    blob_fetch(place, &third);
+    assert_true(is_kept(place, &first) && !is_kept(place, &second) && is_kept(place, &third));
+    /* A new agent reads the order from the files' times. */
+    assert_true(place_shell(place, "touch -d '1 hour ago' cache/*"));
+    blob_fetch(place, &first);
+    place->config.size_max = MIB;
+    place_reopen(place);
+    assert_true(is_kept(place, &first) && !is_kept(place, &third));
+}
+
+TEST(a_blob_beyond_the_bound_is_handed_out_and_drives_out_nothing)
+{
+    struct place *place = *state;
+    const struct image_blob large = place_blob_add(place, 1, 2 * MIB);
+
+    place->config.size_max = MIB;
+    place_reopen(place);
+    blob_fetch(place, &place->blob);
+    blob_fetch(place, &large);
+    assert_true(is_kept(place, &place->blob) && !is_kept(place, &large));
+    place->config.size_max = 0;
+    place_reopen(place);
+    blob_fetch(place, &place->blob);
+    assert_true(place_shell(place, "[ -z \"$(ls cache)\" ]"));
+}
+
+TEST(a_blob_that_no_disk_holds_is_refused_before_anything_is_asked_or_removed)
+{
+    struct place *place = *state;
+    const struct image_blob huge = {.size = UINT64_C(1) << 60};
+    struct refusal refusal;
+
+    blob_fetch(place, &place->blob);
+    assert_refused(blob_get(place, &huge, place_url(place, "endless").text, &refusal), refusal,
+                   REFUSAL_NO_ROOM);
+    assert_string_equal(place_requests(place).text, "");
+    assert_true(is_kept(place, &place->blob));
+}
+
+TEST(a_small_disk_is_never_filled)
+{
+    struct place *place = *state;
+    const struct image_blob first = place_blob_add(place, 1, 2 * MIB),
+                            second = place_blob_add(place, 2, 2 * MIB),
+                            all = place_blob_add(place, 3, 4 * MIB - 4096);
+    struct refusal refusal;
+
+    if (unshare(CLONE_NEWNS) != 0) {
+        skip(); /* only root can have a file system of its own */
+    }
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    assert_int_equal(mount("cache", place->cache_folder, "tmpfs", 0, "size=4m"), 0);
+    place_reopen(place);
+    blob_fetch(place, &first);
+    blob_fetch(place, &second);
+    assert_true(!is_kept(place, &first) && is_kept(place, &second));
+    assert_refused(blob_get(place, &all, place->folder, &refusal), refusal, REFUSAL_NO_ROOM);
+    assert_true(is_kept(place, &second));
+    assert_int_equal(umount2(place->cache_folder, MNT_DETACH), 0);
+}
