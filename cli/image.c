@@ -1,7 +1,9 @@
 /* `image`: disk images sealed for a customer's VM, offline. */
 #include "cli/commands.h"
 #include "cli/files.h"
+#include "cli/image_disk.h"
 #include "cli/image_folder.h"
+#include "cli/image_platform.h"
 #include "cli/output.h"
 #include "cli/passphrase.h"
 #include "cli/settings.h"
@@ -9,12 +11,9 @@
 
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
-#include "lib/image/disk_image.h"
 #include "lib/image/image_copy.h"
-#include "lib/image/luks_image.h"
 #include "lib/image/qemu_img.h"
 #include "lib/protocol/guest_machine.h"
-#include "lib/protocol/vm_keys.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -27,10 +26,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Kernels and initrds are read whole. */
-enum { KERNEL_SIZE_MAX = 512 << 20, FOLDER_MODE = 0755, BLOB_MODE = 0644 };
+enum { FOLDER_MODE = 0755, BLOB_MODE = 0644 };
 #define DISK_FILE "disk"
-#define RAW_FILE "raw"
 
 static const struct column columns[] = {
     {"IMAGE", "image", 0},
@@ -41,6 +38,9 @@ static const struct column columns[] = {
     {"COMMAND LINE", "command_line", 0},
     {"VCPU", "vcpu_count", 0},
     {"MEMORY", "memory_size", COLUMN_BYTES},
+    {"FIRMWARE", "firmware", 0},
+    {"CPU", "cpu", 0},
+    {"MACHINE", "machine", 0},
     {"KEY", "key_file", 0},
     {"VERIFIED", "verified", 0},
     {NULL, NULL, 0},
@@ -72,6 +72,9 @@ static struct value *manifest_value(const struct image_manifest *manifest,
     }
     value_set_number(object, "vcpu_count", manifest->vcpu_count);
     value_set_number(object, "memory_size", manifest->memory_size);
+    value_set_string(object, "firmware", guest_firmware_name(manifest->platform.firmware));
+    value_set_string(object, "cpu", cpu_level_name(manifest->platform.cpu));
+    value_set_string(object, "machine", board_type_name(manifest->platform.board));
     return object;
 }
 
@@ -81,7 +84,7 @@ static struct value *manifest_value(const struct image_manifest *manifest,
 struct sealing_work {
     char out[IMAGE_PATH_SIZE], folder[IMAGE_PATH_SIZE]; /* absolute; folder "": not made yet */
     char key_path[IMAGE_PATH_SIZE];                     /* elsewhere, once it was written; or "" */
-    struct secret key;                                  /* K_VM */
+    struct secret key;                                  /* the image's */
     struct image_manifest manifest;
 };
 
@@ -143,7 +146,7 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
     }
     (void)snprintf(manifest->command_line, sizeof manifest->command_line, "%s",
                    append ? append : "");
-    return EXIT_DONE;
+    return platform_options_read(cli, &manifest->platform);
 }
 
 static enum exit_code work_begin(const struct cli *cli, struct sealing_work *work)
@@ -208,96 +211,24 @@ static enum exit_code blob_name(const struct cli *cli, const struct sealing_work
     return exit_code;
 }
 
-static enum exit_code report_sealing(const struct cli *cli, enum status status,
-                                     const struct refusal *refusal)
-{
-    return status == STATUS_CLOSED
-               ? report(cli, EXIT_FAILED, "", "interrupted: nothing was sealed")
-               : report_about(cli, "seal", argument_at(cli, 0), status, refusal);
-}
-
-/* What the disk holds, as raw bytes: the file itself, or one that is made in the work's folder. */
-static enum exit_code disk_find(const struct cli *cli, const struct sealing_work *work,
-                                char ret_path[IMAGE_PATH_SIZE])
-{
-    const char *given = argument_at(cli, 0);
-    char *source = realpath(given, NULL);
-    struct refusal refusal = {.code = REFUSAL_NONE};
-    struct disk_image image;
-    enum exit_code exit_code = EXIT_DONE;
-    enum status status;
-
-    if (!source) {
-        return report(cli, EXIT_NOT_FOUND, "", "cannot open %s: %s", given, strerror(errno));
-    }
-    (void)snprintf(ret_path, IMAGE_PATH_SIZE, "%s", source);
-    status = disk_image_inspect(source, &image, &refusal);
-    if (status == STATUS_OK && image.format != DISK_RAW) {
-        note(cli, "%s is %s: converting it ...", given, disk_format_name(image.format));
-        exit_code = path_in(cli, work->folder, RAW_FILE, ret_path);
-        if (exit_code == EXIT_DONE) {
-            status = disk_image_to_raw(source, image.format, ret_path, &refusal);
-        }
-        if (exit_code == EXIT_DONE && status == STATUS_OK) {
-            status = disk_image_inspect(ret_path, &image, &refusal);
-        }
-    }
-    free(source);
-    if (exit_code == EXIT_DONE && status != STATUS_OK) {
-        return report_sealing(cli, status, &refusal);
-    }
-    if (exit_code == EXIT_DONE && !image.has_boot_sector && work->manifest.kernel.size == 0) {
-        note(cli,
-             "warning: %s has no boot sector that a BIOS would start: a VM finds nothing to boot "
-             "there; name a kernel with --kernel and --initrd",
-             given);
-    }
-    return exit_code;
-}
-
 static enum exit_code disk_seal(const struct cli *cli, struct sealing_work *work)
 {
-    char source[IMAGE_PATH_SIZE], target[IMAGE_PATH_SIZE], raw[IMAGE_PATH_SIZE];
-    OWN(secret) struct secret passphrase = {0};
-    struct refusal refusal = {.code = REFUSAL_NONE};
+    OWN(plain_disk) struct plain_disk plain = {.fd = -1};
     struct image_blob *disk = &work->manifest.disk;
+    char target[IMAGE_PATH_SIZE];
     enum exit_code exit_code = path_in(cli, work->folder, DISK_FILE, target);
-    enum status status;
-    int fd;
 
     if (exit_code == EXIT_DONE) {
-        exit_code = path_in(cli, work->folder, RAW_FILE, raw);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = disk_find(cli, work, source);
+        exit_code = plain_disk_open(cli, work->folder, &plain);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    note(cli, "encrypting %s ...", argument_at(cli, 0));
-    status = vm_image_key(secret_view(&work->key), &passphrase);
-    if (status == STATUS_OK) {
-        status = luks_image_seal(source, target, secret_view(&passphrase), &refusal);
+    if (work->manifest.kernel.size == 0) {
+        platform_fit_disk(cli, &plain.image, &work->manifest.platform);
     }
-    if (status != STATUS_OK) {
-        return report_sealing(cli, status, &refusal);
-    }
-    (void)unlink(raw);
-    fd = open(target, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return report(cli, EXIT_FAILED, "", "cannot open %s: %s", target, strerror(errno));
-    }
-    note(cli, "hashing it ...");
-    status = image_digest(fd, &disk->digest, &disk->size);
-    if (status == STATUS_OK && fsync(fd) != 0) {
-        exit_code = report_errno(cli, "write", target);
-    }
-    (void)close(fd);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    return status == STATUS_OK ? blob_name(cli, work, target, &disk->digest)
-                               : report_status(cli, "read the encrypted disk", status);
+    exit_code = plain_disk_seal(cli, &plain, secret_view(&work->key), target, disk);
+    return exit_code == EXIT_DONE ? blob_name(cli, work, target, &disk->digest) : exit_code;
 }
 
 /* A kernel or initrd, which travels as it is. */
@@ -312,7 +243,7 @@ static enum exit_code blob_copy(const struct cli *cli, const struct sealing_work
     if (!source) {
         return EXIT_DONE;
     }
-    exit_code = file_load(cli, source, KERNEL_SIZE_MAX, &content);
+    exit_code = file_load(cli, source, IMAGE_KERNEL_SIZE_MAX, &content);
     if (exit_code == EXIT_DONE && content.size == 0) {
         exit_code = report(cli, EXIT_FAILED, "", "%s is empty", source);
     }
@@ -540,7 +471,11 @@ OPTIONS(image_seal_options) = {
     {"append", 0, "TEXT", "and this command line"},
     {"vcpu", 0, "NUMBER", "virtual processors of the VM"},
     {"memory", 0, "SIZE", "its memory, in whole MiB (512M, 4G)"},
-    {"key-file", 0, "FILE", "where the VM's key goes (DIR/vm.key)"},
+    {"format", 0, "FORMAT", "what DISK is, or unpacks to: raw, qcow2, vmdk, vhd, vhdx, ..."},
+    {"firmware", 0, "KIND", "bios, uefi or uefi-secure-boot (bios, unless the disk needs uefi)"},
+    {"cpu", 0, "LEVEL", "host, x86-64-v2, x86-64-v2-aes, x86-64-v3 or x86-64-v4 (host)"},
+    {"machine", 0, "TYPE", "i440fx or q35 (i440fx; q35 with Secure Boot)"},
+    {"key-file", 0, "FILE", "where the image's key goes (DIR/vm.key)"},
     OPTIONS_END,
 };
 OPTIONS(image_verify_options) = {
@@ -550,9 +485,17 @@ OPTIONS(image_verify_options) = {
 
 const struct cli_command image_commands[] = {
     {"image", "seal", "DISK", 1, 1, "encrypt a disk image under a fresh key, and sign it",
-     "DISK is raw, qcow2, VMDK, VHD, VHDX, VDI, QED or Parallels: its bytes say which.\n"
+     "DISK is raw, qcow2, VMDK, VHD, VHDX, VDI, QED or Parallels; it may be compressed by gzip, "
+     "xz,\n"
+     "zstd or bzip2, or be the only disk in a tar archive or an OVA. Its bytes say which; where "
+     "its\n"
+     "name says otherwise, --format decides. Say --format raw of a raw disk that a guest has "
+     "written.\n"
+     "With --cpu host a VM has all that its node's processor has; a level lets it migrate between\n"
+     "different processors.\n"
      "Writes DIR: the encrypted disk, kernel and initrd, each named by its SHA-256; the manifest,\n"
-     "its signature by --identity, and the VM's key. All but the key may be published.",
+     "its signature by --identity, and the image's key, from which each VM's own key is derived.\n"
+     "All but the key may be published.",
      image_seal_options, image_seal},
     {"image", "inspect", "DIR", 1, 1, "show what a sealed image's manifest says", NULL, NULL,
      image_inspect},

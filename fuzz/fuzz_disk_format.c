@@ -11,9 +11,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     enum disk_format format = DISK_RAW;
     struct refusal refusal;
 
-    if (disk_format_detect(head, tail, &format, &refusal) == STATUS_OK) {
-        ASSERT(disk_format_name(format)[0] != 0);
+    /* Each claim in turn. */
+    for (unsigned i = 0; i <= DISK_VHD + 1; i++) {
+        const struct disk_claim claim = {"disk.img", false, i <= DISK_VHD,
+                                         (enum disk_format)(i % (DISK_VHD + 1))};
+
+        if (disk_format_detect(&claim, head, tail, &format, &refusal) == STATUS_OK) {
+            ASSERT(disk_format_name(format)[0] != 0);
+            ASSERT(!claim.is_stated || format == claim.stated);
+        }
+        (void)disk_packing_detect(&claim, head);
     }
     (void)disk_has_boot_sector(head);
+    (void)disk_has_efi_partition(head);
     return 0;
 }

@@ -50,3 +50,15 @@ FUZZ_TARGETS += fuzz/fuzz_reach
 fuzz_fuzz_reach_SOURCES = fuzz/fuzz_reach.c $(FUZZ_DRIVER)
 fuzz_fuzz_reach_LDADD = $(LINK_REGISTRANT)
 fuzz_fuzz_reach_LDFLAGS = $(FUZZ_LDFLAGS)
+
+# lib/image/local.mk
+lib_image_libimage_a_SOURCES += lib/image/image_progress.h
+
+# cli/local.mk
+cli_libcli_a_SOURCES += \
+	cli/image_disk.c cli/image_disk.h \
+	cli/image_platform.c cli/image_platform.h \
+	cli/image_unpack.c cli/image_unpack.h
+
+# tests/system/local.mk
+TESTS += tests/system/cli_image_formats.bats

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* How each format begins, or (tail) ends. */
+/* How each format begins. */
 static const struct {
     const char *name, *driver;
     const char *magic;
@@ -20,10 +20,20 @@ static const struct {
     [DISK_VDI] = {"VDI", "vdi", "\x7f\x10\xda\xbe", 4, 64},
     [DISK_QED] = {"QED", "qed", "QED\0", 4, 0},
     [DISK_PARALLELS] = {"Parallels", "parallels", "WithouFreSpacExt", 16, 0},
-    [DISK_VHD] = {"VHD", "vpc", "conectix", 8, 0}, /* in the last sector */
+    [DISK_VHD] = {"VHD", "vpc", "conectix", 8, 0}, /* in the last sector, and perhaps the first */
 };
 
-/* What people hand over instead of a disk. */
+static const struct {
+    const char *magic;
+    size_t magic_size, offset;
+} packings[] = {
+    [DISK_GZIP] = {"\x1f\x8b\x08", 3, 0}, [DISK_XZ] = {"\3757zXZ", 5, 0},
+    [DISK_BZIP2] = {"BZh", 3, 0},         [DISK_ZSTD] = {"\x28\xb5\x2f\xfd", 4, 0},
+    [DISK_TAR] = {"ustar", 5, 257},
+};
+static const char *const packed_endings[] = {"gz", "xz", "bz2", "zst", "zstd", "tar", "tgz", "ova"};
+
+/* What people hand over instead of a disk; what can be unpacked, where it is packed twice. */
 static const struct {
     const char *magic;
     size_t magic_size, offset;
@@ -38,7 +48,7 @@ static const struct {
     {"\x04\x22\x4d\x18", 4, 0, "compressed: unpack it first (unlz4)"},
     {"PK\x03\x04", 4, 0, "an archive: unpack it first (unzip)"},
     {"7z\xbc\xaf", 4, 0, "an archive: unpack it first (7z x)"},
-    {"ustar", 5, 257, "an archive: unpack it first (tar -xf); an OVA has its disk in it"},
+    {"ustar", 5, 257, "an archive: unpack it first (tar -xf)"},
     {"# Disk DescriptorFile", 21, 0,
      "only the description of a VMDK that lies in other files: join them first (qemu-img convert)"},
     {"COWD", 4, 0, "an old VMDK: convert it first (qemu-img convert)"},
@@ -64,6 +74,17 @@ const char *disk_format_driver(enum disk_format format)
     return formats[format].driver;
 }
 
+bool disk_format_of_word(const char *word, enum disk_format *ret_format)
+{
+    for (unsigned i = 0; i < ARRAY_SIZE(formats); i++) {
+        if (strcasecmp(word, formats[i].name) == 0 || strcasecmp(word, formats[i].driver) == 0) {
+            *ret_format = (enum disk_format)i;
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool stands_at(struct view bytes, size_t offset, const char *magic, size_t size)
 {
     return size > 0 && offset + size <= bytes.size && memcmp(bytes.data + offset, magic, size) == 0;
@@ -74,6 +95,39 @@ bool disk_has_boot_sector(struct view head)
     return stands_at(head, DISK_SECTOR_SIZE - 2, "\x55\xaa", 2) &&
            /* A disk that only UEFI starts has a table here, and no program. */
            !view_is_zero((struct view){head.data, 440});
+}
+
+/* UEFI 2.10, chapter 5. */
+bool disk_has_efi_partition(struct view head)
+{
+    enum { MBR_TYPES = 450, MBR_ENTRY_SIZE = 16, MBR_ENTRY_COUNT = 4, GPT_TABLE_FIELDS = 72 };
+    static const char type[] = "\x28\x73\x2a\xc1\x1f\xf8\xd2\x11\xba\x4b\x00\xa0\xc9\x3e\xc9\x3b";
+    struct reader reader = reader_of(head);
+    uint64_t sector, count, entry_size;
+
+    if (!stands_at(head, DISK_SECTOR_SIZE - 2, "\x55\xaa", 2)) {
+        return false;
+    }
+    for (size_t i = 0; i < MBR_ENTRY_COUNT; i++) {
+        if (stands_at(head, MBR_TYPES + i * MBR_ENTRY_SIZE, "\xef", 1)) {
+            return true;
+        }
+    }
+    (void)reader_view(&reader, DISK_SECTOR_SIZE + GPT_TABLE_FIELDS);
+    sector = reader_u64_le(&reader);
+    count = reader_u32_le(&reader);
+    entry_size = reader_u32_le(&reader);
+    if (!stands_at(head, DISK_SECTOR_SIZE, "EFI PART", 8) || sector > head.size ||
+        entry_size < sizeof type) {
+        return false;
+    }
+    for (uint64_t i = 0, at = sector * DISK_SECTOR_SIZE; i < count && at < head.size;
+         i++, at += entry_size) {
+        if (stands_at(head, at, type, sizeof type - 1)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool disk_is_kernel(struct view head)
@@ -153,7 +207,8 @@ static enum status vmdk_check(struct view head, struct refusal *ret_refusal)
                       "a VMDK without a description: convert it first (qemu-img convert)");
     }
     text = (struct view){head.data + offset * DISK_SECTOR_SIZE, size * DISK_SECTOR_SIZE};
-    if (capacity == 0 || has_text(text, "parentFileNameHint") ||
+    /* QEMU looks for a parent in the second sector, wherever the header says that the text is. */
+    if (capacity == 0 || has_text(head, "parentFileNameHint") ||
         !has_text(text, "parentCID=ffffffff") ||
         !(has_text(text, "createType=\"monolithicSparse\"") ||
           has_text(text, "createType=\"streamOptimized\""))) {
@@ -162,14 +217,14 @@ static enum status vmdk_check(struct view head, struct refusal *ret_refusal)
     return STATUS_OK;
 }
 
-/* The last sector: which kind it is. */
-static enum status vhd_check(struct view tail, struct refusal *ret_refusal)
+/* The last sector, or its copy in the first: which kind it is. */
+static bool vhd_is_differencing(struct view footer)
 {
     enum { TYPE_OFFSET = 60, DIFFERENCING = 4 };
-    struct reader reader = reader_of(tail);
+    struct reader reader = reader_of(footer);
 
     (void)reader_view(&reader, TYPE_OFFSET);
-    return reader_u32(&reader) == DIFFERENCING ? refuse_resting(ret_refusal) : STATUS_OK;
+    return view_begins_with(footer, formats[DISK_VHD].magic) && reader_u32(&reader) == DIFFERENCING;
 }
 
 static enum status qed_check(struct view head, struct refusal *ret_refusal)
@@ -209,20 +264,90 @@ static enum status others_check(struct view head, struct refusal *ret_refusal)
                          : STATUS_OK;
 }
 
-enum status disk_format_detect(struct view head, struct view tail, enum disk_format *ret_format,
-                               struct refusal *ret_refusal)
-{
-    enum disk_format format = DISK_RAW;
+/* --- bytes against claims --- */
 
-    for (unsigned i = DISK_QCOW2; i <= DISK_VHD; i++) {
-        if (stands_at(i == DISK_VHD ? tail : head, formats[i].offset, formats[i].magic,
-                      formats[i].magic_size)) {
-            format = (enum disk_format)i;
-            break;
+static const char *name_ending(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+
+    return dot ? dot + 1 : "";
+}
+
+/* False where nothing is claimed. ".img" says nothing: such files are raw as often as qcow2. */
+static bool claim_format(const struct disk_claim *claim, enum disk_format *ret_format)
+{
+    *ret_format = claim->is_stated ? claim->stated : DISK_RAW;
+    return claim->is_stated || claim->is_device ||
+           disk_format_of_word(name_ending(claim->name), ret_format);
+}
+
+enum disk_packing disk_packing_detect(const struct disk_claim *claim, struct view head)
+{
+    enum disk_format claimed;
+    bool may_be_packed = !claim_format(claim, &claimed) || claimed != DISK_RAW;
+
+    for (size_t i = 0; i < ARRAY_SIZE(packed_endings); i++) {
+        may_be_packed |= strcasecmp(name_ending(claim->name), packed_endings[i]) == 0;
+    }
+    for (unsigned i = 0; may_be_packed && i < ARRAY_SIZE(packings); i++) {
+        if (stands_at(head, packings[i].offset, packings[i].magic, packings[i].magic_size)) {
+            return (enum disk_packing)i;
         }
     }
-    *ret_format = format;
-    switch (format) {
+    return DISK_UNPACKED;
+}
+
+static enum disk_format format_of_head(struct view head)
+{
+    for (unsigned i = 0; i < ARRAY_SIZE(formats); i++) {
+        if (stands_at(head, formats[i].offset, formats[i].magic, formats[i].magic_size)) {
+            return (enum disk_format)i;
+        }
+    }
+    return DISK_RAW;
+}
+
+static enum status format_decide(const struct disk_claim *claim, struct view head, struct view tail,
+                                 enum disk_format *ret_format, struct refusal *ret_refusal)
+{
+    const bool ends_as_vhd = view_begins_with(tail, formats[DISK_VHD].magic);
+    enum disk_format seen = format_of_head(head), claimed;
+    /* A VHD of fixed size is a raw disk with one more sector; a partition table ends with a copy.
+     */
+    const bool could_be_raw = seen == DISK_RAW ? ends_as_vhd : view_begins_with(tail, "EFI PART");
+    const bool is_claimed = claim_format(claim, &claimed);
+
+    if (ends_as_vhd && seen == DISK_RAW) {
+        seen = DISK_VHD;
+    }
+    *ret_format = seen;
+    if (is_claimed ? claimed == seen : !could_be_raw) {
+        return STATUS_OK;
+    }
+    if (seen == DISK_RAW) {
+        TRY(others_check(head, ret_refusal));
+        return refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE,
+                      "not %s, as its %s says; if it is a raw disk, say --format raw",
+                      formats[claimed].name, claim->is_stated ? "--format" : "name");
+    }
+    return refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE,
+                  "%s by its header, but %s by %s: say which with --format", formats[seen].name,
+                  formats[claimed].name,
+                  claim->is_stated   ? "--format"
+                  : claim->is_device ? "being a device"
+                  : is_claimed       ? "its name"
+                                     : "its other bytes");
+}
+
+enum status disk_format_detect(const struct disk_claim *claim, struct view head, struct view tail,
+                               enum disk_format *ret_format, struct refusal *ret_refusal)
+{
+    if (claim->is_stated && claim->stated == DISK_RAW) {
+        *ret_format = DISK_RAW;
+        return STATUS_OK;
+    }
+    TRY(format_decide(claim, head, tail, ret_format, ret_refusal));
+    switch (*ret_format) {
     case DISK_RAW:
         return others_check(head, ret_refusal);
     case DISK_QCOW2:
@@ -230,11 +355,12 @@ enum status disk_format_detect(struct view head, struct view tail, enum disk_for
     case DISK_VMDK:
         return vmdk_check(head, ret_refusal);
     case DISK_VHD:
-        return vhd_check(tail, ret_refusal);
+        return vhd_is_differencing(head) || vhd_is_differencing(tail) ? refuse_resting(ret_refusal)
+                                                                      : STATUS_OK;
     case DISK_QED:
         return qed_check(head, ret_refusal);
     case DISK_PARALLELS:
-    case DISK_VHDX: /* QEMU refuses one that rests on another. */
+    case DISK_VHDX: /* Of these two, QEMU refuses one that rests on another. */
     case DISK_VDI:
         break;
     }

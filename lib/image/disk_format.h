@@ -1,6 +1,7 @@
 /*
  * What a file is that somebody brings as a disk: raw bytes, or one of the formats of other
- * hypervisors, by what stands in it and never by its name. Pure.
+ * hypervisors. A guest can write any header onto a raw disk, so the bytes decide only where nothing
+ * else that is known of the file speaks against them. Pure.
  */
 #ifndef TCCP_IMAGE_DISK_FORMAT_H
 #define TCCP_IMAGE_DISK_FORMAT_H
@@ -29,17 +30,37 @@ enum disk_format {
 const char *disk_format_name(enum disk_format format);
 const char *disk_format_driver(enum disk_format format);
 
+/* Of a name, a driver's or a file's ending, in either case: "vhd", "vpc". */
+bool disk_format_of_word(const char *word, enum disk_format *ret_format);
+
+/* What is known of a file besides its bytes. */
+struct disk_claim {
+    const char *name;
+    bool is_device;
+    bool is_stated; /* its owner says that it is, or unpacks to, `stated` */
+    enum disk_format stated;
+};
+
+enum disk_packing { DISK_UNPACKED, DISK_GZIP, DISK_XZ, DISK_BZIP2, DISK_ZSTD, DISK_TAR };
+/* What has to be taken off first. Nothing, of what is claimed to be a raw disk, unless its name
+ * ends as that of a packed file. */
+enum disk_packing disk_packing_detect(const struct disk_claim *claim, struct view head);
+
 /*
  * The file's first and last bytes. Refused with NO_DISK_IMAGE, in words that say what to do: an
  * archive or a compressed file; an image that rests on another file, which would be read with it;
- * one that is encrypted or damaged; a file that is no disk.
+ * one that is encrypted or damaged; a file that is no disk; one whose bytes are not what is
+ * claimed, or could be two things. What is stated to be raw is raw.
  */
-WARN_UNUSED enum status disk_format_detect(struct view head, struct view tail,
-                                           enum disk_format *ret_format,
+WARN_UNUSED enum status disk_format_detect(const struct disk_claim *claim, struct view head,
+                                           struct view tail, enum disk_format *ret_format,
                                            struct refusal *ret_refusal);
 
 /* Would a BIOS start anything from this raw disk? `head` holds its first sector. */
 bool disk_has_boot_sector(struct view head);
+
+/* Has it an EFI system partition, by the table that lies in `head`? */
+bool disk_has_efi_partition(struct view head);
 
 /* Does a kernel of Linux for x86 begin so? It has the mark of a boot sector too. */
 bool disk_is_kernel(struct view head);

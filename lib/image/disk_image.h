@@ -5,20 +5,25 @@
 #define TCCP_IMAGE_DISK_IMAGE_H
 
 #include "lib/image/disk_format.h"
+#include "lib/image/image_progress.h"
 
 struct disk_image {
+    enum disk_packing packing; /* what follows holds only with DISK_UNPACKED */
     enum disk_format format;
-    bool has_boot_sector; /* of a raw one */
+    bool has_boot_sector, has_efi_partition; /* of a raw one */
 };
 
-/* `path`: a file or a block device. Refused as by disk_format_detect(), with NOT_FOUND where it
- * cannot be read, and with NO_DISK_IMAGE where it is no whole number of sectors. */
-WARN_UNUSED enum status disk_image_inspect(const char *path, struct disk_image *ret_image,
+/* `fd`: a file or a block device. Refused as by disk_format_detect(), with NOT_FOUND where it
+ * cannot be read, and with NO_DISK_IMAGE where it is no whole number of sectors. `may_be_packed`
+ * false: a packed file is refused, too. */
+WARN_UNUSED enum status disk_image_inspect(int fd, const struct disk_claim *claim,
+                                           bool may_be_packed, struct disk_image *ret_image,
                                            struct refusal *ret_refusal);
 
-/* Writes what an image that is not raw holds into the new file `target` (mode 0600). Paths are
- * absolute; nothing is left behind on failure. */
-WARN_UNUSED enum status disk_image_to_raw(const char *source, enum disk_format format,
-                                          const char *target, struct refusal *ret_refusal);
+/* Writes what an image that is not raw holds into the empty file at target_fd. Refused with
+ * NO_DISK_IMAGE where QEMU cannot read it, and else as by qemu_img_to_raw(). */
+WARN_UNUSED enum status disk_image_to_raw(int source_fd, enum disk_format format, int target_fd,
+                                          const struct image_progress *progress,
+                                          struct refusal *ret_refusal);
 
 #endif

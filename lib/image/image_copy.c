@@ -54,7 +54,8 @@ static enum status write_chunk(int fd, const uint8_t *chunk, size_t size)
 }
 
 /* One pass: what goes to target_fd (-1: nowhere) is what is hashed. Stops beyond size_max. */
-static enum status pass(int source_fd, int target_fd, uint64_t size_max, struct digest *ret_digest,
+static enum status pass(int source_fd, int target_fd, uint64_t size_max,
+                        const struct image_progress *progress, struct digest *ret_digest,
                         uint64_t *ret_size)
 {
     uint8_t *chunk = malloc(CHUNK_SIZE);
@@ -75,6 +76,7 @@ static enum status pass(int source_fd, int target_fd, uint64_t size_max, struct 
             break;
         }
         sha256_update(&hash, (struct view){chunk, size});
+        image_progress_tell(progress, total, size_max);
         if (target_fd >= 0) {
             status = write_chunk(target_fd, chunk, size);
         }
@@ -88,7 +90,15 @@ static enum status pass(int source_fd, int target_fd, uint64_t size_max, struct 
 
 enum status image_digest(int fd, struct digest *ret_digest, uint64_t *ret_size)
 {
-    return pass(fd, -1, UINT64_MAX, ret_digest, ret_size);
+    return pass(fd, -1, UINT64_MAX, NULL, ret_digest, ret_size);
+}
+
+enum status image_digest_showing(int fd, const struct image_progress *progress,
+                                 struct digest *ret_digest, uint64_t *ret_size)
+{
+    const off_t size = lseek(fd, 0, SEEK_END);
+
+    return size < 0 ? STATUS_IO : pass(fd, -1, (uint64_t)size, progress, ret_digest, ret_size);
 }
 
 static int storage_open(enum image_storage storage, const char *folder)
@@ -118,7 +128,7 @@ static enum status fill(int source_fd, uint64_t size, const struct digest *diges
 {
     struct digest seen;
     uint64_t seen_size = 0;
-    enum status status = pass(source_fd, target_fd, size, &seen, &seen_size);
+    enum status status = pass(source_fd, target_fd, size, NULL, &seen, &seen_size);
 
     if (status == STATUS_TOO_LARGE || (status == STATUS_OK && seen_size < size)) {
         return refuse(ret_refusal, REFUSAL_IMAGE_DIGEST,

@@ -8,12 +8,16 @@
 
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
+#include "lib/image/image_progress.h"
 
 /* Of a kernel or an initrd, in bytes: they are held in memory. */
 enum { IMAGE_KERNEL_SIZE_MAX = 512 << 20 };
 
 /* SHA-256 and size of all that can be read from `fd`, from its beginning. */
 WARN_UNUSED enum status image_digest(int fd, struct digest *ret_digest, uint64_t *ret_size);
+/* The same of a file, and tells how far it is. */
+WARN_UNUSED enum status image_digest_showing(int fd, const struct image_progress *progress,
+                                             struct digest *ret_digest, uint64_t *ret_size);
 
 enum image_storage {
     IMAGE_IN_MEMORY, /* a memfd sealed against every change: kernels, initrds, small disks */

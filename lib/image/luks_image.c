@@ -92,9 +92,9 @@ static enum status fill(int fd, const char *target, uint64_t size, struct view p
     return STATUS_OK;
 }
 
-/* An empty image with the content of the raw image `source`, unless that is NULL. */
-static enum status make(const char *target, uint64_t size, const char *source,
-                        struct view passphrase, struct refusal *ret_refusal)
+/* An empty image with the content of the raw image at source_fd, unless that is -1. */
+static enum status make(const char *target, uint64_t size, int source_fd, struct view passphrase,
+                        const struct image_progress *progress, struct refusal *ret_refusal)
 {
     enum status status;
     int fd;
@@ -108,8 +108,8 @@ static enum status make(const char *target, uint64_t size, const char *source,
                       "%.150s: %s", target, strerror(errno));
     }
     status = fill(fd, target, size, passphrase, ret_refusal);
-    if (status == STATUS_OK && source) {
-        status = qemu_img_convert(source, fd, passphrase, ret_refusal);
+    if (status == STATUS_OK && source_fd >= 0) {
+        status = qemu_img_convert(source_fd, fd, passphrase, progress, ret_refusal);
     }
     /* Some file systems say only here that they had no room. */
     if (close(fd) != 0 && status == STATUS_OK) {
@@ -121,43 +121,41 @@ static enum status make(const char *target, uint64_t size, const char *source,
     return status;
 }
 
-/* Of a raw image, a file or a block device; as QEMU sees it, in whole sectors. */
-static enum status source_size(const char *source, uint64_t *ret_size, struct refusal *ret_refusal)
+enum status luks_image_seal_showing(const char *source, const char *target, struct view passphrase,
+                                    const struct image_progress *progress,
+                                    struct refusal *ret_refusal)
 {
-    /* A pipe with that name would hold us up. */
-    int fd = open(source, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    enum status status;
     struct stat info;
     off_t size = -1;
+    int fd;
 
+    TRY(path_check(source, ret_refusal));
+    /* A pipe with that name would hold us up. */
+    fd = open(source, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (fd < 0) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s: %s", source, strerror(errno));
     }
     if (fstat(fd, &info) == 0 && (S_ISREG(info.st_mode) || S_ISBLK(info.st_mode))) {
         size = lseek(fd, 0, SEEK_END);
     }
-    (void)close(fd);
     if (size < 0) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "%.150s is neither a file nor a disk",
-                      source);
+        status =
+            refuse(ret_refusal, REFUSAL_MALFORMED, "%.150s is neither a file nor a disk", source);
+    } else {
+        /* As QEMU sees it, in whole sectors. */
+        const uint64_t sectors = ((uint64_t)size + QCOW2_SECTOR_SIZE - 1) / QCOW2_SECTOR_SIZE;
+
+        status = make(target, sectors * QCOW2_SECTOR_SIZE, fd, passphrase, progress, ret_refusal);
     }
-    *ret_size = ((uint64_t)size + QCOW2_SECTOR_SIZE - 1) / QCOW2_SECTOR_SIZE * QCOW2_SECTOR_SIZE;
-    return STATUS_OK;
-}
-
-enum status luks_image_seal(const char *source, const char *target, struct view passphrase,
-                            struct refusal *ret_refusal)
-{
-    uint64_t size;
-
-    TRY(path_check(source, ret_refusal));
-    TRY(source_size(source, &size, ret_refusal));
-    return make(target, size, source, passphrase, ret_refusal);
+    (void)close(fd);
+    return status;
 }
 
 enum status luks_image_create(const char *target, uint64_t size, struct view passphrase,
                               struct refusal *ret_refusal)
 {
-    return make(target, size, NULL, passphrase, ret_refusal);
+    return make(target, size, -1, passphrase, NULL, ret_refusal);
 }
 
 enum status luks_image_parse(struct view header, uint64_t *ret_disk_size,

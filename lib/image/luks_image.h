@@ -7,6 +7,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/refusal.h"
+#include "lib/image/image_progress.h"
 
 #include <sys/types.h>
 
@@ -24,8 +25,16 @@ enum {
  * disk); NO_ROOM for the file; MALFORMED otherwise, or qemu-img's own last line. STATUS_CLOSED:
  * interrupted (qemu_img.h).
  */
-WARN_UNUSED enum status luks_image_seal(const char *source, const char *target,
-                                        struct view passphrase, struct refusal *ret_refusal);
+WARN_UNUSED enum status luks_image_seal_showing(const char *source, const char *target,
+                                                struct view passphrase,
+                                                const struct image_progress *progress,
+                                                struct refusal *ret_refusal);
+WARN_UNUSED static inline enum status luks_image_seal(const char *source, const char *target,
+                                                      struct view passphrase,
+                                                      struct refusal *ret_refusal)
+{
+    return luks_image_seal_showing(source, target, passphrase, NULL, ret_refusal);
+}
 
 /* The same without content, and without qemu-img, of `size` bytes (a multiple of 512, at most
  * 64 TiB): the overlay that a VM writes to. Which image lies beneath it is said when it is opened,

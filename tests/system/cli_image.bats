@@ -1,56 +1,8 @@
 #!/usr/bin/env bats
 # A customer's sealed images, without a coordinator: what is made, what is found when anything of it was changed.
 
-setup() {
-    # shellcheck source=tests/support/claims.sh
-    . "$TOP_SRCDIR/tests/support/claims.sh"
-    folder=$(mktemp -d)
-    cd "$folder"
-    export HOME=$folder XDG_STATE_HOME=$folder/state XDG_CONFIG_HOME=$folder/config
-    unset TCCP_ADDR TCCP_CONTEXT TCCP_FORMAT
-    tccpctl=$TOP_BUILDDIR/cli/tccpctl
-    "$tccpctl" -q user new carol --no-passphrase --out carol.key >/dev/null
-    "$tccpctl" -q ete init --name test --no-passphrase ete >/dev/null
-    TCCP_PERIMETER=$("$tccpctl" ete show ete -o name)
-    TCCP_IDENTITY=$folder/carol.key
-    export TCCP_PERIMETER TCCP_IDENTITY
-    printf 'the content of the disk, in the clear' >raw
-    truncate -s 1M raw
-    printf 'a kernel' >kernel
-    printf 'an initrd' >initrd
-}
-
-teardown() {
-    cd /
-    rm -rf "$folder"
-}
-
-t() {
-    code=0
-    output=$(PATH=${tools:-$PATH} "$tccpctl" "$@" 2>"$folder/errors" </dev/null) || code=$?
-    errors=$(cat "$folder/errors")
-}
-
-expect() {
-    [ "$code" = "$1" ] || {
-        printf 'exit code %s, expected %s\n%s\n%s\n' "$code" "$1" "$output" "$errors"
-        return 1
-    }
-}
-
-# It failed with this exit code, and one line says this.
-complains() {
-    expect "$1"
-    [ "$(grep -c '^tccpctl: ' errors)" = 1 ]
-    grep '^tccpctl: ' errors | grep -qF -- "$2" || {
-        printf '%s\nlacks: %s\n' "$errors" "$2"
-        return 1
-    }
-}
-
-json() {
-    printf '%s' "$output" | jq -r "$1"
-}
+# shellcheck source=tests/system/cli_image.bash
+. "$TOP_SRCDIR/tests/system/cli_image.bash"
 
 seal() {
     t image seal raw --out image --kernel kernel --initrd initrd --append "console=ttyS0" --vcpu 2 --memory 512M \
@@ -80,7 +32,7 @@ seal() {
     expect 0
 }
 
-@test "the disk opens with the passphrase that is derived from the VM's key" {
+@test "the disk opens with the passphrase that is derived from the image's key" {
     seal
     expect 0
     disk=image/$(json .disk)
@@ -188,9 +140,9 @@ seal() {
     complains 1 "a kernel, not a disk"
     t image seal raw --out image --vcpu 1 --memory 64M --kernel initrd --initrd vmlinuz
     complains 64 "changed places"
-    gzip -k raw
-    t image seal raw.gz --out image --vcpu 1 --memory 64M
-    complains 1 "gunzip"
+    lz4 -q raw raw.lz4
+    t image seal raw.lz4 --out image --vcpu 1 --memory 64M
+    complains 1 "unlz4"
     t image seal carol.key.pub --out image --vcpu 1 --memory 64M
     complains 1 "sectors"
     t image seal raw --out image --vcpu 1 --memory 64M --kernel kernel

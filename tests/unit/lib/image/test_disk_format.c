@@ -8,6 +8,7 @@
 
 struct file {
     uint8_t head[DISK_HEAD_SIZE], tail[DISK_TAIL_SIZE];
+    struct disk_claim claim; /* without a name: one that says nothing */
 };
 
 static int file_open(void **state)
@@ -33,8 +34,11 @@ static void put(uint8_t *at, const char *bytes, size_t size)
 static enum status detect(const struct file *file, enum disk_format *ret_format,
                           struct refusal *ret_refusal)
 {
-    return disk_format_detect(VIEW_OF_ARRAY(file->head), VIEW_OF_ARRAY(file->tail), ret_format,
-                              ret_refusal);
+    struct disk_claim claim = file->claim;
+
+    claim.name = claim.name ?: "disk.img";
+    return disk_format_detect(&claim, VIEW_OF_ARRAY(file->head), VIEW_OF_ARRAY(file->tail),
+                              ret_format, ret_refusal);
 }
 
 static void assert_format(const struct file *file, enum disk_format expected)
@@ -93,6 +97,7 @@ TEST(each_format_is_known_by_its_bytes)
     memset(file, 0, sizeof *file);
     put(file->tail, "conectix", 8);
     file->tail[63] = 2;
+    put(file->head, "conectix", 8);
     assert_format(file, DISK_VHD);
 }
 
@@ -120,7 +125,74 @@ TEST(an_image_that_rests_on_another_file_is_refused)
     memset(file, 0, sizeof *file);
     put(file->tail, "conectix", 8);
     file->tail[63] = 4;
+    file->claim.name = "disk.vhd";
     assert_no_disk(file, "rests on another file");
+    memcpy(file->head, file->tail, sizeof file->tail);
+    file->tail[63] = 3; /* QEMU reads the copy in front */
+    assert_no_disk(file, "rests on another file");
+}
+
+TEST(a_parent_is_found_where_qemu_looks_for_it_and_not_only_where_the_header_points)
+{
+    static const char harmless[] = "parentCID=ffffffff\ncreateType=\"monolithicSparse\"\n";
+    struct file *file = *state;
+
+    vmdk_make(file, "parentFileNameHint=\"x\"\n");
+    file->head[28] = 40;
+    put(&file->head[(size_t)40 * DISK_SECTOR_SIZE], harmless, sizeof harmless);
+    assert_no_disk(file, "rests on another file");
+}
+
+TEST(bytes_that_something_speaks_against_decide_nothing)
+{
+    struct file *file = *state;
+
+    file->claim.name = "disk.qcow2";
+    assert_no_disk(file, "not qcow2, as its name says");
+    qcow2_make(file);
+    file->claim.name = "disk.RAW";
+    assert_no_disk(file, "qcow2 by its header, but raw by its name");
+    file->claim = (struct disk_claim){.is_device = true};
+    assert_no_disk(file, "raw by being a device");
+    file->claim = (struct disk_claim){.is_stated = true, .stated = DISK_VMDK};
+    assert_no_disk(file, "VMDK by --format");
+    file->claim.is_stated = false;
+    put(file->tail, "EFI PART", 8);
+    assert_no_disk(file, "raw by its other bytes");
+    memset(file, 0, sizeof *file);
+    put(file->tail, "conectix", 8);
+    assert_no_disk(file, "VHD by its header, but raw");
+}
+
+TEST(what_is_stated_settles_it)
+{
+    struct file *file = *state;
+
+    qcow2_make(file);
+    file->claim = (struct disk_claim){"disk.raw", true, true, DISK_QCOW2};
+    assert_format(file, DISK_QCOW2);
+    file->head[15] = 200;
+    assert_no_disk(file, "rests on another file");
+    file->claim = (struct disk_claim){"disk.qcow2", false, true, DISK_RAW};
+    assert_format(file, DISK_RAW);
+}
+
+TEST(a_raw_disk_is_not_unpacked_for_how_it_begins)
+{
+    const struct view gzip = view_string("\x1f\x8b\x08");
+
+    assert_int_equal(disk_packing_detect(&(struct disk_claim){.name = "a.raw"}, gzip),
+                     DISK_UNPACKED);
+    assert_int_equal(
+        disk_packing_detect(&(struct disk_claim){.name = "a", .is_device = true}, gzip),
+        DISK_UNPACKED);
+    assert_int_equal(
+        disk_packing_detect(&(struct disk_claim){.name = "a", .is_stated = true}, gzip),
+        DISK_UNPACKED);
+    assert_int_equal(
+        disk_packing_detect(&(struct disk_claim){.name = "a.gz", .is_stated = true}, gzip),
+        DISK_GZIP);
+    assert_int_equal(disk_packing_detect(&(struct disk_claim){.name = "a"}, gzip), DISK_GZIP);
 }
 
 TEST(an_encrypted_or_damaged_image_is_refused)

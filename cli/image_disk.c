@@ -1,0 +1,196 @@
+#include "cli/image_disk.h"
+
+#include "cli/image_folder.h"
+#include "cli/image_unpack.h"
+
+#include "lib/image/image_copy.h"
+#include "lib/image/luks_image.h"
+#include "lib/protocol/vm_keys.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum exit_code report_sealing(const struct cli *cli, enum status status,
+                              const struct refusal *refusal)
+{
+    return status == STATUS_CLOSED
+               ? report(cli, EXIT_FAILED, "", "interrupted: nothing was sealed")
+               : report_about(cli, "seal", argument_at(cli, 0), status, refusal);
+}
+
+void plain_disk_close(struct plain_disk *disk)
+{
+    if (disk->fd >= 0) {
+        (void)close(disk->fd);
+    }
+    disk->fd = -1;
+}
+
+/* --- progress: on a terminal, a line under the note of each step, gone when the step is --- */
+
+struct meter {
+    struct image_progress progress;
+    bool is_shown;
+    unsigned percent;
+};
+
+static void meter_show(void *argument, unsigned percent)
+{
+    struct meter *meter = argument;
+
+    if (!meter->is_shown || percent != meter->percent) {
+        (void)fprintf(stderr, "\r%3u %%", percent);
+    }
+    meter->is_shown = true;
+    meter->percent = percent;
+}
+
+/* NULL where nobody would see it. */
+static const struct image_progress *meter_begin(const struct cli *cli, struct meter *meter)
+{
+    *meter = (struct meter){.progress = {meter_show, meter}};
+    return !cli->quiet && isatty(STDERR_FILENO) ? &meter->progress : NULL;
+}
+
+static void meter_end(const struct meter *meter)
+{
+    if (meter->is_shown) {
+        (void)fputs("\r     \r", stderr);
+    }
+}
+
+/* --- to raw bytes --- */
+
+struct opening {
+    const struct cli *cli;
+    const char *folder;
+    struct plain_disk *disk;
+    struct disk_claim claim;
+    char name[UNPACKED_NAME_SIZE]; /* the claim's */
+    struct refusal refusal;
+};
+
+/* Not O_TMPFILE, which some file systems lack; the name is gone before the first byte comes. */
+static enum status scratch_open(const struct opening *opening, int *ret_fd)
+{
+    char path[IMAGE_PATH_SIZE + sizeof "/plain"];
+
+    (void)snprintf(path, sizeof path, "%s/plain", opening->folder);
+    *ret_fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return *ret_fd >= 0 && unlink(path) == 0 ? STATUS_OK : STATUS_IO;
+}
+
+/* Takes the outermost layer off, and looks at what is under it. */
+static enum status layer_remove(struct opening *opening)
+{
+    const struct disk_image image = opening->disk->image;
+    const char *given = argument_at(opening->cli, 0);
+    OWN(plain_disk) struct plain_disk outer = *opening->disk;
+    struct meter meter;
+    const struct image_progress *progress = meter_begin(opening->cli, &meter);
+    enum status status;
+
+    TRY(scratch_open(opening, &opening->disk->fd));
+    if (image.packing != DISK_UNPACKED) {
+        note(opening->cli, "%s is %s: unpacking it ...", given,
+             image.packing == DISK_TAR ? "an archive" : "compressed");
+        status = image_unpack(outer.fd, image.packing, opening->disk->fd, progress, opening->name,
+                              &opening->refusal);
+    } else {
+        note(opening->cli, "%s is %s: converting it ...", given, disk_format_name(image.format));
+        status = disk_image_to_raw(outer.fd, image.format, opening->disk->fd, progress,
+                                   &opening->refusal);
+        /* These are the guest's own bytes, whatever they look like. */
+        opening->claim = (struct disk_claim){.name = "", .is_stated = true, .stated = DISK_RAW};
+    }
+    meter_end(&meter);
+    TRY(status);
+    opening->claim.is_device = false;
+    TRY(disk_image_inspect(opening->disk->fd, &opening->claim,
+                           image.packing != DISK_UNPACKED && image.packing != DISK_TAR,
+                           &opening->disk->image, &opening->refusal));
+    return opening->disk->image.packing == DISK_UNPACKED || opening->disk->image.packing == DISK_TAR
+               ? STATUS_OK
+               : refuse(&opening->refusal, REFUSAL_NO_DISK_IMAGE,
+                        "compressed twice: unpack it first");
+}
+
+enum exit_code plain_disk_open(const struct cli *cli, const char *folder,
+                               struct plain_disk *ret_disk)
+{
+    const char *given = argument_at(cli, 0), *format = option_value(cli, "format");
+    struct opening opening = {.cli = cli, .folder = folder, .disk = ret_disk};
+    struct stat info;
+    enum status status;
+
+    (void)snprintf(opening.name, sizeof opening.name, "%s", basename(given));
+    opening.claim = (struct disk_claim){.name = opening.name, .is_stated = format != NULL};
+    if (format && !disk_format_of_word(format, &opening.claim.stated)) {
+        return report_usage(
+            cli, "--format takes raw, qcow2, vmdk, vhd, vhdx, vdi, qed or parallels, not %s",
+            format);
+    }
+    /* A pipe with that name would hold us up. */
+    ret_disk->fd = open(given, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    if (ret_disk->fd < 0 || fstat(ret_disk->fd, &info) != 0) {
+        return report(cli, EXIT_NOT_FOUND, "", "cannot open %s: %s", given, strerror(errno));
+    }
+    opening.claim.is_device = S_ISBLK(info.st_mode);
+    status =
+        disk_image_inspect(ret_disk->fd, &opening.claim, true, &ret_disk->image, &opening.refusal);
+    while (status == STATUS_OK &&
+           (ret_disk->image.packing != DISK_UNPACKED || ret_disk->image.format != DISK_RAW)) {
+        status = layer_remove(&opening);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_sealing(cli, status, &opening.refusal);
+}
+
+/* --- from raw bytes --- */
+
+static enum exit_code sealed_hash(const struct cli *cli, const char *path,
+                                  struct image_blob *ret_blob)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    enum exit_code exit_code = EXIT_DONE;
+    struct meter meter;
+    enum status status;
+
+    if (fd < 0) {
+        return report_errno(cli, "open", path);
+    }
+    note(cli, "hashing it ...");
+    status = image_digest_showing(fd, meter_begin(cli, &meter), &ret_blob->digest, &ret_blob->size);
+    meter_end(&meter);
+    if (status != STATUS_OK) {
+        exit_code = report_status(cli, "read the encrypted disk", status);
+    } else if (fsync(fd) != 0) {
+        exit_code = report_errno(cli, "write", path);
+    }
+    (void)close(fd);
+    return exit_code;
+}
+
+enum exit_code plain_disk_seal(const struct cli *cli, const struct plain_disk *disk,
+                               struct view image_key, const char *target,
+                               struct image_blob *ret_blob)
+{
+    OWN(secret) struct secret passphrase = {0};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    enum status status = vm_image_key(image_key, &passphrase);
+    struct meter meter;
+    char source[32];
+
+    (void)snprintf(source, sizeof source, "/proc/self/fd/%d", disk->fd);
+    note(cli, "encrypting %s ...", argument_at(cli, 0));
+    if (status == STATUS_OK) {
+        status = luks_image_seal_showing(source, target, secret_view(&passphrase),
+                                         meter_begin(cli, &meter), &refusal);
+        meter_end(&meter);
+    }
+    return status == STATUS_OK ? sealed_hash(cli, target, ret_blob)
+                               : report_sealing(cli, status, &refusal);
+}

@@ -1,0 +1,21 @@
+/* How far something long has come, for whoever shows it. */
+#ifndef TCCP_IMAGE_IMAGE_PROGRESS_H
+#define TCCP_IMAGE_IMAGE_PROGRESS_H
+
+#include <stdint.h>
+
+struct image_progress {
+    void (*show)(void *argument, unsigned percent);
+    void *argument;
+};
+
+/* progress: NULL where nobody looks. */
+static inline void image_progress_tell(const struct image_progress *progress, uint64_t done,
+                                       uint64_t total)
+{
+    if (progress && done <= total && total > 0) {
+        progress->show(progress->argument, (unsigned)((double)done / (double)total * 100));
+    }
+}
+
+#endif
