@@ -27,7 +27,7 @@ enum exit_code {
 
 enum output_format { FORMAT_TABLE, FORMAT_WIDE, FORMAT_JSON, FORMAT_YAML, FORMAT_NAME };
 
-enum { ARGUMENT_COUNT_MAX = 32, OPTION_COUNT_MAX = 64, ADDRESS_COUNT_MAX = 16 };
+enum { ARGUMENT_COUNT_MAX = 256, OPTION_COUNT_MAX = 64, ADDRESS_COUNT_MAX = 16 };
 
 struct cli;
 struct cli_command;

@@ -3,6 +3,7 @@
 #include "cli/files.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/protocol/vm_keys.h"
 
 #include "proto/vm.pb-c.h"
 
@@ -22,6 +23,7 @@ void launch_record_free(struct launch_record *record)
     bytes_free(&record->image_manifest);
     bytes_free(&record->bundle);
     bytes_free(&record->request);
+    bytes_free(&record->key_salt);
 }
 
 bool launch_name_good(const char *name)
@@ -44,6 +46,7 @@ enum status launch_record_build(const struct launch_record *record, struct bytes
     message.sealed_at_s = record->sealed_at_s;
     message.generation = record->generation;
     message.request = protobuf_data(bytes_view(&record->request));
+    message.key_salt = protobuf_data(bytes_view(&record->key_salt));
     return protobuf_pack(&message.base, LAUNCH_RECORD_SIZE_MAX, ret_bytes);
 }
 
@@ -55,7 +58,8 @@ enum status launch_record_parse(struct view bytes, struct launch_record *ret_rec
     OWN(launch_record) struct launch_record record = {.name = ""};
 
     if (!message || message->format != FORMAT || !launch_name_good(message->name) ||
-        message->nonce.len != sizeof record.nonce) {
+        message->nonce.len != sizeof record.nonce ||
+        (message->key_salt.len != 0 && message->key_salt.len != VM_KEY_SALT_SIZE)) {
         return STATUS_MALFORMED;
     }
     TRY(digest_of_view(protobuf_view(message->vm), &record.vm));
@@ -65,6 +69,7 @@ enum status launch_record_parse(struct view bytes, struct launch_record *ret_rec
     TRY(bytes_copy(protobuf_view(message->image_manifest), &record.image_manifest));
     TRY(bytes_copy(protobuf_view(message->bundle), &record.bundle));
     TRY(bytes_copy(protobuf_view(message->request), &record.request));
+    TRY(bytes_copy(protobuf_view(message->key_salt), &record.key_salt));
     record.sealed_at_s = message->sealed_at_s;
     record.generation = message->generation;
     *ret_record = TAKE(record);

@@ -1,7 +1,7 @@
 /*
  * What a customer keeps of a launch, in FOLDER/NAME.launch: enough to verify its proof
- * (FOLDER/NAME.proof) for ever, and to ask for the very same launch again. No secret but n_U, which
- * is of no use without K_VM.
+ * (FOLDER/NAME.proof) for ever, and to ask for the very same launch again. No secret but n_U and
+ * the salt of K_VM, which are of no use without the image's key.
  */
 #ifndef TCCP_CLI_LAUNCH_RECORD_H
 #define TCCP_CLI_LAUNCH_RECORD_H
@@ -20,6 +20,7 @@ struct launch_record {
     struct digest vm;
     uint8_t nonce[VM_NONCE_SIZE];
     struct bytes cust_sign, image_manifest, bundle, request;
+    struct bytes key_salt; /* see vm_key_derive() */
     uint64_t sealed_at_s;
     uint64_t generation; /* highest that was proved; 0: none */
 };

@@ -21,10 +21,12 @@ cli_libcli_a_SOURCES = \
 	%D%/file_measurements_package.c \
 	%D%/file_measurements_root.c \
 	%D%/files.c %D%/files.h \
+	%D%/guest_options.c %D%/guest_options.h \
 	%D%/help.c \
 	%D%/identity.c %D%/identity.h \
 	%D%/image.c \
 	%D%/image_folder.c %D%/image_folder.h \
+	%D%/last_lines.c %D%/last_lines.h \
 	%D%/launch_record.c %D%/launch_record.h \
 	%D%/ledger.c %D%/ledger.h \
 	%D%/node.c %D%/node.h \
@@ -57,11 +59,16 @@ cli_libcli_a_SOURCES = \
 	%D%/settings.c %D%/settings.h \
 	%D%/signing.c %D%/signing.h \
 	%D%/size_text.c %D%/size_text.h \
+	%D%/ssh_wait.c %D%/ssh_wait.h \
 	%D%/table.c %D%/table.h \
 	%D%/user.c \
 	%D%/value.c %D%/value.h \
 	%D%/vm.c %D%/vm.h \
+	%D%/vm_change.c \
 	%D%/vm_console.c \
+	%D%/vm_find.c \
+	%D%/vm_owner.c %D%/vm_owner.h \
+	%D%/vm_ssh.c %D%/vm_ssh.h \
 	%D%/vm_launch.c \
 	%D%/vm_migrate.c \
 	%D%/vm_proof.c \

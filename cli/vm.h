@@ -10,14 +10,38 @@
 
 #include "proto/admin.pb-c.h"
 
+#include <string.h>
+
+static inline bool vm_is_in(const Tccp__VmStatus *vm, const char *state)
+{
+    return strcmp(vm->state, state) == 0;
+}
+
+/* In a state that nothing but somebody's wish leads out of. */
+static inline bool vm_has_ended(const Tccp__VmStatus *vm)
+{
+    return vm_is_in(vm, "stopped") || vm_is_in(vm, "lost") || vm_is_in(vm, "deleted");
+}
+
 /* The VM that a word names: a name, an id in hexadecimal, or the beginning of one (8 digits at
- * least). Deleted ones only where no other has the name. NULL where there is none, or more than
- * one. Pure. */
-const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word, size_t *ret_matches);
+ * least). Live ones go before deleted ones, then those that the caller (a key id) launched before
+ * others. NULL where there is none, or more than one. Pure. */
+const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word, struct view caller,
+                              size_t *ret_matches);
+/* The key id of who asks; zeroes on a local socket. */
+struct digest vm_caller(const struct cli_session *session);
 
 /* All that the caller may see. */
 enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
                        Tccp__AdminResponse **ret_response);
+/* At least those that the word may name. whole: with what only their owners get. */
+enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session, const char *word,
+                             bool whole, Tccp__AdminResponse **ret_response);
+/* The one that it names, or why not is reported. *ret_vm points into *ret_response, which the
+ * caller frees in either case. */
+enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, const char *word,
+                          bool whole, Tccp__AdminResponse **ret_response,
+                          const Tccp__VmStatus **ret_vm);
 
 /* Which VM it is about, for the coordinator and for people. */
 struct vm_subject {
@@ -41,11 +65,15 @@ struct vm_wait {
      * whatever is not EXIT_DONE ends the waiting. */
     enum exit_code (*look)(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over);
     void *argument;
+    bool takes_end; /* a VM that has ended is looked at like any other */
 };
+
+/* For what was begun, and may take minutes: without --timeout there are ten from now on. */
+void vm_wait_patiently(struct cli *cli, struct cli_session *session);
 
 /*
  * Looks at a VM until that is over, through changes of leader, for as long as --timeout says. A VM
- * that is not there any more, stopped, lost or deleted is a failure, whatever is waited for. Says
+ * that is not there any more is a failure, and as a rule one that has ended. Says
  * on a terminal what becomes of it.
  */
 enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
@@ -53,12 +81,16 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
 
 /* --- proofs --- */
 
+/* The bytes of the PerimeterBundle in force, not verified. */
+enum exit_code bundle_ask(const struct cli *cli, struct cli_session *session,
+                          struct bytes *ret_bytes);
+
 /* Waits until the VM runs and its proof is there, for as long as --timeout says; asks once without
  * `wait`. */
 enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                          const struct launch_record *record, bool wait, struct bytes *ret_proof);
 /* Verifies the proof by the record in `record_path`; keeps it, and what generation it proved;
- * prints what was proved. */
+ * prints what was proved. key: K_VM. */
 enum exit_code proof_accept(const struct cli *cli, const char *record_path,
                             struct launch_record *record, struct view key, struct view proof);
 

@@ -1,9 +1,11 @@
 /*
- * `vm launch`: the customer's side of docs/PROTOCOL.md, section 4, steps 1, 2 and 6. The key goes
- * nowhere but into the ticket, sealed to the key that the perimeter's ETE endorsed.
+ * `vm launch`: the customer's side of docs/PROTOCOL.md, section 4, steps 1, 2 and 6. K_VM goes
+ * nowhere but into the ticket, sealed to the key that the perimeter's ETE endorsed, and to the
+ * VM's owners.
  */
 #include "cli/commands.h"
 #include "cli/files.h"
+#include "cli/guest_options.h"
 #include "cli/image_folder.h"
 #include "cli/output.h"
 #include "cli/perimeter.h"
@@ -12,6 +14,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
+#include "lib/protocol/vm_keys.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +25,9 @@
 
 struct vm_launch {
     struct image_folder image;
-    struct secret key; /* K_VM */
+    struct secret image_key, key; /* K_VM */
+    struct guest_options guest;
+    unsigned guest_version;
     struct launch_policy policy;
     uint64_t validity_s;
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
@@ -35,7 +40,9 @@ struct vm_launch {
 static void vm_launch_free(struct vm_launch *launch)
 {
     image_folder_free(&launch->image);
+    secret_free(&launch->image_key);
     secret_free(&launch->key);
+    guest_options_free(&launch->guest);
     launch_record_free(&launch->record);
     if (launch->session) {
         cli_session_close(launch->session);
@@ -103,10 +110,13 @@ static enum exit_code prepare(const struct cli *cli, struct vm_launch *launch)
         exit_code = policy_read(cli, &launch->policy);
     }
     if (exit_code == EXIT_DONE) {
+        exit_code = guest_options_read(cli, &launch->guest);
+    }
+    if (exit_code == EXIT_DONE) {
         exit_code = location_read(cli, launch);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_key_load(cli, launch->image.path, &launch->key);
+        exit_code = vm_key_load(cli, launch->image.path, &launch->image_key);
     }
     if (exit_code == EXIT_DONE && !option_is_set(cli, "location")) {
         exit_code = image_folder_check_blobs(cli, &launch->image, false);
@@ -115,32 +125,6 @@ static enum exit_code prepare(const struct cli *cli, struct vm_launch *launch)
 }
 
 /* --- the perimeter in force, verified against the pinned id --- */
-
-static enum exit_code bundle_ask(const struct cli *cli, struct vm_launch *launch,
-                                 struct bytes *ret_bytes)
-{
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
-
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET;
-    request.perimeter_get = &get;
-    exit_code =
-        session_ask(launch->session, SESSION_READ, "read the perimeter", &request, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_PERIMETER) {
-        return report(cli, EXIT_FAILED, "",
-                      "cannot read the perimeter: the answer is of another kind");
-    }
-    if (protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, ret_bytes) != STATUS_OK) {
-        return report_status(cli, "read the perimeter", STATUS_TOO_LARGE);
-    }
-    return bundle_verify(cli, "trust the coordinator with the VM's key", bytes_view(ret_bytes),
-                         &launch->bundle);
-}
 
 static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
 {
@@ -159,7 +143,15 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
     if (private_key_public(identity->key, &cust_sign) != STATUS_OK) {
         return report_status(cli, "use the identity's key", STATUS_CRYPTO);
     }
-    exit_code = bundle_ask(cli, launch, &launch->record.bundle);
+    exit_code = bundle_ask(cli, launch->session, &launch->record.bundle);
+    if (exit_code == EXIT_DONE) {
+        exit_code = bundle_verify(cli, "trust the coordinator with the VM's key",
+                                  bytes_view(&launch->record.bundle), &launch->bundle);
+    }
+    if (exit_code == EXIT_DONE && launch->guest.second_key &&
+        view_equal(public_key_spki(launch->guest.second_key), public_key_spki(cust_sign))) {
+        exit_code = report_usage(cli, "--second-key is your own key: name another one");
+    }
     return exit_code == EXIT_DONE ? image_folder_check_signature(
                                         cli, &launch->image, &launch->bundle->root.id, cust_sign)
                                   : exit_code;
@@ -191,6 +183,52 @@ static enum status ticket_make(struct vm_launch *launch, struct view cust_sign,
     return status;
 }
 
+/* K_VM, as the record says. */
+static enum status key_make(struct vm_launch *launch)
+{
+    secret_free(&launch->key);
+    return vm_key_derive(secret_view(&launch->image_key), bytes_view(&launch->record.key_salt),
+                         &launch->key);
+}
+
+static enum status setup_make(const struct vm_launch *launch, const struct scope *scope,
+                              struct guest_setup **ret_setup)
+{
+    const struct guest_options *guest = &launch->guest;
+    OWN(guest_setup) struct guest_setup *setup = calloc(1, sizeof *setup);
+    OWN(public_key) struct public_key *cust_sign = NULL;
+    OWN(secret) struct secret passphrase = {0};
+    struct guest_entropy entropy;
+    enum status status;
+
+    if (!setup) {
+        return STATUS_NO_MEMORY;
+    }
+    setup->network_count = guest->network_count;
+    memcpy(setup->networks, guest->networks, sizeof setup->networks);
+    memcpy(setup->allow, firewall_show(&guest->firewall).text, sizeof setup->allow);
+    setup->disk_size = image_folder_disk_size(&launch->image);
+    TRY(private_key_public(session_identity(launch->session)->key, &cust_sign));
+    TRY(vm_image_key(secret_view(&launch->image_key), &passphrase));
+    entropy_fill(&entropy, sizeof entropy);
+    status = guest_setup_seal(setup,
+                              &(struct guest_secrets){
+                                  .vm = launch->record.vm,
+                                  .nonce = VIEW_OF_ARRAY(launch->record.nonce),
+                                  .key = secret_view(&launch->key),
+                                  .image_key = secret_view(&passphrase),
+                                  .boot_data = bytes_view(&guest->boot_data),
+                                  .owner_count = guest->second_key ? 2 : 1,
+                                  .owners = {cust_sign, guest->second_key},
+                              },
+                              scope, &entropy);
+    secret_wipe(&entropy, sizeof entropy);
+    TRY(status);
+    *ret_setup = TAKE(setup);
+    return STATUS_OK;
+}
+
+/* In the place of what the record had, but for its bundle. */
 static enum status record_make(const struct cli *cli, struct vm_launch *launch)
 {
     const struct private_key *key = session_identity(launch->session)->key;
@@ -198,7 +236,12 @@ static enum status record_make(const struct cli *cli, struct vm_launch *launch)
     const struct scope scope = bundle_scope(launch->bundle);
     struct launch_record *record = &launch->record;
     OWN(bytes) struct bytes ticket = {0};
+    OWN(guest_setup) struct guest_setup *setup = NULL;
+    const struct bytes bundle = TAKE(record->bundle);
+    uint8_t salt[VM_KEY_SALT_SIZE];
 
+    launch_record_free(record);
+    record->bundle = bundle;
     (void)snprintf(record->name, sizeof record->name, "%s", option_value(cli, "name"));
     record->sealed_at_s = now_s();
     entropy_fill(record->nonce, sizeof record->nonce);
@@ -206,6 +249,14 @@ static enum status record_make(const struct cli *cli, struct vm_launch *launch)
                             VIEW_OF_ARRAY(record->nonce), &launch->image.image);
     TRY(bytes_copy(private_key_spki(key), &record->cust_sign));
     TRY(bytes_copy(bytes_view(&launch->image.manifest_bytes), &record->image_manifest));
+    if (launch->guest_version == GUEST_VERSION_SETUP) {
+        entropy_fill(salt, sizeof salt);
+        TRY(bytes_copy(VIEW_OF_ARRAY(salt), &record->key_salt));
+    }
+    TRY(key_make(launch));
+    if (launch->guest_version == GUEST_VERSION_SETUP) {
+        TRY(setup_make(launch, &scope, &setup));
+    }
     TRY(ticket_make(launch, private_key_spki(key), &ticket));
     return launch_request_make(
         &(struct launch_request_content){
@@ -214,6 +265,7 @@ static enum status record_make(const struct cli *cli, struct vm_launch *launch)
             .image_signature = bytes_view(&launch->image.signature),
             .ticket = bytes_view(&ticket),
             .image_location = launch->location,
+            .guest = setup,
         },
         &scope, &signer, &record->request);
 }
@@ -223,15 +275,15 @@ static enum exit_code name_check(const struct cli *cli, struct vm_launch *launch
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *name = option_value(cli, "name");
-    struct digest customer = sha256(private_key_spki(session_identity(launch->session)->key));
+    const struct digest customer = vm_caller(launch->session);
     struct refusal refusal;
-    enum exit_code exit_code = vms_ask(cli, launch->session, &response);
+    enum exit_code exit_code = vms_ask_about(cli, launch->session, name, false, &response);
 
     for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
         /* An operator sees everybody's. */
-        if (strcmp(vm->name, name) == 0 && strcmp(vm->state, "deleted") != 0 &&
+        if (strcmp(vm->name, name) == 0 && !vm_is_in(vm, "deleted") &&
             view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
             refusal = refusal_make(REFUSAL_ALREADY_EXISTS, "a VM %s", name);
             exit_code = report_refusal(cli, "launch the VM", &refusal);
@@ -240,15 +292,26 @@ static enum exit_code name_check(const struct cli *cli, struct vm_launch *launch
     return exit_code;
 }
 
+static enum exit_code record_keep(const struct cli *cli, struct vm_launch *launch)
+{
+    enum status status = record_make(cli, launch);
+
+    return status == STATUS_OK
+               ? launch_record_store(cli, launch->record_path, true, &launch->record)
+               : report_status(cli, "seal the ticket", status);
+}
+
 /* What may have been carried out is asked again as it was, and never made anew. */
 static enum exit_code record_begin(const struct cli *cli, struct vm_launch *launch)
 {
     enum exit_code exit_code;
-    enum status status;
 
     if (option_is_set(cli, "again")) {
         bytes_free(&launch->record.bundle);
-        return launch_record_load(cli, launch->record_path, &launch->record);
+        exit_code = launch_record_load(cli, launch->record_path, &launch->record);
+        return exit_code == EXIT_DONE && key_make(launch) != STATUS_OK
+                   ? report_status(cli, "derive the VM's key", STATUS_NO_MEMORY)
+                   : exit_code;
     }
     if (file_exists(launch->record_path)) {
         return report(cli, EXIT_FAILED,
@@ -258,14 +321,7 @@ static enum exit_code record_begin(const struct cli *cli, struct vm_launch *laun
                       launch->record_path);
     }
     exit_code = name_check(cli, launch);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    status = record_make(cli, launch);
-    if (status != STATUS_OK) {
-        return report_status(cli, "seal the ticket", status);
-    }
-    return launch_record_store(cli, launch->record_path, true, &launch->record);
+    return exit_code == EXIT_DONE ? record_keep(cli, launch) : exit_code;
 }
 
 static enum exit_code send(const struct cli *cli, struct vm_launch *launch,
@@ -291,6 +347,49 @@ static enum exit_code send(const struct cli *cli, struct vm_launch *launch,
     if (exit_code != EXIT_DONE && session_refusal(launch->session) != REFUSAL_NONE &&
         !option_is_set(cli, "again")) {
         (void)unlink(launch->record_path);
+    }
+    return exit_code;
+}
+
+/* Members of earlier releases do not know a GuestSetup, and find it malformed or too large. */
+static bool is_for_age(enum refusal_code code)
+{
+    return code == REFUSAL_LEVEL || code == REFUSAL_NODES_TOO_OLD || code == REFUSAL_MALFORMED ||
+           code == REFUSAL_TOO_LARGE;
+}
+
+/* A perimeter that is not upgraded yet runs the VM as guest version 1, where that is all that was
+ * asked for. */
+static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
+                          Tccp__AdminResponse **ret_response)
+{
+    const struct refusal *refusal = session_refusal_said(launch->session);
+    enum exit_code exit_code;
+
+    session_keep_refusals(launch->session, true);
+    exit_code = send(cli, launch, ret_response);
+    session_keep_refusals(launch->session, false);
+    if (exit_code == EXIT_DONE || session_refusal(launch->session) == REFUSAL_NONE) {
+        return exit_code;
+    }
+    if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
+        return report_refusal(cli, "launch the VM", refusal);
+    }
+    if (launch->guest.is_asked_for || !guest_platform_is_first(&launch->image.manifest.platform)) {
+        return report_refusal_with(cli, "launch the VM", refusal,
+                                   "networks, boot data, second keys, UEFI and CPU levels need "
+                                   "members and nodes of this release: ask the operator");
+    }
+    launch->guest_version = GUEST_VERSION_FIRST;
+    exit_code = record_keep(cli, launch);
+    if (exit_code == EXIT_DONE) {
+        exit_code = send(cli, launch, ret_response);
+    }
+    if (exit_code == EXIT_DONE) {
+        note(cli,
+             "warning: the perimeter is not upgraded yet: %s has no console, and its node gets "
+             "the key of the whole image",
+             launch->record.name);
     }
     return exit_code;
 }
@@ -324,7 +423,7 @@ static enum exit_code launched_show(const struct cli *cli, const struct vm_launc
 
 enum exit_code vm_launch_run(struct cli *cli)
 {
-    OWN(vm_launch) struct vm_launch launch = {.location = ""};
+    OWN(vm_launch) struct vm_launch launch = {.guest_version = GUEST_VERSION_SETUP};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes proof = {0};
     enum exit_code exit_code = prepare(cli, &launch);
@@ -336,7 +435,7 @@ enum exit_code vm_launch_run(struct cli *cli)
         exit_code = record_begin(cli, &launch);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = send(cli, &launch, &response);
+        exit_code = ask(cli, &launch, &response);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -344,6 +443,7 @@ enum exit_code vm_launch_run(struct cli *cli)
     if (!option_is_set(cli, "wait")) {
         return launched_show(cli, &launch, response->done);
     }
+    vm_wait_patiently(cli, launch.session);
     exit_code = proof_ask(cli, launch.session, &launch.record, true, &proof);
     return exit_code == EXIT_DONE ? proof_accept(cli, launch.record_path, &launch.record,
                                                  secret_view(&launch.key), bytes_view(&proof))

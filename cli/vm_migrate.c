@@ -174,6 +174,7 @@ enum exit_code vm_migrate(struct cli *cli)
         return exit_code;
     }
     if (option_is_set(cli, "wait")) {
+        vm_wait_patiently(cli, session);
         return await(cli, session, &migrate);
     }
     note(cli,

@@ -5,8 +5,10 @@
 #include "cli/output.h"
 #include "cli/settings.h"
 #include "cli/vm.h"
+#include "cli/vm_owner.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/protocol/vm_keys.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -62,8 +64,8 @@ static void warn(const struct cli *cli, const struct launch_record *record,
          record->name);
 }
 
-enum exit_code proof_path(const struct cli *cli, const char *path, const char *suffix, size_t size,
-                          char *ret_path)
+/* Of the ending that a record's or a proof's file has; 0 for any other word. */
+static size_t suffix_length(const char *path)
 {
     static const char *const suffixes[] = {LAUNCH_RECORD_SUFFIX, LAUNCH_PROOF_SUFFIX};
     size_t length = strlen(path);
@@ -72,13 +74,24 @@ enum exit_code proof_path(const struct cli *cli, const char *path, const char *s
         size_t end = strlen(suffixes[i]);
 
         if (length > end && strcmp(path + length - end, suffixes[i]) == 0) {
-            return snprintf(ret_path, size, "%.*s%s", (int)(length - end), path, suffix) < (int)size
-                       ? EXIT_DONE
-                       : report_usage(cli, "the path %s is too long", path);
+            return end;
         }
     }
-    return report_usage(cli, "a file NAME%s or NAME%s is expected, not %s", LAUNCH_PROOF_SUFFIX,
-                        LAUNCH_RECORD_SUFFIX, path);
+    return 0;
+}
+
+enum exit_code proof_path(const struct cli *cli, const char *path, const char *suffix, size_t size,
+                          char *ret_path)
+{
+    const size_t end = suffix_length(path);
+
+    if (end == 0) {
+        return report_usage(cli, "a file NAME%s or NAME%s is expected, not %s", LAUNCH_PROOF_SUFFIX,
+                            LAUNCH_RECORD_SUFFIX, path);
+    }
+    return snprintf(ret_path, size, "%.*s%s", (int)(strlen(path) - end), path, suffix) < (int)size
+               ? EXIT_DONE
+               : report_usage(cli, "the path %s is too long", path);
 }
 
 static enum exit_code prove(const struct cli *cli, const struct launch_record *record,
@@ -104,6 +117,30 @@ static enum exit_code prove(const struct cli *cli, const struct launch_record *r
 }
 
 /* --- from the coordinator --- */
+
+enum exit_code bundle_ask(const struct cli *cli, struct cli_session *session,
+                          struct bytes *ret_bytes)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET;
+    request.perimeter_get = &get;
+    exit_code = session_ask(session, SESSION_READ, "read the perimeter", &request, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_PERIMETER) {
+        return report(cli, EXIT_FAILED, "",
+                      "cannot read the perimeter: the answer is of another kind");
+    }
+    if (protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, ret_bytes) != STATUS_OK) {
+        return report_status(cli, "read the perimeter", STATUS_TOO_LARGE);
+    }
+    return EXIT_DONE;
+}
 
 static enum exit_code fetch(const struct cli *cli, struct cli_session *session,
                             const struct launch_record *record, struct bytes *ret_proof)
@@ -198,13 +235,67 @@ enum exit_code proof_accept(const struct cli *cli, const char *record_path,
 
 /* --- the verbs --- */
 
-/* K_VM: beside the record, unless --key-file says otherwise. */
-static enum exit_code key_of(const struct cli *cli, const char *record_path, struct secret *ret_key)
+/* K_VM, of the image's key: that lies beside the record, unless --key-file says otherwise. */
+static enum exit_code key_of(const struct cli *cli, const char *record_path,
+                             const struct launch_record *record, struct secret *ret_key)
 {
+    OWN(secret) struct secret image_key = {0};
     char folder[IMAGE_PATH_SIZE];
+    enum exit_code exit_code;
 
     path_beside(record_path, ".", sizeof folder, folder);
-    return vm_key_load(cli, folder, ret_key);
+    exit_code = vm_key_load(cli, folder, &image_key);
+    if (exit_code == EXIT_DONE &&
+        vm_key_derive(secret_view(&image_key), bytes_view(&record->key_salt), ret_key) !=
+            STATUS_OK) {
+        return report_status(cli, "derive the VM's key", STATUS_NO_MEMORY);
+    }
+    return exit_code;
+}
+
+/* What `vm launch` would have kept, from what the coordinator keeps for a VM's owners. */
+static enum status record_of_owned(const struct owned_vm *owned, struct launch_record *record)
+{
+    (void)snprintf(record->name, sizeof record->name, "%s", owned->name);
+    record->vm = owned->id;
+    memcpy(record->nonce, owned->secret.nonce.data, sizeof record->nonce);
+    record->sealed_at_s = now_s();
+    TRY(bytes_copy(bytes_view(&owned->request.guest->owners[0].key), &record->cust_sign));
+    return bytes_copy(bytes_view(&owned->request.manifest_bytes), &record->image_manifest);
+}
+
+/* For an owner who has no files. */
+static enum exit_code proof_get_by_name(struct cli *cli)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(owned_vm) struct owned_vm owned = {0};
+    OWN(launch_record) struct launch_record record = {.name = ""};
+    OWN(bytes) struct bytes proof = {0};
+    OWN(value) struct value *object = NULL;
+    struct launch_verdict verdict;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_owner_open(cli, session, argument_at(cli, 1), &owned);
+    }
+    if (exit_code == EXIT_DONE && record_of_owned(&owned, &record) != STATUS_OK) {
+        exit_code = report_status(cli, "get the proof", STATUS_NO_MEMORY);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = bundle_ask(cli, session, &record.bundle);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = prove(cli, &record, owned.secret.key, bytes_view(&proof), &verdict);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    warn(cli, &record, &verdict);
+    object = verdict_value(&record, NULL, &verdict);
+    return output_object(cli, object, columns);
 }
 
 static enum exit_code proof_get(struct cli *cli)
@@ -221,7 +312,7 @@ static enum exit_code proof_get(struct cli *cli)
         exit_code = launch_record_load(cli, path, &record);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = key_of(cli, path, &key);
+        exit_code = key_of(cli, path, &record, &key);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = cli_session_open(cli, false, &session);
@@ -254,7 +345,7 @@ static enum exit_code verify_one(const struct cli *cli, const char *file, struct
         exit_code = launch_record_load(cli, record_path, &record);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = key_of(cli, record_path, &key);
+        exit_code = key_of(cli, record_path, &record, &key);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = prove(cli, &record, secret_view(&key), bytes_view(&proof), &verdict);
@@ -290,7 +381,12 @@ enum exit_code vm_proof(struct cli *cli)
         return proof_verify(cli);
     }
     if (strcmp(verb, "get") == 0 && cli->argument_count == 2) {
-        return proof_get(cli);
+        const char *word = argument_at(cli, 1);
+
+        return suffix_length(word) == 0 && typed_is_valid(TYPED_NAME, word, NULL) &&
+                       !file_exists(word)
+                   ? proof_get_by_name(cli)
+                   : proof_get(cli);
     }
-    return report_usage(cli, "`vm proof verify FILE...` or `vm proof get FILE` is expected");
+    return report_usage(cli, "`vm proof verify FILE...` or `vm proof get FILE|NAME` is expected");
 }

@@ -2,6 +2,7 @@
 #include "cli/vm.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/base/text.h"
 #include "lib/net/timer.h"
 
 #include <stdio.h>
@@ -20,6 +21,7 @@ enum {
     PAUSE_MAX_MS = 300,
     PASSED_PER_PAUSE = 16,
     PAUSE_PER_ANSWER = 4,
+    PATIENCE_S = 600,
     STATE_SIZE = 32,
     DETAIL_SIZE = 256,
 };
@@ -38,13 +40,6 @@ static const Tccp__VmStatus *vm_in(const Tccp__VmsReply *vms, const struct diges
         }
     }
     return NULL;
-}
-
-/* States that nothing but somebody's wish leads out of. */
-static bool has_ended(const struct sight *sight)
-{
-    return strcmp(sight->state, "stopped") == 0 || strcmp(sight->state, "lost") == 0 ||
-           strcmp(sight->state, "deleted") == 0;
 }
 
 static void sight_update(const struct cli *cli, const struct vm_wait *wait,
@@ -66,7 +61,8 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *name = wait->subject->name;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = vms_ask(cli, session, &response);
+    enum exit_code exit_code =
+        vms_ask_about(cli, session, hex_digest(&wait->subject->vm).text, false, &response);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -76,7 +72,7 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
         return report(cli, EXIT_NOT_FOUND, "", "there is no VM %s any more", name);
     }
     sight_update(cli, wait, vm, sight);
-    if (has_ended(sight)) {
+    if (vm_has_ended(vm) && !wait->takes_end) {
         return report(cli, EXIT_FAILED, "", "%s is %s%s", name, sight->state, sight->detail);
     }
     return wait->look(wait->argument, vm, ret_is_over);
@@ -95,6 +91,14 @@ static void rest(uint64_t passed_ms, uint64_t answer_ms)
 
     pause.tv_nsec = (long)(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS) * 1000 * 1000;
     (void)nanosleep(&pause, NULL);
+}
+
+void vm_wait_patiently(struct cli *cli, struct cli_session *session)
+{
+    if (!option_is_set(cli, "timeout")) {
+        cli->timeout_s = PATIENCE_S;
+        session_restart_timeout(session);
+    }
 }
 
 enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,

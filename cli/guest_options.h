@@ -1,0 +1,26 @@
+/* The options of `vm launch` that say what the guest gets: cards, firewall, boot data, owners. */
+#ifndef TCCP_CLI_GUEST_OPTIONS_H
+#define TCCP_CLI_GUEST_OPTIONS_H
+
+#include "cli/cli.h"
+
+#include "lib/protocol/guest_setup.h"
+
+struct guest_options {
+    bool is_asked_for; /* one of them was given */
+    unsigned network_count;
+    char networks[GUEST_CARD_COUNT_MAX][NAME_LENGTH_MAX + 1];
+    struct firewall firewall;
+    struct bytes boot_data;        /* of boot_data_build() */
+    struct public_key *second_key; /* NULL: none */
+};
+void guest_options_free(struct guest_options *options);
+
+/* After --name was checked. *options: zeroes, and to be freed in either case. */
+enum exit_code guest_options_read(const struct cli *cli, struct guest_options *options);
+
+/* The rules of all these words together. */
+enum exit_code firewall_read(const struct cli *cli, const char *const *words, size_t count,
+                             struct firewall *ret_firewall);
+
+#endif

@@ -1,0 +1,79 @@
+#include "cli/vm_owner.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+
+void owned_vm_free(struct owned_vm *owned)
+{
+    launch_request_free(&owned->request);
+    vm_secret_free(&owned->secret);
+    bytes_free(&owned->last_words);
+    admin_response_cleanup(&owned->response);
+}
+
+enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
+                          struct owned_vm *owned, struct refusal *refusal)
+{
+    const struct cluster_trust *trust = session_trust(session);
+    struct launch_request *request = &owned->request;
+    struct digest customer;
+    struct scope scope;
+
+    if (!trust || vm->request.len == 0) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of %s may", vm->name);
+    }
+    scope = (struct scope){trust->root.id, trust->endorsement.epoch};
+    owned->status = vm;
+    owned->name = request->name;
+    TRY(digest_of_view(protobuf_view(vm->vm), &owned->id));
+    TRY(launch_request_parse(protobuf_view(vm->request), request, refusal));
+    if (!request->guest) {
+        return refuse(refusal, REFUSAL_MALFORMED, "its launch request names no owners");
+    }
+    TRY(guest_setup_open(request->guest, &scope, &owned->id, session_identity(session)->key,
+                         &owned->secret, refusal));
+    TRY(launch_request_authenticate(request, &scope, &owned->id, owned->secret.nonce, refusal));
+    customer = sha256(bytes_view(&request->guest->owners[0].key));
+    if (strcmp(request->name, vm->name) != 0 ||
+        !view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
+        return refuse(refusal, REFUSAL_PROOF,
+                      "it was launched under another name, or by another key");
+    }
+    /* Words that do not open are none: they must not lock the owner out. */
+    (void)!vm_box_open(owned->secret.key, BOX_LAST_WORDS, &owned->id, protobuf_view(vm->last_words),
+                       &owned->last_words);
+    return STATUS_OK;
+}
+
+enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session, const char *word,
+                             struct owned_vm *owned)
+{
+    const struct digest caller = vm_caller(session);
+    struct refusal refusal = {0};
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = vm_look_up(cli, session, word, true, &owned->response, &vm);
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (vm_is_in(vm, "deleted")) {
+        return report(cli, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs", "%s was deleted",
+                      vm->name);
+    }
+    if (vm->guest_version < GUEST_VERSION_SETUP) {
+        return report(cli, EXIT_FAILED, "launch it anew once the perimeter is upgraded",
+                      "%s was launched by an earlier release: it has no console and no network, "
+                      "and its proof needs its file",
+                      vm->name);
+    }
+    status = owned_vm_take(session, vm, owned, &refusal);
+    if (status != STATUS_OK) {
+        return report_either(cli, "open the VM", status, &refusal);
+    }
+    if (!view_equal(protobuf_view(vm->customer), digest_view(&caller))) {
+        note(cli, "%s was launched by the key %s; yours is its second one", owned->name,
+             hex_short(protobuf_view(vm->customer)).text);
+    }
+    return EXIT_DONE;
+}

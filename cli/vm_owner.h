@@ -1,0 +1,28 @@
+/* A VM as its owners have it: the coordinator keeps its launch request, and in it K_VM, sealed to
+ * each of them. So a name and an identity are all that an owner needs, on any machine. */
+#ifndef TCCP_CLI_VM_OWNER_H
+#define TCCP_CLI_VM_OWNER_H
+
+#include "cli/vm.h"
+
+struct owned_vm {
+    struct digest id;
+    const char *name;              /* as its customer signed it */
+    struct launch_request request; /* authenticated; has a GuestSetup */
+    struct vm_secret secret;       /* .key is K_VM */
+    struct bytes last_words;       /* opened; empty where there are none */
+    const Tccp__VmStatus *status;
+    Tccp__AdminResponse *response; /* of vm_owner_open(): what `status` points into */
+};
+void owned_vm_free(struct owned_vm *owned);
+DEFINE_OWN_VALUE(owned_vm, owned_vm_free)
+
+/* Of the VM that the word names, or why not is reported. *owned: zeroes, and to be freed in either
+ * case. */
+enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session, const char *word,
+                             struct owned_vm *owned);
+/* The same of a VM that was listed whole. Reports nothing. */
+WARN_UNUSED enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
+                                      struct owned_vm *owned, struct refusal *refusal);
+
+#endif
