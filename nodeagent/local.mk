@@ -70,15 +70,17 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/image_fetch.c %D%/vm/image_fetch.h \
 	%D%/vm/image_overlay.c %D%/vm/image_overlay.h \
 	%D%/vm/resources.c %D%/vm/resources.h \
+	%D%/vm/vm_guest.c \
 	%D%/vm/vm_launch.c \
 	%D%/vm/vm_migration.c \
 	%D%/vm/vm_pause.c \
+	%D%/vm/vm_power.c \
 	%D%/vm/vm_record.c %D%/vm/vm_record.h \
 	%D%/vm/vms.c %D%/vm/vms.h \
 	%D%/vm/vms_internal.h \
 	%D%/vm/vms_orders.c \
 	%D%/vm/vms_reports.c
-LINK_VMS = nodeagent/libvms.a nodeagent/libmigrationlink.a nodeagent/libvm.a nodeagent/launcher/liblauncher.a lib/image/libimage.a $(LINK_REGISTRANT) \
+LINK_VMS = nodeagent/libvms.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a nodeagent/libvm.a nodeagent/launcher/liblauncher.a lib/image/libimage.a $(LINK_REGISTRANT) \
 	$(JANSSON_LIBS)
 
 sbin_PROGRAMS += nodeagent/nodeagent

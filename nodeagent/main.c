@@ -16,6 +16,7 @@
 
 #include <argp.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -149,6 +150,7 @@ struct program {
     struct registrant *registrant;
     bool memory_is_locked;
     int launcher_fd; /* -1: not started by a launcher */
+    int port_fd;     /* -1: it has no networks */
     struct vms *vms; /* NULL with --try */
     struct signals *signals;
     struct timer *watchdog, *stop; /* to end: agents are not stopped from inside their callbacks */
@@ -354,6 +356,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
         &(struct vms_config){
             .loop = program->loop,
             .launcher_fd = program->launcher_fd,
+            .port_fd = program->port_fd,
             .folder = folder,
             .shared_folder = config->shared_directory,
             .migration_address = config->migration_address,
@@ -403,12 +406,13 @@ static enum exit_code program_start(struct program *program)
 
 static enum exit_code program_run(const struct options *options,
                                   const struct nodeagent_config *config, int launcher_fd,
-                                  bool memory_is_locked)
+                                  int port_fd, bool memory_is_locked)
 {
     struct program program = {.options = options,
                               .config = config,
                               .loop = uv_default_loop(),
                               .launcher_fd = launcher_fd,
+                              .port_fd = port_fd,
                               .memory_is_locked = memory_is_locked,
                               .exit_code = EXIT_DONE};
     enum exit_code started = program_start(&program);
@@ -425,6 +429,16 @@ static enum exit_code program_run(const struct options *options,
     }
     (void)uv_loop_close(program.loop);
     return program.exit_code;
+}
+
+/* Closed on exec from here on; -1 where the launcher gave none. */
+static int port_fd_inherited(void)
+{
+    const char *text = getenv(AGENT_PORT_ENVIRONMENT);
+    const long fd = text ? strtol(text, NULL, 10) : -1;
+
+    return fd > STDERR_FILENO && fd <= INT_MAX && fcntl((int)fd, F_SETFD, FD_CLOEXEC) == 0 ? (int)fd
+                                                                                           : -1;
 }
 
 /* Exactly the bytes that the launcher read. */
@@ -453,7 +467,7 @@ int main(int argc, char **argv)
     struct options options = {0};
     OWN(nodeagent_config) struct nodeagent_config config = {0};
     char error[CONFIG_ERROR_SIZE] = "", harden_error[DAEMON_ERROR_SIZE] = "";
-    int launcher_fd = -1;
+    int launcher_fd = -1, port_fd = port_fd_inherited();
     bool is_locked, inspects;
 
     argp_err_exit_status = EXIT_USAGE;
@@ -486,13 +500,13 @@ int main(int argc, char **argv)
                                      config.tcti, config.event_log_path, config.ima_log_path,
                                      options.ek_certificate_path ?: config.ek_certificate_path});
     }
-    if (daemon_harden(&(struct daemon_hardening){.keep_fds = &launcher_fd,
-                                                 .keep_fd_count = launcher_fd >= 0 ? 1 : 0,
+    if (daemon_harden(&(struct daemon_hardening){.keep_fds = (int[]){launcher_fd, port_fd},
+                                                 .keep_fd_count = 2,
                                                  .secret_heap_size = SECRET_HEAP_SIZE,
                                                  .must_lock_memory = !config.development},
                       &is_locked, harden_error) != STATUS_OK) {
         return complain(harden_error);
     }
     daemon_log_start(config.log_level);
-    return program_run(&options, &config, launcher_fd, is_locked);
+    return program_run(&options, &config, launcher_fd, port_fd, is_locked);
 }

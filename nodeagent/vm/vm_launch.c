@@ -47,6 +47,7 @@ static void keys_drop(struct vm_entry *entry)
 static void monitor_drop(struct vm_entry *entry)
 {
     entry_move_drop(entry);
+    entry_power_close(entry);
     vm_close(TAKE(entry->vm));
     close_fd(&entry->qmp_fd);
     close_fd(&entry->memory_fd);
@@ -59,6 +60,7 @@ void entry_free(struct vm_entry *entry)
     image_set_close(&entry->images);
     entry_move_free(entry);
     monitor_drop(entry);
+    entry_guest_free(entry);
     bytes_free(&entry->grant);
     free(entry);
 }
@@ -107,6 +109,7 @@ static void entry_consider(struct vm_entry *entry)
     }
     entry->ended = ++entry->vms->ended_count;
     log_entry(entry, LOG_NOTICE, "vm-over", record->detail);
+    entry_guest_over(entry);
     if ((record->outcome == RECORD_ENDED && entry->overlay_mode != OVERLAY_PRIVATE) ||
         (!record->is_whole && entry->overlay_mode == OVERLAY_SHARED_NEW)) {
         overlay_remove(entry);
@@ -143,6 +146,7 @@ static void entry_take_down(struct vm_entry *entry)
         image_set_close(&entry->images);
     }
     monitor_drop(entry);
+    entry_guest_ending(entry);
     bytes_free(&entry->grant);
     if (entry->is_held && !entry->is_destroyed) {
         entry->is_destroyed = true;
@@ -170,8 +174,8 @@ void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *
     }
 }
 
-static void entry_fail(struct vm_entry *entry, const char *what, enum status status,
-                       const struct refusal *refusal)
+void entry_fail(struct vm_entry *entry, const char *what, enum status status,
+                const struct refusal *refusal)
 {
     if (status == STATUS_REFUSED && refusal) {
         entry_end(entry, RECORD_FAILED, "%s: %s: %s", what, refusal_name(refusal->code),
@@ -184,7 +188,9 @@ static void entry_fail(struct vm_entry *entry, const char *what, enum status sta
 /* QEMU is gone, and everything that it said has been read. */
 static void entry_ended_by_itself(struct vm_entry *entry)
 {
-    if (entry->record.was_shut_down) {
+    if (entry->guest && entry->guest->is_stopping) {
+        entry_stop(entry, 0);
+    } else if (entry->record.was_shut_down) {
         entry_end(entry, RECORD_ENDED, "the guest shut down");
     } else {
         entry_end(entry, RECORD_FAILED, "%s", entry->gone_detail);
@@ -223,6 +229,7 @@ static void on_run(void *argument, enum status status, const char *error)
         return;
     }
     entry->run_attempts = 0;
+    entry->runs_on = false;
     if (!record_move(&entry->record, RECORD_RESUMED)) {
         return;
     }
@@ -347,11 +354,16 @@ static void on_monitor_ready(void *argument)
 {
     struct vm_entry *entry = argument;
     const struct vm_keys keys = {secret_view(&entry->image_key), secret_view(&entry->overlay_key)};
+    const struct guest_machine machine = entry_machine(entry, &entry->manifest);
+    const bool is_fresh = entry->record.state == RECORD_ATTACHING;
+    enum status status = entry_power_open(entry, is_fresh ? QMP_FRESH : QMP_RESUMED);
 
-    if (entry->record.state == RECORD_ATTACHING) {
+    if (status != STATUS_OK) {
+        entry_fail(entry, "its power button", status, NULL);
+    } else if (is_fresh) {
         entry->monitor_ready = true;
-        vm_attach_disk(entry->vm, entry->images.disk, entry->images.overlay, &keys, on_attached,
-                       entry);
+        vm_plug_disk(entry->vm, &machine, entry->images.disk, entry->images.overlay, &keys,
+                     on_attached, entry);
     } else {
         vm_abandon_migration(entry->vm, on_abandoned, entry);
     }
@@ -363,6 +375,7 @@ static void on_monitor_event(void *argument, const char *name, const struct qmp_
     bool by_guest = false;
 
     entry_move_event(entry, name, data);
+    entry_power_event(entry, name);
     if (strcmp(name, "SHUTDOWN") == 0 && data && qmp_value_flag(data, "guest", &by_guest)) {
         entry->record.was_shut_down = by_guest;
     }
@@ -399,11 +412,12 @@ static void monitor_open(struct vm_entry *entry, enum qmp_start start)
     entry->qmp_fd = -1;
 }
 
-static void descriptors_take(struct vm_entry *entry, const int fds[VM_FD_COUNT])
+static enum status descriptors_take(struct vm_entry *entry, const int fds[VM_FD_COUNT])
 {
     entry->qmp_fd = fds[VM_FD_QMP];
     entry->memory_fd = fds[VM_FD_MEMORY];
     entry->secrets_fd = fds[VM_FD_SECRETS];
+    return entry_guest_started(entry, fds[VM_FD_CONSOLE], fds[VM_FD_NOTES]);
 }
 
 void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_state state)
@@ -411,7 +425,11 @@ void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_
     entry->is_held = true;
     /* Frozen for a migration, at either end of it. */
     entry->needs_keys = state == GUEST_FROZEN || state == GUEST_SETTLING;
-    descriptors_take(entry, fds);
+    /* A guest that runs is not ended for want of a console. */
+    if (descriptors_take(entry, fds) != STATUS_OK) {
+        log_entry(entry, LOG_WARNING, "console-not-open", "");
+    }
+    entry->runs_on = state == GUEST_RUNNING;
     migration_forget_key(entry->secrets_fd);
     log_entry(entry, LOG_NOTICE, "vm-found", guest_state_name(state));
     /* A QEMU that is stopped would not answer before its grant. */
@@ -425,6 +443,7 @@ void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_
 static void on_started(void *argument, const struct launcher_reply *reply)
 {
     struct vm_entry *entry = argument;
+    enum status status;
 
     entry->calls--;
     /* QEMU has them. */
@@ -436,19 +455,23 @@ static void on_started(void *argument, const struct launcher_reply *reply)
         return;
     }
     entry->is_held = true;
-    descriptors_take(entry, reply->fds);
-    if (record_move(&entry->record, RECORD_STARTED)) {
-        monitor_open(entry, QMP_FRESH);
-    } else {
+    status = descriptors_take(entry, reply->fds);
+    if (!record_move(&entry->record, RECORD_STARTED)) {
         entry_take_down(entry);
+    } else if (status != STATUS_OK) {
+        entry_fail(entry, "its console", status, NULL);
+    } else {
+        monitor_open(entry, QMP_FRESH);
     }
 }
 
-static void entry_start(struct vm_entry *entry)
+void entry_try_start(struct vm_entry *entry)
 {
-    const struct guest_machine machine = guest_machine_of(&entry->manifest);
+    const struct guest_machine machine = entry_machine(entry, &entry->manifest);
+    const struct vm_guest *guest = entry->guest;
     const bool is_incoming = entry->migration != 0;
-    const int fds[] = {entry->images.kernel, entry->images.initrd};
+    int fds[LAUNCHER_FDS_MAX] = {entry->images.kernel, entry->images.initrd};
+    unsigned count = machine.has_kernel ? 2 : 0;
     struct launcher_request request = {
         .kind = LAUNCHER_START,
         .vm = entry->record.vm,
@@ -458,6 +481,14 @@ static void entry_start(struct vm_entry *entry)
         .machine = machine,
     };
 
+    if (entry->is_fetching || (guest && guest->tap_count < guest->card_count) ||
+        !record_move(&entry->record, RECORD_FETCHED)) {
+        return;
+    }
+    if (guest) {
+        fds[count++] = guest->volume_fd;
+        memcpy(fds + count, guest->taps, guest->tap_count * sizeof *fds);
+    }
     entry->calls++;
     launcher_client_request(entry->vms->launcher, &request, fds, on_started, entry);
 }
@@ -469,6 +500,7 @@ static void work_fetch(void *argument)
         .manifest = &entry->manifest,
         .location = entry->location,
         .folder = entry->vms->folder,
+        .disk_size = entry->guest ? entry->guest->disk_size : 0,
         .vm = entry->record.vm,
         .overlay_mode = entry->overlay_mode,
         .shared_folder =
@@ -493,20 +525,24 @@ static void done_fetch(void *argument)
         entry_take_down(entry);
     } else if (entry->fetch_status != STATUS_OK) {
         entry_fail(entry, "image", entry->fetch_status, &entry->fetch_refusal);
-    } else if (record_move(&entry->record, RECORD_FETCHED)) {
-        entry_start(entry);
+    } else {
+        entry_try_start(entry);
     }
 }
 
 void entry_begin(struct vm_entry *entry)
 {
-    const struct guest_machine machine = guest_machine_of(&entry->manifest);
+    const struct guest_machine machine = entry_machine(entry, &entry->manifest);
     char why[HOST_MEMORY_WHY_SIZE];
     enum status status;
 
     if (!guest_machine_is_served(&machine)) {
         entry_end(entry, RECORD_FAILED, "limit: %u MiB and %u CPUs are not served here",
                   machine.memory_mib, machine.vcpus);
+        return;
+    }
+    if (machine.version > launcher_client_guest_version()) {
+        entry_end(entry, RECORD_FAILED, "this node's launcher is of too early a release for it");
         return;
     }
     if (entry->overlay_mode != OVERLAY_PRIVATE && !entry->vms->config.shared_folder) {

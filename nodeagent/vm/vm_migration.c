@@ -54,8 +54,7 @@ static enum status make_report(const struct vm_entry *entry,
         .vm = entry->record.vm,
         .generation = move->ticket.generation,
         .session = move->session,
-        .configuration =
-            guest_machine_digest(&guest_board, &entry->manifest, &identity->scope.perimeter_id),
+        .configuration = entry->launched.measurement.configuration,
     };
 
     return migration_report_make(&report, &identity->scope, &signer, ret_report);
@@ -415,8 +414,9 @@ static void take_first(struct vm_entry *entry, const struct migration_ticket *ti
     const enum migration_side side = side_of(entry, ticket->migration);
     struct vm_move *move;
 
-    /* It comes again: QEMU's monitor may not be open yet. */
-    if (side == SIDE_SOURCE && (entry->record.state != RECORD_RUNNING || !entry->monitor_ready)) {
+    /* It comes again: QEMU's monitor may not be open yet, and a reboot ends here. */
+    if (side == SIDE_SOURCE && (entry->record.state != RECORD_RUNNING || !entry->monitor_ready ||
+                                entry_is_rebooting(entry))) {
         return;
     }
     entry_move_free(entry);

@@ -22,7 +22,7 @@
 #include "lib/protocol/launch_order.h"
 
 enum record_state {
-    RECORD_FETCHING,  /* its image is copied and its overlay made */
+    RECORD_FETCHING,  /* its image is copied, its overlay and its cards are made */
     RECORD_STARTING,  /* the launcher starts QEMU */
     RECORD_ATTACHING, /* QEMU gets its disk */
     RECORD_PREPARED,  /* waits for a grant */

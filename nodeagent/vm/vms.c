@@ -19,6 +19,7 @@ enum {
     FETCH_THREADS = 2,
     FETCH_QUEUE_MAX = 256,
     COMMAND_SIZE_MAX = 4096, /* bytes */
+    ENDED_LOGS_MAX = 64,     /* of VMs that have ended, the last ones */
 };
 
 void vms_log_refusal(const char *event, const struct digest *vm, enum status status,
@@ -105,22 +106,39 @@ static void take_grant(struct vms *vms, struct view payload,
     }
 }
 
-static void command_do(struct vms *vms, const struct digest *vm, uint64_t generation,
-                       bool is_destroy)
+static void end_do(struct vms *vms, const struct digest *vm, const Tccp__VmCommand *command)
 {
+    const bool is_destroy = command->action == TCCP__VM_ACTION__VM_ACTION_DESTROY;
     struct vm_entry *entry = table_find(&vms->table, vm);
-    enum record_outcome outcome = is_destroy ? RECORD_DESTROYED : RECORD_ENDED;
 
-    switch (record_take_command(entry ? &entry->record : NULL, generation)) {
+    switch (record_take_command(entry ? &entry->record : NULL, command->generation)) {
     case COMMAND_IGNORE:
         return;
     case COMMAND_END:
-        entry->record.generation = generation;
-        entry_end(entry, outcome, "%s", is_destroy ? "destroyed as asked" : "stopped as asked");
+        entry->record.generation = command->generation;
+        if (is_destroy) {
+            entry_end(entry, RECORD_DESTROYED, "destroyed as asked");
+        } else {
+            entry_stop(entry, command->grace_ms);
+        }
         return;
     case COMMAND_REPORT:
-        vms_report(vms, vm, generation, outcome, entry ? entry->record.detail : "it is not here");
+        vms_report(vms, vm, command->generation, is_destroy ? RECORD_DESTROYED : RECORD_ENDED,
+                   entry ? entry->record.detail : "it is not here");
         return;
+    }
+}
+
+/* What cannot be done now is asked for again. */
+static void guest_do(struct vms *vms, const struct digest *vm, const Tccp__VmCommand *command,
+                     void (*action)(struct vm_entry *entry, const Tccp__VmCommand *command))
+{
+    struct vm_entry *entry = table_find(&vms->table, vm);
+
+    if (entry && entry->guest && entry->guest->is_ordered &&
+        record_take_command(&entry->record, command->generation) == COMMAND_END) {
+        action(entry, command);
+        vms_tell_guest(entry);
     }
 }
 
@@ -132,6 +150,7 @@ static void pause_do(struct vms *vms, const struct digest *vm, uint64_t generati
     case PAUSE_IGNORE:
         return;
     case PAUSE_FREEZE:
+        entry->runs_on = false;
         entry_pause(entry, generation);
         return;
     case PAUSE_FIRST_STAY:
@@ -152,16 +171,18 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
 {
     switch (command->action) {
     case TCCP__VM_ACTION__VM_ACTION_STOP:
-        command_do(vms, vm, command->generation, false);
-        break;
     case TCCP__VM_ACTION__VM_ACTION_DESTROY:
-        command_do(vms, vm, command->generation, true);
+        end_do(vms, vm, command);
         break;
     case TCCP__VM_ACTION__VM_ACTION_PAUSE:
         pause_do(vms, vm, command->generation);
         break;
     case TCCP__VM_ACTION__VM_ACTION_REBOOT:
+        guest_do(vms, vm, command, entry_reboot);
+        break;
     case TCCP__VM_ACTION__VM_ACTION_ALLOW:
+        guest_do(vms, vm, command, entry_allow);
+        break;
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
     case _TCCP__VM_ACTION_IS_INT_SIZE:
         break;
@@ -207,6 +228,13 @@ bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payloa
     struct registrant_identity identity;
     OWN(public_key) struct public_key *tc_sign = NULL;
 
+    /* Key by key, and with checks of its own. */
+    if (kind == TCCP__NODE_MESSAGE_KIND__CONSOLE_FRAME) {
+        if (vms) {
+            consoles_take(vms->consoles, payload);
+        }
+        return true;
+    }
     for (size_t i = 0; i < ARRAY_SIZE(takers); i++) {
         if (takers[i].kind != kind) {
             continue;
@@ -248,6 +276,7 @@ void vms_registration_lost(struct vms *vms)
     struct vm_entry *entry;
     size_t cursor = 0;
 
+    consoles_reset(vms->consoles);
     while ((entry = table_next(&vms->table, &cursor))) {
         if (entry->record.state != RECORD_OVER && !record_survives(&entry->record)) {
             entry_end(entry, RECORD_NO_OUTCOME, "its registration was lost");
@@ -265,6 +294,7 @@ void vms_registered(struct vms *vms)
     if (vms->config.callbacks.identity(vms->config.argument, &identity) != STATUS_OK) {
         return;
     }
+    consoles_reset(vms->consoles);
     while ((entry = table_next(&vms->table, &cursor))) {
         if (entry->record.state == RECORD_OVER) {
             entry_forget(entry);
@@ -319,6 +349,9 @@ static void forget_old_ends(struct vms *vms)
         if (entry->record.state == RECORD_OVER &&
             entry->ended + VMS_ENDED_MAX <= vms->ended_count) {
             entry_forget(entry);
+        } else if (entry->record.state == RECORD_OVER &&
+                   entry->ended + ENDED_LOGS_MAX <= vms->ended_count) {
+            entry_guest_drop_log(entry);
         }
     }
 }
@@ -337,6 +370,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
         entry_try_again(entry);
     }
     if (is_new_connection) {
+        consoles_reset(vms->consoles);
         tell_all(vms);
     }
     /* After that: whatever ended without a connection has been told once. */
@@ -375,7 +409,7 @@ static void on_inventory(void *argument, const struct launcher_notice *notice,
         entry_adopt(entry, fds, notice->state);
         return;
     }
-    for (unsigned i = 0; i < VM_FD_COUNT; i++) {
+    for (unsigned i = 0; i < VM_FD_COUNT && fds[i] >= 0; i++) {
         (void)close(fds[i]);
     }
     if (!is_whole) {
@@ -440,6 +474,9 @@ static enum status launcher_open(struct vms *vms)
         return STATUS_OK;
     }
     TRY(folder_empty(vms->folder));
+    if (vms->config.port_fd >= 0) {
+        TRY(port_client_new(vms->config.loop, vms->config.port_fd, &vms->cards));
+    }
     TRY(launcher_client_open(vms->config.loop, vms->config.launcher_fd, &handlers, vms,
                              &vms->launcher));
     launcher_client_request(vms->launcher, &list, NULL, on_listed, vms);
@@ -453,6 +490,21 @@ static enum status port_open(struct vms *vms, char *ret_error)
     return config->migration_address
                ? migration_port_open(config->loop, config->migration_address, &vms->port, ret_error)
                : STATUS_OK;
+}
+
+static enum status console_send(void *argument, struct view payload)
+{
+    const struct vms_config *config = argument;
+
+    return config->callbacks.send(config->argument, TCCP__NODE_MESSAGE_KIND__CONSOLE_FRAME,
+                                  payload);
+}
+
+static enum status console_identity(void *argument, struct registrant_identity *ret_identity)
+{
+    const struct vms_config *config = argument;
+
+    return config->callbacks.identity(config->argument, ret_identity);
 }
 
 enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char *ret_error)
@@ -470,6 +522,11 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
     vms->folder = strdup(config->folder);
     if (vms->folder) {
         status = worker_open(config->loop, FETCH_THREADS, FETCH_QUEUE_MAX, &vms->worker);
+    }
+    if (status == STATUS_OK) {
+        status = consoles_new(
+            &(struct consoles_config){config->loop, console_send, console_identity, &vms->config},
+            &vms->consoles);
     }
     if (status == STATUS_OK) {
         status = port_open(vms, ret_error);
@@ -504,6 +561,10 @@ void vms_close(struct vms *vms)
     while ((entry = table_first(&vms->table))) {
         entry_forget(entry);
     }
+    if (vms->cards) {
+        port_client_free(vms->cards);
+    }
+    consoles_free(vms->consoles);
     launcher_client_close(vms->launcher);
     migration_port_close(vms->port);
     table_free(&vms->table);

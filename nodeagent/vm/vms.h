@@ -5,7 +5,7 @@
  *
  * What runs when a registration is lost is not acted upon here: the launcher's deadlines fence.
  * Keys are wiped as soon as QEMU has its disk, or kept as long as it may want them again; K_VM
- * itself is not kept at all.
+ * itself only until QEMU has started.
  */
 #ifndef TCCP_NODEAGENT_VMS_H
 #define TCCP_NODEAGENT_VMS_H
@@ -28,6 +28,7 @@ struct vms_callbacks {
 struct vms_config {
     struct uv_loop_s *loop;
     int launcher_fd;    /* of launcher_client_inherited(), taken on success; -1: no VM is served */
+    int port_fd;        /* to tccp-port, and the caller's; -1: this node has no networks */
     const char *folder; /* the agent's own, for images: made if missing, and emptied; copied */
     /* Where the overlays of VMs lie that may migrate, shared with other nodes, and where this node
      * takes migrations (host:port). NULL: none. They outlive the vms. */

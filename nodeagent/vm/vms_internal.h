@@ -1,5 +1,6 @@
 /* Shared by vms.c (messages of the coordinator and the launcher), vm_launch.c (one VM's way from
- * its order to its end), vm_pause.c (its grants are withdrawn) and vm_migration.c (its part in a
+ * its order to its end), vm_pause.c (its grants are withdrawn), vm_guest.c and vm_power.c (what
+ * guest version 2 has) and vm_migration.c (its part in a
  * migration). */
 #ifndef TCCP_NODEAGENT_VMS_INTERNAL_H
 #define TCCP_NODEAGENT_VMS_INTERNAL_H
@@ -7,9 +8,11 @@
 #include "lib/base/table.h"
 #include "lib/daemon/worker.h"
 #include "lib/protocol/launched.h"
+#include "nodeagent/console/console.h"
 #include "nodeagent/migration/migration_port.h"
+#include "nodeagent/port/port_client.h"
 #include "nodeagent/qemu/launcher_client.h"
-#include "nodeagent/qemu/vm.h"
+#include "nodeagent/qemu/power.h"
 #include "nodeagent/vm/image_fetch.h"
 #include "nodeagent/vm/vm_record.h"
 #include "nodeagent/vm/vms.h"
@@ -20,14 +23,57 @@ struct vms {
     struct launcher_client *launcher; /* NULL: there is none */
     struct worker *worker;
     struct migration_port *port; /* NULL: this node takes no migrations */
-    struct table table;          /* struct vm_entry */
-    uint64_t ended_count;        /* VMs, since the agent started */
-    bool is_listed;              /* what the launcher held when this agent started is known */
+    struct port_client *cards;   /* NULL: this node has no networks */
+    struct consoles *consoles;
+    struct table table;   /* struct vm_entry */
+    uint64_t ended_count; /* VMs, since the agent started */
+    bool is_listed;       /* what the launcher held when this agent started is known */
     bool owes_inventory;
     bool is_closing;
 };
 
 struct vm_move;
+
+/* What one agent leaves the next of a guest, in the launcher's VM_FD_NOTES. A later release may add
+ * fields behind the numbers, and finds them zero. */
+struct guest_notes {
+    uint64_t reboot_begun, reboot_done; /* numbers of the coordinator */
+    uint64_t panicked_at_s;
+    uint64_t panic_words_size;
+    _Alignas(256) uint8_t panic_words[3840]; /* the end of the log, then */
+    uint8_t console[CONSOLE_AREA_SIZE];
+};
+_Static_assert(sizeof(struct guest_notes) == VM_NOTES_SIZE, "the notes fill their file");
+
+/* What a VM of guest version 2 has besides. */
+struct vm_guest {
+    /* Of its order. */
+    bool is_ordered;
+    unsigned card_count;
+    struct guest_card cards[GUEST_CARD_COUNT_MAX];
+    uint64_t disk_size;
+    struct secret last_words_key;
+    /* From its order until its console is open. */
+    struct secret key; /* K_VM */
+    struct bytes owners[GUEST_OWNER_COUNT_MAX];
+
+    /* On its way up; closed when QEMU has them. */
+    int volume_fd;
+    int taps[GUEST_CARD_COUNT_MAX];
+    unsigned tap_count;
+
+    struct port_cards *port; /* NULL: it has no cards, or has ended */
+    uint64_t allow_number;   /* in force */
+    char problem[REFUSAL_DETAIL_SIZE];
+
+    /* From QEMU's start on, and for a while after its end. */
+    struct guest_notes *notes;
+    struct console *console;
+    struct bytes last_words; /* a box; once it is over */
+
+    struct power *power; /* while the monitor is ready */
+    bool is_stopping;
+};
 
 struct vm_entry {
     struct vm_record record; /* key: its vm */
@@ -67,11 +113,13 @@ struct vm_entry {
     uint64_t grant_generation;    /* of it */
     uint64_t applying_generation; /* of the one that the launcher has now, or is about to get */
     uint64_t granted_generation;  /* of the last under which the guest was let run */
+    bool runs_on;                 /* under the grant that an earlier agent got */
     unsigned run_attempts;        /* in a row that failed */
     bool runs_when_ready;         /* the launcher took the grant before the monitor was ready, or
                                      before the keys were there */
 
-    struct vm_move *move; /* vm_migration.c; NULL: it took part in none */
+    struct vm_guest *guest; /* NULL: of guest version 1 */
+    struct vm_move *move;   /* vm_migration.c; NULL: it took part in none */
 
     /* For the coordinator; `has_launched` once an order with the key came. */
     struct launched launched;
@@ -99,12 +147,16 @@ void vms_report(struct vms *vms, const struct digest *vm, uint64_t generation,
                 enum record_outcome outcome, const char *detail);
 void vms_tell_paused(struct vm_entry *entry);
 void vms_tell_running(struct vm_entry *entry);
+/* A GuestStatus, where the VM has one. */
+void vms_tell_guest(struct vm_entry *entry);
 void vms_send_inventory(struct vms *vms);
 
 /* --- vm_launch.c --- */
 
 /* From an order: keys, manifest and location are set. */
 void entry_begin(struct vm_entry *entry);
+/* Has QEMU started, if both its image and its cards are there. */
+void entry_try_start(struct vm_entry *entry);
 /* From the launcher's inventory; takes the descriptors. */
 void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_state state);
 /* entry->grant goes to the launcher, then the guest runs. */
@@ -118,10 +170,45 @@ void entry_answered(struct vm_entry *entry);
 /* Ends it, wherever it is; nothing happens where it is ending already. */
 PRINTF_LIKE(3, 4)
 void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *format, ...);
+/* The same, as failed: "WHAT: why". refusal may be NULL. */
+void entry_fail(struct vm_entry *entry, const char *what, enum status status,
+                const struct refusal *refusal);
 /* The launcher says that its QEMU has ended. */
 void entry_gone(struct vm_entry *entry, const struct launcher_notice *notice);
 /* At once, without a word to anybody: the agent ends, or the entry is over. */
 void entry_free(struct vm_entry *entry);
+
+/* --- vm_guest.c; what takes no order does nothing for a VM of guest version 1 --- */
+
+/* What the order says of it; its cards are made, or looked after from now on. */
+WARN_UNUSED enum status entry_guest_ordered(struct vm_entry *entry,
+                                            const struct launch_order *order, struct view key,
+                                            struct refusal *refusal);
+/* The machine of its manifest and cards. */
+struct guest_machine entry_machine(const struct vm_entry *entry,
+                                   const struct image_manifest *manifest);
+/* Its QEMU was started, by this agent or another; closes the descriptors. */
+WARN_UNUSED enum status entry_guest_started(struct vm_entry *entry, int console_fd, int notes_fd);
+/* VM_ACTION_ALLOW. */
+void entry_allow(struct vm_entry *entry, const Tccp__VmCommand *command);
+/* A box of these bytes of its log; empty where there are none, or no key. */
+struct bytes entry_last_words(const struct vm_entry *entry, struct view words);
+/* It is being taken down; nothing is left of it but its log; not even that. */
+void entry_guest_ending(struct vm_entry *entry);
+void entry_guest_over(struct vm_entry *entry);
+void entry_guest_drop_log(struct vm_entry *entry);
+void entry_guest_free(struct vm_entry *entry);
+
+/* --- vm_power.c; likewise --- */
+
+/* The monitor is ready, has an event, is to be closed. */
+WARN_UNUSED enum status entry_power_open(struct vm_entry *entry, enum qmp_start start);
+void entry_power_event(struct vm_entry *entry, const char *name);
+void entry_power_close(struct vm_entry *entry);
+/* VM_ACTION_STOP and VM_ACTION_REBOOT. The first ends a VM of either version. */
+void entry_stop(struct vm_entry *entry, uint64_t grace_ms);
+void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command);
+bool entry_is_rebooting(const struct vm_entry *entry);
 
 /* --- vm_pause.c --- */
 

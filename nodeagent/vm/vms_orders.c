@@ -16,6 +16,10 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
                        const struct vm_secret *secret, const struct registrant_identity *identity)
 {
     const struct order_header *header = &order->header;
+    const struct guest_machine machine =
+        order->guest ? guest_machine_with_setup(&order->manifest, order->guest->cards,
+                                                order->guest->card_count)
+                     : guest_machine_of(&order->manifest);
     struct proof_fields fields = {
         .vm = header->vm, .generation = header->generation, .image = header->image};
 
@@ -29,8 +33,8 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
         .measurement = {.disk = order->manifest.disk.digest,
                         .kernel = order->manifest.kernel.digest,
                         .initrd = order->manifest.initrd.digest,
-                        .configuration = guest_machine_digest(&guest_board, &order->manifest,
-                                                              &identity->scope.perimeter_id)},
+                        .configuration = guest_machine_configuration(
+                            &machine, &order->manifest, &identity->scope.perimeter_id)},
         .proof = launch_proof_mac(secret->key, &identity->scope, &fields),
     };
     /* A migration's destination did not launch it. */
@@ -53,7 +57,10 @@ static enum status take_keys(struct vm_entry *entry, const struct launch_order *
     if (entry->image_key.size > 0) {
         return STATUS_OK; /* They never change. */
     }
-    TRY(vm_image_key(secret->key, &entry->image_key));
+    TRY(order->guest ? vm_box_open_secret(secret->key, BOX_IMAGE_KEY, &order->header.vm,
+                                          bytes_view(&order->guest->request.guest->image_key),
+                                          &entry->image_key)
+                     : vm_image_key(secret->key, &entry->image_key));
     return vm_overlay_key(secret->key, &order->header.vm, order->header.start_generation,
                           &entry->overlay_key);
 }
@@ -75,7 +82,9 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     const struct order_header *header = &order->header;
     const struct vm_record record =
         record_new(&header->vm, header->generation, header->registration);
+    struct refusal refusal = {0};
     struct vm_entry *entry;
+    enum status status;
 
     if (old) {
         entry_forget(old);
@@ -85,8 +94,12 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     note_order(entry, order, secret, identity);
     entry->overlay_mode = overlay_mode_of(vms, header, policy);
     entry->needs_keys = header->purpose == ORDER_MIGRATE;
-    if (take_keys(entry, order, secret, policy) != STATUS_OK) {
-        entry_end(entry, RECORD_FAILED, "there is no memory for its keys");
+    status = take_keys(entry, order, secret, policy);
+    if (status == STATUS_OK && order->guest) {
+        status = entry_guest_ordered(entry, order, secret->key, &refusal);
+    }
+    if (status != STATUS_OK) {
+        entry_fail(entry, "its keys, boot data or cards", status, &refusal);
         return;
     }
     log_event(LOG_NOTICE, "vm-ordered", "vm=%s generation=%" PRIu64 " migration=%" PRIu64,
@@ -99,7 +112,14 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
                              const struct vm_secret *secret, const struct launch_policy *policy,
                              const struct registrant_identity *identity)
 {
+    struct refusal refusal = {0};
+    enum status status;
+
     note_order(entry, order, secret, identity);
+    status = order->guest ? entry_guest_ordered(entry, order, secret->key, &refusal) : STATUS_OK;
+    if (status != STATUS_OK) {
+        vms_log_refusal("guest-not-taken", &order->header.vm, status, &refusal);
+    }
     if (entry->is_adopted && entry->start_generation != 0) {
         entry->overlay_mode = overlay_mode_of(entry->vms, &order->header, policy);
     }

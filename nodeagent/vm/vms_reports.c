@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 enum {
-    REPORT_SIZE_MAX = 4096, /* bytes */
+    REPORT_SIZE_MAX = 8192, /* bytes */
     INVENTORY_SIZE_MAX = 1 << 20,
 };
 
@@ -24,6 +24,7 @@ void vms_send(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
 static void send_event(struct vms *vms, const struct digest *vm, uint64_t generation,
                        Tccp__VmEvent event, const char *detail)
 {
+    const struct vm_entry *entry = table_find(&vms->table, vm);
     Tccp__VmReport message = TCCP__VM_REPORT__INIT;
     OWN(bytes) struct bytes bytes = {0};
 
@@ -31,6 +32,9 @@ static void send_event(struct vms *vms, const struct digest *vm, uint64_t genera
     message.generation = generation;
     message.event = event;
     message.detail = protobuf_string(detail);
+    if (entry && entry->guest) {
+        message.last_words = protobuf_data(bytes_view(&entry->guest->last_words));
+    }
     if (protobuf_pack(&message.base, REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
         vms_send(vms, TCCP__NODE_MESSAGE_KIND__VM_REPORT, bytes_view(&bytes));
     }
@@ -54,6 +58,33 @@ void vms_tell_paused(struct vm_entry *entry)
 {
     send_event(entry->vms, &entry->record.vm, entry->record.generation,
                TCCP__VM_EVENT__VM_EVENT_PAUSED, "");
+}
+
+void vms_tell_guest(struct vm_entry *entry)
+{
+    const struct vm_guest *guest = entry->guest;
+    const struct guest_notes *notes = guest ? guest->notes : NULL;
+    Tccp__GuestStatus message = TCCP__GUEST_STATUS__INIT;
+    OWN(bytes) struct bytes last_words = {0};
+    OWN(bytes) struct bytes bytes = {0};
+
+    if (!notes || !guest->is_ordered || !record_survives(&entry->record)) {
+        return;
+    }
+    if (notes->panic_words_size <= sizeof notes->panic_words) {
+        last_words =
+            entry_last_words(entry, (struct view){notes->panic_words, notes->panic_words_size});
+    }
+    message.vm = protobuf_data(digest_view(&entry->record.vm));
+    message.generation = entry->record.generation;
+    message.allow_number = guest->allow_number;
+    message.reboot_number = notes->reboot_done;
+    message.panicked_at_s = notes->panicked_at_s;
+    message.last_words = protobuf_data(bytes_view(&last_words));
+    message.problem = protobuf_string(guest->problem);
+    if (protobuf_pack(&message.base, REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
+        vms_send(entry->vms, TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, bytes_view(&bytes));
+    }
 }
 
 static enum status send_launched(struct vm_entry *entry)
@@ -94,6 +125,7 @@ void vms_tell_running(struct vm_entry *entry)
         send_event(entry->vms, &entry->record.vm, entry->granted_generation,
                    TCCP__VM_EVENT__VM_EVENT_RESUMED, "");
     }
+    vms_tell_guest(entry);
 }
 
 static Tccp__VmHistory history_of(const struct vm_entry *entry)
@@ -115,6 +147,7 @@ void vms_send_inventory(struct vms *vms)
     Tccp__VmInventory message = TCCP__VM_INVENTORY__INIT;
     Tccp__HostReport host = TCCP__HOST_REPORT__INIT;
     struct resources resources;
+    char *networks[ARRAY_SIZE(resources.networks)];
     Tccp__VmCopy *copies = calloc(vms->table.count + 1, sizeof *copies);
     Tccp__VmHistory *histories = calloc(vms->table.count + 1, sizeof *histories);
     Tccp__VmCopy **list = calloc(vms->table.count + 1, sizeof(Tccp__VmCopy *));
@@ -141,6 +174,13 @@ void vms_send_inventory(struct vms *vms)
     host.cpu_count = resources.cpu_count;
     host.accelerator = protobuf_string(vms->launcher ? resources.accelerator : "none");
     host.cpu_model = protobuf_string(resources.cpu_model);
+    host.guest_version = resources.guest_version;
+    host.cpu_level = resources.cpu_level;
+    host.firmwares = resources.firmwares;
+    for (; vms->cards && host.n_networks < resources.network_count; host.n_networks++) {
+        networks[host.n_networks] = resources.networks[host.n_networks];
+    }
+    host.networks = networks;
     message.host = &host;
     vms->owes_inventory = false;
     if (protobuf_pack(&message.base, INVENTORY_SIZE_MAX, &bytes) == STATUS_OK) {

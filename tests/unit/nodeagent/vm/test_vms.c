@@ -74,6 +74,7 @@ TEST(the_last_ends_are_told_on_every_connection_and_older_ones_once)
     assert_ok(channel_pair(ends));
     world.launcher = ends[0];
     assert_ok(vms_open(&(struct vms_config){.loop = &world.loop,
+                                            .port_fd = -1,
                                             .launcher_fd = ends[1],
                                             .folder = folder,
                                             .callbacks = {identity, take, NULL},

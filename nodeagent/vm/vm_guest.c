@@ -1,0 +1,300 @@
+/* What a VM of guest version 2 has beside its disk: boot data, cards and a console. */
+#include "lib/crypto/entropy.h"
+#include "lib/protocol/boot_volume.h"
+#include "nodeagent/vm/vms_internal.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+static struct vm_guest *guest_of(struct vm_entry *entry)
+{
+    if (!entry->guest) {
+        entry->guest = calloc(1, sizeof *entry->guest);
+        ASSERT(entry->guest);
+        entry->guest->volume_fd = -1;
+    }
+    return entry->guest;
+}
+
+struct guest_machine entry_machine(const struct vm_entry *entry,
+                                   const struct image_manifest *manifest)
+{
+    const struct vm_guest *guest = entry->guest;
+
+    return guest ? guest_machine_with_setup(manifest, guest->cards, guest->card_count)
+                 : guest_machine_of(manifest);
+}
+
+/* --- boot data --- */
+
+static enum status volume_write(int fd, const struct boot_volume_content *content)
+{
+    enum status status;
+    void *volume;
+
+    if (ftruncate(fd, BOOT_VOLUME_SIZE) != 0) {
+        return STATUS_IO;
+    }
+    volume = mmap(NULL, BOOT_VOLUME_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    if (volume == MAP_FAILED) {
+        return STATUS_NO_MEMORY;
+    }
+    status = boot_volume_make(content, volume);
+    (void)munmap(volume, BOOT_VOLUME_SIZE);
+    TRY(status);
+    return fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE | F_SEAL_SEAL) == 0
+               ? STATUS_OK
+               : STATUS_IO;
+}
+
+static enum status volume_make(struct vm_entry *entry, struct view box, struct view key)
+{
+    struct vm_guest *guest = entry->guest;
+    struct boot_volume_content content = {
+        .vm = entry->record.vm, .key = key, .cards = guest->cards, .card_count = guest->card_count};
+    OWN(bytes) struct bytes plaintext = {0};
+    enum status status;
+
+    TRY(vm_box_open(key, BOX_BOOT_DATA, &entry->record.vm, box, &plaintext));
+    status = boot_data_parse(bytes_view(&plaintext), &content.data);
+    if (status == STATUS_OK) {
+        guest->volume_fd = memfd_create("boot-data", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+        status = guest->volume_fd >= 0 ? volume_write(guest->volume_fd, &content) : STATUS_IO;
+    }
+    secret_wipe(plaintext.data, plaintext.size);
+    return status;
+}
+
+/* --- cards --- */
+
+static void on_taps(void *argument, const int *taps, const struct refusal *refusal)
+{
+    struct vm_entry *entry = argument;
+    struct vm_guest *guest = entry->guest;
+
+    if (!taps) {
+        entry_fail(entry, "network", STATUS_REFUSED, refusal);
+        return;
+    }
+    guest->tap_count = guest->card_count;
+    memcpy(guest->taps, taps, guest->tap_count * sizeof *taps);
+    entry_try_start(entry);
+}
+
+static void on_cards_status(void *argument, uint64_t allow_number, const char *problem)
+{
+    struct vm_entry *entry = argument;
+
+    entry->guest->allow_number = allow_number;
+    (void)snprintf(entry->guest->problem, sizeof entry->guest->problem, "%s", problem);
+    vms_tell_guest(entry);
+}
+
+static void firewall_set(struct vm_guest *guest, const struct firewall *firewall, uint64_t number)
+{
+    if (guest->port) {
+        port_cards_allow(guest->port, firewall, number);
+    } else if (guest->card_count == 0 && number > guest->allow_number) {
+        guest->allow_number = number;
+    }
+}
+
+static enum status cards_take(struct vm_entry *entry, const struct ordered_guest *ordered,
+                              struct refusal *refusal)
+{
+    struct vm_guest *guest = entry->guest;
+
+    if (guest->port || guest->card_count == 0) {
+        firewall_set(guest, &ordered->firewall, ordered->allow_number);
+        return STATUS_OK;
+    }
+    if (!entry->vms->cards) {
+        return refuse(refusal, REFUSAL_CARD, "its node has no networks");
+    }
+    return port_cards_new(entry->vms->cards,
+                          &(struct port_plan){guest->cards, guest->card_count, &ordered->firewall,
+                                              ordered->allow_number, .has_taps = entry->is_held},
+                          &(struct port_events){on_taps, on_cards_status, entry}, &guest->port);
+}
+
+void entry_allow(struct vm_entry *entry, const Tccp__VmCommand *command)
+{
+    struct refusal refusal = {0};
+    struct firewall firewall;
+    enum status status = firewall_parse(command->allow, &firewall, &refusal);
+
+    if (status == STATUS_OK) {
+        firewall_set(entry->guest, &firewall, command->number);
+    } else {
+        vms_log_refusal("firewall-refused", &entry->record.vm, status, &refusal);
+    }
+}
+
+/* --- the console --- */
+
+static void console_keys_drop(struct vm_guest *guest)
+{
+    secret_free(&guest->key);
+    for (unsigned i = 0; i < GUEST_OWNER_COUNT_MAX; i++) {
+        bytes_free(&guest->owners[i]);
+    }
+}
+
+/* As soon as both it and its keys are there. */
+static enum status console_key(struct vm_entry *entry)
+{
+    struct vm_guest *guest = entry->guest;
+    enum status status;
+
+    if (!guest->console || guest->key.size == 0) {
+        return STATUS_OK;
+    }
+    status = console_set_keys(
+        guest->console,
+        &(struct console_keys){entry->start_generation,
+                               secret_view(&guest->key),
+                               {bytes_view(&guest->owners[0]), bytes_view(&guest->owners[1])}});
+    console_keys_drop(guest);
+    return status;
+}
+
+struct bytes entry_last_words(const struct vm_entry *entry, struct view words)
+{
+    const struct view key = secret_view(&entry->guest->last_words_key);
+    uint8_t nonce[AEAD_NONCE_SIZE];
+    struct bytes box = {0};
+
+    if (words.size > 0 && key.size > 0) {
+        entropy_fill(nonce, sizeof nonce);
+        (void)!vm_box_seal(key, nonce, words, &box);
+    }
+    return box;
+}
+
+/* --- its life --- */
+
+/* All that never changes. */
+static enum status first_order_take(struct vm_entry *entry, const struct ordered_guest *ordered,
+                                    struct view key)
+{
+    const struct guest_setup *setup = ordered->request.guest;
+    struct vm_guest *guest = entry->guest;
+
+    guest->card_count = ordered->card_count;
+    memcpy(guest->cards, ordered->cards, sizeof guest->cards);
+    guest->disk_size = setup->disk_size;
+    secret_free(&guest->last_words_key);
+    console_keys_drop(guest);
+    TRY(vm_box_key(key, BOX_LAST_WORDS, &entry->record.vm, &guest->last_words_key));
+    for (unsigned i = 0; i < setup->owner_count; i++) {
+        TRY(bytes_copy(bytes_view(&setup->owners[i].key), &guest->owners[i]));
+    }
+    TRY(secret_copy(key, &guest->key));
+    return entry->is_held ? console_key(entry)
+                          : volume_make(entry, bytes_view(&setup->boot_data), key);
+}
+
+enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_order *order,
+                                struct view key, struct refusal *refusal)
+{
+    struct vm_guest *guest = guest_of(entry);
+
+    if (!guest->is_ordered) {
+        TRY(first_order_take(entry, order->guest, key));
+        guest->is_ordered = true;
+    }
+    return cards_take(entry, order->guest, refusal);
+}
+
+static void descriptors_close(struct vm_guest *guest)
+{
+    while (guest->tap_count > 0) {
+        (void)close(guest->taps[--guest->tap_count]);
+    }
+    if (guest->volume_fd >= 0) {
+        (void)close(guest->volume_fd);
+    }
+    guest->volume_fd = -1;
+}
+
+enum status entry_guest_started(struct vm_entry *entry, int console_fd, int notes_fd)
+{
+    enum status status = STATUS_NO_MEMORY;
+    struct vm_guest *guest;
+    void *notes;
+
+    if (console_fd < 0) {
+        return STATUS_OK;
+    }
+    guest = guest_of(entry);
+    descriptors_close(guest);
+    notes = mmap(NULL, sizeof *guest->notes, PROT_READ | PROT_WRITE, MAP_SHARED, notes_fd, 0);
+    if (notes != MAP_FAILED) {
+        guest->notes = notes;
+        status = console_open(entry->vms->consoles, &entry->record.vm, console_fd,
+                              guest->notes->console, &guest->console);
+    }
+    (void)close(console_fd);
+    (void)close(notes_fd);
+    TRY(status);
+    return console_key(entry);
+}
+
+void entry_guest_ending(struct vm_entry *entry)
+{
+    struct vm_guest *guest = entry->guest;
+
+    if (!guest) {
+        return;
+    }
+    if (guest->port) {
+        port_cards_free(TAKE(guest->port));
+    }
+    descriptors_close(guest);
+    console_keys_drop(guest);
+}
+
+void entry_guest_over(struct vm_entry *entry)
+{
+    struct vm_guest *guest = entry->guest;
+    uint8_t words[LAST_WORDS_SIZE_MAX];
+
+    if (!guest) {
+        return;
+    }
+    /* Of any other copy the log goes on elsewhere. */
+    if (entry->record.outcome == RECORD_ENDED || entry->record.outcome == RECORD_FAILED) {
+        console_ended(guest->console);
+        guest->last_words = entry_last_words(
+            entry, (struct view){words, console_last(guest->console, words, sizeof words)});
+        secret_wipe(words, sizeof words);
+    } else {
+        entry_guest_drop_log(entry);
+    }
+    secret_free(&guest->last_words_key);
+}
+
+void entry_guest_drop_log(struct vm_entry *entry)
+{
+    struct vm_guest *guest = entry->guest;
+
+    if (guest && guest->notes) {
+        console_free(TAKE(guest->console));
+        (void)munmap(TAKE(guest->notes), sizeof *guest->notes);
+    }
+}
+
+void entry_guest_free(struct vm_entry *entry)
+{
+    if (entry->guest) {
+        entry_guest_ending(entry);
+        entry_guest_drop_log(entry);
+        secret_free(&entry->guest->last_words_key);
+        bytes_free(&entry->guest->last_words);
+        free(TAKE(entry->guest));
+    }
+}

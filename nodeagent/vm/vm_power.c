@@ -1,0 +1,110 @@
+/* Stops and reboots that the coordinator asks for, and panics that it is told of. */
+#include "lib/base/log.h"
+#include "lib/base/text.h"
+#include "lib/net/timer.h"
+#include "nodeagent/vm/vms_internal.h"
+
+static void log_power(const struct vm_entry *entry, const char *event)
+{
+    log_event(LOG_NOTICE, event, "vm=%s", hex_short(digest_view(&entry->record.vm)).text);
+}
+
+/* A VM that is to stop gets no new grant: a new agent presses its button under the old one. */
+static bool may_run(void *argument)
+{
+    const struct vm_entry *entry = argument;
+
+    return entry->record.state == RECORD_RUNNING || (entry->runs_on && entry->guest->is_stopping);
+}
+
+static void on_rebooted(void *argument)
+{
+    struct vm_entry *entry = argument;
+    struct guest_notes *notes = entry->guest->notes;
+
+    log_power(entry, "vm-rebooted");
+    entry->record.was_shut_down = false;
+    notes->reboot_done = notes->reboot_begun;
+    notes->panicked_at_s = notes->panic_words_size = 0;
+    vms_tell_guest(entry);
+}
+
+static void on_stop_due(void *argument)
+{
+    struct vm_entry *entry = argument;
+
+    entry_end(entry, RECORD_ENDED, "stopped as asked%s",
+              entry->record.was_shut_down ? "" : "; it had not shut down in time");
+}
+
+static void on_panicked(void *argument)
+{
+    struct vm_entry *entry = argument;
+    struct guest_notes *notes = entry->guest->notes;
+
+    log_power(entry, "vm-panicked");
+    notes->panic_words_size =
+        console_last(entry->guest->console, notes->panic_words, sizeof notes->panic_words);
+    notes->panicked_at_s = time_wall_s();
+    vms_tell_guest(entry);
+}
+
+enum status entry_power_open(struct vm_entry *entry, enum qmp_start start)
+{
+    static const struct power_handlers handlers = {may_run, on_rebooted, on_stop_due, on_panicked};
+
+    return entry->guest && entry->guest->notes
+               ? power_new(entry->vms->config.loop, entry->vm, start, &handlers, entry,
+                           &entry->guest->power)
+               : STATUS_OK;
+}
+
+void entry_power_event(struct vm_entry *entry, const char *name)
+{
+    if (entry->guest && entry->guest->power) {
+        power_on_event(entry->guest->power, name);
+    }
+}
+
+void entry_power_close(struct vm_entry *entry)
+{
+    if (entry->guest) {
+        power_free(TAKE(entry->guest->power));
+    }
+}
+
+/* A guest that is frozen, or has not begun, would never see its button. */
+static bool can_shut_down(const struct vm_entry *entry)
+{
+    const enum record_state state = entry->record.state;
+
+    return entry->guest && entry->guest->notes && entry->record.is_whole &&
+           (state == RECORD_RUNNING || state == RECORD_GRANTING || state == RECORD_LEAVING ||
+            entry->runs_on);
+}
+
+void entry_stop(struct vm_entry *entry, uint64_t grace_ms)
+{
+    if (grace_ms == 0 || !can_shut_down(entry)) {
+        entry_end(entry, RECORD_ENDED, "stopped as asked");
+    } else if (entry->guest->power) {
+        entry->guest->is_stopping = true;
+        power_stop(entry->guest->power, grace_ms);
+    }
+    /* Else its monitor is being opened, and the command comes again. */
+}
+
+void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command)
+{
+    struct vm_guest *guest = entry->guest;
+
+    if (guest->power && command->number > guest->notes->reboot_done) {
+        guest->notes->reboot_begun = command->number;
+        power_reboot(guest->power, command->grace_ms);
+    }
+}
+
+bool entry_is_rebooting(const struct vm_entry *entry)
+{
+    return entry->guest && entry->guest->power && power_is_rebooting(entry->guest->power);
+}
