@@ -25,8 +25,8 @@ tss2/         lib/tpm/ tests/
 jansson.h     nodeagent/qmp/ cli/ tests/
 confuse.h     lib/daemon/
 libsmartcols/ cli/
-archive.h     cli/
-archive_entry.h cli/
+archive.h     cli/ tests/
+archive_entry.h cli/ tests/
 seccomp.h     lib/daemon/ nodeagent/launcher/ tests/
 uv.h          lib/net/ lib/daemon/ tcd/ nodeagent/ cli/ tests/ bench/
 openssl/ssl.h lib/net/ tests/ fuzz/ bench/

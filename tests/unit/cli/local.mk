@@ -2,6 +2,7 @@
 UNIT_CLI = \
 	tests/unit/cli/test_answer \
 	tests/unit/cli/test_file_measurements \
+	tests/unit/cli/test_last_lines \
 	tests/unit/cli/test_node_drain \
 	tests/unit/cli/test_node_explain \
 	tests/unit/cli/test_policy_ends \
@@ -30,3 +31,4 @@ tests_unit_cli_test_value_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_size_text_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_LDADD = tests/support/libperimetertest.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_file_measurements_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_last_lines_LDADD = $(LINK_CLI) $(LINK_TEST)

@@ -56,6 +56,7 @@ TEST(a_word_names_one_vm_or_none)
     static const struct {
         const char *name, *state;
     } shown[4] = {{"web", "deleted"}, {"web", "running"}, {"db", "stopped"}, {"old", "deleted"}};
+    const struct view caller = view_string("the key of who asks");
     size_t matches;
 
     for (unsigned i = 0; i < 4; i++) {
@@ -68,15 +69,18 @@ TEST(a_word_names_one_vm_or_none)
     }
     vms.vms = pointers;
     vms.n_vms = 4;
-    assert_ptr_equal(vm_find(&vms, "web", &matches), &items[1]);
-    assert_ptr_equal(vm_find(&vms, "old", &matches), &items[3]);
-    assert_ptr_equal(vm_find(&vms, "a2a2a2a2", &matches), &items[2]);
-    assert_null(vm_find(&vms, "a2a2a2a", &matches));
+    assert_ptr_equal(vm_find(&vms, "web", caller, &matches), &items[1]);
+    assert_ptr_equal(vm_find(&vms, "old", caller, &matches), &items[3]);
+    assert_ptr_equal(vm_find(&vms, "a2a2a2a2", caller, &matches), &items[2]);
+    assert_null(vm_find(&vms, "a2a2a2a", caller, &matches));
     assert_int_equal(matches, 0);
-    assert_null(vm_find(&vms, "we", &matches));
+    assert_null(vm_find(&vms, "we", caller, &matches));
     items[2].name = protobuf_string("web");
-    assert_null(vm_find(&vms, "web", &matches));
+    assert_null(vm_find(&vms, "web", caller, &matches));
     assert_int_equal(matches, 2);
+    /* A VM of somebody who named the caller as its second key does not hide the caller's own. */
+    items[2].customer = protobuf_data(caller);
+    assert_ptr_equal(vm_find(&vms, "web", caller, &matches), &items[2]);
 }
 
 /* ---- records and proofs ---- */

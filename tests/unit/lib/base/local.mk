@@ -1,6 +1,8 @@
 # tests of lib/base
 UNIT_BASE = \
 	tests/unit/lib/base/test_bytes \
+	tests/unit/lib/base/test_firewall \
+	tests/unit/lib/base/test_ip \
 	tests/unit/lib/base/test_log_limit \
 	tests/unit/lib/base/test_merkle \
 	tests/unit/lib/base/test_plain_text \
@@ -17,3 +19,5 @@ tests_unit_lib_base_test_time_text_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_table_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_log_limit_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_plain_text_LDADD = $(LINK_BASE) $(LINK_TEST)
+tests_unit_lib_base_test_firewall_LDADD = $(LINK_BASE) $(LINK_TEST)
+tests_unit_lib_base_test_ip_LDADD = $(LINK_BASE) $(LINK_TEST)

@@ -1,6 +1,7 @@
 # tests of lib/crypto
 UNIT_CRYPTO = \
 	%D%/test_aead \
+	%D%/test_curve25519 \
 	%D%/test_der \
 	%D%/test_hpke \
 	%D%/test_kdf \
@@ -21,3 +22,4 @@ tests_unit_lib_crypto_test_key_file_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
 tests_unit_lib_crypto_test_luks1_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
 tests_unit_lib_crypto_test_sign_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
 tests_unit_lib_crypto_test_x509_LDADD = $(LINK_CRYPTO) $(LINK_TEST)
+tests_unit_lib_crypto_test_curve25519_LDADD = $(LINK_CRYPTO) $(LINK_TEST)

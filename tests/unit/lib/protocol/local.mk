@@ -1,7 +1,9 @@
 # tests of lib/protocol
 
 UNIT_PROTOCOL_VM = \
+	%D%/test_boot_data \
 	%D%/test_evidence_transfer \
+	%D%/test_guest_setup \
 	%D%/test_image_manifest \
 	%D%/test_inputs \
 	%D%/test_launch_order \
@@ -26,3 +28,5 @@ tests_unit_lib_protocol_test_migration_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_migration_hello_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_run_grant_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_vm_keys_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+tests_unit_lib_protocol_test_boot_data_LDADD = $(LINK_PROTOCOL) $(ARCHIVE_LIBS) $(LINK_TEST)
+tests_unit_lib_protocol_test_guest_setup_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)

@@ -1,0 +1,18 @@
+/* Files of public keys: whatever is taken can go into boot data. */
+#include "lib/protocol/boot_data.h"
+#include "lib/protocol/ssh_key.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    OWN(writer) struct writer lines = writer_new(BOOT_SSH_KEYS_SIZE_MAX);
+    OWN(bytes) struct bytes boot_data = {0};
+    struct refusal refusal;
+
+    if (ssh_keys_parse((struct view){data, size}, &lines, &refusal) == STATUS_OK) {
+        ASSERT(boot_data_build(&(struct boot_data){view_string("a"), {lines.data, lines.size}, {0}},
+                               &boot_data) == STATUS_OK);
+    }
+    return 0;
+}
