@@ -62,10 +62,12 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
                       vm->name);
     }
     if (vm->guest_version < GUEST_VERSION_SETUP) {
-        return report(cli, EXIT_FAILED, "launch it anew once the perimeter is upgraded",
-                      "%s was launched by an earlier release: it has no console and no network, "
-                      "and its proof needs its file",
-                      vm->name);
+        refusal = refusal_make(REFUSAL_NO_CONSOLE,
+                               "%s was launched by an earlier release, without console, network or "
+                               "a key of its own",
+                               vm->name);
+        return report_refusal_with(cli, "open the VM", &refusal,
+                                   "launch it anew once the perimeter is upgraded");
     }
     status = owned_vm_take(session, vm, owned, &refusal);
     if (status != STATUS_OK) {

@@ -541,8 +541,10 @@ void entry_begin(struct vm_entry *entry)
                   machine.memory_mib, machine.vcpus);
         return;
     }
-    if (machine.version > launcher_client_guest_version()) {
-        entry_end(entry, RECORD_FAILED, "this node's launcher is of too early a release for it");
+    if (guest_machine_has_setup(&machine) &&
+        (!entry->guest || launcher_client_guest_version() < GUEST_VERSION_SETUP)) {
+        entry_end(entry, RECORD_FAILED,
+                  "its request or this node's launcher is of too early a release");
         return;
     }
     if (entry->overlay_mode != OVERLAY_PRIVATE && !entry->vms->config.shared_folder) {

@@ -180,6 +180,7 @@ static void source_finished(struct vm_entry *entry, const struct migration_resul
         entry->needs_keys = true;
         (void)record_move(&entry->record, RECORD_FROZEN);
         if (result->is_complete) {
+            migration_link_finish_log(entry->move->link);
             move_completed(entry);
         } else {
             move_fail(entry, result->reason);
@@ -291,6 +292,7 @@ static struct migration_link_config link_config(struct vm_entry *entry,
         .tc_sign = identity->tc_sign,
         .certificate = identity->certificate,
         .tk_sign = identity->tk_sign,
+        .console = entry->guest ? entry->guest->console : NULL,
         .callbacks = {on_link_ready, on_link_failed},
         .argument = entry,
     };
@@ -507,7 +509,13 @@ void vms_take_ready(struct vms *vms, struct view payload,
 
 static void take_done(struct vm_entry *entry)
 {
-    move_end(entry);
+    if (migration_link_awaits_log(entry->move->link)) {
+        /* The decision has overtaken the end of the log: the source closes the link. */
+        migration_free(TAKE(entry->move->migration));
+        entry->move->is_over = true;
+    } else {
+        move_end(entry);
+    }
     if (entry->move->side == SIDE_DESTINATION && record_move(&entry->record, RECORD_DECIDED)) {
         log_move(entry, LOG_NOTICE, "migration-done", "the VM is this node's");
         entry_try_again(entry);

@@ -17,11 +17,11 @@ TEST(nothing_that_a_guest_writes_commands_the_terminal)
 {
     assert_lines("[\033[0;32m  OK  \033[0m] up\r\n", 9, "[  OK  ] up");
     assert_lines("\033]0;title\007a\bb\tc\x9b\x7f\033c\033", 9, "0;titleab c??");
-    assert_lines("\033[1;\nnext\033\nlast", 9, "next,last");
+    assert_lines("\033[1;\nnext\033\nlast", 9, "next, last");
 }
 
 TEST(the_last_lines_that_are_not_blank_are_taken)
 {
-    assert_lines("one\r\ntwo\r\n  \r\n\r\nthree", 2, "two,three");
+    assert_lines("one\r\ntwo\r\n  \r\n\r\nthree", 2, "two, three");
     assert_lines("", 2, "");
 }
