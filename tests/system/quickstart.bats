@@ -1,13 +1,17 @@
 #!/usr/bin/env bats
-# ./quickstart does what it says, and `stop` leaves no process behind.
+# ./quickstart does what it says, a customer does an ordinary job there with Debian's cloud image, and `stop` leaves
+# nothing behind.
+# network: its own
 
-# shellcheck source=tests/support/processes.sh
-. "$TOP_SRCDIR/tests/support/processes.sh"
+bats_require_minimum_version 1.5.0
+# shellcheck source=tests/system/support.bash
+. "$TOP_SRCDIR/tests/system/support.bash"
 
 setup_file() {
     TCCP_DEV=$(mktemp -d /tmp/tccp-quick-XXXXXX)/dev
     TCCP_BUILD=$TOP_BUILDDIR
     export TCCP_DEV TCCP_BUILD
+    outside "$TOP_SRCDIR/tests/guest/build-guest" "$TOP_BUILDDIR/tests/guest/demo"
 }
 
 teardown_file() {
@@ -24,6 +28,10 @@ left_over() {
             printf '%s\n' "${path#/proc/}"
         fi
     done
+}
+
+no_link_is_left() {
+    [ "$(ip -json link | jq -r '.[] | select(.ifname | startswith("tccp")) | .ifname')" = "" ]
 }
 
 status_is() {
@@ -44,11 +52,11 @@ status_is() {
     grep -q "refused: a PCR has a value that the policy does not allow (PCR 7" <<<"$output"
     grep -q "its PCRs protect nothing" <<<"$output"
     if [ "$(id -u)" = 0 ]; then
-        grep -q "^ok the VM web runs on an attested node" <<<"$output"
+        grep -A 1 "^ok a web server inside the VM demo answers at http://" <<<"$output" | grep -q "Hello from demo"
         grep -q "^ok the proof verifies again, offline" <<<"$output"
-        grep -q "^ok web moved from n1 to n2" <<<"$output"
-        grep -q "^ok web moved from n2 to n1" <<<"$output"
-        grep -q "^ok an image with one changed byte does not run: .*image-digest" <<<"$output"
+        grep -q "^ok demo moved from n1 to n2" <<<"$output"
+        grep -q "^ok demo moved from n2 to n1" <<<"$output"
+        grep -q "^ok an image that was changed does not run: .*image-digest" <<<"$output"
     fi
     run "$TOP_SRCDIR/quickstart" status
     [ "$status" = 0 ]
@@ -62,17 +70,125 @@ status_is() {
     wait_until 30 status_is '.development and .members == 3 and .nodes_live == 2'
     if [ "$(id -u)" = 0 ]; then
         wait_until 30 status_is '.vms_running == 1 and .vms_lost == 1 and .vms_changing == 0'
-        tccpctl vm list -o wide | grep -q '^web .*running'
-        tccpctl vm migrate web --wait --timeout 180s
-        [ "$(tccpctl vm get web -o json | jq -r .node)" = n2 ]
-        tccpctl vm migrate web --wait --timeout 180s
+        tccpctl vm list -o wide | grep -q '^demo .*running'
+        tccpctl vm migrate demo --wait --timeout 180s
+        [ "$(tccpctl vm get demo -o json | jq -r .node)" = n2 ]
+        tccpctl vm migrate demo --wait --timeout 180s
     fi
+}
+
+# --- a customer who has no VM yet ---
+
+MARK=marked-in-the-user-data
+
+as_customer() {
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    mkdir -p "${TCCP_DEV%/dev}/home"
+    cd "${TCCP_DEV%/dev}/home" || return
+    # shellcheck disable=SC1091  # made by quickstart
+    . "$TCCP_DEV/customer"
+}
+
+# ssh takes its files from the user's own home, whatever $HOME says.
+in_web() {
+    tccpctl vm ssh debian@web -i id_ed25519 -F none -- -o BatchMode=yes "$@"
+}
+
+boot_id_is_not() {
+    local now
+
+    now=$(in_web cat /proc/sys/kernel/random/boot_id) && [ "$now" != "$1" ]
+}
+
+# An emulated Debian takes all that it gets; the other tests, and this perimeter's leases, go first.
+guests_yield() {
+    local pid
+
+    for pid in $(run=$TCCP_DEV/run; perimeter_qemus n1; perimeter_qemus n2); do
+        # shellcheck disable=SC2046  # its threads
+        renice -n 5 -p $(ls "/proc/$pid/task") >/dev/null || true
+    done
+}
+
+@test "a customer seals Debian's cloud image, launches it and logs in, without a question about its host key" {
+    local images=$TOP_BUILDDIR/tests/guest/cloud
+
+    as_customer
+    outside "$TOP_SRCDIR/tests/guest/build-cloud-image" "$images"
+    ssh-keygen -q -t ed25519 -N '' -f id_ed25519
+    # As an editor of Windows saves it.
+    printf '\xef\xbb\xbf#cloud-config\r\nwrite_files: [{path: /etc/mark, content: %s}]\r\n' $MARK >web.yaml
+    tccpctl image seal "$images/debian-12-genericcloud-amd64.qcow2" --out web --vcpu 2 --memory 2G
+    tccpctl vm launch web --name web --network lan --ssh-key id_ed25519.pub --user-data web.yaml --may-migrate --wait
+    guests_yield
+    # Its sshd listens a moment before the guest lets users in.
+    wait_until 600 in_web true || { tccpctl vm log web --tail 40; false; }
+    run -0 --separate-stderr in_web 'hostname; cat /etc/mark'
+    [ "$output" = "web"$'\n'"$MARK" ]
+    [ -z "$stderr" ]
+    run -7 in_web exit 7
+    tccpctl vm log web | grep -q 'Linux version'
+}
+
+@test "a host with another key is not taken for the VM, whatever ssh is told" {
+    as_customer
+    in_web 'ssh-keygen -q -t ed25519 -N "" -f /tmp/key &&
+        sudo /usr/sbin/sshd -f /dev/null -h /tmp/key -p 2222 -o UsePAM=yes'
+    tccpctl vm allow web tcp/22,tcp/2222 --wait
+    run -255 in_web -o StrictHostKeyChecking=no -o UserKnownHostsFile=known -p 2222 true
+    [[ $output == *"Host key verification failed"* ]]
+}
+
+@test "an open SSH session goes on when the VM migrates" {
+    local session
+
+    as_customer
+    mkfifo typed
+    in_web cat <typed >echoed 3>&- &
+    session=$!
+    exec 7>typed
+    echo before >&7
+    wait_until 120 grep -q before echoed
+    tccpctl vm migrate web --wait
+    guests_yield
+    echo after >&7
+    exec 7>&-
+    wait $session
+    [ "$(cat echoed)" = $'before\nafter' ]
+}
+
+@test "the VM reboots on its new node, and keeps its address, its host key and what it wrote" {
+    local boot
+
+    as_customer
+    boot=$(in_web 'touch written; cat /proc/sys/kernel/random/boot_id')
+    tccpctl vm reboot web --grace 10m --wait
+    wait_until 600 boot_id_is_not "$boot"
+    in_web test -e written
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || return 0
+    boot=$(in_web cat /proc/sys/kernel/random/boot_id)
+    in_web sudo reboot || true
+    wait_until 600 boot_id_is_not "$boot"
+}
+
+@test "it shuts down when it is stopped, and its user data was in no file of the perimeter" {
+    as_customer
+    tccpctl vm stop web --grace 10m --wait
+    [ "$(tccpctl vm get web -o json | jq -r .detail)" = "stopped as asked" ]
+    tccpctl vm get web | grep -q '| .*Power down'
+    run -1 grep -rlaF $MARK "$TCCP_DEV" web
+}
+
+@test "the operator revokes a node" {
+    # shellcheck disable=SC1091  # made by quickstart
+    . "$TCCP_DEV/env"
     tccpctl node revoke n2 --reason "just to see" --yes
     [ "$(tccpctl node get n2 -o json | jq -r .state)" = revoked ]
 }
 
-@test "stop leaves no process behind" {
+@test "stop leaves no process and no bridge behind" {
     "$TOP_SRCDIR/quickstart" stop
+    [ "$(id -u)" != 0 ] || wait_until 30 no_link_is_left
     [ -z "$(left_over)" ]
 }
 
