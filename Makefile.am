@@ -32,7 +32,7 @@ TEST_EXTENSIONS = .bats .sh
 LOG_DRIVER = env AM_TAP_AWK='$(AWK)' $(SHELL) $(top_srcdir)/build-aux/tap-driver.sh
 LOG_COMPILER = $(TEST_LIMIT)
 BATS_LOG_DRIVER = $(LOG_DRIVER)
-BATS_LOG_COMPILER = $(TEST_LIMIT) bats
+BATS_LOG_COMPILER = $(TEST_LIMIT) $(top_srcdir)/tests/support/run-bats
 AM_BATS_LOG_FLAGS = --tap
 SH_LOG_DRIVER = $(LOG_DRIVER)
 SH_LOG_COMPILER = $(TEST_LIMIT) bash

@@ -27,7 +27,10 @@ confuse.h     lib/daemon/
 libsmartcols/ cli/
 archive.h     cli/ tests/
 archive_entry.h cli/ tests/
-seccomp.h     lib/daemon/ nodeagent/launcher/ tests/
+seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/port/ nodeagent/fetch/ tests/
+libmnl/       nodeagent/port/
+nftables/     nodeagent/port/
+curl/         nodeagent/fetch/
 uv.h          lib/net/ lib/daemon/ tcd/ nodeagent/ cli/ tests/ bench/
 openssl/ssl.h lib/net/ tests/ fuzz/ bench/
 openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/net/ tests/ fuzz/ bench/

@@ -19,7 +19,8 @@
 #   perimeter_sign                   signs it with two of three keys, and makes the bundle
 #   perimeter_host KIND NAME         a TPM for a host (of the kind $perimeter_ek, see swtpm.sh), and its identity
 #   perimeter_start NAME             starts the program of a host
-#   perimeter_launcher NAME          has a node run VMs: its agent is started by a launcher, which needs root
+#   perimeter_launcher NAME          has a node run VMs: its agent is started by a launcher, which needs root; its
+#                                    networks are $perimeter_networks, as in launcher.conf
 #   perimeter_bootstrap              makes the first member found the cluster
 #   perimeter_ctl ARGUMENTS...       tccpctl as the operator
 #   perimeter_local NAME ARGUMENTS...   tccpctl over that member's local socket
@@ -230,6 +231,16 @@ vm-uid-first = ${perimeter_vm_uid:-740000}
 memory-mib-max = ${perimeter_vm_memory_mib:-512}
 log-level = "${perimeter_log_level:-info}"
 END
+    # Only what a launcher of every release reads, unless more is asked for.
+    [ -z "${perimeter_networks:-}" ] ||
+        printf 'networks = {%s}\nport-helper = "%s/nodeagent/port/tccp-port"\nshutdown-seconds = 3\n' \
+            "$perimeter_networks" "$(realpath "$programs")" >>"$perimeter/$name/launcher.conf"
+}
+
+# Whether a node has told the coordinator that it runs VMs with cards and consoles.
+perimeter_node_serves()
+{
+    [ "$(perimeter_json '.state == "live" and .guest_version >= 2' node get "$1")" = true ]
 }
 
 perimeter_start()

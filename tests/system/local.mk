@@ -41,6 +41,8 @@ check_PROGRAMS += tests/support/vm_customer
 tests_support_vm_customer_LDADD = $(LINK_CLI)
 TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 tests_system_test_vm_migration_faults_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+# Cards, boot data, power and second keys, of the demo guest.
+TESTS += %D%/guest.bats
 # The programs of the last release beside these.
 TESTS += %D%/upgrade.bats
 # Processes that die, freeze and wake up at the worst moment.

@@ -77,6 +77,12 @@ go_first()
     chrt --rr --pid 1 "$BASHPID" 2>/dev/null || true
 }
 
+# Of a test file with a network of its own (tests/support/run-bats): runs a command in the machine's, where apt works.
+outside()
+{
+    ${TCCP_OUTER_NETWORK:+nsenter "--net=$TCCP_OUTER_NETWORK"} "$@"
+}
+
 # --- what a cluster of three is asked ---
 
 # One that is frozen would answer nobody.
@@ -174,8 +180,8 @@ cluster_with_launchers()
     perimeter_start n1
     perimeter_start n2
     eventually 20 tc1 tc2 tc3 -- cluster_is_whole &&
-        eventually 20 n1 tc1 -- node_is n1 live &&
-        eventually 20 n2 tc1 -- node_is n2 live
+        eventually 20 n1 tc1 -- perimeter_node_serves n1 &&
+        eventually 20 n2 tc1 -- perimeter_node_serves n2
 }
 
 customer_user_make()
@@ -190,7 +196,7 @@ customer_make()
 {
     local demo=$TOP_BUILDDIR/tests/guest/demo
 
-    "$TOP_SRCDIR/tests/guest/build-guest" "$demo" >&2 && customer_user_make &&
+    outside "$TOP_SRCDIR/tests/guest/build-guest" "$demo" >&2 && customer_user_make &&
         perimeter_step customer image seal "$demo/disk.raw" --out "$perimeter/image" --kernel "$demo/kernel" \
             --initrd "$demo/initrd" --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1
 }
