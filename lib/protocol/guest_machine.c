@@ -43,10 +43,11 @@ static const struct guest_device q35_devices[] = {
     {.option = "-global", .value = "driver=cfi.pflash01,property=secure,value=on"},
 };
 
-/* With `enforce` a QEMU that lacks a feature ends, instead of starting another machine. */
+/* With `enforce` a QEMU that lacks a feature ends, instead of starting another machine. Every real
+ * processor of v3 has xsaveopt; without it Linux hangs where QEMU 7.2 emulates one. */
 #define V2 "qemu64,enforce,-svm,+popcnt,+pni,+sse4.1,+sse4.2,+ssse3"
 #define V2_AES V2 ",+aes,+pclmulqdq"
-#define V3 V2_AES ",+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave"
+#define V3 V2_AES ",+avx,+avx2,+bmi1,+bmi2,+f16c,+fma,+abm,+movbe,+xsave,+xsaveopt"
 #define V4 V3 ",+avx512f,+avx512bw,+avx512cd,+avx512dq,+avx512vl"
 static const char *const cpus[CPU_LEVEL_COUNT] = {
     [CPU_V2] = V2, [CPU_V2_AES] = V2_AES, [CPU_V3] = V3, [CPU_V4] = V4};

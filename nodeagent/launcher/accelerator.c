@@ -69,20 +69,21 @@ enum cpu_level cpu_level_of(const struct cpu_features *features)
     /* What each adds to the one before it, as in lib/protocol/guest_machine.c. */
     static const struct cpu_features adds[CPU_LEVEL_COUNT] = {
         /* pni, ssse3, cx16, sse4.1, sse4.2, popcnt; lahf_lm */
-        [CPU_V2] = {1U << 0 | 1U << 9 | 1U << 13 | 1U << 19 | 1U << 20 | 1U << 23, 0, 1U << 0},
+        [CPU_V2] = {1U << 0 | 1U << 9 | 1U << 13 | 1U << 19 | 1U << 20 | 1U << 23, 0, 1U << 0, 0},
         /* pclmulqdq, aes */
-        [CPU_V2_AES] = {1U << 1 | 1U << 25, 0, 0},
-        /* fma, movbe, xsave, avx, f16c; bmi1, avx2, bmi2; abm */
+        [CPU_V2_AES] = {1U << 1 | 1U << 25, 0, 0, 0},
+        /* fma, movbe, xsave, avx, f16c; bmi1, avx2, bmi2; abm; xsaveopt */
         [CPU_V3] = {1U << 12 | 1U << 22 | 1U << 26 | 1U << 28 | 1U << 29,
-                    1U << 3 | 1U << 5 | 1U << 8, 1U << 5},
+                    1U << 3 | 1U << 5 | 1U << 8, 1U << 5, 1U << 0},
         /* avx512f, avx512dq, avx512cd, avx512bw, avx512vl */
-        [CPU_V4] = {0, 1U << 16 | 1U << 17 | 1U << 28 | 1U << 30 | 1U << 31, 0},
+        [CPU_V4] = {0, 1U << 16 | 1U << 17 | 1U << 28 | 1U << 30 | 1U << 31, 0, 0},
     };
     enum cpu_level level = CPU_HOST;
 
     while (level < CPU_V4 && !(adds[level + 1].ecx_1 & ~features->ecx_1) &&
            !(adds[level + 1].ebx_7 & ~features->ebx_7) &&
-           !(adds[level + 1].ecx_80000001 & ~features->ecx_80000001)) {
+           !(adds[level + 1].ecx_80000001 & ~features->ecx_80000001) &&
+           !(adds[level + 1].eax_d_1 & ~features->eax_d_1)) {
         level++;
     }
     return level;
@@ -107,6 +108,7 @@ static struct cpu_features kvm_features(void)
         features.ecx_1 |= leaf->function == 1 ? leaf->ecx : 0;
         features.ebx_7 |= leaf->function == 7 && leaf->index == 0 ? leaf->ebx : 0;
         features.ecx_80000001 |= leaf->function == 0x80000001 ? leaf->ecx : 0;
+        features.eax_d_1 |= leaf->function == 0xd && leaf->index == 1 ? leaf->eax : 0;
     }
     if (fd >= 0) {
         (void)close(fd);

@@ -26,7 +26,7 @@ enum accelerator accelerator_decide(enum accelerator_choice choice,
 
 /* The registers of CPUID in which the levels differ. */
 struct cpu_features {
-    uint32_t ecx_1, ebx_7, ecx_80000001;
+    uint32_t ecx_1, ebx_7, ecx_80000001, eax_d_1;
 };
 /* PURE. The highest level that has no other features; CPU_HOST where even the lowest has. */
 enum cpu_level cpu_level_of(const struct cpu_features *features);

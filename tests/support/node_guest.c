@@ -147,3 +147,10 @@ bool checks_all(void)
 
     return level && strcmp(level, "all") == 0;
 }
+
+void skip_unless_all(void)
+{
+    if (!checks_all()) {
+        skip();
+    }
+}

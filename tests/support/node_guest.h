@@ -38,5 +38,7 @@ void node_guest_command(struct node_vm *vm, const char *command, struct qmp_argu
 
 /* Whether tests that take long are to run. */
 bool checks_all(void);
+/* For one of those. */
+void skip_unless_all(void);
 
 #endif

@@ -1,5 +1,5 @@
 /* The launcher's own program: its configuration, what it gives up, and signed grants. */
-#include "tests/support/node_world.h"
+#include "tests/support/node_guest.h"
 #include "tests/support/perimeter.h"
 
 #include "lib/base/protobuf.h"
@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -22,7 +23,7 @@ struct fixture {
     uv_loop_t loop;
     struct perimeter_test *perimeter;
     struct node node;
-    char program[600], config[80];
+    char program[600], config[80], port[80];
 };
 
 /* An endorsement that holds today, in a CA certificate. */
@@ -85,6 +86,7 @@ static int fixture_open(void **state)
     (void)snprintf(fixture->program, sizeof fixture->program, "%s/nodeagent/launcher/tccp-launcher",
                    getenv("TOP_BUILDDIR"));
     (void)snprintf(fixture->config, sizeof fixture->config, "/tmp/tccp-launcher-%d.conf", getpid());
+    (void)snprintf(fixture->port, sizeof fixture->port, "/tmp/tccp-port-%d", getpid());
     node_listen(&fixture->node, &fixture->loop, UID_FIRST);
     *state = fixture;
     return 0;
@@ -95,6 +97,7 @@ static int fixture_close(void **state)
     struct fixture *fixture = *state;
 
     (void)unlink(fixture->config);
+    (void)unlink(fixture->port);
     if (fixture->node.launcher) {
         node_close(&fixture->node);
     } else {
@@ -206,6 +209,91 @@ TEST(the_launcher_gives_up_network_capabilities_and_dangerous_calls)
     assert_true(status_has(stub, "NoNewPrivs:\t1"));
 }
 
+/* Whichever runs in the place of tccp-port, other than `before`. */
+static pid_t port_await(struct fixture *fixture, pid_t before)
+{
+    pid_t port;
+
+    for (unsigned waited = 0;
+         !(port = process_child_named(fixture->node.launcher, "(sleep)")) || port == before;
+         waited += 10) {
+        assert_true(waited < NODE_PATIENCE_MS);
+        loop_run_for(&fixture->loop, 10);
+    }
+    return port;
+}
+
+/* Where a link in /proc/PID leads; "": nowhere. */
+struct link {
+    char text[64];
+};
+static struct link link_of(pid_t pid, const char *name)
+{
+    struct link link = {""};
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
+    (void)!readlink(path, link.text, sizeof link.text - 1);
+    return link;
+}
+
+/* SETGID, SETUID, SETPCAP, NET_ADMIN, NET_RAW */
+#define PORT_CAPABILITIES UINT64_C(0x31c0)
+
+TEST(the_port_helper_gets_little_and_is_started_again_with_the_same_socket)
+{
+    struct fixture *fixture = *state;
+    struct node *node = &fixture->node;
+    char *const arguments[] = {fixture->program, (char[]){"--config"}, fixture->config, NULL};
+    char text[300];
+    struct link socket;
+    pid_t port, stub;
+    FILE *script = fopen(fixture->port, "w");
+
+    assert_non_null(script);
+    (void)fputs("#!/bin/sh\nARGUMENTS=\"$*\" exec sleep 600\n", script);
+    assert_int_equal(fchmod(fileno(script), 0700) || fclose(script), 0);
+    (void)snprintf(text, sizeof text,
+                   "accelerator = \"tcg\"\nlog-level = \"error\"\n"
+                   "networks = {\"lan=br0\", \"dmz=br1\"}\nport-helper = \"%s\"",
+                   fixture->port);
+    config_write(fixture, text);
+    node_start(node, arguments);
+    port = port_await(fixture, 0);
+    assert_int_equal(capabilities(port, "CapPrm"), PORT_CAPABILITIES);
+    assert_int_equal(capabilities(port, "CapBnd"), PORT_CAPABILITIES);
+    assert_true(status_has(port, "Seccomp:\t2"));
+    assert_string_equal(link_of(port, "ns/net").text, link_of(getpid(), "ns/net").text);
+    assert_false(process_file_has(port, "environ", "TCCP_LAUNCHER_FD"));
+    assert_null(strstr(link_of(port, "fd/3").text, "socket"));
+    socket = link_of(port, "fd/5");
+    assert_non_null(strstr(socket.text, "socket"));
+    stub = process_child_named(node->launcher, "agent_stub");
+    assert_true(process_file_has(stub, "environ", "TCCP_PORT_FD=5"));
+    assert_true(process_file_has(stub, "environ", "TCCP_NETWORKS=lan dmz "));
+    assert_true(process_file_has(stub, "environ", "TCCP_GUEST_VERSION=2"));
+    assert_true(process_file_has(stub, "environ", "TCCP_CPU_LEVEL=3"));
+    assert_true(process_file_has(stub, "environ", "TCCP_FIRMWARES=7"));
+    (void)snprintf(text, sizeof text,
+                   "ARGUMENTS=--uid %d --instance %d --log-level error lan=br0 dmz=br1",
+                   UID_FIRST + 4096, (int)node->launcher);
+    assert_true(process_file_has(port, "environ", text));
+
+    /* One that hangs holds nothing up; one that dies leaves the agent alone. */
+    assert_int_equal(kill(port, SIGSTOP), 0);
+    assert_ok(node_lease(node, NODE_REGISTRATION));
+    assert_int_equal(kill(port, SIGKILL), 0);
+    port = port_await(fixture, port);
+    assert_string_equal(link_of(port, "fd/5").text, socket.text);
+    assert_int_equal(process_child_named(node->launcher, "agent_stub"), stub);
+
+    assert_int_equal(kill(node->launcher, SIGHUP), 0);
+    node_accept_agent(node);
+    port = port_await(fixture, port);
+    assert_int_equal(kill(node->launcher, SIGKILL), 0);
+    process_wait_state(&fixture->loop, port, "-Z", NODE_PATIENCE_MS);
+}
+
 static enum status grant(struct fixture *fixture, const struct private_key *key, uint64_t epoch,
                          uint64_t generation)
 {
@@ -264,6 +352,36 @@ TEST(only_a_grant_that_the_endorsed_coordinator_signed_lets_a_vm_run)
     for (unsigned i = 0; i < VM_FD_COUNT; i++) {
         (void)close(node->inventory_fds[0][i]);
     }
+}
+
+TEST(a_guest_that_ignores_its_button_is_killed_when_the_time_for_a_shutdown_is_over)
+{
+    struct fixture *fixture = *state;
+    struct node *node = &fixture->node;
+    char *const arguments[] = {fixture->program, (char[]){"--config"}, fixture->config, NULL};
+    OWN(bytes) struct bytes ca = ca_make(fixture->perimeter, EPOCH);
+    struct launcher_request trust = {.kind = LAUNCHER_TRUST, .payload = bytes_view(&ca)};
+    /* All that a confined launcher has to read for a guest. */
+    const struct guest_plan plan = {.platform = {FIRMWARE_UEFI_SECURE_BOOT, CPU_V3, BOARD_Q35_7_2},
+                                    .boots_from_disk = true};
+    int fds[LAUNCHER_FDS_MAX], volume;
+    struct launcher_request request = node_guest_request(NULL, &plan, fds, &volume);
+    struct node_vm *vm = calloc(1, sizeof *vm);
+
+    config_write(fixture, "accelerator = \"tcg\"\nlog-level = \"error\"\nshutdown-seconds = 1");
+    node_start(node, arguments);
+    request.vm = vm_id;
+    assert_ok(node_request(node, &trust, NULL));
+    assert_ok(node_lease(node, NODE_REGISTRATION));
+    assert_ok(node_request(node, &request, fds));
+    (void)close(volume);
+    node_vm_open(vm, node, &vm_id, node->reply_fds, QMP_FRESH);
+    assert_ok(grant(fixture, fixture->perimeter->tc_sign, EPOCH, 1));
+    assert_int_equal(kill(node->launcher, SIGTERM), 0);
+    process_wait_state(&fixture->loop, node->launcher, "Z", NODE_PATIENCE_MS);
+    assert_int_equal(process_state(vm->qemu), 0);
+    node_vm_close(vm);
+    free(vm);
 }
 
 /* As the launcher says; the descriptors are not looked at. */

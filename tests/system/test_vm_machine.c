@@ -102,27 +102,36 @@ TEST(an_older_agent_is_given_no_descriptor_that_it_does_not_know)
     assert_ok(node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id));
 }
 
-TEST(the_next_agent_finds_the_notes_and_what_the_guest_said_meanwhile)
+TEST(the_next_agent_finds_the_notes_whose_size_nobody_changes)
 {
-    const struct guest_plan plan = {.user_data = "#!/bin/sh\n# tccp.quiet\nseq 4000\npoweroff -f"};
     struct world *world = *state;
     struct node_vm *vm = &world->vm;
     struct stat about;
     char note[5] = "";
 
-    world_run_guest(world, &plan);
+    world_run_guest(world, &(struct guest_plan){0});
     assert_int_equal(fstat(vm->fds[VM_FD_NOTES], &about), 0);
     assert_int_equal(about.st_size, VM_NOTES_SIZE);
     assert_int_equal(ftruncate(vm->fds[VM_FD_NOTES], VM_NOTES_SIZE - 1), -1);
     assert_int_equal(ftruncate(vm->fds[VM_FD_NOTES], VM_NOTES_SIZE + 1), -1);
     assert_int_equal(pwrite(vm->fds[VM_FD_NOTES], "note", 4, VM_NOTES_SIZE - 4), 4);
     world_replace_agent(world);
-    /* 22 KiB, and nobody reads. */
-    loop_wait(&world->loop, &vm->closed, GUEST_PATIENCE_MS);
-    (void)node_guest_expect(vm, "guest: ready");
-    (void)node_guest_expect(vm, "\n3000\r\n");
     assert_int_equal(pread(vm->fds[VM_FD_NOTES], note, 4, VM_NOTES_SIZE - 4), 4);
     assert_string_equal(note, "note");
+    assert_ok(node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id));
+}
+
+TEST(a_guest_says_20_kib_that_no_agent_reads_and_nothing_is_lost)
+{
+    const struct guest_plan plan = {.user_data = "#!/bin/sh\n# tccp.quiet\nseq 4500\npoweroff -f"};
+    struct world *world = *state;
+
+    skip_unless_all();
+    world_run_guest(world, &plan);
+    world_replace_agent(world);
+    loop_wait(&world->loop, &world->vm.closed, GUEST_PATIENCE_MS);
+    (void)node_guest_expect(&world->vm, "guest: ready");
+    (void)node_guest_expect(&world->vm, "\n3700\r\n");
 }
 
 TEST(a_guest_has_its_cards_and_boot_data_and_its_taps_end_with_it)

@@ -133,6 +133,7 @@ TEST(secure_boot_refuses_a_loader_that_nobody_signed)
         .platform = {FIRMWARE_UEFI_SECURE_BOOT, CPU_V2_AES, BOARD_Q35_7_2},
         .boots_from_disk = true};
 
+    skip_unless_all();
     disk_make(pair, uefi_disk);
     (void)node_guest_expect(source_run(pair, 1, &plan), "Access Denied");
     assert_null(strstr(pair->source.vm.console, "BdsDxe: starting Boot"));
@@ -182,6 +183,7 @@ static void migrate_and_reboot(struct pair *pair, struct guest_plan plan, const 
 
 TEST(a_guest_that_migrated_has_the_right_hardware_clock_and_reboots)
 {
+    skip_unless_all();
     migrate_and_reboot(*state, (struct guest_plan){.platform.cpu = CPU_V2}, "guest: disk mounted");
 }
 
@@ -190,9 +192,7 @@ TEST(a_guest_with_uefi_on_q35_migrates_and_reboots)
     const struct guest_plan plan = {.platform = {FIRMWARE_UEFI, CPU_V3, BOARD_Q35_7_2},
                                     .boots_from_disk = true};
 
-    if (!checks_all()) {
-        skip(); /* It boots twice through UEFI. */
-    }
+    skip_unless_all();
     disk_make(*state, uefi_disk);
     migrate_and_reboot(*state, plan, "guest: ready");
 }

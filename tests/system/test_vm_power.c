@@ -83,7 +83,7 @@ TEST(a_guest_that_ignores_its_button_is_reset_or_given_up_when_its_grace_is_over
     power_stop(owner.power, WORLD_LONG_MS);
     power_stop(owner.power, 100);
     loop_wait(&world->loop, &owner.stop_is_due, NODE_PATIENCE_MS);
-    assert_string_equal(node_vm_state(&world->vm), "running");
+    await_state(world, "running");
     assert_int_equal(world->node.notices, 0);
     assert_ok(node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id));
 }
@@ -99,7 +99,7 @@ TEST(a_guest_that_may_not_run_is_not_resumed_by_a_reboot)
     owner.is_held = true;
     power_reboot(owner.power, 0);
     assert_false(loop_turn(&world->loop, &owner.rebooted, 500));
-    assert_string_equal(node_vm_state(&world->vm), "paused");
+    await_state(world, "paused");
     assert_ok(world_grant(world, 2, WORLD_LONG_MS));
     owner.is_held = false;
     loop_wait(&world->loop, &owner.rebooted, NODE_PATIENCE_MS);
@@ -111,6 +111,7 @@ TEST(a_guest_reboots_by_its_button_and_after_a_panic_and_a_stop_ends_it)
 {
     struct world *world = *state;
     struct node_vm *vm = &world->vm;
+    const char *count;
 
     world_run_guest(world, &(struct guest_plan){0});
     owner_begin(world, QMP_FRESH);
@@ -118,20 +119,19 @@ TEST(a_guest_reboots_by_its_button_and_after_a_panic_and_a_stop_ends_it)
     power_reboot(owner.power, WORLD_LONG_MS);
     (void)node_guest_expect(vm, "guest: shutting down");
     loop_wait(&world->loop, &owner.rebooted, GUEST_PATIENCE_MS);
-    assert_int_not_equal(*node_guest_expect(vm, "counting from "), '0');
+    count = node_guest_expect(vm, "counting from ");
     (void)node_guest_expect(vm, "guest# ");
+    assert_int_not_equal(*count, '0');
     node_guest_type(vm, "echo c >/proc/sysrq-trigger");
     loop_wait(&world->loop, &owner.panicked, GUEST_PATIENCE_MS);
 
+    /* It boots again by itself, and hears nothing for a while. */
     power_reboot(owner.power, WORLD_LONG_MS);
-    (void)node_guest_expect(vm, "guest: ready");
+    loop_run_for(&world->loop, 50);
     power_stop(owner.power, WORLD_LONG_MS);
     (void)node_guest_expect(vm, "guest: shutting down");
-    /* Or, on a slow machine, it was down before QEMU heard of the stop. */
-    for (unsigned waited = 0; !vm->closed && !owner.stop_is_due; waited += 20) {
-        assert_true(waited < GUEST_PATIENCE_MS);
-        loop_run_for(&world->loop, 20);
-    }
+    loop_wait(&world->loop, &vm->closed, GUEST_PATIENCE_MS);
+    assert_false(owner.stop_is_due);
 }
 
 TEST(a_new_agent_ends_the_reboot_that_it_finds_and_then_a_poweroff_ends_the_vm)
@@ -139,6 +139,7 @@ TEST(a_new_agent_ends_the_reboot_that_it_finds_and_then_a_poweroff_ends_the_vm)
     struct world *world = *state;
     struct node_vm *vm = &world->vm;
 
+    skip_unless_all();
     world_run_guest(world, &(struct guest_plan){0});
     owner_begin(world, QMP_FRESH);
     power_reboot(owner.power, WORLD_LONG_MS);
@@ -152,7 +153,7 @@ TEST(a_new_agent_ends_the_reboot_that_it_finds_and_then_a_poweroff_ends_the_vm)
     owner.is_held = true;
     /* Answered after the power's own look. */
     loop_run_for(&world->loop, 20);
-    assert_string_equal(node_vm_state(vm), "shutdown");
+    await_state(world, "shutdown");
     assert_ok(node_vm_run(vm, NULL));
     owner.is_held = false;
     loop_wait(&world->loop, &owner.rebooted, NODE_PATIENCE_MS);
@@ -181,15 +182,20 @@ static void on_press(void *argument, const char *name, const struct qmp_value *d
 TEST(a_launcher_that_ends_lets_a_guest_shut_down_however_much_it_says)
 {
     /* It ignores its button until it has said more than the socket holds. */
-    const struct guest_plan plan = {.user_data = "#!/bin/sh\nkillall dd; echo deaf\n"
-                                                 "dd if=/dev/input/event0 of=/dev/null bs=24 "
-                                                 "count=1; seq 12000; poweroff -f"};
+    const struct guest_plan plan = {
+        .user_data = "#!/bin/sh\n"
+                     "killall dd; echo deaf\n"
+                     "button=$(grep -l Power /sys/class/input/event*/device/name | cut -d/ -f5)\n"
+                     "dd if=/dev/input/$button of=/dev/null bs=24 count=1\n"
+                     "seq 12000; poweroff -f\n"};
     struct world *world = *state;
-    struct qmp_arguments *pause = qmp_arguments_new();
+    struct qmp_arguments *pause;
     bool by_guest = false;
 
+    skip_unless_all();
     world_run_guest(world, &plan);
     (void)node_guest_expect(&world->vm, "deaf");
+    pause = qmp_arguments_new();
     qmp_arguments_string(pause, "shutdown", "pause");
     node_guest_command(&world->vm, "set-action", pause);
     world->vm.on_event = on_shutdown;

@@ -199,6 +199,107 @@ TEST(what_a_guest_sees_of_its_board_shows_in_the_digest_and_no_more)
     }
 }
 
+static const struct guest_card cards[GUEST_CARD_COUNT_MAX] = {
+    {.mac = {2, 0, 1, 0, 0, 0xab}, .mtu = 9000}};
+
+TEST(the_machine_of_the_first_release_keeps_its_configuration)
+{
+    const struct guest_machine machine = guest_machine_of(&manifest);
+    const struct digest one = guest_machine_configuration(&machine, &manifest, &perimeter_id);
+    const struct digest other = guest_machine_digest(&guest_board, &manifest, &perimeter_id);
+
+    assert_true(digest_equal(&one, &other));
+}
+
+/* With another digest no VM migrates to or from the nodes of this release. */
+TEST(the_machines_of_the_second_version_keep_their_configurations)
+{
+    struct guest_machine machine = guest_machine_with_setup(&manifest, cards, 1);
+    OWN(writer) struct writer all = writer_new(4096);
+    char hex[HEX_SIZE(SHA256_SIZE)];
+    struct digest digest;
+
+    for (unsigned i = 0; i < FIRMWARE_COUNT * CPU_LEVEL_COUNT * BOARD_COUNT; i++) {
+        machine.platform =
+            (struct guest_platform){i % FIRMWARE_COUNT, i / FIRMWARE_COUNT % CPU_LEVEL_COUNT,
+                                    i / FIRMWARE_COUNT / CPU_LEVEL_COUNT};
+        if (guest_machine_is_served(&machine)) {
+            digest = guest_machine_configuration(&machine, &manifest, &perimeter_id);
+            writer_view(&all, digest_view(&digest));
+        }
+    }
+    digest = sha256((struct view){all.data, all.size});
+    hex_encode(digest_view(&digest), hex);
+    assert_string_equal(hex, "0d2d608ff0cc4d2a8687abc0dd1984b83ea795e67c23922be05ff49246a6b853");
+}
+
+TEST(every_difference_of_a_setup_shows_in_its_configuration)
+{
+    struct guest_machine machines[11];
+    struct digest digests[ARRAY_SIZE(machines)];
+
+    for (unsigned i = 0; i < ARRAY_SIZE(machines); i++) {
+        machines[i] = guest_machine_with_setup(&manifest, cards, 2);
+    }
+    machines[1] = guest_machine_of(&manifest);
+    machines[2].card_count = 0;
+    machines[3].card_count = 1;
+    machines[4].cards[1].mac[5]++;
+    machines[5].cards[1].mtu = CARD_MTU_MIN;
+    machines[6].platform.cpu = CPU_V2;
+    machines[7].platform.firmware = FIRMWARE_UEFI;
+    machines[8].platform.board = BOARD_Q35_7_2;
+    machines[9].platform = (struct guest_platform){FIRMWARE_UEFI, CPU_HOST, BOARD_Q35_7_2};
+    machines[10].platform = machines[9].platform;
+    machines[10].platform.firmware = FIRMWARE_UEFI_SECURE_BOOT;
+    for (unsigned i = 0; i < ARRAY_SIZE(machines); i++) {
+        digests[i] = guest_machine_configuration(&machines[i], &manifest, &perimeter_id);
+        for (unsigned before = 0; before < i; before++) {
+            assert_false(digest_equal(&digests[i], &digests[before]));
+        }
+    }
+}
+
+TEST(the_largest_machine_has_a_command_that_confines_it)
+{
+    struct launcher_request start = {
+        .is_incoming = true,
+        .machine = guest_machine_with_setup(&manifest, cards, ARRAY_SIZE(cards))};
+    OWN(qemu_command) struct qemu_command command = {0};
+
+    start.machine.vcpus = 1;
+    start.machine.platform =
+        (struct guest_platform){FIRMWARE_UEFI_SECURE_BOOT, CPU_V4, BOARD_Q35_7_2};
+    assert_ok(qemu_command_build("/usr/bin/qemu", ACCELERATOR_TCG, &start, &command));
+    assert_true(has(&command, "-sandbox", NULL) && has(&command, "-S", NULL));
+    assert_false(has(&command, "-no-reboot", NULL));
+    assert_true(has(&command, "-global", "driver=cfi.pflash01,property=secure,value=on"));
+    assert_true(has(&command, "-netdev", "tap,id=card7,fd=23"));
+    assert_true(
+        has(&command, "-device",
+            "virtio-net-pci,netdev=card0,mac=02:00:01:00:00:ab,host_mtu=9000,addr=0x8,romfile="));
+}
+
+TEST(a_processor_has_the_highest_level_of_which_it_lacks_nothing)
+{
+    static const struct {
+        struct cpu_features features;
+        enum cpu_level level;
+    } processors[] = {
+        {{0x0008e3fd, 0, 0x001, 0}, CPU_HOST},            /* Penryn */
+        {{0x0098e3bd, 0, 0x001, 0}, CPU_V2},              /* Nehalem */
+        {{0x1fbae3ff, 0, 0x001, 1}, CPU_V2_AES},          /* Sandy Bridge */
+        {{0x7ffafbff, 0x000027ab, 0x021, 0}, CPU_V2_AES}, /* Haswell without xsaveopt */
+        {{0x7ffafbff, 0x000027ab, 0x021, 1}, CPU_V3},     /* Haswell */
+        {{0x7dfafbff, 0xd39ffffb, 0x121, 0xf}, CPU_V2},   /* Skylake-SP without AES */
+        {{0x7ffafbff, 0xd39ffffb, 0x121, 0xf}, CPU_V4},   /* Skylake-SP */
+    };
+
+    for (unsigned i = 0; i < ARRAY_SIZE(processors); i++) {
+        assert_int_equal(cpu_level_of(&processors[i].features), processors[i].level);
+    }
+}
+
 TEST(kvm_is_chosen_only_where_everything_speaks_for_it)
 {
     for (unsigned i = 0; i < 8; i++) {

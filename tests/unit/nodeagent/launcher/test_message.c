@@ -30,6 +30,66 @@ static enum status parse_again(const struct launcher_request *request)
     return launcher_request_parse(bytes_view(&message), &parsed);
 }
 
+static struct launcher_request setup_request(void)
+{
+    struct launcher_request request = start_request();
+
+    request.machine.version = GUEST_VERSION_SETUP;
+    request.machine.platform = (struct guest_platform){FIRMWARE_UEFI, CPU_V3, BOARD_Q35_7_2};
+    request.machine.card_count = GUEST_CARD_COUNT_MAX;
+    request.machine.cards[7] = (struct machine_card){{2, 3, 4, 5, 6, 7}, CARD_MTU_MAX};
+    return request;
+}
+
+TEST(a_setup_that_no_node_serves_is_malformed)
+{
+    struct launcher_request wrong[7];
+
+    for (unsigned i = 0; i < ARRAY_SIZE(wrong); i++) {
+        wrong[i] = setup_request();
+    }
+    wrong[0].machine.platform.firmware = FIRMWARE_COUNT;
+    wrong[1].machine.platform.cpu = CPU_LEVEL_COUNT;
+    wrong[2].machine.platform.board = BOARD_COUNT;
+    wrong[3].machine.platform = (struct guest_platform){.firmware = FIRMWARE_UEFI_SECURE_BOOT};
+    wrong[4].machine.cards[7].mac[0] = 3;
+    wrong[5].machine.cards[7].mtu = CARD_MTU_MAX + 1;
+    wrong[6].machine.cards[7].mtu = CARD_MTU_MIN - 1;
+    for (unsigned i = 0; i < ARRAY_SIZE(wrong); i++) {
+        assert_status(parse_again(&wrong[i]), STATUS_MALFORMED);
+    }
+}
+
+TEST(a_setup_comes_through_whole_and_not_with_one_card_more)
+{
+    const struct launcher_request request = setup_request();
+    OWN(bytes) struct bytes message = {0};
+    struct launcher_request parsed;
+
+    assert_ok(launcher_request_encode(&request, &message));
+    assert_ok(launcher_request_parse(bytes_view(&message), &parsed));
+    assert_int_equal(launcher_request_fd_count(&parsed), LAUNCHER_FDS_MAX);
+    assert_memory_equal(&parsed.machine.platform, &request.machine.platform,
+                        sizeof parsed.machine.platform);
+    assert_memory_equal(parsed.machine.cards, request.machine.cards, sizeof parsed.machine.cards);
+    message.data[message.size - sizeof parsed.machine.cards - 1]++;
+    assert_status(launcher_request_parse(bytes_view(&message), &parsed), STATUS_MALFORMED);
+}
+
+/* As the first release has them: its launcher kills an agent that says anything else. */
+TEST(requests_of_the_first_version_keep_their_bytes)
+{
+    const struct launcher_request start = start_request(), list = {.kind = LAUNCHER_LIST};
+    OWN(bytes) struct bytes first = {0};
+    OWN(bytes) struct bytes second = {0};
+
+    assert_ok(launcher_request_encode(&start, &first));
+    assert_int_equal(first.size, 71);
+    assert_memory_equal(first.data + 55, "\2\0\15console=ttyS0", 16);
+    assert_ok(launcher_request_encode(&list, &second));
+    assert_int_equal(second.size, 5);
+}
+
 TEST(every_cut_of_a_message_is_malformed)
 {
     const struct launcher_request request = start_request();
