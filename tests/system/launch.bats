@@ -84,7 +84,7 @@ children() {
 }
 
 @test "a location that is no folder is refused with the reason" {
-    vm_customer launch "$perimeter/image" nowhere "https://example.org/"
+    vm_customer launch "$perimeter/image" nowhere "ftp://host/"
     eventually 20 tc1 n1 -- vm_shows nowhere lost
     [[ $(vm_customer state nowhere) == *location* ]]
 }
