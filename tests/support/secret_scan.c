@@ -1,12 +1,13 @@
 /*
  * For system tests: is a secret in a file?
  *
- *     secret_scan [-k FILE [-v VM:GENERATION]...] [-x NAME]... PIDS PATH...
+ *     secret_scan [-k FILE [-r RECORD] [-v VM:GENERATION]...] [-x NAME]... PIDS PATH...
  *
  * Secrets are what lies in the secure heap of each process (PIDS: pids with commas between them, or
  * `-` for none): the locked mapping that no dump contains is read through /proc/PID/mem, which
- * takes CAP_SYS_PTRACE, and each random 32 bytes of it are one. With -k also the VM's key in FILE
- * and the passphrase of its image, with -v the one of the overlay of that VM and generation.
+ * takes CAP_SYS_PTRACE, and each random 32 bytes of it are one. With -k also the image's key in
+ * FILE and its passphrase; with -r the keys of the VM of that NAME.launch, which has its own; with
+ * -v the one of the overlay of that VM and generation.
  *
  * Each is looked for as it is, with its bytes turned around, in hexadecimal of either case and in
  * base64 wherever it may begin, in every file under the PATHs but those of a NAME. Prints how many
@@ -16,6 +17,8 @@
 #include "lib/base/status.h"
 #include "lib/base/text.h"
 #include "lib/protocol/vm_keys.h"
+
+#include "proto/vm.pb-c.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -266,13 +269,46 @@ static void overlay_take(char *text)
     passphrase_add(&passphrase);
 }
 
+static void record_take(const char *path)
+{
+    static const char *const tags[] = {"tccp-ssh-host-key", "tccp-box-image-key",
+                                       "tccp-box-boot-data", "tccp-box-last-words"};
+    static uint8_t bytes[1 << 20];
+    OWN(secret) struct secret image_key = TAKE(vm_key);
+    FILE *file = fopen(path, "rb");
+    Tccp__LaunchRecord *record =
+        file ? tccp__launch_record__unpack(NULL, fread(bytes, 1, sizeof bytes, file), bytes) : NULL;
+    struct digest vm;
+
+    if (!record || !image_key.data || record->key_salt.len == 0 ||
+        digest_of_view((struct view){record->vm.data, record->vm.len}, &vm) != STATUS_OK ||
+        vm_key_derive(secret_view(&image_key),
+                      (struct view){record->key_salt.data, record->key_salt.len},
+                      &vm_key) != STATUS_OK) {
+        die(path);
+    }
+    secret_add(vm_key.data);
+    for (size_t i = 0; i < ARRAY_SIZE(tags); i++) {
+        OWN(secret) struct secret subkey = {0};
+
+        if (vm_subkey(secret_view(&vm_key), tags[i], &vm, &subkey) != STATUS_OK) {
+            die(tags[i]);
+        }
+        secret_add(subkey.data);
+    }
+    tccp__launch_record__free_unpacked(record, NULL);
+    (void)fclose(file);
+}
+
 int main(int argc, char **argv)
 {
     int option;
 
-    while ((option = getopt(argc, argv, "k:v:x:")) != -1) {
+    while ((option = getopt(argc, argv, "k:r:v:x:")) != -1) {
         if (option == 'k') {
             vm_key_take(optarg);
+        } else if (option == 'r') {
+            record_take(optarg);
         } else if (option == 'v') {
             overlay_take(optarg);
         } else if (option == 'x' && left_out_count < NAME_COUNT_MAX) {
@@ -282,7 +318,8 @@ int main(int argc, char **argv)
         }
     }
     if (argc - optind < 2) {
-        die("usage: secret_scan [-k FILE [-v VM:GENERATION]...] [-x NAME]... PIDS PATH...");
+        die("usage: secret_scan [-k FILE [-r RECORD] [-v VM:GENERATION]...] [-x NAME]... PIDS "
+            "PATH...");
     }
     for (char *pid = strtok(argv[optind], ","); pid; pid = strtok(NULL, ",")) {
         if (strcmp(pid, "-") != 0) {
