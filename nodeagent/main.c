@@ -1,5 +1,6 @@
 /* nodeagent: the agent of a compute node. docs/man/nodeagent.8 */
 #include "nodeagent/config.h"
+#include "nodeagent/fetch/fetch_call.h"
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/registration/registrant.h"
@@ -43,6 +44,7 @@ enum {
 #define CONFIG_PATH "/etc/tccp/nodeagent.conf"
 #define MEMORY_NAME "perimeter-memory"
 #define VMS_NAME "vms"
+#define IMAGES_NAME "images"
 
 const char *argp_program_version = "nodeagent " PACKAGE_VERSION;
 
@@ -152,6 +154,7 @@ struct program {
     int launcher_fd; /* -1: not started by a launcher */
     int port_fd;     /* -1: it has no networks */
     struct vms *vms; /* NULL with --try */
+    char fetch_program[PATH_MAX];
     struct signals *signals;
     struct timer *watchdog, *stop; /* to end: agents are not stopped from inside their callbacks */
     enum exit_code exit_code;
@@ -342,22 +345,37 @@ static enum status registrant_begin(struct program *program)
         &program->registrant);
 }
 
+/* Beside this program, wherever that is installed; "" where that cannot be told. */
+static void fetch_program_find(char ret_path[PATH_MAX])
+{
+    const ssize_t length = readlink("/proc/self/exe", ret_path, PATH_MAX - sizeof FETCH_PROGRAM);
+    char *slash = length > 0 ? memrchr(ret_path, '/', (size_t)length) : NULL;
+
+    strcpy(slash ? slash + 1 : ret_path, slash ? FETCH_PROGRAM : "");
+}
+
 static enum status vms_begin(struct program *program, char *ret_error)
 {
     const struct nodeagent_config *config = program->config;
-    char folder[PATH_MAX];
+    char folder[PATH_MAX], images[PATH_MAX];
 
     ret_error[0] = '\0';
     if (program->options->try_once) {
         return STATUS_OK;
     }
     (void)snprintf(folder, sizeof folder, "%s/" VMS_NAME, config->state_directory);
+    (void)snprintf(images, sizeof images, "%s/" IMAGES_NAME, config->state_directory);
+    fetch_program_find(program->fetch_program);
     return vms_open(
         &(struct vms_config){
             .loop = program->loop,
             .launcher_fd = program->launcher_fd,
             .port_fd = program->port_fd,
             .folder = folder,
+            .images = {images,
+                       config->image_cache_size,
+                       {program->fetch_program, config->image_networks, config->image_ca_path,
+                        config->image_patience_s}},
             .shared_folder = config->shared_directory,
             .migration_address = config->migration_address,
             .must_keep_memory = !config->development,

@@ -61,4 +61,4 @@ cli_libcli_a_SOURCES += \
 	cli/image_unpack.c cli/image_unpack.h
 
 # tests/system/local.mk
-TESTS += tests/system/cli_image_formats.bats
+TESTS += tests/system/cli_image_formats.bats tests/system/image_sources.bats

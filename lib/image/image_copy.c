@@ -101,21 +101,12 @@ enum status image_digest_showing(int fd, const struct image_progress *progress,
     return size < 0 ? STATUS_IO : pass(fd, -1, (uint64_t)size, progress, ret_digest, ret_size);
 }
 
-static int storage_open(enum image_storage storage, const char *folder)
-{
-    if (storage == IMAGE_IN_MEMORY) {
-        return memfd_create("tccp-image", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    }
-    return open(folder, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
-}
-
 /* No write comes after this: the copy's only descriptor left can only read. */
-static enum status storage_close(enum image_storage storage, int fd, int *ret_fd)
+static enum status memory_seal(int fd, int *ret_fd)
 {
     char path[64];
 
-    if (storage == IMAGE_IN_MEMORY &&
-        fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0) {
+    if (fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0) {
         return STATUS_IO;
     }
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
@@ -147,20 +138,19 @@ static enum status fill(int source_fd, uint64_t size, const struct digest *diges
     return STATUS_OK;
 }
 
-enum status image_copy(int source_fd, uint64_t size, const struct digest *digest,
-                       enum image_storage storage, const char *folder, int *ret_fd,
+enum status image_copy(int source_fd, uint64_t size, const struct digest *digest, int *ret_fd,
                        struct refusal *ret_refusal)
 {
-    int fd = storage_open(storage, folder);
+    int fd = memfd_create("tccp-image", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     enum status status;
 
     if (fd < 0) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no storage for the image in %.150s: %s",
-                      folder ? folder : "memory", strerror(errno));
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no memory for the image: %s",
+                      strerror(errno));
     }
     status = fill(source_fd, size, digest, fd, ret_refusal);
     if (status == STATUS_OK) {
-        status = storage_close(storage, fd, ret_fd);
+        status = memory_seal(fd, ret_fd);
     }
     (void)close(fd);
     return status;

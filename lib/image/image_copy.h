@@ -1,7 +1,7 @@
 /*
- * The bytes that run are the bytes that were hashed: an image is copied into storage that nobody
- * else can reach, and hashed in the same pass. Whoever changes the original later, or between two
- * readings of it, changes nothing. Blocks.
+ * The bytes that run are the bytes that were hashed: a kernel or initrd is copied into memory that
+ * is sealed against every change, and hashed in the same pass. Whoever changes the original later,
+ * or between two readings of it, changes nothing. Blocks.
  */
 #ifndef TCCP_IMAGE_IMAGE_COPY_H
 #define TCCP_IMAGE_IMAGE_COPY_H
@@ -19,11 +19,6 @@ WARN_UNUSED enum status image_digest(int fd, struct digest *ret_digest, uint64_t
 WARN_UNUSED enum status image_digest_showing(int fd, const struct image_progress *progress,
                                              struct digest *ret_digest, uint64_t *ret_size);
 
-enum image_storage {
-    IMAGE_IN_MEMORY, /* a memfd sealed against every change: kernels, initrds, small disks */
-    IMAGE_IN_FOLDER, /* an unlinked file of mode 0600 in `folder` */
-};
-
 /*
  * Copies `size` bytes from `source_fd` and checks their digest; refused (REFUSAL_IMAGE_DIGEST) when
  * there are fewer or more, or when the digest is another; refused (REFUSAL_NOT_FOUND), with the
@@ -31,7 +26,6 @@ enum image_storage {
  * close-on-exec, and is the only way to the copy. Nothing is left behind on failure.
  */
 WARN_UNUSED enum status image_copy(int source_fd, uint64_t size, const struct digest *digest,
-                                   enum image_storage storage, const char *folder, int *ret_fd,
-                                   struct refusal *ret_refusal);
+                                   int *ret_fd, struct refusal *ret_refusal);
 
 #endif

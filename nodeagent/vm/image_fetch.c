@@ -1,16 +1,9 @@
 #include "nodeagent/vm/image_fetch.h"
 
-#include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 /* By how much a sealed disk's file can be larger than the disk, generously. */
@@ -32,35 +25,13 @@ void image_set_close(struct image_set *set)
     close_fd(&set->overlay);
 }
 
-/* Until the agent has a cache. */
-static enum status blob_copy(const struct image_order *order, const struct image_blob *blob,
-                             int *ret_fd, struct refusal *ret_refusal)
-{
-    const char *folder = image_location_folder(order->location);
-    char path[PATH_MAX];
-    enum status status;
-    int fd;
-
-    (void)snprintf(path, sizeof path, "%s/%s", folder, hex_digest(&blob->digest).text);
-    fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    if (fd < 0) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s: %s", path, strerror(errno));
-    }
-    status = image_copy(fd, blob->size, &blob->digest, IMAGE_IN_FOLDER, order->folder, ret_fd,
-                        ret_refusal);
-    (void)close(fd);
-    return status;
-}
-
 static enum status blob_get(const struct image_order *order, const char *what,
                             const struct image_blob *blob, int *ret_fd, struct refusal *ret_refusal)
 {
     const struct blob_request request = {blob, order->image_key, order->location,
                                          order->is_cancelled};
     struct refusal refusal;
-    const enum status status = order->cache
-                                   ? image_cache_get(order->cache, &request, ret_fd, &refusal)
-                                   : blob_copy(order, blob, ret_fd, &refusal);
+    const enum status status = image_cache_get(order->cache, &request, ret_fd, &refusal);
 
     return status == STATUS_REFUSED
                ? refuse(ret_refusal, refusal.code, "%s: %.200s", what, refusal.detail)
@@ -76,7 +47,7 @@ static enum status blob_load(const struct image_order *order, const char *what,
     int fd = -1;
 
     TRY(blob_get(order, what, blob, &fd, ret_refusal));
-    status = image_copy(fd, blob->size, &blob->digest, IMAGE_IN_MEMORY, NULL, ret_fd, ret_refusal);
+    status = image_copy(fd, blob->size, &blob->digest, ret_fd, ret_refusal);
     (void)close(fd);
     return status;
 }
@@ -86,8 +57,7 @@ static enum status order_check(const struct image_order *order, struct refusal *
 {
     const struct image_manifest *manifest = order->manifest;
 
-    if (!image_location_folder(order->location) &&
-        !(order->cache && image_location_is_url(order->location))) {
+    if (!image_location_folder(order->location) && !image_location_is_url(order->location)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
                       "the image's location is none of /FOLDER, file:///FOLDER, http://... and "
                       "https://...");

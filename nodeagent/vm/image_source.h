@@ -21,7 +21,7 @@ struct image_interest {
     void *argument;
 };
 
-/* The folder that a location names, or NULL. */
+/* The folder that a location names, or NULL; whether it names a server. */
 const char *image_location_folder(const char *location);
 bool image_location_is_url(const char *location);
 

@@ -141,7 +141,9 @@ static void entry_take_down(struct vm_entry *entry)
 {
     struct launcher_request request = {.kind = LAUNCHER_DESTROY, .vm = entry->record.vm};
 
-    if (!entry->is_fetching) {
+    if (entry->fetch) {
+        image_job_cancel(entry->fetch);
+    } else {
         keys_drop(entry);
         image_set_close(&entry->images);
     }
@@ -481,7 +483,7 @@ void entry_try_start(struct vm_entry *entry)
         .machine = machine,
     };
 
-    if (entry->is_fetching || (guest && guest->tap_count < guest->card_count) ||
+    if (entry->fetch || (guest && guest->tap_count < guest->card_count) ||
         !record_move(&entry->record, RECORD_FETCHED)) {
         return;
     }
@@ -493,12 +495,31 @@ void entry_try_start(struct vm_entry *entry)
     launcher_client_request(entry->vms->launcher, &request, fds, on_started, entry);
 }
 
-static void work_fetch(void *argument)
+static void done_fetch(void *argument, struct image_result *result)
 {
     struct vm_entry *entry = argument;
+
+    entry->calls--;
+    entry->fetch = NULL;
+    entry->images = result->set;
+    if (entry->vms->is_closing) {
+        return;
+    }
+    if (entry->record.state == RECORD_ENDING) {
+        entry_take_down(entry);
+    } else if (result->status != STATUS_OK) {
+        entry_fail(entry, "image", result->status, &result->refusal);
+    } else {
+        entry_try_start(entry);
+    }
+}
+
+static enum status fetch_start(struct vm_entry *entry)
+{
     const struct image_order order = {
         .manifest = &entry->manifest,
         .location = entry->location,
+        .image_key = secret_view(&entry->image_key),
         .folder = entry->vms->folder,
         .disk_size = entry->guest ? entry->guest->disk_size : 0,
         .vm = entry->record.vm,
@@ -509,25 +530,9 @@ static void work_fetch(void *argument)
         .overlay_key = secret_view(&entry->overlay_key),
     };
 
-    entry->fetch_status = image_fetch(&order, &entry->images, &entry->fetch_refusal);
-}
-
-static void done_fetch(void *argument)
-{
-    struct vm_entry *entry = argument;
-
-    entry->calls--;
-    entry->is_fetching = false;
-    if (entry->vms->is_closing) {
-        return;
-    }
-    if (entry->record.state == RECORD_ENDING) {
-        entry_take_down(entry);
-    } else if (entry->fetch_status != STATUS_OK) {
-        entry_fail(entry, "image", entry->fetch_status, &entry->fetch_refusal);
-    } else {
-        entry_try_start(entry);
-    }
+    TRY(image_job_start(entry->vms->image_jobs, &order, done_fetch, entry, &entry->fetch));
+    entry->calls++;
+    return STATUS_OK;
 }
 
 void entry_begin(struct vm_entry *entry)
@@ -556,12 +561,8 @@ void entry_begin(struct vm_entry *entry)
         entry_end(entry, RECORD_FAILED, "%s", why);
         return;
     }
-    entry->calls++;
-    entry->is_fetching = true;
-    status = worker_submit(entry->vms->worker, work_fetch, done_fetch, entry);
+    status = fetch_start(entry);
     if (status != STATUS_OK) {
-        entry->calls--;
-        entry->is_fetching = false;
         entry_fail(entry, "too many VMs are being started", status, NULL);
     }
 }

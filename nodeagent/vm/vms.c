@@ -16,8 +16,8 @@
 #include <unistd.h>
 
 enum {
-    FETCH_THREADS = 2,
-    FETCH_QUEUE_MAX = 256,
+    REMOVAL_THREADS = 2,
+    REMOVAL_QUEUE_MAX = 256,
     COMMAND_SIZE_MAX = 4096, /* bytes */
     ENDED_LOGS_MAX = 64,     /* of VMs that have ended, the last ones */
 };
@@ -474,6 +474,7 @@ static enum status launcher_open(struct vms *vms)
         return STATUS_OK;
     }
     TRY(folder_empty(vms->folder));
+    TRY(image_jobs_open(vms->config.loop, &vms->config.images, &vms->image_jobs));
     if (vms->config.port_fd >= 0) {
         TRY(port_client_new(vms->config.loop, vms->config.port_fd, &vms->cards));
     }
@@ -521,7 +522,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
     TABLE_INIT(&vms->table, struct vm_entry, record.vm);
     vms->folder = strdup(config->folder);
     if (vms->folder) {
-        status = worker_open(config->loop, FETCH_THREADS, FETCH_QUEUE_MAX, &vms->worker);
+        status = worker_open(config->loop, REMOVAL_THREADS, REMOVAL_QUEUE_MAX, &vms->worker);
     }
     if (status == STATUS_OK) {
         status = consoles_new(
@@ -555,6 +556,7 @@ void vms_close(struct vms *vms)
         return;
     }
     vms->is_closing = true;
+    image_jobs_close(vms->image_jobs);
     if (vms->worker) {
         worker_close(vms->worker);
     }

@@ -11,6 +11,7 @@
 #define TCCP_NODEAGENT_VMS_H
 
 #include "nodeagent/registration/registrant.h"
+#include "nodeagent/vm/image_cache.h"
 
 /* VMs that ended, the last ones, whose end is told again on every new connection. */
 enum { VMS_ENDED_MAX = 1024 };
@@ -29,7 +30,8 @@ struct vms_config {
     struct uv_loop_s *loop;
     int launcher_fd;    /* of launcher_client_inherited(), taken on success; -1: no VM is served */
     int port_fd;        /* to tccp-port, and the caller's; -1: this node has no networks */
-    const char *folder; /* the agent's own, for images: made if missing, and emptied; copied */
+    const char *folder; /* the agent's own, for overlays: made if missing, and emptied; copied */
+    struct image_cache_config images;
     /* Where the overlays of VMs lie that may migrate, shared with other nodes, and where this node
      * takes migrations (host:port). NULL: none. They outlive the vms. */
     const char *shared_folder, *migration_address;

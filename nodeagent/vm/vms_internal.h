@@ -13,7 +13,7 @@
 #include "nodeagent/port/port_client.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/qemu/power.h"
-#include "nodeagent/vm/image_fetch.h"
+#include "nodeagent/vm/image_jobs.h"
 #include "nodeagent/vm/vm_record.h"
 #include "nodeagent/vm/vms.h"
 
@@ -21,9 +21,10 @@ struct vms {
     struct vms_config config;
     char *folder;
     struct launcher_client *launcher; /* NULL: there is none */
-    struct worker *worker;
-    struct migration_port *port; /* NULL: this node takes no migrations */
-    struct port_client *cards;   /* NULL: this node has no networks */
+    struct image_jobs *image_jobs;    /* with a launcher */
+    struct worker *worker;            /* removes shared overlays */
+    struct migration_port *port;      /* NULL: this node takes no migrations */
+    struct port_client *cards;        /* NULL: this node has no networks */
     struct consoles *consoles;
     struct table table;   /* struct vm_entry */
     uint64_t ended_count; /* VMs, since the agent started */
@@ -81,7 +82,7 @@ struct vm_entry {
     unsigned calls; /* answers that will still come: the entry must outlive them */
     uint64_t ended; /* in RECORD_OVER: it was the ended-th */
 
-    /* Of the last order; not changed while is_fetching. */
+    /* Of the last order; not changed while there is a fetch. */
     struct image_manifest manifest;
     uint64_t start_generation;
     uint64_t migration; /* that is to bring the VM here; 0: it is started from its image */
@@ -93,12 +94,10 @@ struct vm_entry {
     bool needs_keys; /* QEMU gave the disk away, or has not taken it over yet */
 
     /* On its way up; closed when QEMU has its disk. */
-    bool is_fetching; /* a thread works with these, and with the keys */
+    struct image_job *fetch; /* NULL, or a thread works with these, and with the keys */
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
     enum overlay_mode overlay_mode;
     struct image_set images;
-    enum status fetch_status;
-    struct refusal fetch_refusal;
 
     /* At the launcher. */
     bool is_held; /* it holds a QEMU for this VM */

@@ -39,7 +39,7 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
     };
     /* A migration's destination did not launch it. */
     entry->has_launched = header->purpose != ORDER_MIGRATE;
-    if (!entry->is_fetching) {
+    if (!entry->fetch) {
         entry->manifest = order->manifest;
         entry->start_generation = header->start_generation;
         entry->migration = header->migration;

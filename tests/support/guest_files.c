@@ -39,7 +39,7 @@ static int copy_in_memory(const char *path)
 
     assert_true(fd >= 0);
     assert_ok(image_digest(fd, &digest, &size));
-    assert_ok(image_copy(fd, size, &digest, IMAGE_IN_MEMORY, NULL, &copy, &refusal));
+    assert_ok(image_copy(fd, size, &digest, &copy, &refusal));
     (void)close(fd);
     return copy;
 }

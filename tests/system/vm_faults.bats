@@ -125,8 +125,9 @@ no_overlay() {
     is_empty "$perimeter/$1/state/vms"
 }
 
-# hold NAME NODE: launches it, and holds it where its image is fetched.
+# hold NAME NODE: launches it, and holds it where its image is fetched. A node that had the image would not ask for it.
 hold() {
+    rm -f "$perimeter/$2"/state/images/*
     : >"$perimeter/hold"
     launch "$1" "$2"
     eventually 10 tc1 tc2 tc3 "$2" -- is_ordered "$2" "$1"

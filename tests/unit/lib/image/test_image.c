@@ -566,15 +566,12 @@ TEST(a_copy_of_other_bytes_is_refused)
     assert_int_equal(size, RAW_SIZE);
     fd = open(folder->raw, O_RDWR | O_CLOEXEC);
     assert_true(fd >= 0);
-    assert_refused(image_copy(fd, size - 1, &digest, IMAGE_IN_MEMORY, NULL, &copy, &refusal),
-                   refusal, REFUSAL_IMAGE_DIGEST);
-    assert_refused(image_copy(fd, size + 1, &digest, IMAGE_IN_MEMORY, NULL, &copy, &refusal),
-                   refusal, REFUSAL_IMAGE_DIGEST);
-    assert_int_equal(pwrite(fd, "x", 1, RAW_SIZE - 1), 1);
-    assert_refused(image_copy(fd, size, &digest, IMAGE_IN_MEMORY, NULL, &copy, &refusal), refusal,
+    assert_refused(image_copy(fd, size - 1, &digest, &copy, &refusal), refusal,
                    REFUSAL_IMAGE_DIGEST);
-    assert_refused(image_copy(fd, size, &digest, IMAGE_IN_FOLDER, folder->path, &copy, &refusal),
-                   refusal, REFUSAL_IMAGE_DIGEST);
+    assert_refused(image_copy(fd, size + 1, &digest, &copy, &refusal), refusal,
+                   REFUSAL_IMAGE_DIGEST);
+    assert_int_equal(pwrite(fd, "x", 1, RAW_SIZE - 1), 1);
+    assert_refused(image_copy(fd, size, &digest, &copy, &refusal), refusal, REFUSAL_IMAGE_DIGEST);
     assert_int_equal(copy, -1);
     (void)close(fd);
 }
@@ -585,21 +582,14 @@ TEST(a_copy_outlives_every_change_of_its_original)
     struct refusal refusal = {0};
     struct digest digest, again;
     uint64_t size, again_size;
+    int fd = open(folder->raw, O_RDWR | O_CLOEXEC), copy;
 
     digest_of(folder->raw, &digest, &size);
-    for (int storage = IMAGE_IN_MEMORY; storage <= IMAGE_IN_FOLDER; storage++) {
-        int fd = open(folder->raw, O_RDWR | O_CLOEXEC), copy;
-        char byte;
-
-        assert_ok(image_copy(fd, size, &digest, (enum image_storage)storage, folder->path, &copy,
-                             &refusal));
-        assert_int_equal(pread(fd, &byte, 1, 0), 1);
-        assert_int_equal(pwrite(fd, "X", 1, 0), 1);
-        assert_ok(image_digest(copy, &again, &again_size));
-        assert_true(digest_equal(&digest, &again));
-        assert_int_equal(pwrite(copy, "X", 1, 0), -1);
-        assert_int_equal(pwrite(fd, &byte, 1, 0), 1);
-        (void)close(copy);
-        (void)close(fd);
-    }
+    assert_ok(image_copy(fd, size, &digest, &copy, &refusal));
+    assert_int_equal(pwrite(fd, "X", 1, 0), 1);
+    assert_ok(image_digest(copy, &again, &again_size));
+    assert_true(digest_equal(&digest, &again));
+    assert_int_equal(pwrite(copy, "X", 1, 0), -1);
+    (void)close(copy);
+    (void)close(fd);
 }
