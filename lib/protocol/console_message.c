@@ -24,6 +24,7 @@ enum status console_message_pack(const struct console_message *message, struct b
     wire.data = protobuf_data(message->data);
     wire.number = message->number;
     wire.follows = message->follows;
+    wire.is_frozen = message->is_frozen;
     return protobuf_pack(&wire.base, CONSOLE_MESSAGE_SIZE_MAX, ret_bytes);
 }
 
@@ -45,6 +46,7 @@ enum status console_message_parse(struct view bytes, struct console_message *ret
         .data = protobuf_view(wire->data),
         .number = wire->number,
         .follows = wire->follows,
+        .is_frozen = wire->is_frozen,
     };
     if (has_proof(message.kind) && !message_digest(wire->proof, &message.proof)) {
         return STATUS_MALFORMED;

@@ -31,7 +31,7 @@ struct console_message {
     struct console_position position;
     struct view data;
     uint64_t number;
-    bool follows;
+    bool follows, is_frozen;
 };
 
 WARN_UNUSED enum status console_message_pack(const struct console_message *message,

@@ -141,16 +141,21 @@ bool console_server_next(struct console_server *server, const struct console_log
     if (!server->is_attached || server->is_over) {
         return false;
     }
-    if (server->has_begun && server->typed_told != server->typed) {
+    if (server->has_begun &&
+        (server->typed_told != server->typed || server->is_frozen_told != server->is_frozen)) {
+        server->is_frozen_told = server->is_frozen;
         server->typed_told = server->typed;
-        *ret_message = (struct console_message){.kind = CONSOLE_TYPED, .number = server->typed};
+        *ret_message = (struct console_message){
+            .kind = CONSOLE_TYPED, .number = server->typed, .is_frozen = server->is_frozen};
         return true;
     }
     if (next_output(server, log, &data)) {
         *ret_message = (struct console_message){.kind = CONSOLE_OUTPUT,
                                                 .position = server->position,
                                                 .data = data,
-                                                .number = server->backlog_end};
+                                                .number = server->backlog_end,
+                                                .is_frozen = server->is_frozen};
+        server->is_frozen_told = server->is_frozen;
         server->position.offset += data.size;
         return true;
     }
@@ -229,6 +234,7 @@ enum status console_client_take(struct console_client *client,
     if (client->is_over) {
         return STATUS_MALFORMED;
     }
+    client->is_frozen = message->is_frozen;
     if (message->kind == CONSOLE_OUTPUT) {
         return take_output(client, message, ret_step);
     }
@@ -244,7 +250,7 @@ enum status console_client_take(struct console_client *client,
 
 size_t console_client_room(const struct console_client *client)
 {
-    return client->is_attached && !client->is_over
+    return client->is_attached && !client->is_over && !client->is_frozen
                ? CONSOLE_INPUT_SIZE_MAX - (size_t)(client->sent - client->typed)
                : 0;
 }

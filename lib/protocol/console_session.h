@@ -34,6 +34,7 @@ struct console_server {
     uint8_t input[CONSOLE_INPUT_SIZE_MAX];
     size_t input_size;
     uint64_t typed, typed_told;
+    bool is_frozen, is_frozen_told; /* the guest; the first is the caller's to set */
 };
 
 /* When TLS is open. Returns the first message. */
@@ -62,7 +63,7 @@ struct console_client {
 
     /* Of the channel. */
     struct digest agent_proof, owner_proof;
-    bool is_proven, is_attached, is_over;
+    bool is_proven, is_attached, is_over, is_frozen;
     uint64_t sent, typed; /* bytes of input */
 };
 

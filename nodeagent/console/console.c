@@ -159,6 +159,14 @@ const struct console_log *console_drain(struct console *console)
     return console->log;
 }
 
+void console_set_frozen(struct console *console, bool is_frozen)
+{
+    if (console) {
+        console->is_frozen = is_frozen;
+        console_channels_serve(console);
+    }
+}
+
 void console_ended(struct console *console)
 {
     if (!console) {

@@ -55,6 +55,9 @@ struct console_keys {
 /* No channel is opened before this. May be called again. STATUS_MALFORMED: an owner is no key. */
 WARN_UNUSED enum status console_set_keys(struct console *console, const struct console_keys *keys);
 
+/* QEMU has stopped the guest, or lets it run again. Meanwhile owners keep what they type: the guest
+ * may go on at another node. */
+void console_set_frozen(struct console *console, bool is_frozen);
 /* QEMU has ended: what it still wrote is read, and followers are told. The log stays readable. */
 void console_ended(struct console *console);
 /* Copies the last bytes that the guest has written by now, at most `size`; returns how many. */

@@ -90,7 +90,8 @@ static enum status pass_on(struct console_channel *channel)
     struct console_server *server = &channel->server;
     struct console_message message;
 
-    if (server->input_size > 0) {
+    server->is_frozen = console->is_frozen;
+    if (server->input_size > 0 && !server->is_frozen) {
         console_server_typed(
             server, console_type(console, (struct view){server->input, server->input_size}));
     }

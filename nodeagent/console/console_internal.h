@@ -32,7 +32,7 @@ struct console {
     uv_poll_t poll;
     int events;      /* that are polled for */
     bool is_hung_up; /* nothing more comes from the socket */
-    bool has_ended;
+    bool has_ended, is_frozen;
     struct timer *patience; /* runs while the guest is left unread */
 
     /* See show(). */

@@ -151,6 +151,9 @@ void entry_move_event(struct vm_entry *entry, const char *name, const struct qmp
     if (entry->move && entry->move->migration) {
         migration_on_event(entry->move->migration, name, data);
     }
+    if (entry->guest && (strcmp(name, "STOP") == 0 || strcmp(name, "RESUME") == 0)) {
+        console_set_frozen(entry->guest->console, strcmp(name, "STOP") == 0);
+    }
 }
 
 void entry_move_gone(struct vm_entry *entry)

@@ -333,6 +333,23 @@ TEST(input_waits_for_a_guest_that_does_not_read)
     assert_memory_equal(got.data, pattern.data, SIZE);
 }
 
+TEST(nothing_is_typed_into_a_guest_that_may_go_on_elsewhere)
+{
+    attach();
+    console_set_frozen(site.console, true);
+    type(view_string("crossed"));
+    assert_int_equal(console_client_room(&owner.client), 0);
+    assert_guest_got("");
+    console_set_frozen(site.console, false);
+    reader_exchange(&owner);
+    assert_int_equal(console_client_room(&owner.client), CONSOLE_INPUT_SIZE_MAX);
+    assert_guest_got("crossed");
+    console_set_frozen(site.console, true);
+    attach();
+    assert_true(owner.client.is_attached);
+    assert_int_equal(console_client_room(&owner.client), 0);
+}
+
 /* --- an agent that is killed --- */
 
 static void run_agent(void)
