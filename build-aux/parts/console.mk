@@ -61,6 +61,11 @@ tcd_libtcd_a_SOURCES += \
 check_PROGRAMS += tests/unit/tcd/nodes/test_console_relay
 TESTS += tests/unit/tcd/nodes/test_console_relay
 tests_unit_tcd_nodes_test_console_relay_LDADD = $(LINK_TCD) $(LINK_TEST)
+check_PROGRAMS += tests/unit/tcd/nodes/test_console_routes
+TESTS += tests/unit/tcd/nodes/test_console_routes
+# The records and the node's connection are the test's.
+tests_unit_tcd_nodes_test_console_routes_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs
+tests_unit_tcd_nodes_test_console_routes_LDADD = $(LINK_TCD) $(LINK_TEST)
 
 # cli/local.mk; in LINK_CLI, lib/net/libnet.a has to stand before LINK_PROTOCOL
 cli_libcli_a_SOURCES += \
