@@ -52,7 +52,7 @@ enum exit_code console_stream_run(struct console_stream *stream, enum stream_end
 void console_stream_stop(struct console_stream *stream, enum exit_code result);
 
 /* How many bytes may be typed now: CONSOLE_INPUT_SIZE_MAX when all before have reached QEMU, none
- * between two channels. */
+ * between two channels or while the guest is frozen. */
 size_t console_stream_room(const struct console_stream *stream);
 void console_stream_type(struct console_stream *stream, struct view input);
 
