@@ -4,10 +4,11 @@
  * image below an encrypted overlay, attached in the same way (libvm), TLS-PSK between the QEMUs of
  * a migration with the same parameters, over loopback.
  *
- *     bench/by_hand --folder FOLDER --disk FILE --kernel FILE --initrd FILE --append TEXT --key
- * FILE
- *         [--memory MIB] [--accelerator auto|tcg|kvm] [--uid UID] [--settle MS] [--migrations N]
+ *     bench/by_hand --folder FOLDER --disk FILE --kernel FILE --initrd FILE --append TEXT
+ *         --key FILE --bridge NAME --address IPV4/LENGTH [--memory MIB] [--uid UID]
+ *         [--accelerator auto|tcg|kvm] [--settle MS] [--migrations N] [--serve USER-DATA]
  *
+ * The machine is of guest version 2, with one card on the bridge, and without a filter.
  * FOLDER is where the overlay is made. Needs root. Prints, all in milliseconds,
  *
  *     launch_ms         from the making of the overlay until the guest's first write has made it
@@ -24,7 +25,11 @@
  * and then once more, letting QEMU stop the guest when little is left (its default):
  *
  *     migration_live_ms, downtime_live_ms  (from the source's event STOP)
+ *
+ * With --serve it measures nothing: once the demo guest shows a shell, its console is standard
+ * input and output, until either ends.
  */
+#include "bench/hand_guest.h"
 #include "bench/sign_of_life.h"
 
 #include "lib/base/text.h"
@@ -92,12 +97,14 @@ struct machine {
 };
 
 struct by_hand {
-    const char *folder, *disk, *kernel, *initrd, *append, *key;
+    const char *folder, *disk, *kernel, *initrd, *append, *key, *bridge;
+    const char *user_data; /* NULL: it measures */
+    struct guest_card card;
     unsigned memory_mib, settle_ms, migrations, uid;
     enum accelerator accelerator;
     uv_loop_t loop;
     uv_timer_t tick;
-    int disk_fd, kernel_fd, initrd_fd;
+    int disk_fd, kernel_fd, initrd_fd, volume_fd;
     char overlay[PATH_MAX];
     struct digest vm;
     struct secret image_key, overlay_key;
@@ -188,7 +195,7 @@ static void machine_start(struct by_hand *hand, unsigned index, bool is_incoming
                                             .accelerator = hand->accelerator,
                                             .fence_ms = 1000,
                                             .uid_first = hand->uid};
-    const struct launcher_request request = {
+    struct launcher_request request = {
         .kind = LAUNCHER_START,
         .vm = hand->vm,
         .generation = 1,
@@ -197,23 +204,31 @@ static void machine_start(struct by_hand *hand, unsigned index, bool is_incoming
         .machine = {.memory_mib = hand->memory_mib,
                     .vcpus = 1,
                     .has_kernel = true,
-                    .command_line = view_string(hand->append)},
+                    .command_line = view_string(hand->append),
+                    .version = GUEST_VERSION_SETUP,
+                    .card_count = 1},
     };
+    const int tap = hand_tap_new(hand->bridge);
+    const int fds[] = {hand->kernel_fd, hand->initrd_fd, hand->volume_fd, tap};
     struct machine *machine = &hand->machines[index];
     struct refusal refusal = {0};
     const struct vm_keys keys = keys_of(hand);
     int overlay_fd;
 
+    if (tap < 0) {
+        die("no tap on the bridge", hand->bridge);
+    }
+    memcpy(request.machine.cards[0].mac, hand->card.mac, MAC_SIZE);
     *machine = (struct machine){0};
     check("QEMU cannot be started",
-          guest_start(&settings, &request, index, (int[]){hand->kernel_fd, hand->initrd_fd}, 0,
-                      &machine->guest, &refusal));
+          guest_start(&settings, &request, index, fds, 0, &machine->guest, &refusal));
+    (void)close(tap);
     check("QEMU's monitor", vm_open(&hand->loop, machine->guest->qmp_fd, QMP_FRESH, &handlers,
                                     machine, &machine->vm));
     machine->guest->qmp_fd = -1;
     wait_for(hand, &machine->is_ready, "QEMU's greeting");
     overlay_fd = open(hand->overlay, O_RDWR | O_CLOEXEC);
-    vm_attach_disk(machine->vm, hand->disk_fd, overlay_fd, &keys, on_done, machine);
+    vm_plug_disk(machine->vm, &request.machine, hand->disk_fd, overlay_fd, &keys, on_done, machine);
     (void)close(overlay_fd);
     wait_for(hand, &machine->is_done, "the disk");
 }
@@ -260,7 +275,14 @@ static void launch(struct by_hand *hand)
             die("never", "the guest's first write");
         }
     }
-    printf("launch_ms: %.1f\nlaunch_to_run_ms: %.1f\n", bench_now_ms() - begin_ms, run_ms);
+    if (!hand->user_data) {
+        printf("launch_ms: %.1f\nlaunch_to_run_ms: %.1f\n", bench_now_ms() - begin_ms, run_ms);
+    }
+    if (!hand_console_await(hand->machines[0].guest->console_fd,
+                            hand->user_data ? "guest# " : "guest: set up",
+                            SIGN_PATIENCE_S * 1000)) {
+        die("never", "the guest's setup");
+    }
 }
 
 /* --- migration --- */
@@ -445,6 +467,10 @@ static void prepare(struct by_hand *hand)
     hand->disk_fd = file_open(hand->disk);
     hand->kernel_fd = file_in_memory(hand->kernel);
     hand->initrd_fd = file_in_memory(hand->initrd);
+    hand->volume_fd = hand_volume_new(&hand->card, hand->user_data ? hand->user_data : "");
+    if (hand->volume_fd < 0) {
+        die("boot data", "cannot be made");
+    }
     ASSERT(uv_loop_init(&hand->loop) == 0 && uv_timer_init(&hand->loop, &hand->tick) == 0);
     ASSERT(uv_timer_start(&hand->tick, on_tick, SIGN_POLL_MS, SIGN_POLL_MS) == 0);
 }
@@ -472,13 +498,21 @@ static unsigned number_of(const char *text)
 
 static void options_read(struct by_hand *hand, int argc, char **argv)
 {
-    static const struct option options[] = {
-        {"folder", required_argument, NULL, 'f'},     {"disk", required_argument, NULL, 'd'},
-        {"kernel", required_argument, NULL, 'k'},     {"initrd", required_argument, NULL, 'i'},
-        {"append", required_argument, NULL, 'a'},     {"key", required_argument, NULL, 'y'},
-        {"memory", required_argument, NULL, 'm'},     {"accelerator", required_argument, NULL, 'c'},
-        {"uid", required_argument, NULL, 'u'},        {"settle", required_argument, NULL, 's'},
-        {"migrations", required_argument, NULL, 'n'}, {NULL, 0, NULL, 0}};
+    static const struct option options[] = {{"folder", required_argument, NULL, 'f'},
+                                            {"disk", required_argument, NULL, 'd'},
+                                            {"kernel", required_argument, NULL, 'k'},
+                                            {"initrd", required_argument, NULL, 'i'},
+                                            {"append", required_argument, NULL, 'a'},
+                                            {"key", required_argument, NULL, 'y'},
+                                            {"memory", required_argument, NULL, 'm'},
+                                            {"accelerator", required_argument, NULL, 'c'},
+                                            {"uid", required_argument, NULL, 'u'},
+                                            {"settle", required_argument, NULL, 's'},
+                                            {"migrations", required_argument, NULL, 'n'},
+                                            {"bridge", required_argument, NULL, 'b'},
+                                            {"address", required_argument, NULL, 'p'},
+                                            {"serve", required_argument, NULL, 'e'},
+                                            {NULL, 0, NULL, 0}};
     int chosen;
 
     while ((chosen = getopt_long(argc, argv, "", options, NULL)) >= 0) {
@@ -516,12 +550,24 @@ static void options_read(struct by_hand *hand, int argc, char **argv)
         case 'n':
             hand->migrations = number_of(optarg);
             break;
+        case 'b':
+            hand->bridge = optarg;
+            break;
+        case 'p':
+            if (!ip_prefix_parse(view_string(optarg), &hand->card.ip4.own)) {
+                die("no address", optarg);
+            }
+            break;
+        case 'e':
+            hand->user_data = optarg;
+            break;
         default:
             exit(64);
         }
     }
     if (!hand->folder || !hand->disk || !hand->kernel || !hand->initrd || !hand->append ||
-        !hand->key || optind != argc) {
+        !hand->key || !hand->bridge || hand->card.ip4.own.address.size != IP4_SIZE ||
+        optind != argc) {
         (void)fprintf(stderr, "usage: see the head of bench/by_hand.c\n");
         exit(64);
     }
@@ -529,8 +575,11 @@ static void options_read(struct by_hand *hand, int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-    static struct by_hand hand = {
-        .memory_mib = 96, .uid = FIRST_UID, .settle_ms = 1000, .migrations = 4};
+    static struct by_hand hand = {.memory_mib = 96,
+                                  .uid = FIRST_UID,
+                                  .settle_ms = 1000,
+                                  .migrations = 4,
+                                  .card.mac = {2, 0xff, 0xff, 0, 0, 1}};
     unsigned at = 0;
     bool stops_first;
 
@@ -542,6 +591,12 @@ int main(int argc, char **argv)
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     prepare(&hand);
     launch(&hand);
+    if (hand.user_data) {
+        (void)unlink(hand.overlay);
+        hand_console_serve(hand.machines[0].guest->console_fd);
+        machine_end(&hand.machines[0]);
+        return 0;
+    }
     stops_first = !vm_tracks_memory(hand.machines[0].vm);
     printf("accelerator: %s\n", hand.accelerator == ACCELERATOR_KVM ? "kvm" : "tcg");
     for (unsigned i = 0; i < hand.migrations; i++, at = 1 - at) {

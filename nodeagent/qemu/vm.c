@@ -390,14 +390,6 @@ static void script_add_disk(struct qmp_script *script, const struct guest_machin
     }
 }
 
-void vm_attach_disk(struct vm_handle *vm, int base_fd, int overlay_fd, const struct vm_keys *keys,
-                    vm_on_done on_done, void *argument)
-{
-    const struct guest_machine first = {.version = GUEST_VERSION_FIRST};
-
-    vm_plug_disk(vm, &first, base_fd, overlay_fd, keys, on_done, argument);
-}
-
 void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int base_fd,
                   int overlay_fd, const struct vm_keys *keys, vm_on_done on_done, void *argument)
 {

@@ -56,9 +56,6 @@ bool vm_disk_is_direct(int fd);
  */
 void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int base_fd,
                   int overlay_fd, const struct vm_keys *keys, vm_on_done on_done, void *argument);
-/* The same for a machine of guest version 1. */
-void vm_attach_disk(struct vm_handle *vm, int base_fd, int overlay_fd, const struct vm_keys *keys,
-                    vm_on_done on_done, void *argument);
 
 /*
  * Lets the guest run: `cont`. keys are needed (not NULL) where its images were given away or have
