@@ -1,6 +1,8 @@
 # Sources and tests that are on their way into their folders' local.mk.
 
 # nodeagent/local.mk
+nodeagent_launcher_liblauncher_a_SOURCES += \
+	nodeagent/launcher/launcher_internal.h nodeagent/launcher/launcher_requests.c
 nodeagent_libvm_a_SOURCES += \
 	nodeagent/qemu/power.c nodeagent/qemu/power.h \
 	nodeagent/qemu/power_steps.c nodeagent/qemu/power_steps.h
@@ -20,3 +22,6 @@ SYSTEM_VM += tests/system/test_vm_machine tests/system/test_vm_platform tests/sy
 tests_system_test_vm_machine_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 tests_system_test_vm_platform_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 tests_system_test_vm_power_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
+
+# bench/local.mk
+bench_by_hand_SOURCES += bench/hand_guest.c bench/hand_guest.h

@@ -195,6 +195,12 @@ void guest_signal(struct guest *guest, enum fence_signal signal)
     (void)syscall(SYS_pidfd_send_signal, guest->process.pidfd, numbers[signal], NULL, 0);
 }
 
+void guest_enforce(struct guest *guest, enum fence_signal signal)
+{
+    guest_signal(guest, signal);
+    guest->owes_state |= signal != FENCE_NO_SIGNAL;
+}
+
 void guest_press_button(struct guest *guest)
 {
     /* A QEMU that does not read is killed in the end. */

@@ -49,6 +49,8 @@ void guest_free(struct guest *guest);
 DEFINE_OWN_POINTER(guest, guest_free)
 
 void guest_signal(struct guest *guest, enum fence_signal signal);
+/* A signal that the fence demands by itself: carried out first, told and logged afterwards. */
+void guest_enforce(struct guest *guest, enum fence_signal signal);
 /* Presses its power button; QEMU ends when the guest is down. */
 void guest_press_button(struct guest *guest);
 /* Throws away what it wrote to its console, for which it would wait. */

@@ -113,6 +113,7 @@ TEST(a_guest_reboots_by_its_button_and_after_a_panic_and_a_stop_ends_it)
     struct node_vm *vm = &world->vm;
     const char *count;
 
+    skip_unless_all();
     world_run_guest(world, &(struct guest_plan){0});
     owner_begin(world, QMP_FRESH);
     /* It misses the first press. */
