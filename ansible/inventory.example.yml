@@ -13,6 +13,7 @@ all:
     tccp_nodes:
       vars:
         tccp_coordinators: ["tc1.example:7440", "tc2.example:7440", "tc3.example:7440"]
+        tccp_networks: { lan: br0 }
       hosts:
         n1.example: {}
         n2.example: {}

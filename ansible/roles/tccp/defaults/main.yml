@@ -21,6 +21,18 @@ tccp_coordinators: []
 tccp_vm_memory_mib: "{{ ((ansible_memtotal_mb | default(4096)) * 0.8) | int }}"
 tccp_vm_count_max: 64
 
+# The networks of a node's VMs, each with its bridge, which the role does not make: {lan: br0, dmz: br1}.
+tccp_networks: {}
+
+# How long guests have to shut down when their host does, up to 600.
+tccp_shutdown_seconds: 30
+
+# Images that a node fetches, as in nodeagent.conf(5): how much of them it keeps, the addresses that it connects to, and
+# a file on the host with the CAs of their servers (empty: the system's).
+tccp_image_cache_mib: 20480
+tccp_image_networks: [public]
+tccp_image_ca: ""
+
 # Nodes whose VMs may migrate: the folder that they share, made and mounted before the agent starts and writable for the
 # user tccp, which needs one number on all of them; and where this node takes migrations, host:port, open to the others.
 tccp_shared_directory: ""

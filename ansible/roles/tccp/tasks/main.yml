@@ -12,6 +12,14 @@
       tccp_perimeter, tccp_name and tccp_archive are needed, of a member tccp_bundle, of a node tccp_coordinators;
       see the role's defaults
 
+- name: The bridges of its networks are there
+  ansible.builtin.stat:
+    path: "/sys/class/net/{{ item }}/bridge"
+  loop: "{{ tccp_networks.values() | list }}"
+  register: tccp_bridge
+  failed_when: not tccp_bridge.stat.exists
+  when: tccp_kind == "node"
+
 - name: Folder for the installer of packages
   ansible.builtin.file:
     path: /usr/local/lib/tccp
