@@ -7,7 +7,6 @@
 #include "lib/tpm/tcti.h"
 
 #include <stdio.h>
-#include <string.h>
 
 static const struct config_key keys[] = {
     {.name = "perimeter", .type = CONFIG_STRING, .is_required = true},
@@ -91,7 +90,8 @@ static enum status image_networks_read(struct nodeagent_config *config, char *re
     struct reach reach;
 
     if (!config_has_list(config->file, "image-networks")) {
-        strcpy(text, config->development ? REACH_PUBLIC "," REACH_LOOPBACK : REACH_PUBLIC);
+        (void)snprintf(text, REACH_TEXT_SIZE, "%s",
+                       config->development ? REACH_PUBLIC "," REACH_LOOPBACK : REACH_PUBLIC);
         return STATUS_OK;
     }
     for (size_t i = 0; i < count; i++) {

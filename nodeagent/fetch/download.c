@@ -46,8 +46,17 @@ struct download {
     enum outcome outcome;
     bool is_answered;  /* the answer's head has been looked at */
     uint64_t position; /* in the blob, of the next byte that comes */
+    time_t moved_s;    /* when it began, or a byte of the blob came */
     bool was_turned_away;
 };
+
+static time_t seconds_now(void)
+{
+    struct timespec now = {0};
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec;
+}
 
 /* The first reason counts. */
 static PRINTF_LIKE(3, 4) void attempt_end(struct download *download, enum outcome outcome,
@@ -173,6 +182,7 @@ static size_t on_body(char *data, UNUSED size_t one, size_t size, void *argument
         attempt_end_by_size(download, true);
     }
     download->position += size;
+    download->moved_s = seconds_now();
     while (download->outcome == OUTCOME_OPEN && download->present < download->position) {
         const size_t lacking = (size_t)(download->position - download->present);
         const ssize_t written = write(download->order->fd, data + size - lacking, lacking);
@@ -184,6 +194,20 @@ static size_t on_body(char *data, UNUSED size_t one, size_t size, void *argument
         }
     }
     return download->outcome == OUTCOME_OPEN ? size : CURL_WRITEFUNC_ERROR;
+}
+
+/* A server can keep sending what is not the blob, such as the body of a redirection. */
+static int on_progress(void *argument, UNUSED curl_off_t to_receive, UNUSED curl_off_t received,
+                       UNUSED curl_off_t to_send, UNUSED curl_off_t sent)
+{
+    struct download *download = argument;
+
+    if (seconds_now() - download->moved_s > (time_t)download->order->patience_s) {
+        attempt_end(download, OUTCOME_FAILED, "the server has sent nothing of the file for %u s",
+                    download->order->patience_s);
+        return 1;
+    }
+    return 0;
 }
 
 /* --- attempts --- */
@@ -229,6 +253,7 @@ static void attempt_run(struct download *download)
     download->outcome = OUTCOME_OPEN;
     download->is_answered = download->was_turned_away = false;
     download->position = 0;
+    download->moved_s = seconds_now();
     (void)snprintf(range, sizeof range, "%" PRIu64 "-", download->present);
     error = curl_easy_setopt(download->curl, CURLOPT_RANGE, asks_range ? range : NULL);
     if (error == CURLE_OK) {
@@ -247,14 +272,6 @@ static void attempt_run(struct download *download)
                     "the server's answer ends after %" PRIu64 " of %" PRIu64 " bytes",
                     download->position, download->order->size);
     }
-}
-
-static time_t seconds_now(void)
-{
-    struct timespec now = {0};
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec;
 }
 
 static void attempts_run(struct download *download)
@@ -325,6 +342,9 @@ static bool options_set(struct download *download, CURLU *url)
            !curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, (long)RECEIVE_BUFFER_SIZE) &&
            !curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L) &&
            !curl_easy_setopt(curl, CURLOPT_USERAGENT, FETCH_PROGRAM "/" PACKAGE_VERSION) &&
+           !curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L) &&
+           !curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress) &&
+           !curl_easy_setopt(curl, CURLOPT_XFERINFODATA, download) &&
            !curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body) &&
            !curl_easy_setopt(curl, CURLOPT_WRITEDATA, download);
 }
@@ -335,6 +355,7 @@ enum fetch_exit download_run(const struct download_order *order, char ret_why[DO
         .order = order, .curl = curl_easy_init(), .present = order->present, .why = ret_why};
     CURLU *url = curl_url();
 
+    ret_why[0] = '\0';
     if (!url || !url_make(order, url)) {
         attempt_end(&download, OUTCOME_FAILED, "the location is no URL");
     } else if (!download.curl || !options_set(&download, url)) {

@@ -207,7 +207,7 @@ static enum status files_adopt(struct shelf *shelf, struct dirent **entries, siz
 
         if (name_is_ours(name) &&
             fstatat(shelf->folder_fd, name, &info, AT_SYMLINK_NOFOLLOW) == 0) {
-            memcpy(found[count].name.text, name, strlen(name));
+            memcpy(found[count].name.text, name, strlen(name) + 1);
             found[count++].used = info.st_mtim;
         } else {
             (void)unlinkat(shelf->folder_fd, name, 0);

@@ -137,7 +137,7 @@ static bool fetcher_listen(int fd, const struct image_interest *interest,
         for (ssize_t i = 0; i < size && !is_line_over; i++) {
             is_line_over = chunk[i] == '\n' || length == WORDS_SIZE - 1;
             if (!is_line_over) {
-                ret_words[length++] = chunk[i] >= ' ' && chunk[i] <= '~' ? chunk[i] : (char)'?';
+                ret_words[length++] = (char)(chunk[i] >= ' ' && chunk[i] <= '~' ? chunk[i] : '?');
                 ret_words[length] = '\0';
             }
         }

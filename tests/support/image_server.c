@@ -12,6 +12,7 @@
  *   silent        never answers
  *   busy          503, until FOLDER/go exists
  *   endless       zeroes without end
+ *   babbles       a redirection whose body has no end
  *   private       wants the user "a" with the password "b", and the query "?token=c"
  *   moved         redirects to the URL in FOLDER/moved, with NAME behind it
  */
@@ -123,6 +124,12 @@ static void request_answer(const struct request *request)
         (void)BIO_read(request->peer, url, 1);
     } else if (way_is(request, "endless")) {
         for (send_head(request, "200 OK");;) {
+            send_bytes(request, zeroes, sizeof zeroes);
+        }
+    } else if (way_is(request, "babbles")) {
+        (void)BIO_puts(request->peer,
+                       "HTTP/1.1 302 Found\r\nLocation: /\r\nContent-Length: 999999999999\r\n\r\n");
+        for (;; (void)usleep(PAUSE_US)) {
             send_bytes(request, zeroes, sizeof zeroes);
         }
     } else if (way_is(request, "busy") && access("go", F_OK) != 0) {

@@ -5,7 +5,7 @@ setup() {
     # shellcheck source=tests/support/claims.sh
     . "$TOP_SRCDIR/tests/support/claims.sh"
     folder=$(mktemp -d)
-    cd "$folder"
+    cd "$folder" || return
     export HOME=$folder XDG_STATE_HOME=$folder/state XDG_CONFIG_HOME=$folder/config
     unset TCCP_ADDR TCCP_CONTEXT TCCP_FORMAT
     tccpctl=$TOP_BUILDDIR/cli/tccpctl

@@ -17,7 +17,7 @@ setup_file() {
     perimeter_begin
     perimeter_make 1 1
     perimeter_launcher n1
-    cd "$perimeter"
+    cd "$perimeter" || return
     mkdir www
     truncate -s 1M raw
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=images \
