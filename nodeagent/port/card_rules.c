@@ -129,7 +129,7 @@ static void add_firewall_rule(const struct rules *rules, const struct firewall_r
     ADD(rules, " accept\n");
 }
 
-/* --- from the guest --- */
+/* --- from the guest; TCP is accepted early only because most frames are TCP --- */
 
 /* The end of a chain for UDP. What a server answers is not remembered: its clients would fill the
  * set, and stay in after their rule is gone. */
@@ -199,6 +199,10 @@ static void add_from_ip6(const struct rules *rules)
 
     ADD(rules, "chain from_ip6 {\n" ODD_FRAGMENTS6);
     add_if_own6(rules, "", "@nh", IP6_SOURCE_AT, "goto from_own6");
+    if (!rules->own4[0] && rules->card->ip6.own.address.size == 0) {
+        ADD(rules, "}\n");
+        return;
+    }
     /* Before it has an address: the test for a duplicate, and what it listens to. */
     ADD(rules, "exthdr frag exists drop\n");
     add_if_own6(rules, "ip6 saddr :: icmpv6 type nd-neighbor-solicit", "@th", ND_TARGET_AT,
@@ -358,13 +362,4 @@ void card_rules_write(struct writer *text, const struct card_id *id, const struc
     }
     ADD(&rules, "}\n}\n");
     add_guard(&rules, card_name(id, CARD_GUARD).text);
-}
-
-void card_rules_write_removal(struct writer *text, const struct card_id *id)
-{
-    const struct card_name filter = card_name(id, CARD_FILTER), guard = card_name(id, CARD_GUARD);
-
-    writer_format(text, "add table netdev %s\ndelete table netdev %s\n", filter.text, filter.text);
-    writer_format(text, "table netdev %s {\nflags owner;\n}\ndelete table netdev %s\n", guard.text,
-                  guard.text);
 }

@@ -17,7 +17,5 @@ enum { CARD_RULES_SIZE_MAX = 32 * 1024 }; /* of one card's text */
  * remembers of the guest's UDP. Its tap has to exist, and its ifb if it has a rate. */
 void card_rules_write(struct writer *text, const struct card_id *id, const struct guest_card *card,
                       const struct firewall *firewall);
-/* Commands that remove whatever an earlier card of this name left. */
-void card_rules_write_removal(struct writer *text, const struct card_id *id);
 
 #endif

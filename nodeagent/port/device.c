@@ -100,7 +100,7 @@ enum status net_device_make_tap(const char *name, int *ret_fd)
     int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC), error;
 
     ASSERT(strlen(name) < sizeof request.ifr_name);
-    strcpy(request.ifr_name, name);
+    memcpy(request.ifr_name, name, strlen(name));
     if (fd < 0) {
         return STATUS_IO;
     }
@@ -136,19 +136,24 @@ enum status net_device_delete(struct netlink *route, uint32_t index)
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
-enum status net_device_silence(struct netlink *route, uint32_t index, const char *alias)
+enum status net_device_silence(struct netlink *route, const struct net_device *device,
+                               const char *alias)
 {
-    struct nlmsghdr *request =
-        link_begin(route, RTM_SETLINK, 0,
-                   (struct ifinfomsg){
-                       .ifi_index = (int)index, .ifi_flags = IFF_NOARP, .ifi_change = IFF_NOARP});
+    struct nlmsghdr *request = link_begin(route, RTM_SETLINK, 0,
+                                          (struct ifinfomsg){.ifi_index = (int)device->index,
+                                                             .ifi_flags = IFF_NOARP,
+                                                             .ifi_change = IFF_NOARP});
     struct nlattr *families, *family;
     enum status status;
 
+    /* At once, since udev replaces a MAC that the kernel chose. */
+    if (device->kind == NET_DEVICE_TAP) {
+        mnl_attr_put(request, IFLA_ADDRESS, MAC_SIZE, (uint8_t[])TAP_MAC);
+    }
     mnl_attr_put(request, IFLA_IFALIAS, strlen(alias), alias);
     TRY(netlink_ask(route, NULL, NULL));
 
-    request = change_begin(route, index);
+    request = change_begin(route, device->index);
     families = mnl_attr_nest_start(request, IFLA_AF_SPEC);
     family = mnl_attr_nest_start(request, AF_INET6);
     mnl_attr_put_u8(request, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);

@@ -35,7 +35,7 @@ WARN_UNUSED enum status net_device_delete(struct netlink *route, uint32_t index)
 
 /* Before it is first up: the host takes no address on it and asks for none. `alias` is for people.
  */
-WARN_UNUSED enum status net_device_silence(struct netlink *route, uint32_t index,
+WARN_UNUSED enum status net_device_silence(struct netlink *route, const struct net_device *device,
                                            const char *alias);
 /* What is sent on it waits for this many bits a second. */
 WARN_UNUSED enum status net_device_limit(struct netlink *route, uint32_t index, uint64_t rate);

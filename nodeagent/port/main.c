@@ -59,7 +59,7 @@ static bool network_add(struct options *options, const char *text)
         return false;
     }
     memcpy(network.name, text, length);
-    strcpy(network.bridge, bridge);
+    memcpy(network.bridge, bridge, strlen(bridge));
     options->networks[options->network_count++] = network;
     return typed_is_valid(TYPED_NAME, network.name, NULL);
 }

@@ -25,7 +25,8 @@ struct port_client {
     struct channel_message message;
     uint64_t life; /* of the tccp-port that spoke last; 0: none has */
     uint64_t last_tag;
-    struct table handles; /* struct port_cards, by tag */
+    uint64_t served_count; /* requests that were answered with taps */
+    struct table handles;  /* struct port_cards, by tag */
 };
 
 struct port_cards {
@@ -34,6 +35,7 @@ struct port_cards {
     struct port_request request; /* PORT_MAKE until the taps are there */
     struct timer *timer;         /* runs while an answer is due */
     unsigned unanswered;         /* requests in a row */
+    uint64_t served_count;       /* the client's, when it looked last */
     bool is_refused, has_told;
     struct port_status told;
 };
@@ -82,12 +84,16 @@ static void cards_refuse(struct port_cards *cards, const char *why)
     cards->events.on_taps(cards->events.argument, NULL, &refusal);
 }
 
-/* Requests are counted, not the time: an agent that was held up itself blames nobody. */
+/* Requests are counted, not the time: an agent that was held up itself blames nobody. Nor is a
+ * tccp-port silent that makes the taps of those who asked before. */
 static void on_silence(void *argument)
 {
     struct port_cards *cards = argument;
-    const bool is_overdue = ++cards->unanswered >= PORT_PATIENCE_MS / REPEAT_MS;
+    bool is_overdue;
 
+    cards->unanswered += cards->served_count == cards->client->served_count;
+    cards->served_count = cards->client->served_count;
+    is_overdue = cards->unanswered >= PORT_PATIENCE_MS / REPEAT_MS;
     if (is_overdue && cards->request.kind == PORT_MAKE) {
         cards_refuse(cards, SILENT);
         return;
@@ -105,6 +111,7 @@ static void taps_take(struct port_cards *cards, const struct port_answer *answer
 
     memcpy(taps, client->message.fds, cards->request.card_count * sizeof *taps);
     client->message.fd_count = 0;
+    client->served_count++;
     cards->request.kind = PORT_KEEP;
     cards->unanswered = 0;
     timer_stop(cards->timer);
@@ -256,6 +263,7 @@ enum status port_cards_new(struct port_client *client, const struct port_plan *p
     }
     cards->client = client;
     cards->events = *events;
+    cards->served_count = client->served_count;
     cards->request = (struct port_request){.kind = plan->has_taps ? PORT_KEEP : PORT_MAKE,
                                            .tag = ++client->last_tag,
                                            .card_count = plan->card_count,

@@ -8,7 +8,7 @@
 
 #include "nodeagent/port/port_message.h"
 
-enum { PORT_PATIENCE_MS = 20 * 1000 }; /* how long taps are waited for */
+enum { PORT_PATIENCE_MS = 20 * 1000 }; /* how long tccp-port may be silent */
 
 struct uv_loop_s;
 struct port_client;

@@ -114,6 +114,6 @@ enum status port_answer_parse(struct view bytes, struct port_answer *ret_answer)
                                        .life = message->life,
                                        .tag = message->tag,
                                        .status.allow_number = message->allow_number};
-    strcpy(ret_answer->status.problem, message->problem);
+    memcpy(ret_answer->status.problem, message->problem, strlen(message->problem));
     return STATUS_OK;
 }

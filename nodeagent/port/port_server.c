@@ -17,7 +17,7 @@
 
 enum {
     RETRY_MS = 1000, /* while something is not as it should be */
-    REST_MS = 50,    /* between two rounds, however many news there are */
+    REST_FACTOR = 4, /* times as long as a round took, however many news there are */
     /* Taps end with their QEMU. By this time the agent knows, and does not take it for a problem.
      */
     GONE_PATIENCE_MS = 3000,
@@ -146,13 +146,10 @@ static void on_table_changed(const char *table, void *argument)
 }
 
 /* The VM may be forgotten afterwards. */
-static void vm_tend(struct port_server *server, struct served_vm *vm)
+static void vm_report(struct port_server *server, struct served_vm *vm)
 {
     const struct port_status *status = &vm->wiring.status;
 
-    /* Loading makes news, too, for which there has to be room. */
-    ruleset_read_news(server->host.ruleset, on_table_changed, server);
-    wiring_tend(&vm->wiring, &server->host);
     if (vm->wiring.is_gone) {
         vm->gone_at_ms = vm->gone_at_ms ? vm->gone_at_ms : time_boot_ms();
         if (time_boot_ms() - vm->gone_at_ms < GONE_PATIENCE_MS) {
@@ -231,7 +228,7 @@ static void request_serve(struct port_server *server, const struct port_request 
     if (request->kind == PORT_MAKE) {
         vm_make(server, vm);
     } else {
-        vm_tend(server, vm);
+        round_within(server, 0);
     }
 }
 
@@ -255,15 +252,32 @@ static void request_read(struct port_server *server)
 /* The sweep may switch off a tap, whose news bring another round. */
 static void round_run(struct port_server *server)
 {
+    const uint64_t start_ms = time_boot_ms();
+    uint64_t took_ms;
+
     server->round_at_ms = UINT64_MAX;
-    for (struct served_vm *vm = server->vms, *next; vm; vm = next) {
-        next = vm->next;
-        vm_tend(server, vm);
+    for (struct served_vm *next = server->vms; next;) {
+        struct served_vm *vms[WIRINGS_AT_ONCE];
+        struct wiring *wirings[WIRINGS_AT_ONCE];
+        unsigned count = 0;
+
+        for (; next && count < WIRINGS_AT_ONCE; next = next->next) {
+            vms[count] = next;
+            wirings[count++] = &next->wiring;
+        }
+        /* Loading makes news, too, for which there has to be room. */
+        ruleset_read_news(server->host.ruleset, on_table_changed, server);
+        wiring_tend(wirings, count, &server->host);
+        for (unsigned i = 0; i < count; i++) {
+            vm_report(server, vms[i]);
+        }
     }
     if (!leftovers_sweep(&server->host)) {
         round_within(server, RETRY_MS);
     }
-    server->rested_at_ms = time_boot_ms() + REST_MS;
+    took_ms = time_boot_ms() - start_ms;
+    server->rested_at_ms =
+        start_ms + took_ms + (took_ms < RETRY_MS / REST_FACTOR ? REST_FACTOR * took_ms : RETRY_MS);
 }
 
 static int wait_ms(const struct port_server *server)

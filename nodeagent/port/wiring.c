@@ -70,13 +70,13 @@ static enum status job_find(const struct job *job, enum card_part part,
                            part == CARD_TAP ? NET_DEVICE_TAP : NET_DEVICE_IFB, ret_device);
 }
 
-static enum status job_silence(const struct job *job, uint32_t index)
+static enum status job_silence(const struct job *job, const struct net_device *device)
 {
     char alias[128];
 
     (void)snprintf(alias, sizeof alias, "tccp %s %s", job->card->network,
                    mac_show(job->card->mac).text);
-    return net_device_silence(job->host->route, index, alias);
+    return net_device_silence(job->host->route, device, alias);
 }
 
 static bool bridge_find(const struct job *job, struct net_device *ret_bridge)
@@ -138,7 +138,7 @@ static enum status rates_tend(struct job *job)
         TRY(net_device_limit(route, ifb.index, job->card->rate));
     }
     if (!ifb.is_up) {
-        TRY(job_silence(job, ifb.index));
+        TRY(job_silence(job, &ifb));
         TRY(net_device_set_up(route, ifb.index, true));
     }
     return STATUS_OK;
@@ -159,24 +159,48 @@ static void job_prepare(struct job *job)
                      (job->card->rate > 0 && !job_step(job, "limit the rate", rates_tend(job)));
 }
 
-/* Of all cards in one transaction. */
-static void filters_load(struct wiring *wiring, const struct job *jobs)
+static bool job_needs_filter(const struct job *job)
 {
-    OWN(writer) struct writer text = writer_new((size_t)GUEST_CARD_COUNT_MAX * CARD_RULES_SIZE_MAX);
-    const struct job *last = NULL;
+    return job->tap.index != 0 && !(job->wiring->is_filtered && job->wiring->is_current);
+}
 
-    for (const struct job *job = jobs; job < jobs + wiring->wanted.card_count; job++) {
-        if (job->tap.index != 0) {
-            card_rules_write(&text, &job->id, job->card, &wiring->wanted.firewall);
-            last = job;
+/* In one transaction. All cards of a VM are among the jobs, or none. */
+static bool filters_load(const struct job *jobs, unsigned count)
+{
+    OWN(writer) struct writer text = writer_new((size_t)count * CARD_RULES_SIZE_MAX);
+
+    for (const struct job *job = jobs; job < jobs + count; job++) {
+        if (job_needs_filter(job)) {
+            card_rules_write(&text, &job->id, job->card, &job->wiring->wanted.firewall);
         }
     }
-    if (last && ruleset_run(last->host->ruleset, &text) == STATUS_OK) {
-        wiring->is_filtered = wiring->is_current = true;
-        wiring->status.allow_number = wiring->wanted.allow_number;
-    } else if (last) {
-        job_complain(last, wiring->is_filtered ? "still has its former firewall"
-                                               : "is switched off: its filter cannot be loaded");
+    if (text.size == 0 && text.status == STATUS_OK) {
+        return true;
+    }
+    if (ruleset_run(jobs->host->ruleset, &text) != STATUS_OK) {
+        return false;
+    }
+    for (const struct job *job = jobs; job < jobs + count; job++) {
+        if (job_needs_filter(job)) {
+            job->wiring->is_filtered = job->wiring->is_current = true;
+            job->wiring->status.allow_number = job->wiring->wanted.allow_number;
+        }
+    }
+    return true;
+}
+
+/* Where they fail together, one VM does not hold up the others. */
+static void filters_tend(const struct job *jobs, unsigned count)
+{
+    if (filters_load(jobs, count)) {
+        return;
+    }
+    for (const struct job *job = jobs; job < jobs + count; job += job->wiring->wanted.card_count) {
+        if (!filters_load(job, job->wiring->wanted.card_count)) {
+            job_complain(job, job->wiring->is_filtered
+                                  ? "still has its former firewall"
+                                  : "is switched off: its filter cannot be loaded");
+        }
     }
 }
 
@@ -201,28 +225,50 @@ static void job_connect(struct job *job)
     (void)job_step(job, "join the bridge", net_device_plug(route, &job->tap, &bridge));
 }
 
-void wiring_tend(struct wiring *wiring, const struct port_host *host)
+void wiring_tend(struct wiring *const *wirings, unsigned count, const struct port_host *host)
 {
-    const unsigned count = wiring->wanted.card_count;
-    struct job jobs[GUEST_CARD_COUNT_MAX];
+    struct job jobs[WIRINGS_AT_ONCE * GUEST_CARD_COUNT_MAX] = {{0}};
+    unsigned job_count = 0;
 
-    wiring->status.problem[0] = 0;
-    wiring->is_gone = true;
+    ASSERT(count <= WIRINGS_AT_ONCE);
     for (unsigned i = 0; i < count; i++) {
-        jobs[i] = job_of(wiring, host, i);
-        job_prepare(&jobs[i]);
+        wirings[i]->status.problem[0] = 0;
+        wirings[i]->is_gone = true;
+        for (unsigned card = 0; card < wirings[i]->wanted.card_count; card++) {
+            jobs[job_count] = job_of(wirings[i], host, card);
+            job_prepare(&jobs[job_count++]);
+        }
     }
-    if (!wiring->is_current || !wiring->is_filtered) {
-        filters_load(wiring, jobs);
-    }
-    for (unsigned i = 0; i < count; i++) {
+    filters_tend(jobs, job_count);
+    for (unsigned i = 0; i < job_count; i++) {
         if (jobs[i].tap.index != 0) {
             job_connect(&jobs[i]);
         }
     }
 }
 
-static enum status older_delete(const struct job *job, enum card_part part)
+struct older_table {
+    struct ruleset *ruleset;
+    struct card_name name;
+};
+
+static void older_table_visit(const struct ruleset_table *table, void *argument)
+{
+    const struct older_table *older = argument;
+
+    if (strcmp(table->name, older->name.text) == 0) {
+        ruleset_delete(older->ruleset, table);
+    }
+}
+
+static enum status older_table_delete(const struct job *job, enum card_part part)
+{
+    struct older_table older = {job->host->ruleset, card_name(&job->id, part)};
+
+    return ruleset_list(older.ruleset, older_table_visit, &older);
+}
+
+static enum status older_device_delete(const struct job *job, enum card_part part)
 {
     struct net_device device;
     const enum status status = job_find(job, part, &device);
@@ -237,15 +283,13 @@ static enum status older_delete(const struct job *job, enum card_part part)
  * tap, so all that is older goes before there is one again. */
 static enum status tap_make(struct job *job, int *ret_fd)
 {
-    OWN(writer) struct writer text = writer_new(CARD_RULES_SIZE_MAX);
-
-    TRY(older_delete(job, CARD_TAP));
-    TRY(older_delete(job, CARD_IFB));
-    card_rules_write_removal(&text, &job->id);
-    TRY(ruleset_run(job->host->ruleset, &text));
+    TRY(older_device_delete(job, CARD_TAP));
+    TRY(older_device_delete(job, CARD_IFB));
+    TRY(older_table_delete(job, CARD_FILTER));
+    TRY(older_table_delete(job, CARD_GUARD));
     TRY(net_device_make_tap(card_name(&job->id, CARD_TAP).text, ret_fd));
     TRY(job_find(job, CARD_TAP, &job->tap));
-    return job_silence(job, job->tap.index);
+    return job_silence(job, &job->tap);
 }
 
 bool wiring_make(struct wiring *wiring, const struct port_host *host, int *ret_taps)
@@ -262,7 +306,7 @@ bool wiring_make(struct wiring *wiring, const struct port_host *host, int *ret_t
                   job_step(&job, "make the tap with /dev/net/tun", tap_make(&job, &ret_taps[i]));
     }
     if (is_well) {
-        wiring_tend(wiring, host);
+        wiring_tend(&wiring, 1, host);
     }
     if (!wiring->status.problem[0]) {
         return true;

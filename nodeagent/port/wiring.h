@@ -40,7 +40,9 @@ struct card_id wiring_card_id(const struct wiring *wiring, const struct port_hos
 /* New taps, filtered and up, which are the caller's; older ones of these MACs are deleted. False,
  * with the problem in its status. */
 bool wiring_make(struct wiring *wiring, const struct port_host *host, int *ret_taps);
-/* Mends what is not as wanted, and sets its status. A tap without its filter or bridge is down. */
-void wiring_tend(struct wiring *wiring, const struct port_host *host);
+/* Mends what is not as wanted, and sets their status. A tap without its filter or bridge is down.
+ * Several at once, because libnftables reads all tables of the host for each transaction. */
+enum { WIRINGS_AT_ONCE = 16 };
+void wiring_tend(struct wiring *const *wirings, unsigned count, const struct port_host *host);
 
 #endif

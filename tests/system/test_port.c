@@ -1,5 +1,6 @@
 /* tccp-port and its client: what they make, refuse, mend and remove, and who dies when. */
 #include "nodeagent/launcher/channel.h"
+#include "nodeagent/port/wiring.h"
 
 #include "tests/support/port_frames.h"
 
@@ -224,12 +225,30 @@ TEST(after_a_flush_nothing_passes_until_the_filter_is_back)
     assert_works(vm, wire);
 }
 
+TEST(more_vms_than_one_transaction_takes_get_their_filters_back)
+{
+    struct port_world *world = *state;
+    static struct test_vm vms[WIRINGS_AT_ONCE + 1];
+
+    for (uint8_t i = 0; i < ARRAY_SIZE(vms); i++) {
+        vms[i] =
+            (struct test_vm){world->nodes, {test_card(10 + i)}, .card_count = 1, .taps = {-1, -1}};
+        test_vm_ask(&vms[i], "none", 0, false);
+    }
+    test_vm_wait_for_taps(&vms[WIRINGS_AT_ONCE]);
+    HOST("nft flush ruleset");
+    HOST_WAIT("[ $(nft list tables | wc -l) = %zu ]", 2 * ARRAY_SIZE(vms));
+    for (size_t i = 0; i < ARRAY_SIZE(vms); i++) {
+        test_vm_end(&vms[i]);
+    }
+}
+
 TEST(the_host_sees_no_mark_on_a_guests_frames)
 {
     struct port_world *world = *state;
     const int wire = frames_wire(world);
 
-    HOST("nft 'table bridge marks { chain look { type filter hook prerouting priority 0; "
+    HOST("nft 'table netdev marks { chain look { type filter hook egress device wire priority 0; "
          "meta mark != 0 drop; }; }'");
     assert_works(test_vm_make(world->nodes, test_card(10), "tcp/22"), wire);
 }
@@ -250,15 +269,16 @@ TEST(a_tap_that_lost_filter_and_guard_is_off_until_the_agent_speaks)
     assert_works(vm, wire);
 }
 
-TEST(a_tap_whose_filter_cannot_be_loaded_is_off_and_reported)
+TEST(a_tap_whose_filter_cannot_be_loaded_is_off_and_reported_and_holds_up_no_other)
 {
     struct port_world *world = *state;
     const int wire = frames_wire(world);
     struct test_vm *vm = test_vm_make(world->nodes, test_card(10), "tcp/22");
     const struct card_name table = test_vm_name(vm, CARD_FILTER);
+    const struct test_vm *other = test_vm_make(world->nodes, test_card(11), "none");
 
-    HOST("nft 'delete table netdev %s; table netdev %s { set peers4 { type mark; }; }'", table.text,
-         table.text);
+    HOST("nft 'flush ruleset; table netdev %s { set peers4 { type mark; }; }'", table.text);
+    HOST_WAIT("nft list tables | grep -q %s", test_vm_name(other, CARD_FILTER).text);
     PORT_WAIT(world, strstr(vm->status.problem, "its filter cannot be loaded"));
     assert_false(frame_send(vm, wire, &honest));
     HOST("nft delete table netdev %s", table.text);
