@@ -24,11 +24,13 @@ LINK_PORT = nodeagent/port/libport.a $(LINK_PORT_CLIENT) $(NFTABLES_LIBS) $(MNL_
 sbin_PROGRAMS += nodeagent/port/tccp-port
 nodeagent_port_tccp_port_SOURCES = nodeagent/port/main.c
 nodeagent_port_tccp_port_LDADD = $(LINK_PORT) $(LINK_DAEMON)
+dist_man_MANS += docs/man/tccp-port.8
 
 # tests/system/local.mk
 # Network cards, without QEMU.
 check_LIBRARIES += tests/support/libportworld.a
 tests_support_libportworld_a_SOURCES = \
+	tests/support/dhcp_frames.h \
 	tests/support/port_frames.c tests/support/port_frames.h \
 	tests/support/port_world.c tests/support/port_world.h
 LINK_PORT_WORLD = tests/support/libportworld.a $(LINK_PORT) $(LINK_NETTEST)
@@ -38,3 +40,26 @@ TESTS += $(SYSTEM_PORT)
 tests_system_test_port_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_filter_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
+TESTS += tests/system/test_port_kernel.sh
+
+# tests/unit/nodeagent/local.mk
+UNIT_PORT = tests/unit/nodeagent/port/test_dhcp_message tests/unit/nodeagent/port/test_port_message
+check_PROGRAMS += $(UNIT_PORT)
+TESTS += $(UNIT_PORT)
+tests_unit_nodeagent_port_test_dhcp_message_LDADD = $(LINK_PORT) $(LINK_TEST)
+tests_unit_nodeagent_port_test_port_message_LDADD = $(LINK_PORT) $(LINK_TEST)
+
+# fuzz/local.mk
+FUZZ_TARGETS += fuzz/fuzz_port_message
+fuzz_fuzz_port_message_SOURCES = fuzz/fuzz_port_message.c $(FUZZ_DRIVER)
+fuzz_fuzz_port_message_LDADD = $(LINK_PORT)
+fuzz_fuzz_port_message_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_dhcp
+fuzz_fuzz_dhcp_SOURCES = fuzz/fuzz_dhcp.c $(FUZZ_DRIVER)
+fuzz_fuzz_dhcp_LDADD = $(LINK_PORT)
+fuzz_fuzz_dhcp_LDFLAGS = $(FUZZ_LDFLAGS)
+
+# bench/local.mk
+# bench/cards: see its head
+check_PROGRAMS += bench/cards
+bench_cards_LDADD = $(LINK_PORT_WORLD)

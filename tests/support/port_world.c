@@ -319,9 +319,13 @@ static void on_frames(uv_poll_t *poll, UNUSED int error, UNUSED int events)
     }
 }
 
+/* As with QEMU, TCP comes in frames of up to 64 KiB, and without checksums. */
 static void relay_start(struct test_vm *vm)
 {
     for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(ioctl(i ? vm->inside : vm->taps[0], TUNSETOFFLOAD,
+                               TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO6),
+                         0);
         vm->polls[i] = malloc(sizeof *vm->polls[i]);
         assert_int_equal(
             uv_poll_init(&vm->node->world->loop, vm->polls[i], i ? vm->inside : vm->taps[0]), 0);

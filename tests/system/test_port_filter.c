@@ -304,53 +304,65 @@ TEST(the_longest_firewall_is_loaded)
     test_vm_wait_for_taps(vm);
 }
 
-/* Each rule is taken out once, behind the back of a frozen tccp-port. A rule counts as needed if it
- * is on one kind of card. Those for the mark and for a server's UDP have tests of their own. */
-TEST(every_rule_is_needed_by_a_claim)
+/* Deletes the filter's rule of this number, and says which it was. Those for the mark and for a
+ * server's UDP have tests of their own, and those that accept all TCP are shortcuts. */
+static bool rule_take_out(const struct test_vm *vm, unsigned number, char *ret_rule, int size)
+{
+    char command[512];
+    FILE *printed;
+    bool is_there;
+
+    (void)snprintf(
+        command, sizeof command,
+        "table='netdev %s'; nft -a list table $table | awk '$1 == \"chain\" { chain = $2; "
+        "next } chain && /# handle/ && !/mark set 0x0|sport 53|tcp accept/ && n++ == %u { "
+        "print $NF, chain, $0 }' | while read -r handle chain rule; do "
+        "nft \"flush set $table peers4; flush set $table peers6; "
+        "delete rule $table $chain handle $handle\" && echo \"$chain ${rule%%#*}\"; done",
+        test_vm_name(vm, CARD_FILTER).text, number);
+    printed = popen(command, "r");
+    assert_non_null(printed);
+    is_there = fgets(ret_rule, size, printed);
+    assert_int_equal(pclose(printed), 0);
+    return is_there;
+}
+
+/* ... on at least one kind of card. */
+TEST(without_any_one_rule_a_claim_fails)
 {
     struct port_world *world = *state;
-    struct test_node *node = &world->nodes[0];
-    static char needed[1 << 16], spare[1 << 16];
-    char command[512], line[512];
+    static char needed[1 << 17], spare[1 << 17];
+    unsigned spare_count = 0;
+    char rule[256];
     int wire;
 
     port_world_only_with_all();
     wire = frames_wire(world);
     for (unsigned kind = BOTH; kind <= BARE; kind *= 2) {
         struct test_vm *vm = vm_make(world, kind);
-        const struct card_name table = test_vm_name(vm, CARD_FILTER);
-        FILE *rules;
+        bool is_there = true;
 
-        test_node_freeze_port(node);
-        (void)snprintf(command, sizeof command,
-                       "nft -a list table netdev %s | awk '$1 == \"chain\" { chain = $2; next } "
-                       "chain && /# handle/ && !/mark set 0x0|sport 53/ { print $NF, chain, $0 }'",
-                       table.text);
-        rules = popen(command, "r");
-        assert_non_null(rules);
-        while (fgets(line, sizeof line, rules)) {
-            char handle[16], chain[32], text[400], rule[448];
+        for (unsigned number = 0; is_there; number++) {
+            test_node_freeze_port(vm->node);
+            is_there = rule_take_out(vm, number, rule, sizeof rule);
+            if (is_there) {
+                char *list = claims_broken(vm, wire, kind, false) > 0 ? needed : spare;
 
-            assert_int_equal(sscanf(line, "%15s %31s %399[^#]", handle, chain, text), 3);
-            /* What matches nothing keeps its place. */
-            PORT_RUN(world, world->home,
-                     "nft 'flush set netdev %s peers4; flush set netdev %s peers6; "
-                     "replace rule netdev %s %s handle %s meta length 0'",
-                     table.text, table.text, table.text, chain, handle);
-            (void)snprintf(rule, sizeof rule, "%s: %s\n", chain, text);
-            strcat(claims_broken(vm, wire, kind, false) ? needed : spare, rule);
-            PORT_RUN(world, world->home, "nft 'replace rule netdev %s %s handle %s %s'", table.text,
-                     chain, handle, text);
+                (void)snprintf(list + strlen(list), sizeof needed - strlen(list), "%s", rule);
+            }
+            assert_int_equal(kill(vm->node->port, SIGCONT), 0);
+            test_vm_allow(vm, ALLOW, number + 1);
+            test_vm_wait_for_allow(vm, number + 1);
         }
-        assert_int_equal(pclose(rules), 0);
         assert_int_equal(claims_broken(vm, wire, kind, true), 0);
         test_vm_end(vm);
-        assert_int_equal(kill(node->port, SIGCONT), 0);
     }
-    assert_true(strlen(needed) > 1000);
-    for (char *rest = spare, *rule; (rule = strsep(&rest, "\n"));) {
-        if (!strstr(needed, rule)) {
-            fail_msg("no claim needs %s", rule);
+    assert_non_null(strstr(needed, "to_guest"));
+    for (char *rest = spare, *line; (line = strsep(&rest, "\n"));) {
+        if (!strstr(needed, line)) {
+            print_error("no claim needs %s\n", line);
+            spare_count++;
         }
     }
+    assert_int_equal(spare_count, 0);
 }

@@ -1,9 +1,10 @@
 /* Cards with a real network stack behind them: each guest is a network namespace. */
+#include "tests/support/dhcp_frames.h"
 #include "tests/support/port_frames.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <stdio.h>
+#include <signal.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -230,4 +231,21 @@ TEST(a_guest_that_asks_by_dhcp_is_told_its_card)
         (void)test_node_end_port(world->nodes, SIGKILL);
         test_node_start_port(world->nodes);
     }
+}
+
+TEST(a_guest_that_asks_all_the_time_gets_ten_answers_a_second)
+{
+    const struct frame_shape discover = {FROM_GUEST, .to_mac = EVERY_MAC,
+                                         .raw = DHCP_AFTER_MACS(OWN_MAC, "350101ff")};
+    struct port_world *world = *state;
+    const int wire = frames_wire(world);
+    const struct test_vm *vm = test_vm_make(world->nodes, test_card(10), "none");
+    const uint64_t start_ms = time_boot_ms();
+    uint8_t frame[2048];
+
+    for (unsigned answers = 0; answers<31; answers += read(vm->taps[0], frame, sizeof frame)> 300) {
+        assert_false(frame_passes(vm, wire, &discover));
+        port_world_turn(world, start_ms + PORT_WORLD_PATIENCE_MS, "the answers");
+    }
+    assert_true(time_boot_ms() - start_ms >= 1900);
 }
