@@ -84,3 +84,6 @@ tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)
 # bench/local.mk
 # bench/console_echo: see its head
 check_PROGRAMS += bench/console_echo
+
+# tests/system/local.mk
+TESTS += tests/system/console.bats
