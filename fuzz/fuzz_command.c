@@ -1,13 +1,14 @@
 /* Commands of the log: parsed, serialised again to the same, and applied. */
 #include "tcd/core/registry.h"
-#include "tests/support/core_fixture.h"
+#include "tests/support/guest_fixture.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* A registry with nodes, VMs, a migration and a reference set; its snapshot is made once. */
+/* A registry with nodes, VMs, a guest, a migration and a reference set; its snapshot is made once.
+ */
 static struct view start(void)
 {
     static struct bytes snapshot;
@@ -23,6 +24,9 @@ static struct view start(void)
         fixture_run(&fixture, 2, 1);
         fixture_migrate(&fixture, 2, 2);
         fixture_upload(&fixture, 1);
+        fixture_add_guests(&fixture);
+        fixture_must(&fixture, fixture_guest_launch(&fixture, 9, 0));
+        fixture_bring_up(&fixture, 9);
         ASSERT(registry_snapshot(fixture.registry, &snapshot) == STATUS_OK);
         fixture_stop(&fixture);
     }

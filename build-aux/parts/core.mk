@@ -9,3 +9,15 @@ cli_libcli_a_SOURCES += cli/network.c cli/quota.c
 # tests/system/local.mk
 # Networks and quotas, without guests.
 TESTS += tests/system/networks.bats
+
+# tests/unit/lib/base/local.mk
+check_PROGRAMS += tests/unit/lib/base/test_ip_range
+TESTS += tests/unit/lib/base/test_ip_range
+tests_unit_lib_base_test_ip_range_LDADD = $(LINK_BASE) $(LINK_TEST)
+
+# fuzz/local.mk
+FUZZ_TARGETS += fuzz/fuzz_ip_range
+fuzz_fuzz_ip_range_SOURCES = fuzz/fuzz_ip_range.c $(FUZZ_DRIVER)
+fuzz_fuzz_ip_range_LDADD = $(LINK_BASE)
+fuzz_fuzz_ip_range_LDFLAGS = $(FUZZ_LDFLAGS)
+fuzz_fuzz_command_SOURCES += tests/support/guest_fixture.c

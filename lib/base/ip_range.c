@@ -151,18 +151,18 @@ bool ip_range_overlaps(const struct ip_range *range, const struct ip_range *othe
     return ip_range_contains(range, &other->first) || ip_range_contains(other, &range->first);
 }
 
-uint32_t ip_range_count(const struct ip_range *range, uint32_t most)
+uint32_t ip_range_count(const struct ip_range *range)
 {
     int64_t distance = 0;
 
     /* Once it is 1 or more, no later byte brings it down. */
-    for (unsigned i = 0; i < range->first.size && distance < most; i++) {
+    for (unsigned i = 0; i < range->first.size && distance < UINT32_MAX; i++) {
         distance = distance * 256 + range->last.bytes[i] - range->first.bytes[i];
     }
     if (range->first.size == 0) {
         return 0;
     }
-    return distance < most ? (uint32_t)distance + 1 : most;
+    return distance < UINT32_MAX ? (uint32_t)distance + 1 : UINT32_MAX;
 }
 
 struct ip_address ip_range_following(const struct ip_range *range, const struct ip_address *address)

@@ -28,8 +28,8 @@ WARN_UNUSED const char *ip_range_gateway_fault(const struct ip_range *range,
 bool ip_range_contains(const struct ip_range *range, const struct ip_address *address);
 bool ip_range_overlaps(const struct ip_range *range, const struct ip_range *other);
 
-/* How many addresses it has, but no more than `most`. */
-uint32_t ip_range_count(const struct ip_range *range, uint32_t most);
+/* How many addresses it has, or UINT32_MAX where they are more. */
+uint32_t ip_range_count(const struct ip_range *range);
 /* The one after this one; the first after the last, and after any that is not in the range. */
 struct ip_address ip_range_following(const struct ip_range *range,
                                      const struct ip_address *address);

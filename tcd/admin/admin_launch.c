@@ -16,6 +16,7 @@
 #include <string.h>
 
 _Static_assert((int)REQUEST_SIZE_MAX <= CORE_GUEST_REQUEST_SIZE_MAX, "the state keeps a request");
+_Static_assert(IMAGE_BLOB_SIZE_MAX <= CORE_DISK_SIZE_MAX, "the state counts any disk");
 
 struct launch {
     struct admin_call *call;
@@ -180,10 +181,6 @@ static enum status guest_take(const struct registry *registry, const struct laun
                       "networks, consoles and boot data need command level %d, and the perimeter "
                       "is at %u",
                       LEVEL_GUESTS, registry_level(registry));
-    }
-    if (setup->disk_size > CORE_DISK_SIZE_MAX) {
-        return refuse(ret_refusal, REFUSAL_TOO_LARGE, "a VM's disk has at most %lluT",
-                      CORE_DISK_SIZE_MAX >> 40);
     }
     guest->traits.platform = request->manifest.platform;
     guest->traits.disk_size = setup->disk_size;

@@ -92,7 +92,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
 enum {
     VMS_REPLY_COUNT_MAX = 4096,
     VMS_REPLY_CARD_COUNT_MAX = 8192,
-    VMS_REPLY_SIZE_MAX = 2 * 1024 * 1024,
+    VMS_REPLY_SIZE_MAX = 3 * 1024 * 1024,
     VMS_UNKNOWN_COUNT_MAX = 1024,
 };
 
@@ -157,6 +157,16 @@ static bool list_go_on(const struct registry *registry, struct view after, size_
     return false;
 }
 
+/* No less than it takes in the answer: its long fields, and the most that the others can be. */
+static size_t size_of(const Tccp__VmStatus *item)
+{
+    enum { REST_SIZE_MAX = 512, CARD_SIZE_MAX = 160 };
+
+    return REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
+           strlen(item->allow) + strlen(item->network_problem) + item->request.len +
+           item->last_words.len;
+}
+
 /* As many as one answer has room for. */
 static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStatus *items,
                       const struct admin_list *cards, Tccp__VmsReply *reply)
@@ -182,7 +192,7 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
             fill_guest(call, item, vm, cards->pointers + card_count);
         }
         card_count += item->n_cards;
-        size += tccp__vm_status__get_packed_size(item);
+        size += size_of(item);
         reply->n_vms++;
     }
 }

@@ -51,7 +51,7 @@ uint32_t network_capacity(const struct network_settings *settings)
 
     for (unsigned family = 0; family < FAMILY_COUNT; family++) {
         const struct ip_range *range = &settings->subnets[family].range;
-        uint32_t count = ip_range_count(range, UINT32_MAX);
+        uint32_t count = ip_range_count(range);
 
         for (unsigned i = 0; i < server_count; i++) {
             count -= ip_range_contains(range, &servers[i]);

@@ -82,7 +82,7 @@ static bool cpu_differs(enum cpu_level level, const struct host_resources *from,
             differ(from->cpu_model, to->cpu_model));
 }
 
-static bool has_network(const struct host_resources *host, const char *name)
+bool placement_has_network(const struct host_resources *host, const char *name)
 {
     for (unsigned i = 0; i < host->network_count; i++) {
         if (strcmp(host->networks[i].text, name) == 0) {
@@ -97,7 +97,7 @@ static const char *lacking_network(const struct host_resources *host,
                                    const struct placement_demand *demand)
 {
     for (unsigned i = 0; i < demand->network_count; i++) {
-        if (!has_network(host, demand->networks[i])) {
+        if (!placement_has_network(host, demand->networks[i])) {
             return demand->networks[i];
         }
     }

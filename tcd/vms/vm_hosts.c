@@ -1,5 +1,6 @@
 /* What nodes say that they have for VMs, until the state has it. See vm_orders.h. */
 #include "lib/base/log.h"
+#include "tcd/core/placement.h"
 #include "tcd/state/proposals.h"
 #include "tcd/vms/vm_orders_internal.h"
 
@@ -133,7 +134,8 @@ static void take_guests(const Tccp__HostReport *message, struct host_resources *
     host->networks = calloc(most + 1, sizeof *host->networks);
     ASSERT(host->networks);
     for (size_t i = 0; i < most; i++) {
-        if (typed_is_valid(TYPED_NAME, message->networks[i], NULL)) {
+        if (typed_is_valid(TYPED_NAME, message->networks[i], NULL) &&
+            !placement_has_network(host, message->networks[i])) {
             strcpy(host->networks[host->network_count++].text, message->networks[i]);
         }
     }

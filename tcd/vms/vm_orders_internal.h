@@ -24,7 +24,7 @@ struct guest_news {
     struct bytes last_words;
     char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
     struct told_number {
-        uint64_t number, at_ms;
+        uint64_t number, generation, at_ms;
     } told_allow, told_reboot, told_stop;
     uint64_t rebooted_ms; /* when that was proposed last */
 };

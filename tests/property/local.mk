@@ -16,3 +16,7 @@ tests_property_test_renewal_property_LDADD = $(LINK_SOFT_TPM)
 check_PROGRAMS += tests/property/test_state_number_property
 TESTS += tests/property/test_state_number_property
 tests_property_test_state_number_property_LDADD = $(LINK_TCD) $(LINK_TEST)
+
+check_PROGRAMS += tests/property/test_guests_property
+TESTS += tests/property/test_guests_property
+tests_property_test_guests_property_LDADD = $(LINK_CORE_TEST)

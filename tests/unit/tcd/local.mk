@@ -2,6 +2,7 @@
 UNIT_TCD = \
 	tests/unit/tcd/test_chores \
 	tests/unit/tcd/test_joining \
+	tests/unit/tcd/admin/test_admin_guests \
 	tests/unit/tcd/admin/test_admin_server \
 	tests/unit/tcd/admin/test_admin_vms \
 	tests/unit/tcd/admin/test_authorize \
@@ -27,6 +28,7 @@ UNIT_TCD = \
 	tests/unit/tcd/replication/test_witness \
 	tests/unit/tcd/state/test_machine \
 	tests/unit/tcd/state/test_reference_sets \
+	tests/unit/tcd/vms/test_vm_guests \
 	tests/unit/tcd/vms/test_vm_orders \
 	tests/unit/tcd/vms/test_vm_release \
 	tests/unit/tcd/vms/test_vm_reports \
@@ -47,6 +49,8 @@ tests_unit_tcd_nodes_test_evidence_tap_LDADD = $(LINK_TCD) $(LINK_TEST)
 # Who is answered is the test's.
 tests_unit_tcd_admin_test_admin_vms_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs
 tests_unit_tcd_admin_test_admin_vms_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_admin_test_admin_guests_LDFLAGS = $(tests_unit_tcd_admin_test_admin_vms_LDFLAGS)
+tests_unit_tcd_admin_test_admin_guests_LDADD = $(tests_unit_tcd_admin_test_admin_vms_LDADD)
 tests_unit_tcd_admin_test_change_check_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_members_test_levels_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_test_chores_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
@@ -70,3 +74,4 @@ tests_unit_tcd_vms_test_vm_reports_LDADD = $(LINK_TCD) tests/support/libcorefixt
 tests_unit_tcd_vms_test_vm_orders_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_vms_test_vm_release_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_vms_test_vm_search_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
+tests_unit_tcd_vms_test_vm_guests_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)

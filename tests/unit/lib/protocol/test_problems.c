@@ -116,3 +116,17 @@ TEST(nodes_and_vms_are_counted)
         world.status.vms_lost = 1;
     assert_string_equal(found(&world), "nodes-untrusted: nodes-expired: nodes-revoked: vms-lost: ");
 }
+
+TEST(guests_and_networks_that_need_somebody_are_named)
+{
+    char *names[] = {(char *)(uintptr_t) "lan", (char *)(uintptr_t) "dmz"};
+    struct world world;
+
+    world_start(&world);
+    world.status.vms_panicked = world.status.vms_network_problem = 1;
+    world.status.networks_without_node = &names[0];
+    world.status.networks_nearly_full = &names[1];
+    world.status.n_networks_without_node = world.status.n_networks_nearly_full = 1;
+    assert_string_equal(found(&world), "vms-panicked: vms-network-problem: "
+                                       "network-without-node:lan network-nearly-full:dmz ");
+}

@@ -7,9 +7,12 @@ LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
 UNIT_CORE = \
 	tests/unit/tcd/core/test_command \
+	tests/unit/tcd/core/test_guests \
 	tests/unit/tcd/core/test_level \
+	tests/unit/tcd/core/test_networks \
 	tests/unit/tcd/core/test_nodes \
 	tests/unit/tcd/core/test_operations \
+	tests/unit/tcd/core/test_quotas \
 	tests/unit/tcd/core/test_references \
 	tests/unit/tcd/core/test_registry \
 	tests/unit/tcd/core/test_responses \
@@ -21,9 +24,12 @@ check_PROGRAMS += $(UNIT_CORE)
 TESTS += $(UNIT_CORE)
 
 tests_unit_tcd_core_test_command_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_level_LDADD = tests/support/libsofttpm.a $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_networks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_nodes_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_operations_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_quotas_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_references_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_registry_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_responses_LDADD = $(LINK_CORE_TEST)

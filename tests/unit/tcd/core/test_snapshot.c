@@ -1,5 +1,5 @@
 /* Snapshots: nothing is lost, nothing else is accepted. */
-#include "tests/support/core_fixture.h"
+#include "tests/support/guest_fixture.h"
 #include "tests/support/test.h"
 
 #include "lib/base/protobuf.h"
@@ -34,6 +34,10 @@ static void start(struct fixture *fixture)
         fixture_register(fixture, i);
     }
     assert_verdict(fixture_renew(fixture, 0), REFUSAL_NONE);
+    fixture_add_guests(fixture);
+    fixture_must(fixture, fixture_quota(fixture, FIXTURE_ALICE, BOUND_VMS, 7));
+    fixture_must(fixture, fixture_guest_launch(fixture, 4, 0));
+    fixture_must(fixture, fixture_guest_launch(fixture, 5, 0));
     fixture_run(fixture, 1, 0);
     fixture_run(fixture, 2, 1);
     fixture_migrate(fixture, 2, 2);
@@ -62,7 +66,7 @@ static void start(struct fixture *fixture)
         assert_verdict(fixture_do(fixture, &command), REFUSAL_NONE);
     }
     command = fixture_command(fixture, COMMAND_USER_ADDED);
-    strcpy(command.user_added.name.text, "alice");
+    strcpy(command.user_added.name.text, "dave");
     command.user_added.role = USER_CUSTOMER;
     command.user_added.key = fixture_key(1, storage);
     assert_verdict(fixture_do(fixture, &command), REFUSAL_NONE);
@@ -300,6 +304,86 @@ TEST(records_out_of_order_or_twice_are_malformed)
         swapped.records[0] = parts.records[1];
         bytes = put_together(&swapped);
         assert_status(registry_restore(bytes_view(&bytes), &restored), STATUS_MALFORMED);
+    }
+    fixture_stop(&fixture);
+}
+
+/* Of the second VM with a card; false behind the last way. */
+static bool spoil(Tccp__Log__GuestRecord *guest, unsigned way)
+{
+    Tccp__Log__CardRecord *card = guest->cards[0];
+
+    switch (way) {
+    case 0:
+        break;
+    case 1: /* the first one's */
+        card->mac.data[5]--;
+        break;
+    case 2:
+        card->ip4.data[3]--;
+        break;
+    case 3: /* the gateway's */
+        card->ip4.data[3] = 1;
+        break;
+    case 4:
+        card->ip4.data[3] = 9;
+        break;
+    case 5:
+        card->ip4.len = 0;
+        break;
+    case 6:
+        card->mac.data[2]++;
+        break;
+    case 7:
+        card->network[0] = 'w';
+        break;
+    case 8:
+        guest->traits->cpu = CPU_LEVEL_COUNT;
+        break;
+    case 9:
+        guest->stop_grace_ms = 1;
+        break;
+    case 10:
+        guest->reboot_requested = true;
+        break;
+    case 11:
+        guest->allow[0] = '\0';
+        break;
+    default:
+        return false;
+    }
+    return true;
+}
+
+TEST(a_guest_that_cannot_have_been_is_malformed)
+{
+    struct fixture fixture;
+    OWN(bytes) struct bytes snapshot = {0};
+    bool is_spoilt = true;
+
+    start(&fixture);
+    assert_ok(registry_snapshot(fixture.registry, &snapshot));
+    for (unsigned way = 0; is_spoilt; way++) {
+        OWN(registry) struct registry *restored = NULL;
+        OWN(bytes) struct bytes changed = {0}, bytes = {0};
+        struct parts parts;
+
+        take_apart(&snapshot, &parts);
+        for (struct view *part = parts.records; !changed.data; part++) {
+            Tccp__Log__SnapshotRecord *record =
+                tccp__log__snapshot_record__unpack(NULL, part->size, part->data);
+
+            if (record->kind_case == TCCP__LOG__SNAPSHOT_RECORD__KIND_VM &&
+                strcmp(record->vm->name, "vm-5") == 0) {
+                is_spoilt = spoil(record->vm->guest, way);
+                assert_ok(protobuf_pack(&record->base, 1 << 20, &changed));
+                *part = bytes_view(&changed);
+            }
+            tccp__log__snapshot_record__free_unpacked(record, NULL);
+        }
+        bytes = put_together(&parts);
+        assert_status(registry_restore(bytes_view(&bytes), &restored),
+                      is_spoilt && way > 0 ? STATUS_MALFORMED : STATUS_OK);
     }
     fixture_stop(&fixture);
 }

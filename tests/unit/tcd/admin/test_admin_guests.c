@@ -1,0 +1,347 @@
+/* Requests about guests: who is shown what, and what a launch is told. The state is real, and what
+ * is proposed is committed at once; who is answered is the test's. */
+#include "tcd/admin/admin_call.h"
+
+#include "tests/support/guest_fixture.h"
+#include "tests/support/vm.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/net/timer.h"
+#include "lib/protocol/launch_request.h"
+#include "lib/protocol/vm_keys.h"
+#include "tcd/state/proposals.h"
+#include "tcd/vms/vm_orders.h"
+
+#include <stdlib.h>
+
+static struct {
+    struct fixture core;
+    struct vm_fixture *vm;
+    struct tcd tcd;
+    struct refusal refusal;
+    Tccp__AdminResponse *response;
+} world;
+
+const struct registry *machine_registry(const struct machine *machine)
+{
+    (void)machine;
+    return world.core.registry;
+}
+
+bool replica_is_leader(const struct replica *replica)
+{
+    (void)replica;
+    return true;
+}
+
+void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
+{
+    (void)replica;
+    command->session = command->number = 0;
+    (void)fixture_do(&world.core, command);
+    done(argument, STATUS_OK, &world.core.outcome);
+}
+
+void admin_propose(struct admin_call *call, struct command *command)
+{
+    command->actor = call->session->key_id;
+    world.refusal.code = fixture_do(&world.core, command);
+}
+
+void admin_answer(struct admin_call *call, Tccp__AdminResponse *response)
+{
+    OWN(bytes) struct bytes bytes = {0};
+
+    (void)call;
+    assert_ok(protobuf_pack(&response->base, FRAME_SIZE_MAX, &bytes));
+    world.response = tccp__admin_response__unpack(NULL, bytes.size, bytes.data);
+}
+
+void admin_refuse(struct admin_call *call, const struct refusal *refusal)
+{
+    (void)call;
+    world.refusal = *refusal;
+}
+
+void vm_orders_release(struct vm_orders *orders, const struct digest *vm,
+                       enum order_purpose purpose)
+{
+    (void)orders, (void)vm, (void)purpose;
+}
+
+void vm_orders_look(struct vm_orders *orders, const struct digest *vm)
+{
+    (void)orders, (void)vm;
+}
+
+static int start(void **state)
+{
+    const struct digest seed = sha256(view_string("a seed"));
+
+    memset(&world, 0, sizeof world);
+    (void)vm_set_up(state);
+    world.vm = *state;
+    world.tcd.replica = (struct replica *)&world;
+    assert_ok(authority_create(&world.vm->scope, digest_view(&seed), &world.tcd.authority));
+    assert_ok(vm_orders_new(&world.tcd, &world.tcd.vm_orders));
+    fixture_start_guests(&world.core, 1);
+    return 0;
+}
+
+static int stop(void **state)
+{
+    tccp__admin_response__free_unpacked(world.response, NULL);
+    vm_orders_free(world.tcd.vm_orders);
+    authority_free(world.tcd.authority);
+    fixture_stop(&world.core);
+    return vm_tear_down(state);
+}
+
+TESTS_HAVE(.before_each = start, .after_each = stop);
+
+/* The name of the refusal; "none". */
+static const char *ask(struct digest key_id, void (*take)(struct admin_call *),
+                       Tccp__AdminRequest *request)
+{
+    const struct user *user = registry_user_by_key(world.core.registry, &key_id);
+    struct admin_session session = {.tcd = &world.tcd,
+                                    .caller = user->role == USER_CUSTOMER ? CALLER_CUSTOMER
+                                                                          : CALLER_OPERATOR,
+                                    .key_id = key_id};
+    Tccp__RequestId id = {.session = 1, .number = 1};
+
+    tccp__admin_response__free_unpacked(TAKE(world.response), NULL);
+    world.refusal = (struct refusal){.code = REFUSAL_NONE};
+    request->id = &id;
+    take(&(struct admin_call){.session = &session, .request = request});
+    request->id = NULL;
+    return refusal_name(world.refusal.code);
+}
+
+/* --- lists --- */
+
+static const Tccp__VmsReply *list(uint64_t caller, const char *word, bool whole, struct view after)
+{
+    Tccp__VmsList message = TCCP__VMS_LIST__INIT;
+
+    message.word = protobuf_string(word);
+    message.whole = whole;
+    message.after = protobuf_data(after);
+    (void)ask(fixture_key_id(caller), admin_vms_list, &(Tccp__AdminRequest){.vms_list = &message});
+    return world.response ? world.response->vms : NULL;
+}
+#define LIST(caller, word, whole) list(caller, word, whole, (struct view){0})
+
+static void launch_web(unsigned vm, uint64_t customer, uint64_t second)
+{
+    struct command command = fixture_guest_launch(&world.core, vm, 0);
+
+    command.launch_authorized.name = (struct core_name){"web"};
+    command.launch_authorized.customer = fixture_key_id(customer);
+    command.launch_authorized.guest.traits.second_key = fixture_key_id(second);
+    fixture_must(&world.core, command);
+}
+
+TEST(request_and_last_words_are_shown_to_owners_only)
+{
+    struct command stopped;
+
+    launch_web(1, FIXTURE_ALICE, FIXTURE_BOB);
+    stopped = fixture_vm_command(&world.core, COMMAND_VM_STOPPED, 1);
+    stopped.vm.last_words = view_string("sealed");
+    fixture_must(&world.core, stopped);
+    for (uint64_t owner = FIXTURE_ALICE; owner <= FIXTURE_BOB; owner++) {
+        assert_int_equal(LIST(owner, "web", true)->vms[0]->request.len, strlen("request"));
+        assert_int_equal(LIST(owner, "web", true)->vms[0]->last_words.len, strlen("sealed"));
+        assert_int_equal(LIST(owner, "web", false)->vms[0]->request.len, 0);
+    }
+    assert_int_equal(LIST(FIXTURE_CAROL, "web", true)->n_vms, 0);
+    assert_int_equal(LIST(FIXTURE_OPERATOR, "web", true)->vms[0]->request.len, 0);
+    assert_int_equal(LIST(FIXTURE_OPERATOR, "web", true)->vms[0]->last_words.len, 0);
+    assert_null(LIST(FIXTURE_ALICE, "", true));
+}
+
+TEST(a_vm_that_is_listed_for_its_second_key_says_whose_it_is)
+{
+    const Tccp__VmsReply *reply;
+
+    launch_web(1, FIXTURE_CAROL, FIXTURE_ALICE);
+    launch_web(2, FIXTURE_ALICE, FIXTURE_BOB);
+    fixture_must(&world.core, fixture_guest_launch(&world.core, 3, 0));
+    reply = LIST(FIXTURE_ALICE, "web", false);
+    assert_int_equal(reply->n_vms, 2);
+    assert_string_equal(reply->vms[0]->customer_name, "carol");
+    assert_string_equal(reply->vms[1]->customer_name, "alice");
+    assert_string_equal(reply->vms[1]->cards[0]->address, "10.9.0.3");
+    assert_string_equal(reply->vms[1]->allow, FIREWALL_DEFAULT);
+    reply =
+        LIST(FIXTURE_ALICE, hex_short(digest_view(&fixture_vm(&world.core, 3)->id)).text, false);
+    assert_int_equal(reply->n_vms, 1);
+    assert_string_equal(reply->vms[0]->name, "vm-3");
+}
+
+TEST(vms_with_many_cards_or_long_firewalls_come_in_answers_that_fit)
+{
+    enum { COUNT = 4000, WITH_CARDS = 1200 };
+    const Tccp__VmsReply *reply;
+    struct digest last;
+    size_t count = 0;
+
+    fixture_must(&world.core, fixture_network(&world.core, "dmz", "2001:db8::/64", ""));
+    for (unsigned vm = 0; vm < COUNT; vm++) {
+        struct command command = fixture_guest_launch(&world.core, vm, 0);
+        struct guest_launch *guest = &command.launch_authorized.guest;
+
+        guest->network_count = vm < WITH_CARDS ? GUEST_CARD_COUNT_MAX : 0;
+        for (unsigned i = 0; i < guest->network_count; i++) {
+            guest->networks[i] = (struct core_name){"dmz"};
+        }
+        memset(guest->allow.text, 'x', vm < WITH_CARDS ? 1 : FIREWALL_TEXT_LENGTH_MAX);
+        fixture_must(&world.core, command);
+    }
+    for (reply = LIST(FIXTURE_ALICE, "", false); reply->has_more;
+         reply = list(FIXTURE_ALICE, "", false, digest_view(&last))) {
+        count += reply->n_vms;
+        assert_ok(digest_of_view(protobuf_view(reply->vms[reply->n_vms - 1]->vm), &last));
+    }
+    assert_int_equal(count + reply->n_vms, COUNT);
+}
+
+/* --- stop, allow --- */
+
+TEST(a_grace_is_bounded_and_a_firewall_is_stored_as_it_is_shown)
+{
+    const struct digest alice = fixture_key_id(FIXTURE_ALICE);
+    Tccp__VmStop stop = TCCP__VM_STOP__INIT;
+    Tccp__VmAllow allow = TCCP__VM_ALLOW__INIT;
+
+    launch_web(1, FIXTURE_ALICE, FIXTURE_BOB);
+    stop.vm = allow.vm = protobuf_data(digest_view(&fixture_vm(&world.core, 1)->id));
+    stop.grace_ms = CORE_GRACE_MAX_MS + 1;
+    assert_string_equal(ask(alice, admin_vm_stop, &(Tccp__AdminRequest){.vm_stop = &stop}),
+                        "malformed");
+    allow.allow = protobuf_string("tcp/0");
+    assert_string_equal(ask(alice, admin_vm_allow, &(Tccp__AdminRequest){.vm_allow = &allow}),
+                        "malformed");
+    allow.allow = protobuf_string("TCP/80 icmp tcp/80");
+    assert_string_equal(ask(fixture_key_id(FIXTURE_CAROL), admin_vm_allow,
+                            &(Tccp__AdminRequest){.vm_allow = &allow}),
+                        "not-found");
+    assert_string_equal(ask(alice, admin_vm_allow, &(Tccp__AdminRequest){.vm_allow = &allow}),
+                        "none");
+    assert_string_equal(fixture_vm(&world.core, 1)->guest.allow, "tcp/80,icmp");
+}
+
+/* --- launch --- */
+
+static void customer_add(void)
+{
+    struct command command = fixture_command(&world.core, COMMAND_USER_ADDED);
+
+    strcpy(command.user_added.name.text, "dave");
+    command.user_added.role = USER_CUSTOMER;
+    command.user_added.key = public_key_spki(world.vm->cust_public);
+    fixture_must(&world.core, command);
+}
+
+static struct guest_setup *setup_make(const char *network)
+{
+    const struct vm_fixture *vm = world.vm;
+    struct guest_setup *setup = calloc(1, sizeof *setup);
+    const uint8_t image_key[VM_PASSPHRASE_SIZE] = {0};
+    struct guest_entropy entropy;
+
+    memset(&entropy, 7, sizeof entropy);
+    setup->network_count = 1;
+    setup->disk_size = FIXTURE_DISK_SIZE;
+    strcpy(setup->networks[0], network);
+    strcpy(setup->allow, "tcp/443");
+    assert_ok(
+        guest_setup_seal(setup,
+                         &(struct guest_secrets){.vm = vm->vm,
+                                                 .nonce = VIEW_OF_ARRAY(vm->nonce),
+                                                 .key = VIEW_OF_ARRAY(vm->key),
+                                                 .image_key = VIEW_OF_ARRAY(image_key),
+                                                 .boot_data = view_string("boot"),
+                                                 .owner_count = 2,
+                                                 .owners = {vm->cust_public, vm->peer_public}},
+                         &vm->scope, &entropy));
+    return setup;
+}
+
+/* network NULL: of guest version 1. */
+static const char *launch(const char *network, enum cpu_level cpu)
+{
+    const struct vm_fixture *vm = world.vm;
+    OWN(guest_setup) struct guest_setup *setup = network ? setup_make(network) : NULL;
+    OWN(bytes) struct bytes manifest = {0}, signature = {0}, policy = {0}, ticket = {0};
+    OWN(bytes) struct bytes request = {0};
+    struct image_manifest image = vm->manifest;
+    Tccp__VmLaunch message = TCCP__VM_LAUNCH__INIT;
+    struct digest digest;
+
+    image.platform.cpu = cpu;
+    assert_ok(image_manifest_build(&image, &manifest));
+    digest = image_manifest_digest(bytes_view(&manifest));
+    assert_ok(image_manifest_sign(bytes_view(&manifest), &vm->scope.perimeter_id, &vm->by_customer,
+                                  &signature));
+    assert_ok(launch_policy_build(&(struct launch_policy){.after_ms = 1000}, &policy));
+    assert_ok(ticket_seal(&(struct ticket_content){.nonce = VIEW_OF_ARRAY(vm->nonce),
+                                                   .key = VIEW_OF_ARRAY(vm->key),
+                                                   .policy = bytes_view(&policy),
+                                                   .cust_sign = public_key_spki(vm->cust_public),
+                                                   .expiry_s = time_wall_s() + 3600},
+                          &vm->scope, authority_tc_kem_point(world.tcd.authority), &digest,
+                          vm_entropy, &ticket));
+    assert_ok(launch_request_make(
+        &(struct launch_request_content){.name = "web",
+                                         .image_manifest = bytes_view(&manifest),
+                                         .image_signature = bytes_view(&signature),
+                                         .ticket = bytes_view(&ticket),
+                                         .image_location = "/srv/images",
+                                         .guest = setup},
+        &vm->scope, &vm->by_customer, &request));
+    message.request = protobuf_data(bytes_view(&request));
+    return ask(vm->customer, admin_vm_launch, &(Tccp__AdminRequest){.vm_launch = &message});
+}
+
+TEST(a_launch_is_told_its_first_obstacle)
+{
+    struct command old = fixture_host(&world.core, 0);
+
+    customer_add();
+    assert_string_equal(launch(NULL, CPU_V2), "malformed");
+    assert_string_equal(launch("nowhere", CPU_HOST), "network-unknown");
+    assert_string_equal(launch("lan", CPU_V4), "no-placement");
+    assert_string_equal(world.refusal.detail, "without the CPU level x86-64-v4: 1 node");
+    old.host_reported.guest_version = 0;
+    fixture_must(&world.core, old);
+    assert_string_equal(launch("lan", CPU_HOST), "nodes-too-old");
+    assert_string_equal(launch(NULL, CPU_HOST), "none");
+}
+
+TEST(a_launch_with_a_guest_needs_its_level)
+{
+    fixture_stop(&world.core);
+    fixture_start(&world.core, 1);
+    fixture_register(&world.core, 0);
+    customer_add();
+    assert_string_equal(launch("lan", CPU_HOST), "level");
+}
+
+TEST(the_state_learns_what_the_customer_has_signed)
+{
+    const struct digest second = public_key_id(world.vm->peer_public);
+    size_t cursor = 0;
+    const struct vm *vm;
+
+    customer_add();
+    assert_string_equal(launch("lan", CPU_V3), "none");
+    vm = registry_vm_next(world.core.registry, &cursor);
+    assert_true(vm->guest_version == GUEST_VERSION_SETUP && vm_is_owned_by(vm, &second));
+    assert_int_equal(vm->guest.traits.platform.cpu, CPU_V3);
+    assert_int_equal(vm->guest.traits.disk_size, FIXTURE_DISK_SIZE);
+    assert_string_equal(vm->guest.allow, "tcp/443");
+    assert_string_equal(vm->guest.cards[0].network.text, "lan");
+}
