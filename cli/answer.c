@@ -2,33 +2,33 @@
 
 #include "lib/base/protobuf.h"
 
-#include <stdio.h>
 #include <string.h>
-
-enum { KEY_SIZE = 64 };
 
 /* --- names --- */
 
 /* Of words that '_' separates. */
-static bool ends_with(const char *name, const char *words)
+static bool ends_with(const char *name, size_t length, const char *words)
 {
-    const size_t length = strlen(name), tail = strlen(words);
+    const size_t tail = strlen(words);
 
-    return length >= tail && strcmp(name + length - tail, words) == 0 &&
+    return length >= tail && memcmp(name + length - tail, words, tail) == 0 &&
            (length == tail || name[length - tail - 1] == '_');
 }
 
-static bool is_time(const char *name)
+static bool is_time(const char *name, size_t length)
 {
-    return ends_with(name, "at_s") || ends_with(name, "since_s") || ends_with(name, "after_s") ||
-           ends_with(name, "now_s");
+    return ends_with(name, length, "at_s") || ends_with(name, length, "since_s") ||
+           ends_with(name, length, "after_s") || ends_with(name, length, "now_s");
 }
 
-static void key_of(const char *name, char ret_key[KEY_SIZE])
+static void key_of(const char *name, char ret_key[ANSWER_KEY_SIZE])
 {
-    const char *unit = ends_with(name, "s") ? "_s" : ends_with(name, "ms") ? "_ms" : "";
+    const size_t length = strlen(name);
+    const size_t unit = ends_with(name, length, "s") ? 2 : ends_with(name, length, "ms") ? 3 : 0;
 
-    (void)snprintf(ret_key, KEY_SIZE, "%.*s", (int)(strlen(name) - strlen(unit)), name);
+    ASSERT(length >= unit && length - unit < ANSWER_KEY_SIZE);
+    memcpy(ret_key, name, length - unit);
+    ret_key[length - unit] = '\0';
 }
 
 /* --- fields --- */
@@ -40,8 +40,14 @@ static const void *member_at(const ProtobufCMessage *message, unsigned offset)
 
 static struct value *number_value(const char *name, uint64_t number)
 {
-    return is_time(name) ? value_time(number)
-                         : value_number(ends_with(name, "ms") ? number / 1000 : number);
+    const size_t length = strlen(name);
+
+    if (name[length - 1] != 's') {
+        return value_number(number);
+    }
+    return is_time(name, length)
+               ? value_time(number)
+               : value_number(ends_with(name, length, "ms") ? number / 1000 : number);
 }
 
 /* A field that is not repeated is an array of one. */
@@ -59,7 +65,7 @@ static struct value *item_value(const ProtobufCFieldDescriptor *field, const voi
         return number_value(field->name, ((const uint64_t *)items)[index]);
     case PROTOBUF_C_TYPE_SINT64:
         return value_signed(((const int64_t *)items)[index] /
-                            (ends_with(field->name, "ms") ? 1000 : 1));
+                            (ends_with(field->name, strlen(field->name), "ms") ? 1000 : 1));
     case PROTOBUF_C_TYPE_BOOL:
         return value_bool(((const protobuf_c_boolean *)items)[index]);
     case PROTOBUF_C_TYPE_STRING:
@@ -104,55 +110,83 @@ static struct value *field_value(const ProtobufCMessage *message,
 
 /* --- rules --- */
 
-static const ProtobufCFieldDescriptor *field_named(const ProtobufCMessage *message,
+static const ProtobufCFieldDescriptor *field_named(const ProtobufCMessageDescriptor *descriptor,
                                                    const char *name)
 {
     const ProtobufCFieldDescriptor *field =
-        protobuf_c_message_descriptor_get_field_by_name(message->descriptor, name);
+        protobuf_c_message_descriptor_get_field_by_name(descriptor, name);
 
     ASSERT(field);
     return field;
 }
 
-static struct answer_rule rule_of(const ProtobufCMessage *message,
-                                  const ProtobufCFieldDescriptor *field,
-                                  const struct answer_rule *rules)
+void answer_plan_make(const ProtobufCMessageDescriptor *descriptor, const struct answer_rule *rules,
+                      struct answer_plan *ret_plan)
 {
+    static const struct answer_rule plain = {.show = SHOW_ALWAYS};
+    const struct answer_rule *rule_of[ANSWER_FIELD_COUNT_MAX] = {0};
+
+    ASSERT(descriptor->n_fields <= ANSWER_FIELD_COUNT_MAX);
     for (; rules && rules->field; rules++) {
-        if (field_named(message, rules->field) == field) {
-            return *rules;
-        }
+        rule_of[field_named(descriptor, rules->field) - descriptor->fields] = rules;
     }
-    return (struct answer_rule){field->name, .show = SHOW_ALWAYS};
+    ret_plan->step_count = 0;
+    for (unsigned i = 0; i < descriptor->n_fields; i++) {
+        struct answer_step *step = &ret_plan->steps[ret_plan->step_count];
+
+        step->field = &descriptor->fields[i];
+        step->rule = rule_of[i] ? rule_of[i] : &plain;
+        step->set_with =
+            step->rule->set_with ? field_named(descriptor, step->rule->set_with) : NULL;
+        key_of(step->rule->key ? step->rule->key : step->field->name, step->key);
+        ret_plan->step_count += step->rule->show != SHOW_NEVER;
+    }
 }
 
-static bool is_set(const ProtobufCMessage *message, const struct answer_rule *rule)
+static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
-    const char *name = rule->set_with ? rule->set_with : rule->field;
-    OWN(value) struct value *value = field_value(message, field_named(message, name), NULL);
+    OWN(value) struct value *value = field_value(message, field, NULL);
 
     return !value_is_blank(value);
+}
+
+static void step_take(const struct answer_step *step, const ProtobufCMessage *message,
+                      struct value *object)
+{
+    const struct answer_rule *rule = step->rule;
+    OWN(value) struct value *value = field_value(message, step->field, rule->rules);
+    const bool is_shown =
+        rule->show == SHOW_ALWAYS ||
+        (step->set_with ? is_set(message, step->set_with) : !value_is_blank(value));
+
+    if (is_shown && rule->show == SHOW_FLAT) {
+        answer_set(object, *(ProtobufCMessage *const *)member_at(message, step->field->offset),
+                   rule->rules);
+    } else if (is_shown) {
+        value_set(object, step->key, TAKE(value));
+    } else if (rule->show == SHOW_OR_NULL) {
+        value_set(object, step->key, value_null());
+    }
+}
+
+struct value *answer_plan_value(const struct answer_plan *plan, const ProtobufCMessage *message)
+{
+    struct value *object = value_object();
+
+    for (unsigned i = 0; i < plan->step_count; i++) {
+        step_take(&plan->steps[i], message, object);
+    }
+    return object;
 }
 
 void answer_set(struct value *object, const ProtobufCMessage *message,
                 const struct answer_rule *rules)
 {
-    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
-        const struct answer_rule rule = rule_of(message, field, rules);
-        const bool is_shown =
-            rule.show == SHOW_ALWAYS || (rule.show != SHOW_NEVER && is_set(message, &rule));
-        char key[KEY_SIZE];
+    struct answer_plan plan;
 
-        key_of(rule.key ? rule.key : field->name, key);
-        if (is_shown && rule.show == SHOW_FLAT) {
-            answer_set(object, *(ProtobufCMessage *const *)member_at(message, field->offset),
-                       rule.rules);
-        } else if (is_shown) {
-            value_set(object, key, field_value(message, field, rule.rules));
-        } else if (rule.show == SHOW_OR_NULL) {
-            value_set(object, key, value_null());
-        }
+    answer_plan_make(message->descriptor, rules, &plan);
+    for (unsigned i = 0; i < plan.step_count; i++) {
+        step_take(&plan.steps[i], message, object);
     }
 }
 

@@ -37,4 +37,18 @@ struct value *answer_value(const ProtobufCMessage *message, const struct answer_
 void answer_set(struct value *object, const ProtobufCMessage *message,
                 const struct answer_rule *rules);
 
+/* For many messages of one kind: what the rules come to, worked out once. */
+enum { ANSWER_FIELD_COUNT_MAX = 64, ANSWER_KEY_SIZE = 64 };
+struct answer_plan {
+    unsigned step_count;
+    struct answer_step {
+        const ProtobufCFieldDescriptor *field, *set_with;
+        const struct answer_rule *rule;
+        char key[ANSWER_KEY_SIZE];
+    } steps[ANSWER_FIELD_COUNT_MAX];
+};
+void answer_plan_make(const ProtobufCMessageDescriptor *descriptor, const struct answer_rule *rules,
+                      struct answer_plan *ret_plan);
+struct value *answer_plan_value(const struct answer_plan *plan, const ProtobufCMessage *message);
+
 #endif

@@ -59,42 +59,97 @@ static bool is_shown(const struct cli *cli, const struct column *column)
     return !(column->flags & COLUMN_WIDE) || cli->format == FORMAT_WIDE;
 }
 
-enum exit_code output_list(const struct cli *cli, const struct value *list,
-                           const struct column *columns)
+struct output_rows output_rows_begin(const struct cli *cli, const struct column *columns)
 {
-    struct table_view *table;
+    struct output_rows rows = {.cli = cli, .columns = columns};
 
-    if (print_structured(cli, list)) {
-        return output_end(cli);
-    }
-    if (cli->format == FORMAT_NAME) {
-        for (size_t i = 0; i < value_count(list); i++) {
-            print_name(value_at(list, i), columns);
-        }
-        return output_end(cli);
-    }
-    table = table_view_new();
-    for (const struct column *column = columns; column->title; column++) {
-        if (is_shown(cli, column)) {
-            table_view_column(table, column->title);
-        }
-    }
-    for (size_t i = 0; i < value_count(list); i++) {
-        size_t place = 0;
-
-        table_view_row(table);
+    if (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE) {
+        rows.table = table_view_new();
         for (const struct column *column = columns; column->title; column++) {
             if (is_shown(cli, column)) {
-                char *text = cell(value_at(list, i), column);
-
-                table_view_cell(table, place++, text);
-                free(text);
+                table_view_column(rows.table, column->title);
             }
         }
     }
-    table_view_print(table, stdout);
-    table_view_free(table);
-    return output_end(cli);
+    return rows;
+}
+
+static bool shows(const struct output_rows *rows, const struct answer_step *step)
+{
+    for (const struct column *column = rows->columns; column->title; column++) {
+        if (is_shown(rows->cli, column) && strcmp(column->key, step->key) == 0) {
+            return true;
+        }
+    }
+    return step->rule->show == SHOW_FLAT || rows->cli->format == FORMAT_JSON ||
+           rows->cli->format == FORMAT_YAML;
+}
+
+void output_rows_narrow(const struct output_rows *rows, struct answer_plan *plan)
+{
+    const unsigned count = TAKE(plan->step_count);
+
+    for (unsigned i = 0; i < count; i++) {
+        if (shows(rows, &plan->steps[i])) {
+            plan->steps[plan->step_count++] = plan->steps[i];
+        }
+    }
+}
+
+static void add_cells(const struct output_rows *rows, const struct value *object)
+{
+    for (const struct column *column = rows->columns; column->title; column++) {
+        if (is_shown(rows->cli, column)) {
+            char *text = cell(object, column);
+
+            table_view_cell(rows->table, text);
+            free(text);
+        }
+    }
+}
+
+void output_rows_add(struct output_rows *rows, const struct value *object)
+{
+    switch (rows->cli->format) {
+    case FORMAT_JSON:
+        value_print_json_item(object, rows->count, stdout);
+        break;
+    case FORMAT_YAML:
+        value_print_yaml_item(object, stdout);
+        break;
+    case FORMAT_NAME:
+        print_name(object, rows->columns);
+        break;
+    case FORMAT_TABLE:
+    case FORMAT_WIDE:
+        add_cells(rows, object);
+        break;
+    }
+    rows->count++;
+}
+
+enum exit_code output_rows_end(struct output_rows *rows)
+{
+    if (rows->cli->format == FORMAT_JSON) {
+        value_print_json_end(rows->count, stdout);
+    } else if (rows->cli->format == FORMAT_YAML) {
+        value_print_yaml_end(rows->count, stdout);
+    } else if (rows->table) {
+        table_view_print(rows->table, stdout);
+        table_view_free(TAKE(rows->table));
+    }
+    return output_end(rows->cli);
+}
+
+enum exit_code output_list(const struct cli *cli, const struct value *list,
+                           const struct column *columns)
+{
+    struct output_rows rows = output_rows_begin(cli, columns);
+
+    for (size_t i = 0; i < value_count(list); i++) {
+        output_rows_add(&rows, value_at(list, i));
+    }
+    return output_rows_end(&rows);
 }
 
 /* A list has a line for each item. */

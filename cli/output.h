@@ -2,6 +2,7 @@
 #ifndef TCCP_CLI_OUTPUT_H
 #define TCCP_CLI_OUTPUT_H
 
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/value.h"
 
@@ -23,6 +24,19 @@ struct column {
  * standard output cannot be written. */
 enum exit_code output_list(const struct cli *cli, const struct value *list,
                            const struct column *columns);
+/* The same for very many: each row is given in turn, and may be freed at once. */
+struct output_rows {
+    const struct cli *cli;
+    const struct column *columns;
+    struct table_view *table;
+    size_t count;
+};
+struct output_rows output_rows_begin(const struct cli *cli, const struct column *columns);
+/* Takes out of the plan what would not be shown. */
+void output_rows_narrow(const struct output_rows *rows, struct answer_plan *plan);
+void output_rows_add(struct output_rows *rows, const struct value *object);
+enum exit_code output_rows_end(struct output_rows *rows);
+
 /* One thing: an object, one line for each column that it has. `-o name` prints the first column. */
 enum exit_code output_object(const struct cli *cli, const struct value *object,
                              const struct column *columns);

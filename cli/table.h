@@ -1,5 +1,5 @@
-/* Tables on a terminal or in a pipe. The only door to libsmartcols. Memory that runs out ends the
- * program. */
+/* Tables on a terminal or in a pipe. What is no printable ASCII is shown as \xNN. Memory that runs
+ * out ends the program. */
 #ifndef TCCP_CLI_TABLE_H
 #define TCCP_CLI_TABLE_H
 
@@ -9,11 +9,9 @@
 struct table_view;
 struct table_view *table_view_new(void);
 void table_view_free(struct table_view *table);
-/* All columns first, then row by row. */
+/* All columns first, then the cells, row by row. */
 void table_view_column(struct table_view *table, const char *title);
-void table_view_row(struct table_view *table);
-/* Of the last row; column counts from 0. */
-void table_view_cell(struct table_view *table, size_t column, const char *text);
-void table_view_print(struct table_view *table, FILE *file);
+void table_view_cell(struct table_view *table, const char *text);
+void table_view_print(const struct table_view *table, FILE *file);
 
 #endif

@@ -1,56 +1,86 @@
-#include "cli/value.h"
+#include "cli/value_tree.h"
 
+#include "lib/base/character.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* A struct value is a json_t; nobody else knows. */
-static json_t *json_of(const struct value *value)
+/* These take no memory. */
+static const struct value null_value = {VALUE_NULL, .number = 0};
+static const struct value false_value = {VALUE_BOOL, .number = 0};
+static const struct value true_value = {VALUE_BOOL, .number = 1};
+
+static struct value *shared(const struct value *value)
 {
-    return (json_t *)(uintptr_t)value;
+    return (struct value *)(uintptr_t)value;
 }
 
-static struct value *value_of(json_t *json)
+static void *resized(void *memory, size_t size)
 {
-    if (!json) {
+    memory = realloc(memory, size);
+    if (!memory) {
         (void)fputs("tccpctl: out of memory\n", stderr);
         exit(1);
     }
-    return (struct value *)json;
+    return memory;
+}
+
+static struct value *value_new(const struct value *head, size_t text_size)
+{
+    struct value *value = resized(NULL, sizeof *value + text_size);
+
+    *value = *head;
+    return value;
 }
 
 struct value *value_object(void)
 {
-    return value_of(json_object());
+    return value_new(&(struct value){VALUE_OBJECT, .parts = NULL}, 0);
 }
 
 struct value *value_list(void)
 {
-    return value_of(json_array());
+    return value_new(&(struct value){VALUE_LIST, .parts = NULL}, 0);
+}
+
+static bool is_utf8(struct view text)
+{
+    struct reader reader;
+    uint8_t bits = 0;
+
+    for (size_t i = 0; i < text.size; i++) {
+        bits |= text.data[i];
+    }
+    for (reader = reader_of(text); bits >= 0x80 && reader.left > 0;) {
+        const uint8_t *first = reader.at;
+
+        if (character_read(&reader) >= 0x80 && reader.at == first + 1) {
+            return false;
+        }
+    }
+    return true;
 }
 
 struct value *value_string(const char *string)
 {
-    json_t *json = json_string(string);
+    const struct view text = view_string(string);
+    struct value *value =
+        value_new(&(struct value){VALUE_STRING, .length = text.size}, text.size + 1);
 
-    if (!json) {
-        char *clean = strdup(string);
-
-        for (char *at = clean; at && *at; at++) {
+    memcpy(value->text, string, text.size + 1);
+    if (!is_utf8(text)) {
+        for (char *at = value->text; *at; at++) {
             *at = *at & (char)0x80 ? '?' : *at;
         }
-        json = clean ? json_string(clean) : NULL;
-        free(clean);
     }
-    return value_of(json);
+    return value;
 }
 
 struct value *value_null(void)
 {
-    return value_of(json_null());
+    return shared(&null_value);
 }
 
 struct value *value_number(uint64_t number)
@@ -61,12 +91,12 @@ struct value *value_number(uint64_t number)
 
 struct value *value_signed(int64_t number)
 {
-    return value_of(json_integer(number));
+    return value_new(&(struct value){VALUE_NUMBER, .number = number}, 0);
 }
 
 struct value *value_bool(bool truth)
 {
-    return value_of(json_boolean(truth));
+    return shared(truth ? &true_value : &false_value);
 }
 
 struct value *value_time(uint64_t time_s)
@@ -77,24 +107,86 @@ struct value *value_time(uint64_t time_s)
 
 struct value *value_hex(struct view bytes)
 {
-    char *text = malloc(HEX_SIZE(bytes.size));
-    struct value *value;
+    struct value *value =
+        value_new(&(struct value){VALUE_STRING, .length = 2 * bytes.size}, HEX_SIZE(bytes.size));
 
-    ASSERT(text);
-    hex_encode(bytes, text);
-    value = value_string(text);
-    free(text);
+    hex_encode(bytes, value->text);
     return value;
 }
 
 void value_free(struct value *value)
 {
-    json_decref(json_of(value));
+    if (!value || value->kind == VALUE_NULL || value->kind == VALUE_BOOL) {
+        return;
+    }
+    if (value_part_count(value) > 0) {
+        for (size_t i = 0; i < value->parts->count; i++) {
+            value_free(value->parts->entries[i].value);
+        }
+        free(value->parts->entries);
+        free(value->parts->keys);
+        free(value->parts);
+    }
+    free(value);
+}
+
+/* --- lists and objects --- */
+
+static struct value_entry *entry_add(struct value *container, struct value *value)
+{
+    struct value_parts *parts = container->parts;
+
+    if (!parts) {
+        parts = container->parts = resized(NULL, sizeof *parts);
+        *parts = (struct value_parts){0};
+    }
+    if (parts->count == parts->capacity) {
+        ASSERT(parts->capacity <= UINT32_MAX / 8);
+        parts->capacity = parts->capacity ? 8 * parts->capacity : 4;
+        parts->entries = resized(parts->entries, parts->capacity * sizeof *parts->entries);
+    }
+    parts->entries[parts->count] = (struct value_entry){.value = value};
+    return &parts->entries[parts->count++];
+}
+
+/* Objects have a few dozen keys at most. */
+static struct value_entry *entry_find(const struct value *object, const char *key, size_t length)
+{
+    const size_t count = object && object->kind == VALUE_OBJECT ? value_part_count(object) : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        struct value_entry *entry = &object->parts->entries[i];
+
+        if (entry->key_length == length && object->parts->keys[entry->key_at] == key[0] &&
+            memcmp(object->parts->keys + entry->key_at, key, length) == 0) {
+            return entry;
+        }
+    }
+    return NULL;
 }
 
 void value_set(struct value *object, const char *key, struct value *value)
 {
-    ASSERT(json_object_set_new(json_of(object), key, json_of(value)) == 0);
+    const uint32_t length = (uint32_t)strlen(key);
+    struct value_entry *entry = entry_find(object, key, length);
+    struct value_parts *parts;
+
+    ASSERT(object->kind == VALUE_OBJECT && value);
+    if (entry) {
+        value_free(entry->value);
+        entry->value = value;
+        return;
+    }
+    entry = entry_add(object, value);
+    parts = object->parts;
+    if (parts->keys_size + length >= parts->keys_capacity) {
+        parts->keys_capacity = 8 * (parts->keys_size + length + 1);
+        parts->keys = resized(parts->keys, parts->keys_capacity);
+    }
+    memcpy(parts->keys + parts->keys_size, key, length + 1);
+    entry->key_at = parts->keys_size;
+    entry->key_length = length;
+    parts->keys_size += length + 1;
 }
 
 void value_set_string(struct value *object, const char *key, const char *string)
@@ -124,141 +216,40 @@ void value_set_hex(struct value *object, const char *key, struct view bytes)
 
 void value_add(struct value *list, struct value *value)
 {
-    ASSERT(json_array_append_new(json_of(list), json_of(value)) == 0);
+    ASSERT(list->kind == VALUE_LIST && value);
+    (void)entry_add(list, value);
 }
 
 bool value_is_blank(const struct value *value)
 {
-    const json_t *json = json_of(value);
-
-    /* Each of these is 0 for a value of another type. */
-    return !json_is_true(json) && !json_integer_value(json) && !json_string_length(json) &&
-           !json_array_size(json) && !json_object_size(json);
+    switch (value ? value->kind : VALUE_NULL) {
+    case VALUE_BOOL:
+    case VALUE_NUMBER:
+        return value->number == 0;
+    case VALUE_STRING:
+        return value->length == 0;
+    case VALUE_LIST:
+    case VALUE_OBJECT:
+        return value_part_count(value) == 0;
+    case VALUE_NULL:
+        break;
+    }
+    return true;
 }
 
 size_t value_count(const struct value *list)
 {
-    return json_array_size(json_of(list));
+    return list && list->kind == VALUE_LIST ? value_part_count(list) : 0;
 }
 
 const struct value *value_at(const struct value *list, size_t index)
 {
-    return (const struct value *)json_array_get(json_of(list), index);
+    return index < value_count(list) ? list->parts->entries[index].value : NULL;
 }
 
 const struct value *value_get(const struct value *object, const char *key)
 {
-    const json_t *json = json_object_get(json_of(object), key);
+    const struct value_entry *entry = entry_find(object, key, strlen(key));
 
-    return json_is_null(json) ? NULL : (const struct value *)json;
-}
-
-static char *text_new(const char *text)
-{
-    char *copy = strdup(text);
-
-    ASSERT(copy);
-    return copy;
-}
-
-/* "a, b": of a list its items, of an object "key=value". */
-static char *text_join(char *before, const char *key, const struct value *part)
-{
-    char *text = value_text(part), *joined;
-
-    ASSERT(asprintf(&joined, "%s%s%s%s%s", before, *before ? ", " : "", key, *key ? "=" : "",
-                    text) >= 0);
-    free(text);
-    free(before);
-    return joined;
-}
-
-char *value_text(const struct value *value)
-{
-    json_t *json = json_of(value), *part;
-    char *text, number[32];
-    const char *key;
-    size_t index;
-
-    if (json_is_string(json)) {
-        return text_new(json_string_value(json));
-    }
-    if (json_is_integer(json)) {
-        (void)snprintf(number, sizeof number, "%" JSON_INTEGER_FORMAT, json_integer_value(json));
-        return text_new(number);
-    }
-    if (json_is_boolean(json)) {
-        return text_new(json_is_true(json) ? "yes" : "no");
-    }
-    text = text_new("");
-    if (json_is_array(json)) {
-        json_array_foreach(json, index, part)
-        {
-            text = text_join(text, "", (struct value *)part);
-        }
-    } else if (json_is_object(json)) {
-        json_object_foreach(json, key, part)
-        {
-            text = text_join(text, key, (struct value *)part);
-        }
-    }
-    return text;
-}
-
-void value_print_json(const struct value *value, FILE *file)
-{
-    (void)json_dumpf(json_of(value), file, JSON_INDENT(2) | JSON_ENCODE_ANY);
-    (void)fputc('\n', file);
-}
-
-static void yaml_indent(FILE *file, unsigned depth)
-{
-    for (unsigned i = 0; i < depth; i++) {
-        (void)fputs("  ", file);
-    }
-}
-
-static bool is_empty(const json_t *json)
-{
-    return (json_is_array(json) && json_array_size(json) == 0) ||
-           (json_is_object(json) && json_object_size(json) == 0);
-}
-
-static bool is_nested(const json_t *json)
-{
-    return (json_is_array(json) || json_is_object(json)) && !is_empty(json);
-}
-
-/* Every JSON scalar is YAML; strings stay quoted, so that none is read as something else. */
-static void yaml_print(json_t *json, FILE *file, unsigned depth, bool is_begun)
-{
-    json_t *part;
-    const char *key;
-    size_t index;
-
-    if (!is_nested(json)) {
-        (void)json_dumpf(json, file, JSON_ENCODE_ANY);
-        (void)fputc('\n', file);
-    } else if (json_is_array(json)) {
-        json_array_foreach(json, index, part)
-        {
-            yaml_indent(file, is_begun ? 0 : depth);
-            is_begun = false;
-            (void)fputs("- ", file);
-            yaml_print(part, file, depth + 1, true);
-        }
-    } else {
-        json_object_foreach(json, key, part)
-        {
-            yaml_indent(file, is_begun ? 0 : depth);
-            is_begun = false;
-            (void)fprintf(file, "%s:%s", key, is_nested(part) ? "\n" : " ");
-            yaml_print(part, file, depth + 1, false);
-        }
-    }
-}
-
-void value_print_yaml(const struct value *value, FILE *file)
-{
-    yaml_print(json_of(value), file, 0, false);
+    return entry && entry->value->kind != VALUE_NULL ? entry->value : NULL;
 }

@@ -1,7 +1,7 @@
 /*
  * What a command answers, as one value; JSON, YAML and tables are made of it. Keys are snake_case
- * and stay once published; times are RFC 3339, durations seconds, sizes bytes. The only door to
- * jansson. Memory that runs out ends the program.
+ * and stay once published; times are RFC 3339, durations seconds, sizes bytes. Memory that runs out
+ * ends the program.
  */
 #ifndef TCCP_CLI_VALUE_H
 #define TCCP_CLI_VALUE_H
@@ -49,5 +49,10 @@ char *value_text(const struct value *value);
 /* With a newline at the end. */
 void value_print_json(const struct value *value, FILE *file);
 void value_print_yaml(const struct value *value, FILE *file);
+/* A list that is never whole in memory: each item in turn, then how many they were. */
+void value_print_json_item(const struct value *item, size_t index, FILE *file);
+void value_print_json_end(size_t count, FILE *file);
+void value_print_yaml_item(const struct value *item, FILE *file);
+void value_print_yaml_end(size_t count, FILE *file);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "tests/support/test.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -85,4 +86,60 @@ TEST(what_is_not_utf8_is_shown_all_the_same)
 
     assert_string_equal(text, "a?b");
     free(text);
+}
+
+TEST(json_is_what_another_library_writes)
+{
+    OWN(value) struct value *object = example();
+    char every[128 + 4] = "\xe2\x82\xac", *text, *again;
+    json_t *json;
+
+    for (int character = 1; character < 128; character++) {
+        every[2 + character] = (char)character;
+    }
+    value_set_string(object, every, every);
+    value_set(object, "count", value_signed(INT64_MIN)); /* in the place of the earlier one */
+    value_set(object, "nothing", value_object());
+    text = printed(object, value_print_json);
+    json = json_loads(text, JSON_REJECT_DUPLICATES, NULL);
+    assert_string_equal(json_string_value(json_object_get(json, every)), every);
+    assert_true(json_integer_value(json_object_get(json, "count")) == INT64_MIN);
+    again = json_dumps(json, JSON_INDENT(2));
+    assert_int_equal(strlen(text), strlen(again) + 1);
+    assert_memory_equal(text, again, strlen(again));
+    json_decref(json);
+    free(again);
+    free(text);
+}
+
+static void json_in_turn(const struct value *list, FILE *file)
+{
+    for (size_t i = 0; i < value_count(list); i++) {
+        value_print_json_item(value_at(list, i), i, file);
+    }
+    value_print_json_end(value_count(list), file);
+}
+
+static void yaml_in_turn(const struct value *list, FILE *file)
+{
+    for (size_t i = 0; i < value_count(list); i++) {
+        value_print_yaml_item(value_at(list, i), file);
+    }
+    value_print_yaml_end(value_count(list), file);
+}
+
+TEST(a_list_is_the_same_whole_or_item_by_item)
+{
+    OWN(value) struct value *list = value_list();
+
+    for (unsigned count = 0; count < 6; count++, value_add(list, example())) {
+        char *texts[] = {printed(list, value_print_json), printed(list, json_in_turn),
+                         printed(list, value_print_yaml), printed(list, yaml_in_turn)};
+
+        assert_string_equal(texts[0], texts[1]);
+        assert_string_equal(texts[2], texts[3]);
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+            free(texts[i]);
+        }
+    }
 }
