@@ -174,11 +174,17 @@ struct ip_address ip_range_following(const struct ip_range *range, const struct 
 
 struct ip_range_text ip_range_show(const struct ip_range *range)
 {
+    const struct ip_prefix prefix = prefix_of(range);
+    const struct ip_address base = ip_prefix_base(&prefix);
+    const struct ip_range hosts = hosts_of(&prefix);
+    const bool is_whole =
+        compare(&range->first, &hosts.first) == 0 && compare(&range->last, &hosts.last) == 0;
     struct ip_range_text shown = {""};
 
     if (range->first.size > 0) {
-        (void)snprintf(shown.text, sizeof shown.text, "%s-%s/%u",
-                       ip_address_show(&range->first).text, ip_address_show(&range->last).text,
+        (void)snprintf(shown.text, sizeof shown.text, "%s%s%s/%u",
+                       ip_address_show(is_whole ? &base : &range->first).text, is_whole ? "" : "-",
+                       is_whole ? "" : ip_address_show(&range->last).text,
                        (unsigned)range->prefix_length);
     }
     return shown;

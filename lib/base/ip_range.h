@@ -34,7 +34,8 @@ uint32_t ip_range_count(const struct ip_range *range);
 struct ip_address ip_range_following(const struct ip_range *range,
                                      const struct ip_address *address);
 
-/* "FIRST-LAST/LENGTH"; "" where there is none. */
+/* The network where it has all hosts of it, else "FIRST-LAST/LENGTH"; "" where there is none.
+ * Leaves of the audit log have this text: it changes only with a command level. */
 struct ip_range_text {
     char text[2 * sizeof(struct ip_text) + 12];
 };

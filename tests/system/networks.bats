@@ -59,7 +59,7 @@ network_json() {
         --range6 2001:db8:9::/64 --gateway6 fe80::1 --mtu 1400
     perimeter_ctl network add plain
     [ "$(network_json lan '"\(.range) \(.gateway) \(.dns | length) \(.rate) \(.mtu) \(.open)"')" = \
-        "10.9.0.1-10.9.0.254/24 10.9.0.1 2 100000000 1400 false" ]
+        "10.9.0.0/24 10.9.0.1 2 100000000 1400 false" ]
     [ "$(network_json lan '"\(.node_count) \(.cards_used) \(.cards_free)"')" = "0 0 252" ]
     [ "$(network_json plain .range)" = null ]
     [ "$(network_json lan .mac_prefix)" != "$(network_json plain .mac_prefix)" ]
@@ -106,7 +106,7 @@ network_json() {
     refused 64 "space" perimeter_ctl network add "two words"
     refused 4 "no user erin" add --for erin
     refused 4 "only customers have VMs" add --for "$(perimeter_json '.[] | select(.role == "operator") | .name' user list)"
-    refused 1 "overlaps 10.9.0.1-10.9.0.254/24 of network lan" add --range 10.9.0.128/25
+    refused 1 "overlaps 10.9.0.0/24 of network lan" add --range 10.9.0.128/25
     refused 1 "leave no address" add --range 10.8.0.1-10.8.0.1/24 --gateway 10.8.0.1
     refused 1 "a network lan" perimeter_ctl network add lan
     refused 4 "no such network" perimeter_ctl network remove wrong

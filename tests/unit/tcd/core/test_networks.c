@@ -95,7 +95,7 @@ TEST(no_two_networks_share_a_name_or_an_address)
 {
     assert_verdict(NETWORK("lan", "", ""), "already-exists");
     assert_verdict(NETWORK("dmz", "10.9.0.6-10.9.0.9/24", ""), "already-exists");
-    assert_says("overlaps 10.9.0.1-10.9.0.6/29 of network lan");
+    assert_says("overlaps 10.9.0.0/29 of network lan");
     assert_verdict(NETWORK("six", "2001:db8::/64", ""), "none");
     assert_verdict(NETWORK("dmz", "2001:db8::/32", ""), "already-exists");
 }
