@@ -269,6 +269,8 @@ changed_root() {
 
 @test "a customer's VM runs there under KVM" {
     host_shows host ' accelerator use=kvm '
+    # As KVM told the launcher.
+    [[ $(perimeter_ctl node get host -o json) == *x86-64-v[234]* ]]
     customer vm launch "$perimeter/image" --name web --location file:///images --wait --timeout 200s
     vm_is web running
     # On the demo guest's console, once it has read its disk.
