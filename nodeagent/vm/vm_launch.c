@@ -231,7 +231,6 @@ static void on_run(void *argument, enum status status, const char *error)
         return;
     }
     entry->run_attempts = 0;
-    entry->runs_on = false;
     if (!record_move(&entry->record, RECORD_RESUMED)) {
         return;
     }
@@ -431,7 +430,6 @@ void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_
     if (descriptors_take(entry, fds) != STATUS_OK) {
         log_entry(entry, LOG_WARNING, "console-not-open", "");
     }
-    entry->runs_on = state == GUEST_RUNNING;
     migration_forget_key(entry->secrets_fd);
     log_entry(entry, LOG_NOTICE, "vm-found", guest_state_name(state));
     /* A QEMU that is stopped would not answer before its grant. */

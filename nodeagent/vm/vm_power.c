@@ -9,12 +9,11 @@ static void log_power(const struct vm_entry *entry, const char *event)
     log_event(LOG_NOTICE, event, "vm=%s", hex_short(digest_view(&entry->record.vm)).text);
 }
 
-/* A VM that is to stop gets no new grant: a new agent presses its button under the old one. */
 static bool may_run(void *argument)
 {
     const struct vm_entry *entry = argument;
 
-    return entry->record.state == RECORD_RUNNING || (entry->runs_on && entry->guest->is_stopping);
+    return entry->record.state == RECORD_RUNNING;
 }
 
 static void on_rebooted(void *argument)
@@ -73,19 +72,10 @@ void entry_power_close(struct vm_entry *entry)
     }
 }
 
-/* A guest that is frozen, or has not begun, would never see its button. */
-static bool can_shut_down(const struct vm_entry *entry)
-{
-    const enum record_state state = entry->record.state;
-
-    return entry->guest && entry->guest->notes && entry->record.is_whole &&
-           (state == RECORD_RUNNING || state == RECORD_GRANTING || state == RECORD_LEAVING ||
-            entry->runs_on);
-}
-
 void entry_stop(struct vm_entry *entry, uint64_t grace_ms)
 {
-    if (grace_ms == 0 || !can_shut_down(entry)) {
+    /* A guest that has not begun would never see its button. */
+    if (grace_ms == 0 || !entry->guest || !entry->guest->notes || !entry->record.is_whole) {
         entry_end(entry, RECORD_ENDED, "stopped as asked");
     } else if (entry->guest->power) {
         entry->guest->is_stopping = true;

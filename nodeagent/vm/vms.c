@@ -150,7 +150,6 @@ static void pause_do(struct vms *vms, const struct digest *vm, uint64_t generati
     case PAUSE_IGNORE:
         return;
     case PAUSE_FREEZE:
-        entry->runs_on = false;
         entry_pause(entry, generation);
         return;
     case PAUSE_FIRST_STAY:

@@ -112,7 +112,6 @@ struct vm_entry {
     uint64_t grant_generation;    /* of it */
     uint64_t applying_generation; /* of the one that the launcher has now, or is about to get */
     uint64_t granted_generation;  /* of the last under which the guest was let run */
-    bool runs_on;                 /* under the grant that an earlier agent got */
     unsigned run_attempts;        /* in a row that failed */
     bool runs_when_ready;         /* the launcher took the grant before the monitor was ready, or
                                      before the keys were there */
