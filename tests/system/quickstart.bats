@@ -100,16 +100,6 @@ boot_id_is_not() {
     now=$(in_web cat /proc/sys/kernel/random/boot_id) && [ "$now" != "$1" ]
 }
 
-# An emulated Debian takes all that it gets; the other tests, and this perimeter's leases, go first.
-guests_yield() {
-    local pid
-
-    for pid in $(run=$TCCP_DEV/run; perimeter_qemus n1; perimeter_qemus n2); do
-        # shellcheck disable=SC2046  # its threads
-        renice -n 5 -p $(ls "/proc/$pid/task") >/dev/null || true
-    done
-}
-
 @test "a customer seals Debian's cloud image, launches it and logs in, without a question about its host key" {
     local images=$TOP_BUILDDIR/tests/guest/cloud
 
@@ -120,7 +110,6 @@ guests_yield() {
     printf '\xef\xbb\xbf#cloud-config\r\nwrite_files: [{path: /etc/mark, content: %s}]\r\n' $MARK >web.yaml
     tccpctl image seal "$images/debian-12-genericcloud-amd64.qcow2" --out web --vcpu 2 --memory 2G
     tccpctl vm launch web --name web --network lan --ssh-key id_ed25519.pub --user-data web.yaml --may-migrate --wait
-    guests_yield
     # Its sshd listens a moment before the guest lets users in.
     wait_until 600 in_web true || { tccpctl vm log web --tail 40; false; }
     run -0 --separate-stderr in_web 'hostname; cat /etc/mark'
@@ -150,7 +139,6 @@ guests_yield() {
     echo before >&7
     wait_until 120 grep -q before echoed
     tccpctl vm migrate web --wait
-    guests_yield
     echo after >&7
     exec 7>&-
     wait $session
@@ -160,12 +148,12 @@ guests_yield() {
 @test "the VM reboots on its new node, and keeps its address, its host key and what it wrote" {
     local boot
 
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "two more emulated boots: ./check --all; guest.bats reboots a small guest"
     as_customer
     boot=$(in_web 'touch written; cat /proc/sys/kernel/random/boot_id')
     tccpctl vm reboot web --grace 10m --wait
     wait_until 600 boot_id_is_not "$boot"
     in_web test -e written
-    [ "${TCCP_CHECK_LEVEL:-}" = all ] || return 0
     boot=$(in_web cat /proc/sys/kernel/random/boot_id)
     in_web sudo reboot || true
     wait_until 600 boot_id_is_not "$boot"
