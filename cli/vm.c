@@ -53,15 +53,16 @@ static const struct answer_rule vm_rules[] = {
     {"allow", .show = SHOW_OR_NULL},
     {"network_problem", .show = SHOW_OR_NULL},
     {"second_key", .show = SHOW_OR_NULL},
+    {"customer_name", .show = SHOW_OR_NULL},
     {"request", .show = SHOW_NEVER},
     {"last_words", .show = SHOW_NEVER},
     {0},
 };
 
 /* Its cards' addresses and networks as plain lists, and what it is waited for. */
-static struct value *vm_value(const Tccp__VmStatus *vm)
+static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStatus *vm)
 {
-    struct value *object = answer_value(&vm->base, vm_rules);
+    struct value *object = answer_plan_value(plan, &vm->base);
     struct value *addresses = value_list(), *networks = value_list();
 
     for (size_t i = 0; i < vm->n_cards; i++) {
@@ -91,9 +92,9 @@ static const char *remark_on(const Tccp__VmStatus *vm)
     return *vm->network_problem ? vm->network_problem : NULL;
 }
 
-static struct value *vm_shown(const Tccp__VmStatus *vm)
+static struct value *vm_shown(const struct answer_plan *plan, const Tccp__VmStatus *vm)
 {
-    struct value *object = vm_value(vm);
+    struct value *object = vm_value(plan, vm);
 
     if (!*vm->detail && remark_on(vm)) {
         value_set_string(object, "detail", remark_on(vm));
@@ -105,7 +106,8 @@ enum exit_code vm_list(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    OWN(value) struct value *list = value_list();
+    struct answer_plan plan;
+    struct output_rows rows;
     const bool has_deleted = option_is_set(cli, "all");
     enum exit_code exit_code = cli_session_open(cli, false, &session);
 
@@ -115,12 +117,17 @@ enum exit_code vm_list(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
+    rows = output_rows_begin(cli, columns);
+    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
+    output_rows_narrow(&rows, &plan);
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         if (has_deleted || !vm_is_in(response->vms->vms[i], "deleted")) {
-            value_add(list, vm_shown(response->vms->vms[i]));
+            OWN(value) struct value *object = vm_shown(&plan, response->vms->vms[i]);
+
+            output_rows_add(&rows, object);
         }
     }
-    return output_list(cli, list, columns);
+    return output_rows_end(&rows);
 }
 
 /* For its owners; an empty list for everybody else. */
@@ -154,6 +161,7 @@ enum exit_code vm_get(struct cli *cli)
     OWN(value) struct value *object = NULL;
     const Tccp__VmStatus *vm;
     const struct value *lines;
+    struct answer_plan plan;
     enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
@@ -162,7 +170,8 @@ enum exit_code vm_get(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    object = vm_shown(vm);
+    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
+    object = vm_shown(&plan, vm);
     value_set(object, "last_lines", last_lines_of(session, vm));
     lines = value_get(object, "last_lines");
     exit_code = output_object(cli, object, columns);

@@ -1,5 +1,7 @@
 #include "lib/base/ip.h"
 
+#include "lib/base/text.h"
+
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
@@ -96,9 +98,11 @@ struct ip_text ip_prefix_show(const struct ip_prefix *prefix)
 
 struct ip_text mac_show(const uint8_t mac[MAC_SIZE])
 {
-    struct ip_text shown;
+    struct ip_text shown = {""};
 
-    (void)snprintf(shown.text, sizeof shown.text, "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1],
-                   mac[2], mac[3], mac[4], mac[5]);
+    for (size_t i = 0; i < MAC_SIZE; i++) {
+        hex_encode((struct view){&mac[i], 1}, &shown.text[3 * i]);
+        shown.text[3 * i + 2] = i + 1 < MAC_SIZE ? ':' : '\0';
+    }
     return shown;
 }

@@ -25,12 +25,21 @@ static uint64_t year_start(unsigned year)
     return (before * 365 + before / 4 - before / 100 + before / 400) - 719162;
 }
 
+/* Behind what it wrote. Long lists have a time in every row: snprintf() would be much of them. */
+static char *put_digits(char *text, unsigned number, size_t count, char after)
+{
+    for (size_t i = count; i > 0; i--, number /= 10) {
+        text[i - 1] = (char)('0' + number % 10);
+    }
+    text[count] = after;
+    return text + count + 1;
+}
+
 void time_print(uint64_t time_s, char ret_text[TIME_TEXT_SIZE])
 {
     uint64_t days = time_s / DAY_S;
     unsigned second = (unsigned)(time_s % DAY_S);
     unsigned year = 1970 + (unsigned)(days / 366), month = 1;
-    char text[64];
 
     ASSERT(time_s <= TIME_TEXT_MAX_S);
     while (year_start(year + 1) <= days) {
@@ -40,11 +49,12 @@ void time_print(uint64_t time_s, char ret_text[TIME_TEXT_SIZE])
     while (days >= month_days(year, month)) {
         days -= month_days(year, month++);
     }
-    (void)snprintf(text, sizeof text, "%04u-%02u-%02uT%02u:%02u:%02uZ", year, month,
-                   (unsigned)days + 1, second / 3600, second / 60 % 60, second % 60);
-    for (size_t i = 0; i < TIME_TEXT_SIZE; i++) {
-        ret_text[i] = text[i];
-    }
+    ret_text = put_digits(ret_text, year, 4, '-');
+    ret_text = put_digits(ret_text, month, 2, '-');
+    ret_text = put_digits(ret_text, (unsigned)days + 1, 2, 'T');
+    ret_text = put_digits(ret_text, second / 3600, 2, ':');
+    ret_text = put_digits(ret_text, second / 60 % 60, 2, ':');
+    *put_digits(ret_text, second % 60, 2, 'Z') = '\0';
 }
 
 /* So many digits as a number. */
