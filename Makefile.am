@@ -9,7 +9,7 @@ AM_CPPFLAGS = -D_GNU_SOURCE $(TCCP_FORTIFY) -I$(top_srcdir) -isystem $(top_build
 AM_LDFLAGS = $(TCCP_LDHARDENING)
 # For the rule that every header compiles on its own.
 TCCP_ALL_CPPFLAGS = $(DEFS) $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(RAFT_CFLAGS) $(SSL_CFLAGS) $(TSS2_CFLAGS) $(CONFUSE_CFLAGS) \
-	$(JANSSON_CFLAGS) $(SMARTCOLS_CFLAGS) $(SECCOMP_CFLAGS) $(ARCHIVE_CFLAGS) $(NFTABLES_CFLAGS) $(MNL_CFLAGS) $(CURL_CFLAGS)
+	$(JANSSON_CFLAGS) $(SECCOMP_CFLAGS) $(ARCHIVE_CFLAGS) $(NFTABLES_CFLAGS) $(MNL_CFLAGS) $(CURL_CFLAGS)
 
 BUILT_SOURCES =
 CLEANFILES =
@@ -75,12 +75,6 @@ include tests/local.mk
 include fuzz/local.mk
 include packaging/local.mk
 include bench/local.mk
-include build-aux/parts/core.mk
-include build-aux/parts/machine.mk
-include build-aux/parts/port.mk
-include build-aux/parts/console.mk
-include build-aux/parts/images.mk
-include build-aux/parts/lead.mk
 
 # The tarball has every source, whether a list names it or not. No list may name `check`: make would run the tests.
 dist-hook:

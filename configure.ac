@@ -32,7 +32,6 @@ PKG_CHECK_MODULES([TSS2], [tss2-esys >= 3.2 tss2-sys tss2-mu tss2-tctildr tss2-r
 PKG_CHECK_MODULES([PROTOBUF_C], [libprotobuf-c >= 1.4])
 PKG_CHECK_MODULES([CONFUSE], [libconfuse >= 3.3])
 PKG_CHECK_MODULES([JANSSON], [jansson >= 2.14])
-PKG_CHECK_MODULES([SMARTCOLS], [smartcols >= 2.38])
 PKG_CHECK_MODULES([ARCHIVE], [libarchive >= 3.6])
 PKG_CHECK_MODULES([SECCOMP], [libseccomp >= 2.5])
 PKG_CHECK_MODULES([NFTABLES], [libnftables >= 1.0.6])

@@ -15,7 +15,7 @@ bench_commit_member_LDADD = tcd/libreplica.a lib/daemon/libdaemon.a $(LINK_NETTE
 
 # bench/launch: see its head
 check_PROGRAMS += bench/by_hand bench/watch
-bench_by_hand_SOURCES = %D%/by_hand.c %D%/sign_of_life.c %D%/sign_of_life.h
+bench_by_hand_SOURCES = %D%/by_hand.c %D%/sign_of_life.c %D%/sign_of_life.h %D%/hand_guest.c %D%/hand_guest.h
 bench_by_hand_LDADD = $(LINK_VM) $(LINK_PROTOCOL)
 bench_watch_SOURCES = %D%/watch.c %D%/sign_of_life.c %D%/sign_of_life.h
 
@@ -25,3 +25,17 @@ bench_agents_SOURCES = %D%/agents.c %D%/fleet.c %D%/fleet.h %D%/fleet_host.c %D%
 	%D%/soft_node.c %D%/soft_node.h %D%/trickle.c %D%/trickle.h
 bench_agents_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS)
 bench_agents_LDADD = tests/support/libsofttpm.a $(LINK_ATTESTER) $(LINK_TEST)
+
+# bench/vm_list: see its head. It plays the admin server's side of an answer.
+check_PROGRAMS += bench/vm_list
+bench_vm_list_SOURCES = %D%/vm_list.c %D%/listed_vms.c %D%/listed_vms.h
+bench_vm_list_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+bench_vm_list_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs
+bench_vm_list_LDADD = tests/support/libcorefixture.a $(LINK_TCD) $(LINK_MEMBERTEST)
+
+# bench/cards: see its head
+check_PROGRAMS += bench/cards
+bench_cards_LDADD = $(LINK_PORT_WORLD)
+
+# bench/console_echo: see its head
+check_PROGRAMS += bench/console_echo

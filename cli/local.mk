@@ -1,6 +1,7 @@
 # tccpctl: a table of commands a noun; what asks a member goes through lib/net.
 bin_PROGRAMS += cli/tccpctl
-LINK_CLI = cli/libcli.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(JANSSON_LIBS) $(SMARTCOLS_LIBS) $(ARCHIVE_LIBS)
+LINK_CLI = cli/libcli.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a lib/net/libnet.a \
+	$(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/answer.c %D%/answer.h \
@@ -25,13 +26,17 @@ cli_libcli_a_SOURCES = \
 	%D%/help.c \
 	%D%/identity.c %D%/identity.h \
 	%D%/image.c \
+	%D%/image_disk.c %D%/image_disk.h \
 	%D%/image_folder.c %D%/image_folder.h \
+	%D%/image_platform.c %D%/image_platform.h \
+	%D%/image_unpack.c %D%/image_unpack.h \
 	%D%/last_lines.c %D%/last_lines.h \
 	%D%/launch_record.c %D%/launch_record.h \
 	%D%/ledger.c %D%/ledger.h \
 	%D%/node.c %D%/node.h \
 	%D%/node_drain.c %D%/node_drain.h \
 	%D%/node_evidence.c %D%/node_evidence.h \
+	%D%/network.c \
 	%D%/node_explain.c \
 	%D%/node_replace.c \
 	%D%/options.c \
@@ -52,6 +57,7 @@ cli_libcli_a_SOURCES = \
 	%D%/policy_review.c %D%/policy_review.h \
 	%D%/policy_try.c \
 	%D%/policy_store.c %D%/policy_store.h \
+	%D%/quota.c \
 	%D%/recover.c \
 	%D%/remember.c %D%/remember.h \
 	%D%/report.c \
@@ -64,8 +70,15 @@ cli_libcli_a_SOURCES = \
 	%D%/user.c \
 	%D%/value.c %D%/value.h \
 	%D%/vm.c %D%/vm.h \
+	%D%/value_print.c \
+	%D%/value_tree.h \
 	%D%/vm_change.c \
 	%D%/vm_console.c \
+	%D%/vm_console_keyboard.c %D%/vm_console_keyboard.h \
+	%D%/vm_console_screen.c %D%/vm_console_screen.h \
+	%D%/vm_console_stream.c %D%/vm_console_stream.h \
+	%D%/vm_console_terminal.c %D%/vm_console_terminal.h \
+	%D%/vm_console_text.c %D%/vm_console_text.h \
 	%D%/vm_find.c \
 	%D%/vm_owner.c %D%/vm_owner.h \
 	%D%/vm_ssh.c %D%/vm_ssh.h \
@@ -73,7 +86,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm_migrate.c \
 	%D%/vm_proof.c \
 	%D%/vm_wait.c
-cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(JANSSON_CFLAGS) $(SMARTCOLS_CFLAGS) $(ARCHIVE_CFLAGS)
+cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c
 cli_tccpctl_LDADD = $(LINK_CLI)
 

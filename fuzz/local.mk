@@ -194,7 +194,11 @@ fuzz_fuzz_segment_SOURCES = fuzz/fuzz_segment.c $(FUZZ_DRIVER)
 fuzz_fuzz_segment_LDADD = tcd/libreplica.a $(LINK_BASE)
 fuzz_fuzz_segment_LDFLAGS = $(FUZZ_LDFLAGS)
 FUZZ_TARGETS += fuzz/fuzz_command
-fuzz_fuzz_command_SOURCES = fuzz/fuzz_command.c tests/support/core_fixture.c $(FUZZ_DRIVER)
+fuzz_fuzz_command_SOURCES = \
+	fuzz/fuzz_command.c \
+	tests/support/core_fixture.c \
+	tests/support/guest_fixture.c \
+	$(FUZZ_DRIVER)
 fuzz_fuzz_command_LDADD = $(LINK_CORE)
 fuzz_fuzz_command_LDFLAGS = $(FUZZ_LDFLAGS)
 
@@ -251,3 +255,27 @@ FUZZ_TARGETS += fuzz/fuzz_ssh_keys
 fuzz_fuzz_ssh_keys_SOURCES = fuzz/fuzz_ssh_keys.c $(FUZZ_DRIVER)
 fuzz_fuzz_ssh_keys_LDADD = $(LINK_PROTOCOL)
 fuzz_fuzz_ssh_keys_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_ip_range
+fuzz_fuzz_ip_range_SOURCES = fuzz/fuzz_ip_range.c $(FUZZ_DRIVER)
+fuzz_fuzz_ip_range_LDADD = $(LINK_BASE)
+fuzz_fuzz_ip_range_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_port_message
+fuzz_fuzz_port_message_SOURCES = fuzz/fuzz_port_message.c $(FUZZ_DRIVER)
+fuzz_fuzz_port_message_LDADD = $(LINK_PORT)
+fuzz_fuzz_port_message_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_dhcp
+fuzz_fuzz_dhcp_SOURCES = fuzz/fuzz_dhcp.c $(FUZZ_DRIVER)
+fuzz_fuzz_dhcp_LDADD = $(LINK_PORT)
+fuzz_fuzz_dhcp_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_console
+fuzz_fuzz_console_SOURCES = fuzz/fuzz_console.c $(FUZZ_DRIVER)
+fuzz_fuzz_console_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_console_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_console_text
+fuzz_fuzz_console_text_SOURCES = fuzz/fuzz_console_text.c $(FUZZ_DRIVER)
+fuzz_fuzz_console_text_LDADD = $(LINK_CLI)
+fuzz_fuzz_console_text_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_reach
+fuzz_fuzz_reach_SOURCES = fuzz/fuzz_reach.c $(FUZZ_DRIVER)
+fuzz_fuzz_reach_LDADD = $(LINK_REGISTRANT)
+fuzz_fuzz_reach_LDFLAGS = $(FUZZ_LDFLAGS)

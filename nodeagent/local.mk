@@ -12,6 +12,8 @@ nodeagent_launcher_liblauncher_a_SOURCES = \
 	%D%/launcher/guest.c %D%/launcher/guest.h \
 	%D%/launcher/guest_memory.c %D%/launcher/guest_memory.h \
 	%D%/launcher/launcher.c %D%/launcher/launcher.h \
+	%D%/launcher/launcher_internal.h \
+	%D%/launcher/launcher_requests.c \
 	%D%/launcher/message.c %D%/launcher/message.h \
 	%D%/launcher/sandbox.c %D%/launcher/sandbox.h \
 	%D%/launcher/sealed_file.c %D%/launcher/sealed_file.h \
@@ -30,12 +32,61 @@ nodeagent_launcher_tccp_launcher_SOURCES = \
 nodeagent_launcher_tccp_launcher_LDADD = $(LINK_LAUNCHER_PROGRAM) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-launcher.8 docs/man/tccp-launcher.conf.5
 
+# Network cards: the agent's client, and tccp-port, whose parts are a library for tests.
+noinst_LIBRARIES += nodeagent/port/libportclient.a nodeagent/port/libport.a
+nodeagent_port_libportclient_a_SOURCES = \
+	%D%/port/port_client.c %D%/port/port_client.h \
+	%D%/port/port_message.c %D%/port/port_message.h
+LINK_PORT_CLIENT = nodeagent/port/libportclient.a nodeagent/launcher/liblauncher.a lib/net/libnet.a $(LINK_PROTOCOL) \
+	$(LIBUV_LIBS)
+nodeagent_port_libport_a_SOURCES = \
+	%D%/port/card_name.c %D%/port/card_name.h \
+	%D%/port/card_rules.c %D%/port/card_rules.h \
+	%D%/port/device.c %D%/port/device.h \
+	%D%/port/dhcp_message.c %D%/port/dhcp_message.h \
+	%D%/port/dhcp_responder.c %D%/port/dhcp_responder.h \
+	%D%/port/leftovers.c %D%/port/leftovers.h \
+	%D%/port/netlink.c %D%/port/netlink.h \
+	%D%/port/port_server.c %D%/port/port_server.h \
+	%D%/port/privileges.c %D%/port/privileges.h \
+	%D%/port/ruleset.c %D%/port/ruleset.h \
+	%D%/port/wiring.c %D%/port/wiring.h
+LINK_PORT = nodeagent/port/libport.a $(LINK_PORT_CLIENT) $(NFTABLES_LIBS) $(MNL_LIBS) $(SECCOMP_LIBS)
+sbin_PROGRAMS += nodeagent/port/tccp-port
+nodeagent_port_tccp_port_SOURCES = %D%/port/main.c
+nodeagent_port_tccp_port_LDADD = $(LINK_PORT) $(LINK_DAEMON)
+dist_man_MANS += docs/man/tccp-port.8
+
+# Serial lines, their logs, and the owners' channels.
+noinst_LIBRARIES += nodeagent/libconsole.a
+nodeagent_libconsole_a_SOURCES = \
+	%D%/console/console.c %D%/console/console.h \
+	%D%/console/console_channel.c \
+	%D%/console/console_handover.h \
+	%D%/console/console_internal.h
+nodeagent_libconsole_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+LINK_CONSOLE = nodeagent/libconsole.a lib/net/libnet.a $(LINK_PROTOCOL) $(SSL_LIBS) $(LIBUV_LIBS)
+
+# Downloads. The agent looks for the program beside its own, here as where it is installed.
+sbin_PROGRAMS += nodeagent/tccp-fetch
+nodeagent_tccp_fetch_SOURCES = \
+	%D%/fetch/download.c %D%/fetch/download.h \
+	%D%/fetch/fetch_call.h \
+	%D%/fetch/fetch_filter.c %D%/fetch/fetch_filter.h \
+	%D%/fetch/main.c \
+	%D%/fetch/reach.c %D%/fetch/reach.h
+nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
+nodeagent_tccp_fetch_LDADD = $(LINK_BASE) $(CURL_LIBS) $(SECCOMP_LIBS)
+dist_man_MANS += docs/man/tccp-fetch.8
+
 # The VM side of a node, without any protocol of the coordinator's: QMP, QEMU, images, migration.
 noinst_LIBRARIES += nodeagent/libvm.a
 nodeagent_libvm_a_SOURCES = \
 	%D%/migration/migration.c %D%/migration/migration.h \
 	%D%/migration/migration_steps.c %D%/migration/migration_steps.h \
 	%D%/qemu/launcher_client.c %D%/qemu/launcher_client.h \
+	%D%/qemu/power.c %D%/qemu/power.h \
+	%D%/qemu/power_steps.c %D%/qemu/power_steps.h \
 	%D%/qemu/vm.c %D%/qemu/vm.h \
 	%D%/qmp/qmp.c %D%/qmp/qmp.h \
 	%D%/qmp/qmp_json.h \
@@ -48,6 +99,7 @@ LINK_VM = nodeagent/libvm.a $(LINK_LAUNCHER) $(LINK_IMAGE) $(LINK_NET) $(JANSSON
 noinst_LIBRARIES += nodeagent/libregistrant.a
 nodeagent_libregistrant_a_SOURCES = \
 	%D%/config.c %D%/config.h \
+	%D%/fetch/reach.c %D%/fetch/reach.h \
 	%D%/registration/lease.c %D%/registration/lease.h \
 	%D%/registration/registrant.c %D%/registration/registrant.h \
 	%D%/registration/registrant_internal.h \
@@ -59,16 +111,21 @@ LINK_REGISTRANT = nodeagent/libregistrant.a $(LINK_ATTESTER)
 noinst_LIBRARIES += nodeagent/libmigrationlink.a
 nodeagent_libmigrationlink_a_SOURCES = \
 	%D%/migration/migration_link.c %D%/migration/migration_link.h \
+	%D%/migration/migration_log.c %D%/migration/migration_log.h \
 	%D%/migration/migration_port.c %D%/migration/migration_port.h
 nodeagent_libmigrationlink_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-LINK_MIGRATION_LINK = nodeagent/libmigrationlink.a lib/net/libnet.a $(LINK_PROTOCOL) $(SSL_LIBS) $(LIBUV_LIBS)
+LINK_MIGRATION_LINK = nodeagent/libmigrationlink.a $(LINK_CONSOLE)
 
 # Launch: the coordinator's orders, carried out.
 noinst_LIBRARIES += nodeagent/libvms.a
 nodeagent_libvms_a_SOURCES = \
 	%D%/vm/host_memory.c %D%/vm/host_memory.h \
+	%D%/vm/image_cache.c %D%/vm/image_cache.h \
 	%D%/vm/image_fetch.c %D%/vm/image_fetch.h \
+	%D%/vm/image_jobs.c %D%/vm/image_jobs.h \
 	%D%/vm/image_overlay.c %D%/vm/image_overlay.h \
+	%D%/vm/image_shelf.c %D%/vm/image_shelf.h \
+	%D%/vm/image_source.c %D%/vm/image_source.h \
 	%D%/vm/resources.c %D%/vm/resources.h \
 	%D%/vm/vm_guest.c \
 	%D%/vm/vm_launch.c \
@@ -80,8 +137,8 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vms_internal.h \
 	%D%/vm/vms_orders.c \
 	%D%/vm/vms_reports.c
-LINK_VMS = nodeagent/libvms.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a nodeagent/libvm.a nodeagent/launcher/liblauncher.a lib/image/libimage.a $(LINK_REGISTRANT) \
-	$(JANSSON_LIBS)
+LINK_VMS = nodeagent/libvms.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a nodeagent/libconsole.a \
+	nodeagent/libvm.a nodeagent/launcher/liblauncher.a lib/image/libimage.a $(LINK_REGISTRANT) $(JANSSON_LIBS)
 
 sbin_PROGRAMS += nodeagent/nodeagent
 nodeagent_nodeagent_SOURCES = %D%/main.c

@@ -18,6 +18,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/config.c %D%/config.h \
 	%D%/joining.c %D%/joining.h \
 	%D%/lifecycle.c %D%/lifecycle.h \
+	%D%/nodes/console_relay.c %D%/nodes/console_relay.h \
+	%D%/nodes/console_routes.c %D%/nodes/console_routes.h \
 	%D%/startup.c %D%/startup.h \
 	%D%/survivor.c %D%/survivor.h \
 	%D%/tcd.h \
@@ -54,7 +56,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/nodes/leases.c %D%/nodes/leases.h \
 	%D%/nodes/node_registration.c \
 	%D%/nodes/node_renewal.c \
-	%D%/nodes/node_server.c %D%/nodes/node_server.h %D%/nodes/node_session.h \
+	%D%/nodes/node_server.c %D%/nodes/node_server.h \
+	%D%/nodes/node_session.h \
 	%D%/nodes/node_tap.c \
 	%D%/nodes/node_transfer.c \
 	%D%/nodes/refusals.c %D%/nodes/refusals.h \
@@ -72,7 +75,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/vms/vm_guests.c \
 	%D%/vms/vm_hosts.c \
 	%D%/vms/vm_migrations.c \
-	%D%/vms/vm_orders.c %D%/vms/vm_orders.h %D%/vms/vm_orders_internal.h \
+	%D%/vms/vm_orders.c %D%/vms/vm_orders.h \
+	%D%/vms/vm_orders_internal.h \
 	%D%/vms/vm_release.c \
 	%D%/vms/vm_reports.c \
 	%D%/vms/vm_search.c \

@@ -46,6 +46,13 @@ tests_support_libmembertest_a_SOURCES = %D%/support/member.c %D%/support/member.
 tests_support_libmembertest_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 LINK_MEMBERTEST = tests/support/libmembertest.a tests/support/libperimetertest.a $(LINK_CLI) $(LINK_TEST) -lpthread
 
+# Servers of images on loopback, and a cache that asks them.
+check_PROGRAMS += tests/support/image_server
+tests_support_image_server_LDADD = $(SSL_LIBS) $(CRYPTO_LIBS)
+check_LIBRARIES += tests/support/libimageplace.a
+tests_support_libimageplace_a_SOURCES = %D%/support/image_place.c %D%/support/image_place.h
+LINK_IMAGE_PLACE = tests/support/libimageplace.a $(LINK_VMS) $(LINK_TEST)
+
 # What takes longest begins first.
 include tests/hosts/local.mk
 include tests/unit/lib/base/local.mk

@@ -6,6 +6,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/character.c %D%/character.h \
 	%D%/firewall.c %D%/firewall.h \
 	%D%/ip.c %D%/ip.h \
+	%D%/ip_range.c %D%/ip_range.h \
 	%D%/log.c %D%/log.h \
 	%D%/log_limit.c %D%/log_limit.h \
 	%D%/merkle.c %D%/merkle.h \

@@ -4,6 +4,7 @@ lib_image_libimage_a_SOURCES = \
 	%D%/disk_format.c %D%/disk_format.h \
 	%D%/disk_image.c %D%/disk_image.h \
 	%D%/image_copy.c %D%/image_copy.h \
+	%D%/image_progress.h \
 	%D%/luks_image.c %D%/luks_image.h \
 	%D%/qcow2.c %D%/qcow2.h \
 	%D%/qemu_img.c %D%/qemu_img.h

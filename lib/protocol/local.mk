@@ -3,11 +3,16 @@ noinst_LIBRARIES += lib/protocol/libprotocol.a
 lib_protocol_libprotocol_a_SOURCES = \
 	%D%/boot_data.c %D%/boot_data.h \
 	%D%/boot_volume.c %D%/boot_volume.h \
+	%D%/console_frame.c %D%/console_frame.h \
+	%D%/console_log.c %D%/console_log.h \
+	%D%/console_message.c %D%/console_message.h \
+	%D%/console_session.c %D%/console_session.h \
 	%D%/evidence_transfer.c %D%/evidence_transfer.h \
 	%D%/guest_machine.c %D%/guest_machine.h \
 	%D%/guest_card.c %D%/guest_card.h \
 	%D%/guest_platform.h \
-	%D%/guest_setup.c %D%/guest_setup.h %D%/guest_setup_message.h \
+	%D%/guest_setup.c %D%/guest_setup.h \
+	%D%/guest_setup_message.h \
 	%D%/inputs.c %D%/inputs.h \
 	%D%/iso9660.c %D%/iso9660.h \
 	%D%/node_message.c %D%/node_message.h \
@@ -30,7 +35,8 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/migration_ticket.c %D%/migration_ticket.h \
 	%D%/problems.c %D%/problems.h \
 	%D%/run_grant.c %D%/run_grant.h \
-	%D%/signed_message.c %D%/signed_message.h %D%/signer.c \
+	%D%/signed_message.c %D%/signed_message.h \
+	%D%/signer.c \
 	%D%/ssh_key.c %D%/ssh_key.h \
 	%D%/ticket.c %D%/ticket.h \
 	%D%/vm_box.c %D%/vm_box.h \

@@ -1,5 +1,6 @@
 # Both sides of a protocol joined in memory.
 PROTOCOL_TESTS = \
+	tests/protocol/test_console \
 	tests/protocol/test_large_evidence \
 	tests/protocol/test_launch_flow \
 	tests/protocol/test_registration \
@@ -21,3 +22,4 @@ tests_protocol_test_large_evidence_LDADD = tests/support/libperimetertest.a test
 tests_protocol_test_launch_flow_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_protocol_test_renewal_SOURCES = %D%/test_renewal.c %D%/hosts.c %D%/hosts.h
 tests_protocol_test_renewal_LDADD = tests/support/libperimetertest.a tests/support/libsofttpm.a $(LINK_PROTOCOL) $(LINK_TEST)
+tests_protocol_test_console_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)

@@ -22,9 +22,8 @@ DOORS='
 raft.h        tcd/replication/ tests/ bench/
 raft/         tcd/replication/ tests/ bench/
 tss2/         lib/tpm/ tests/
-jansson.h     nodeagent/qmp/ cli/ tests/
+jansson.h     nodeagent/qmp/ tests/
 confuse.h     lib/daemon/
-libsmartcols/ cli/
 archive.h     cli/ tests/
 archive_entry.h cli/ tests/
 seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/port/ nodeagent/fetch/ tests/

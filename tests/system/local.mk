@@ -16,33 +16,44 @@ tests_support_request_LDADD = $(LINK_PERIMETERTEST)
 check_LIBRARIES += tests/support/libnodeworld.a
 tests_support_libnodeworld_a_SOURCES = \
 	tests/support/guest_files.c tests/support/guest_files.h \
+	tests/support/node_guest.c tests/support/node_guest.h \
 	tests/support/node_pair.c tests/support/node_pair.h \
 	tests/support/node_world.c tests/support/node_world.h \
 	tests/support/processes.c tests/support/processes.h
 check_PROGRAMS += tests/support/agent_stub tests/support/launcher_plain
 tests_support_agent_stub_LDADD = $(LINK_VM)
 tests_support_launcher_plain_LDADD = $(LINK_LAUNCHER)
-SYSTEM_VM = tests/system/test_launcher tests/system/test_vm_fence tests/system/test_vm_launch \
-	tests/system/test_vm_migration tests/system/test_vm_migration_faults
+SYSTEM_VM = \
+	tests/system/test_launcher \
+	tests/system/test_vm_fence \
+	tests/system/test_vm_launch \
+	tests/system/test_vm_machine \
+	tests/system/test_vm_migration \
+	tests/system/test_vm_migration_faults \
+	tests/system/test_vm_platform \
+	tests/system/test_vm_power
 check_PROGRAMS += $(SYSTEM_VM)
 TESTS += $(SYSTEM_VM)
+tests_system_test_launcher_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 tests_system_test_vm_fence_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
 tests_system_test_vm_launch_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+tests_system_test_vm_machine_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
+tests_system_test_vm_migration_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+tests_system_test_vm_migration_faults_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+tests_system_test_vm_platform_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
+tests_system_test_vm_power_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 
 # tccpctl with a member.
 TESTS += %D%/cli_online.bats
-tests_system_test_launcher_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a $(LINK_VM) $(LINK_PROTOCOL) $(LINK_TEST)
 # A customer's images and VMs.
-TESTS += %D%/cli_image.bats %D%/cli_vm.bats
-tests_system_test_vm_migration_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
+TESTS += %D%/cli_image.bats %D%/cli_image_formats.bats %D%/cli_vm.bats %D%/image_sources.bats
 
 # Launch through all of it: tcd, launcher, agent, QEMU; and the customer who asks.
 check_PROGRAMS += tests/support/vm_customer
 tests_support_vm_customer_LDADD = $(LINK_CLI)
 TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
-tests_system_test_vm_migration_faults_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LINK_TEST)
-# Cards, boot data, power and second keys, of the demo guest.
-TESTS += %D%/guest.bats
+# Cards, boot data, power, second keys and the console, of the demo guest.
+TESTS += %D%/guest.bats %D%/console.bats
 # The programs of the last release beside these.
 TESTS += %D%/upgrade.bats
 # Processes that die, freeze and wake up at the worst moment.
@@ -62,10 +73,27 @@ tests_support_boot_log_SOURCES = tests/support/boot_log.c tests/support/ima_log.
 tests_support_boot_log_LDADD = $(LINK_DAEMON) $(LINK_ATTEST)
 # Appraisal by reference sets.
 TESTS += %D%/policy.bats %D%/policy_evidence.bats
-TESTS += %D%/policy.bats
 # Logs larger than a message.
 TESTS += %D%/large_evidence.bats %D%/reappraisal.bats
 # The manual, on machines that are namespaces.
 TESTS += %D%/operations.bats
 
 TESTS += %D%/recovery.bats
+
+# Networks and quotas, without guests.
+TESTS += %D%/networks.bats
+
+# Network cards, without QEMU.
+check_LIBRARIES += tests/support/libportworld.a
+tests_support_libportworld_a_SOURCES = \
+	tests/support/dhcp_frames.h \
+	tests/support/port_frames.c tests/support/port_frames.h \
+	tests/support/port_world.c tests/support/port_world.h
+LINK_PORT_WORLD = tests/support/libportworld.a $(LINK_PORT) $(LINK_NETTEST)
+SYSTEM_PORT = tests/system/test_port tests/system/test_port_filter tests/system/test_port_guests
+check_PROGRAMS += $(SYSTEM_PORT)
+TESTS += $(SYSTEM_PORT)
+tests_system_test_port_LDADD = $(LINK_PORT_WORLD)
+tests_system_test_port_filter_LDADD = $(LINK_PORT_WORLD)
+tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
+TESTS += %D%/test_port_kernel.sh

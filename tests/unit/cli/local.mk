@@ -9,8 +9,10 @@ UNIT_CLI = \
 	tests/unit/cli/test_policy_make \
 	tests/unit/cli/test_session \
 	tests/unit/cli/test_size_text \
+	tests/unit/cli/test_table \
 	tests/unit/cli/test_value \
 	tests/unit/cli/test_vm \
+	tests/unit/cli/test_vm_console_text \
 	tests/unit/cli/test_vm_list \
 	tests/unit/cli/test_vm_migrate
 check_PROGRAMS += $(UNIT_CLI)
@@ -21,14 +23,16 @@ tests_unit_cli_test_session_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_list_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_vm_list_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_migrate_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(JANSSON_CFLAGS)
-tests_unit_cli_test_vm_migrate_LDADD = $(LINK_MEMBERTEST)
+tests_unit_cli_test_vm_migrate_LDADD = $(LINK_MEMBERTEST) $(JANSSON_LIBS)
 tests_unit_cli_test_node_drain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_node_explain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_ends_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_make_LDADD = tests/support/libsofttpm.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_answer_LDADD = $(LINK_CLI) $(LINK_TEST)
-tests_unit_cli_test_value_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_value_LDADD = $(LINK_CLI) $(LINK_TEST) $(JANSSON_LIBS)
 tests_unit_cli_test_size_text_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_LDADD = tests/support/libperimetertest.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_file_measurements_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_last_lines_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_table_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)

@@ -7,8 +7,10 @@ UNIT_VM = \
 	tests/unit/nodeagent/launcher/test_grants \
 	tests/unit/nodeagent/launcher/test_message \
 	tests/unit/nodeagent/launcher/test_sandbox \
+	tests/unit/nodeagent/launcher/test_settings \
 	tests/unit/nodeagent/launcher/test_trust \
 	tests/unit/nodeagent/migration/test_migration_steps \
+	tests/unit/nodeagent/qemu/test_power_steps \
 	tests/unit/nodeagent/qmp/test_qmp \
 	tests/unit/nodeagent/qmp/test_qmp_message
 check_PROGRAMS += $(UNIT_VM)
@@ -44,6 +46,7 @@ UNIT_VMS = \
 	tests/unit/nodeagent/vm/test_host_memory \
 	tests/unit/nodeagent/vm/test_image_fetch \
 	tests/unit/nodeagent/vm/test_image_overlay \
+	tests/unit/nodeagent/vm/test_resources \
 	tests/unit/nodeagent/vm/test_vm_record \
 	tests/unit/nodeagent/vm/test_vms
 check_PROGRAMS += $(UNIT_VMS)
@@ -72,3 +75,41 @@ tests_unit_nodeagent_migration_test_migration_link_refusals_CFLAGS = $(AM_CFLAGS
 tests_unit_nodeagent_migration_test_migration_link_refusals_LDADD = $(tests_unit_nodeagent_migration_test_migration_link_LDADD)
 tests_unit_nodeagent_migration_test_migration_port_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_migration_test_migration_port_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
+tests_unit_nodeagent_launcher_test_settings_LDADD = $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
+tests_unit_nodeagent_qemu_test_power_steps_LDADD = $(LINK_VM) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_resources_LDADD = $(LINK_VMS) $(LINK_TEST)
+
+UNIT_PORT = tests/unit/nodeagent/port/test_dhcp_message tests/unit/nodeagent/port/test_port_message
+check_PROGRAMS += $(UNIT_PORT)
+TESTS += $(UNIT_PORT)
+tests_unit_nodeagent_port_test_dhcp_message_LDADD = $(LINK_PORT) $(LINK_TEST)
+tests_unit_nodeagent_port_test_port_message_LDADD = $(LINK_PORT) $(LINK_TEST)
+
+UNIT_CONSOLE = tests/unit/nodeagent/console/test_console tests/unit/nodeagent/migration/test_migration_log
+check_PROGRAMS += $(UNIT_CONSOLE)
+TESTS += $(UNIT_CONSOLE)
+tests_unit_nodeagent_console_test_console_SOURCES = %D%/console/test_console.c \
+	tests/support/console_fixture.c tests/support/console_fixture.h
+tests_unit_nodeagent_console_test_console_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_nodeagent_console_test_console_LDADD = tests/support/libnettest.a $(LINK_CONSOLE) $(LINK_TEST)
+tests_unit_nodeagent_migration_test_migration_log_SOURCES = %D%/migration/test_migration_log.c \
+	tests/support/console_fixture.c tests/support/console_fixture.h \
+	tests/support/migration_link_fixture.c tests/support/migration_link_fixture.h
+tests_unit_nodeagent_migration_test_migration_log_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_nodeagent_migration_test_migration_log_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
+
+UNIT_FETCH = \
+	tests/unit/nodeagent/fetch/test_download \
+	tests/unit/nodeagent/fetch/test_fetch_filter \
+	tests/unit/nodeagent/fetch/test_reach \
+	tests/unit/nodeagent/vm/test_image_cache \
+	tests/unit/nodeagent/vm/test_image_jobs
+check_PROGRAMS += $(UNIT_FETCH)
+TESTS += $(UNIT_FETCH)
+tests_unit_nodeagent_fetch_test_download_LDADD = $(LINK_IMAGE_PLACE)
+tests_unit_nodeagent_fetch_test_fetch_filter_SOURCES = nodeagent/fetch/fetch_filter.c \
+	%D%/fetch/test_fetch_filter.c
+tests_unit_nodeagent_fetch_test_fetch_filter_LDADD = $(SECCOMP_LIBS) $(LINK_BASE) $(LINK_TEST)
+tests_unit_nodeagent_fetch_test_reach_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_image_cache_LDADD = $(LINK_IMAGE_PLACE)
+tests_unit_nodeagent_vm_test_image_jobs_LDADD = $(LINK_IMAGE_PLACE)

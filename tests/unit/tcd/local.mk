@@ -14,6 +14,8 @@ UNIT_TCD = \
 	tests/unit/tcd/members/test_leadership \
 	tests/unit/tcd/members/test_levels \
 	tests/unit/tcd/members/test_peers \
+	tests/unit/tcd/nodes/test_console_relay \
+	tests/unit/tcd/nodes/test_console_routes \
 	tests/unit/tcd/nodes/test_evidence_budget \
 	tests/unit/tcd/nodes/test_evidence_tap \
 	tests/unit/tcd/nodes/test_leases \
@@ -75,3 +77,7 @@ tests_unit_tcd_vms_test_vm_orders_LDADD = $(LINK_TCD) tests/support/libcorefixtu
 tests_unit_tcd_vms_test_vm_release_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_vms_test_vm_search_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
 tests_unit_tcd_vms_test_vm_guests_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
+tests_unit_tcd_nodes_test_console_relay_LDADD = $(LINK_TCD) $(LINK_TEST)
+# The records and the node's connection are the test's.
+tests_unit_tcd_nodes_test_console_routes_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs
+tests_unit_tcd_nodes_test_console_routes_LDADD = $(LINK_TCD) $(LINK_TEST)

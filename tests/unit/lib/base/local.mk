@@ -3,6 +3,7 @@ UNIT_BASE = \
 	tests/unit/lib/base/test_bytes \
 	tests/unit/lib/base/test_firewall \
 	tests/unit/lib/base/test_ip \
+	tests/unit/lib/base/test_ip_range \
 	tests/unit/lib/base/test_log_limit \
 	tests/unit/lib/base/test_merkle \
 	tests/unit/lib/base/test_plain_text \
@@ -21,3 +22,4 @@ tests_unit_lib_base_test_log_limit_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_plain_text_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_firewall_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_ip_LDADD = $(LINK_BASE) $(LINK_TEST)
+tests_unit_lib_base_test_ip_range_LDADD = $(LINK_BASE) $(LINK_TEST)

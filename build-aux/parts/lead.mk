@@ -1,1 +1,0 @@
-# Sources and tests that are on their way into their folders' local.mk.
