@@ -94,7 +94,7 @@ enum exit_code vm_allow(struct cli *cli);
 enum exit_code vm_reboot(struct cli *cli);
 enum exit_code vm_stop(struct cli *cli);
 enum exit_code vm_start(struct cli *cli);
-enum exit_code vm_delete(struct cli *cli);
+enum exit_code vm_delete_run(struct cli *cli);
 
 /* The program itself. */
 enum exit_code help_run(struct cli *cli);

@@ -288,6 +288,6 @@ const struct cli_command vm_commands[] = {
      vm_start_options, vm_start},
     {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, for good",
      "Operators may also have a VM destroyed that the coordinator does not know (`unknown`).", NULL,
-     vm_delete},
+     vm_delete_run},
     {0},
 };

@@ -213,7 +213,7 @@ enum exit_code vm_allow(struct cli *cli)
 
 /* --- for good --- */
 
-enum exit_code vm_delete(struct cli *cli)
+enum exit_code vm_delete_run(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDelete delete_request = TCCP__VM_DELETE__INIT;

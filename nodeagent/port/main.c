@@ -1,4 +1,5 @@
 /* tccp-port: makes and filters the network cards of VMs. docs/man/tccp-port.8 */
+#include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/port/dhcp_responder.h"
 #include "nodeagent/port/port_server.h"
 #include "nodeagent/port/privileges.h"
@@ -163,7 +164,7 @@ int main(int argc, char **argv)
         .args_doc = "NAME=BRIDGE...",
         .doc = "Makes and filters the network cards of VMs. tccp-launcher starts it."};
     const pid_t parent = getppid();
-    const char *fd_text = getenv(PORT_ENVIRONMENT);
+    const char *fd_text = getenv(AGENT_PORT_ENVIRONMENT);
     const int agent_fd = fd_text ? (int)number_of(fd_text, INT_MAX) : 0;
     const struct daemon_hardening hardening = {.keep_fds = &agent_fd, .keep_fd_count = 1};
     struct options options = {.log_level = LOG_INFO};

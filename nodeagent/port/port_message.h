@@ -5,9 +5,6 @@
 #include "lib/base/firewall.h"
 #include "lib/protocol/guest_card.h"
 
-/* Agent and tccp-port find the number of their end of the socket pair in this variable. */
-#define PORT_ENVIRONMENT "TCCP_PORT_FD"
-
 enum port_request_kind { PORT_ASK_HELLO = 1, PORT_MAKE, PORT_KEEP };
 
 struct port_request {

@@ -10,7 +10,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-static struct vm_guest *guest_of(struct vm_entry *entry)
+static struct entry_guest *guest_of(struct vm_entry *entry)
 {
     if (!entry->guest) {
         entry->guest = calloc(1, sizeof *entry->guest);
@@ -23,7 +23,7 @@ static struct vm_guest *guest_of(struct vm_entry *entry)
 struct guest_machine entry_machine(const struct vm_entry *entry,
                                    const struct image_manifest *manifest)
 {
-    const struct vm_guest *guest = entry->guest;
+    const struct entry_guest *guest = entry->guest;
 
     return guest ? guest_machine_with_setup(manifest, guest->cards, guest->card_count)
                  : guest_machine_of(manifest);
@@ -53,7 +53,7 @@ static enum status volume_write(int fd, const struct boot_volume_content *conten
 
 static enum status volume_make(struct vm_entry *entry, struct view box, struct view key)
 {
-    struct vm_guest *guest = entry->guest;
+    struct entry_guest *guest = entry->guest;
     struct boot_volume_content content = {
         .vm = entry->record.vm, .key = key, .cards = guest->cards, .card_count = guest->card_count};
     OWN(bytes) struct bytes plaintext = {0};
@@ -74,7 +74,7 @@ static enum status volume_make(struct vm_entry *entry, struct view box, struct v
 static void on_taps(void *argument, const int *taps, const struct refusal *refusal)
 {
     struct vm_entry *entry = argument;
-    struct vm_guest *guest = entry->guest;
+    struct entry_guest *guest = entry->guest;
 
     if (!taps) {
         entry_fail(entry, "network", STATUS_REFUSED, refusal);
@@ -94,7 +94,8 @@ static void on_cards_status(void *argument, uint64_t allow_number, const char *p
     vms_tell_guest(entry);
 }
 
-static void firewall_set(struct vm_guest *guest, const struct firewall *firewall, uint64_t number)
+static void firewall_set(struct entry_guest *guest, const struct firewall *firewall,
+                         uint64_t number)
 {
     if (guest->port) {
         port_cards_allow(guest->port, firewall, number);
@@ -106,7 +107,7 @@ static void firewall_set(struct vm_guest *guest, const struct firewall *firewall
 static enum status cards_take(struct vm_entry *entry, const struct ordered_guest *ordered,
                               struct refusal *refusal)
 {
-    struct vm_guest *guest = entry->guest;
+    struct entry_guest *guest = entry->guest;
 
     if (guest->port || guest->card_count == 0) {
         firewall_set(guest, &ordered->firewall, ordered->allow_number);
@@ -136,7 +137,7 @@ void entry_allow(struct vm_entry *entry, const Tccp__VmCommand *command)
 
 /* --- the console --- */
 
-static void console_keys_drop(struct vm_guest *guest)
+static void console_keys_drop(struct entry_guest *guest)
 {
     secret_free(&guest->key);
     for (unsigned i = 0; i < GUEST_OWNER_COUNT_MAX; i++) {
@@ -147,7 +148,7 @@ static void console_keys_drop(struct vm_guest *guest)
 /* As soon as both it and its keys are there. */
 static enum status console_key(struct vm_entry *entry)
 {
-    struct vm_guest *guest = entry->guest;
+    struct entry_guest *guest = entry->guest;
     enum status status;
 
     if (!guest->console || guest->key.size == 0) {
@@ -182,7 +183,7 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
                                     struct view key)
 {
     const struct guest_setup *setup = ordered->request.guest;
-    struct vm_guest *guest = entry->guest;
+    struct entry_guest *guest = entry->guest;
 
     guest->card_count = ordered->card_count;
     memcpy(guest->cards, ordered->cards, sizeof guest->cards);
@@ -201,7 +202,7 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
 enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_order *order,
                                 struct view key, struct refusal *refusal)
 {
-    struct vm_guest *guest = guest_of(entry);
+    struct entry_guest *guest = guest_of(entry);
 
     if (!guest->is_ordered) {
         TRY(first_order_take(entry, order->guest, key));
@@ -210,7 +211,7 @@ enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_orde
     return cards_take(entry, order->guest, refusal);
 }
 
-static void descriptors_close(struct vm_guest *guest)
+static void descriptors_close(struct entry_guest *guest)
 {
     while (guest->tap_count > 0) {
         (void)close(guest->taps[--guest->tap_count]);
@@ -224,7 +225,7 @@ static void descriptors_close(struct vm_guest *guest)
 enum status entry_guest_started(struct vm_entry *entry, int console_fd, int notes_fd)
 {
     enum status status = STATUS_NO_MEMORY;
-    struct vm_guest *guest;
+    struct entry_guest *guest;
     void *notes;
 
     if (console_fd < 0) {
@@ -246,7 +247,7 @@ enum status entry_guest_started(struct vm_entry *entry, int console_fd, int note
 
 void entry_guest_ending(struct vm_entry *entry)
 {
-    struct vm_guest *guest = entry->guest;
+    struct entry_guest *guest = entry->guest;
 
     if (!guest) {
         return;
@@ -260,7 +261,7 @@ void entry_guest_ending(struct vm_entry *entry)
 
 void entry_guest_over(struct vm_entry *entry)
 {
-    struct vm_guest *guest = entry->guest;
+    struct entry_guest *guest = entry->guest;
     uint8_t words[LAST_WORDS_SIZE_MAX];
 
     if (!guest) {
@@ -280,7 +281,7 @@ void entry_guest_over(struct vm_entry *entry)
 
 void entry_guest_drop_log(struct vm_entry *entry)
 {
-    struct vm_guest *guest = entry->guest;
+    struct entry_guest *guest = entry->guest;
 
     if (guest && guest->notes) {
         console_free(TAKE(guest->console));

@@ -468,7 +468,7 @@ static void on_started(void *argument, const struct launcher_reply *reply)
 void entry_try_start(struct vm_entry *entry)
 {
     const struct guest_machine machine = entry_machine(entry, &entry->manifest);
-    const struct vm_guest *guest = entry->guest;
+    const struct entry_guest *guest = entry->guest;
     const bool is_incoming = entry->migration != 0;
     int fds[LAUNCHER_FDS_MAX] = {entry->images.kernel, entry->images.initrd};
     unsigned count = machine.has_kernel ? 2 : 0;

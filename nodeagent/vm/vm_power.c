@@ -86,7 +86,7 @@ void entry_stop(struct vm_entry *entry, uint64_t grace_ms)
 
 void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command)
 {
-    struct vm_guest *guest = entry->guest;
+    struct entry_guest *guest = entry->guest;
 
     if (guest->power && command->number > guest->notes->reboot_done) {
         guest->notes->reboot_begun = command->number;

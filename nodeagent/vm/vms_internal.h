@@ -47,7 +47,7 @@ struct guest_notes {
 _Static_assert(sizeof(struct guest_notes) == VM_NOTES_SIZE, "the notes fill their file");
 
 /* What a VM of guest version 2 has besides. */
-struct vm_guest {
+struct entry_guest {
     /* Of its order. */
     bool is_ordered;
     unsigned card_count;
@@ -116,8 +116,8 @@ struct vm_entry {
     bool runs_when_ready;         /* the launcher took the grant before the monitor was ready, or
                                      before the keys were there */
 
-    struct vm_guest *guest; /* NULL: of guest version 1 */
-    struct vm_move *move;   /* vm_migration.c; NULL: it took part in none */
+    struct entry_guest *guest; /* NULL: of guest version 1 */
+    struct vm_move *move;      /* vm_migration.c; NULL: it took part in none */
 
     /* For the coordinator; `has_launched` once an order with the key came. */
     struct launched launched;

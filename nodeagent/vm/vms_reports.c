@@ -62,7 +62,7 @@ void vms_tell_paused(struct vm_entry *entry)
 
 void vms_tell_guest(struct vm_entry *entry)
 {
-    const struct vm_guest *guest = entry->guest;
+    const struct entry_guest *guest = entry->guest;
     const struct guest_notes *notes = guest ? guest->notes : NULL;
     Tccp__GuestStatus message = TCCP__GUEST_STATUS__INIT;
     OWN(bytes) struct bytes last_words = {0};

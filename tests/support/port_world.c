@@ -1,5 +1,6 @@
 #include "tests/support/port_world.h"
 
+#include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/launcher/channel.h"
 
 #include "tests/support/loop.h"
@@ -122,7 +123,7 @@ void test_node_start_port(struct test_node *node)
     node->port = fork();
     if (node->port == 0) {
         (void)snprintf(fd, sizeof fd, "%d", dup(node->port_end));
-        if (setns(node->space, CLONE_NEWNET) == 0 && setenv(PORT_ENVIRONMENT, fd, 1) == 0) {
+        if (setns(node->space, CLONE_NEWNET) == 0 && setenv(AGENT_PORT_ENVIRONMENT, fd, 1) == 0) {
             (void)execl(path, path, "--uid", uid, "--instance", instance, "--log-level",
                         level ? level : "error", "lan=br0", "dmz=br1", (char *)NULL);
         }
