@@ -97,3 +97,7 @@ tests_system_test_port_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_filter_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 TESTS += %D%/test_port_kernel.sh
+
+# Four images are built and booted, with TCCP_CHECK_LEVEL=all.
+TESTS += tests/system/ordinary_images.bats
+tests/system/ordinary_images.log: TEST_LIMIT_S = 5400
