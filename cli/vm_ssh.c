@@ -162,6 +162,12 @@ static enum status host_find(const struct cli *cli, const struct owned_vm *owned
     return STATUS_OK;
 }
 
+static bool may_be_booting(const Tccp__VmStatus *vm)
+{
+    return vm_is_in(vm, "launching") || vm->reboot_pending || vm->changed_at_s + BOOT_S > now_s() ||
+           vm->rebooted_at_s + BOOT_S > now_s();
+}
+
 /* user: with its '@', or empty. */
 static enum status target_fill(const struct cli *cli, const struct owned_vm *owned,
                                struct view user, struct target *target)
@@ -178,8 +184,7 @@ static enum status target_fill(const struct cli *cli, const struct owned_vm *own
     (void)snprintf(target->known_hosts, sizeof target->known_hosts,
                    "-oKnownHostsCommand=/usr/bin/env echo tccp-%s %s", id.text, key.text);
     (void)snprintf(target->name, sizeof target->name, "%s", owned->name);
-    target->may_be_booting =
-        owned->status->changed_at_s + BOOT_S > now_s() || vm_is_in(owned->status, "launching");
+    target->may_be_booting = may_be_booting(owned->status);
     target->is_open = firewall_parse(owned->status->allow, &firewall, NULL) != STATUS_OK ||
                       firewall_opens_tcp(&firewall, SSH_PORT);
     return STATUS_OK;

@@ -51,6 +51,7 @@ static void fill_guest(const struct admin_call *call, Tccp__VmStatus *item, cons
     item->allow = guest->allow;
     item->allow_pending = condition.is_allow_pending;
     item->reboot_pending = guest->reboot_requested;
+    item->rebooted_at_s = guest->rebooted_at_s;
     item->panicked_at_s = condition.panicked_at_s;
     item->network_problem = protobuf_string(condition.problem);
     if (!digest_is_zero(&guest->traits.second_key)) {

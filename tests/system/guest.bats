@@ -258,7 +258,7 @@ END
 @test "a guest that does not follow its button is reset when the grace is over" {
     customer vm reboot web --grace 1s --wait
     eventually 90 n2 -- has_booted 4
-    web_has '.panicked_at == null'
+    web_has '.panicked_at == null and .rebooted_at != null'
 }
 
 @test "a stop presses the button, also through an agent that is new" {
