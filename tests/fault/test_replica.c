@@ -466,12 +466,16 @@ TEST(damaged_files_are_not_started_from)
     static const char *const beginnings[] = {"0", "open-"};
     struct cluster *cluster = cluster_running(MEMBERS, traced);
 
-    cluster_load(cluster, 300);
     for (size_t i = 0; i < ARRAY_SIZE(beginnings); i++) {
         unsigned victim = (cluster_wait_leader(cluster, MEMBERS, WAIT_MS) + 1) % MEMBERS;
         struct cluster_member *member = &cluster->members[victim];
         char kept[200];
 
+        /* Damage to the very last write looks like a crash during it: let more writes follow. */
+        for (unsigned round = 0; round < 2; round++) {
+            cluster_load(cluster, 150);
+            assert_true(cluster_converge(cluster, WAIT_MS));
+        }
         /* In order, which closes its segments, or as a crash leaves them. */
         if (i == 0) {
             assert_int_equal(member_quit(cluster, victim), 0);
