@@ -38,7 +38,7 @@ has_registered() {
     customer vm launch "$perimeter/image" --name stays --node n1 --wait --timeout 60s
     run -1 customer vm migrate stays
     [[ $output == *"policy forbids migration"* ]]
-    customer vm stop stays --wait
+    customer vm stop stays --force --wait
     eventually 20 n1 -- vm_is stays stopped
     qemu_count n1 0
 }

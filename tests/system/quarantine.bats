@@ -41,7 +41,7 @@ launched() {
 
 # Ends it, and makes room for the next of this image.
 over() {
-    perimeter_ctl vm stop "$(vm_id "$1")" --wait --timeout 30s || true
+    perimeter_ctl vm stop "$(vm_id "$1")" --force --wait --timeout 30s || true
     eventually 20 n1 n2 -- qemu_count n1 0
     eventually 20 n1 n2 -- qemu_count n2 0
     rm -f "$perimeter/image/$1.launch" "$perimeter/image/$1.proof"

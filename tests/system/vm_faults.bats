@@ -157,7 +157,7 @@ seize() {
 # It ends as its customer asks, wherever it is by now; so the next one has the nodes for itself.
 clear() {
     if ! vm_is "$1" lost; then
-        eventually 15 tc1 tc2 tc3 -- customer vm stop "$1" --wait --timeout 10s
+        eventually 15 tc1 tc2 tc3 -- customer vm stop "$1" --force --wait --timeout 10s
         eventually 15 tc1 tc2 tc3 n1 n2 -- vm_is "$1" stopped
     fi
     eventually 5 -- refute copy_exists "$1"
@@ -436,7 +436,7 @@ session_is_empty() {
     # Nor does any run that there is no record of.
     [ "$({ children n1 qemu-system-x86; children n2 qemu-system-x86; } | grep -c .)" = 6 ]
     for name in $list; do
-        customer vm stop "$name" --wait --timeout 10s
+        customer vm stop "$name" --force --wait --timeout 10s
     done
     for name in $list; do
         eventually 20 n1 n2 tc1 tc2 tc3 -- vm_is "$name" stopped
