@@ -361,7 +361,7 @@ at_terminal() {
     [[ $output == *"Stop real?"*"is lost"*"nothing was done"* ]]
     t carol vm get real -o json
     [ "$(json .state)" = running ]
-    t carol vm stop real
+    t carol vm stop real --grace 1s
     expect 0
     [[ $errors == *"is lost"* ]]
 }
@@ -381,7 +381,7 @@ at_terminal() {
     eventually 20 n1 tc1 -- is running
     t carol vm start real -o json
     refused 1 wrong-state
-    t carol vm stop real
+    t carol vm stop real --force
     expect 0
     eventually 10 n1 tc1 -- is stopped
     t carol vm delete real --yes
