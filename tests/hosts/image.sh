@@ -17,6 +17,8 @@
 # shellcheck shell=bash disable=SC2154  # programs is the caller's
 
 host_source=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+# shellcheck source=tests/guest/kernel-options
+. "$host_source/../guest/kernel-options"
 host_modules=(virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci virtio_blk failover
     net_failover virtio_net)
 # An emulated processor virtualizes as AMD's do.
@@ -24,8 +26,7 @@ host_kvm_modules=(irqbypass kvm kvm-amd)
 # Server and client, in the order in which they are loaded.
 host_nfs_modules=(sunrpc grace lockd auth_rpcgss nfs_acl nfsd netfs fscache nfs dns_resolver nfsv4)
 # Without a file system of its own nothing in an initrd would be measured: tcb leaves out tmpfs.
-# An emulated machine's timer may be late for the kernel's check of it.
-host_cmdline='console=ttyS0 quiet loglevel=3 panic=-1 no_timer_check rootfstype=ramfs ima_policy=tcb ima_hash=sha256'
+host_cmdline="console=ttyS0 quiet loglevel=3 panic=-1 $kernel_options rootfstype=ramfs ima_policy=tcb ima_hash=sha256"
 host_stub=/usr/lib/systemd/boot/efi/linuxx64.efi.stub
 host_node_user=990
 host_tpm_group=991

@@ -74,7 +74,8 @@ setup() {
     [ "$level" != fast ] || skip "a machine is emulated at other levels only"
 }
 
-# Each takes a boot of its own, and what every day's refusals are made of is seen without them.
+# Each takes a boot of its own, and what every day's refusals are made of is seen without them. Unit tests
+# appraise recorded boots of the same kinds (tests/vectors/boots).
 needs_all() {
     [ "$level" = all ] || skip "with --all"
 }
@@ -240,6 +241,7 @@ changed_root() {
 }
 
 @test "the same image, signed by somebody whose key the machine's owner put into db: refused" {
+    needs_all
     host_image "$perimeter/root" "$perimeter/stranger.img" "" stranger
     host_off host
     variables --add-db a0baa8a3-041d-48a8-bc87-c36d121b5e3d "$(host_files)/stranger.pem"
@@ -248,6 +250,7 @@ changed_root() {
 }
 
 @test "the good image with Secure Boot turned off: refused" {
+    needs_all
     host_off host
     variables --set-false SecureBootEnable
     boots "$perimeter/good.img"

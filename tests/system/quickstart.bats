@@ -74,6 +74,7 @@ status_is() {
         tccpctl vm migrate demo --wait --timeout 180s
         [ "$(tccpctl vm get demo -o json | jq -r .node)" = n2 ]
         tccpctl vm migrate demo --wait --timeout 180s
+        tccpctl vm stop demo --wait
     fi
 }
 
