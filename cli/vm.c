@@ -86,7 +86,7 @@ static const char *remark_on(const Tccp__VmStatus *vm)
     if (vm->stop_pending || vm->reboot_pending) {
         return vm->stop_pending ? "is being stopped" : "is being rebooted";
     }
-    if (vm->panicked_at_s != 0) {
+    if (vm->panicked_at_s > vm->rebooted_at_s) {
         return "its kernel has panicked: see `tccpctl vm get`";
     }
     return *vm->network_problem ? vm->network_problem : NULL;

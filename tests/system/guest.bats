@@ -258,7 +258,8 @@ END
 @test "a guest that does not follow its button is reset when the grace is over" {
     customer vm reboot web --grace 1s --wait
     eventually 90 n2 -- has_booted 4
-    web_has '.panicked_at == null and .rebooted_at != null'
+    web_has '.rebooted_at != null and .panicked_at <= .rebooted_at'
+    refute grep -q panicked <<<"$(customer vm list)"
 }
 
 @test "a stop presses the button, also through an agent that is new" {
