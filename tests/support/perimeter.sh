@@ -264,17 +264,13 @@ perimeter_qemus()
 # The guest's own memory says so, which nobody but root can read, and only where PCRs protect nothing.
 perimeter_guest_count()
 {
-    local pid fd
+    local pid memory
 
     pid=$(perimeter_qemus "$1" | head -n 1)
     [ -n "$pid" ] || return 1
-    for fd in /proc/"$pid"/fd/*; do
-        if [[ $(readlink "$fd") == /memfd:* ]] && [ "$(stat -Lc %s "$fd")" = $((96 << 20)) ]; then
-            grep -aoE 'count [0-9]+' "$fd" | sort -k2n | tail -n 1 | cut -d' ' -f2
-            return 0
-        fi
-    done
-    return 1
+    memory=$(find -L "/proc/$pid/fd" -maxdepth 1 -type f -size $((96 << 20))c -print -quit 2>/dev/null || true)
+    [ -n "$memory" ] || return 1
+    grep -aoE 'count [0-9]+' "$memory" | sort -k2n | tail -n 1 | cut -d' ' -f2
 }
 
 # A host's software TPM is not one of our processes: it daemonises, with a pid file of its own.

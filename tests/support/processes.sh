@@ -147,15 +147,18 @@ processes_end()
     [ ${#names[@]} = 0 ] || sessions_end "$process_end_s" "${names[@]}"
 }
 
+# A question that is dear, as any with jq, is asked less often after the first second: else waiting takes a whole core.
 wait_until()
 {
-    local deadline
+    local wait_begun=${EPOCHREALTIME/[.,]/} wait_us=$(($1 * 1000000)) wait_asked wait_now wait_pause
 
-    deadline=$((${EPOCHREALTIME/[.,]/} + $1 * 1000000))
     shift
-    until "$@"; do
-        [ "${EPOCHREALTIME/[.,]/}" -lt "$deadline" ] || return 1
-        sleep 0.05
+    until wait_asked=${EPOCHREALTIME/[.,]/} && "$@"; do
+        wait_now=${EPOCHREALTIME/[.,]/}
+        [ $((wait_now - wait_begun)) -lt "$wait_us" ] || return 1
+        wait_pause=0.05
+        [ $((wait_now - wait_begun)) -lt 1000000 ] || [ $((wait_now - wait_asked)) -lt 50000 ] || wait_pause=0.3
+        sleep $wait_pause
     done
 }
 
