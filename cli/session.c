@@ -56,7 +56,7 @@ struct cli_session {
     bool keeps_refusals;
     char detail[DETAIL_SIZE];            /* of the last failure */
     enum refusal_code answered;          /* the refusal that was the answer */
-    struct refusal said;        /* all of it */
+    struct refusal said;                 /* all of it */
     const struct session_stream *stream; /* in the place of a question; NULL: none */
 
     /* For changes. */
