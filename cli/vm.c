@@ -228,7 +228,8 @@ OPTIONS(vm_start_options) = {
     OPTIONS_END,
 };
 OPTIONS(vm_power_options) = {
-    {"grace", 0, "DURATION", "so long the guest has to shut down, up to 1h (1m)"},
+    {"grace", 0, "DURATION",
+     "so long the guest has to shut down, up to 1h (1m, or half of --wait's --timeout if less)"},
     {"force", 0, NULL, "at once, without asking the guest"},
     OPTIONS_END,
 };

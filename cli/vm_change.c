@@ -59,9 +59,18 @@ static enum exit_code change(struct cli *cli, const char *what, Tccp__AdminReque
 
 /* --- power --- */
 
+/* Who waits for a given time sees the end, also of a guest that ignores its button. */
+static uint64_t grace_default_s(const struct cli *cli)
+{
+    const bool is_bounded = option_is_set(cli, "wait") && option_is_set(cli, "timeout");
+
+    return is_bounded && cli->timeout_s / 2 < GRACE_DEFAULT_S ? cli->timeout_s / 2
+                                                              : GRACE_DEFAULT_S;
+}
+
 static enum exit_code grace_read(const struct cli *cli, uint64_t *ret_grace_ms)
 {
-    uint64_t grace_s = option_is_set(cli, "force") ? 0 : GRACE_DEFAULT_S;
+    uint64_t grace_s = option_is_set(cli, "force") ? 0 : grace_default_s(cli);
     enum exit_code exit_code;
 
     if (option_is_set(cli, "force") && option_is_set(cli, "grace")) {

@@ -381,9 +381,10 @@ at_terminal() {
     eventually 20 n1 tc1 -- is running
     t carol vm start real -o json
     refused 1 wrong-state
-    t carol vm stop real --force
+    # Its guest hears no button, and has half of this time.
+    t carol vm stop real --wait --timeout 16s
     expect 0
-    eventually 10 n1 tc1 -- is stopped
+    is stopped
     t carol vm delete real --yes
     expect 0
     t carol vm get real -o json
