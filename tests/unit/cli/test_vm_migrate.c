@@ -218,6 +218,7 @@ static void migrate(struct story *story, unsigned how, struct said *ret_said,
         run_set(&run, "wait", NULL);
     }
     if (how & BRIEFLY) {
+        run_set(&run, "timeout", "1s");
         run.cli.timeout_s = 1;
     }
     run_captured(&run, vm_migrate, ret_said);

@@ -21,7 +21,10 @@ TEST(a_launcher_that_says_nothing_starts_the_first_version_only)
 {
     struct resources resources;
 
-    assert_int_equal(clearenv(), 0);
+    assert_int_equal(unsetenv(AGENT_VERSION_ENVIRONMENT) || unsetenv(AGENT_CPU_LEVEL_ENVIRONMENT) ||
+                         unsetenv(AGENT_FIRMWARES_ENVIRONMENT) ||
+                         unsetenv(AGENT_NETWORKS_ENVIRONMENT),
+                     0);
     resources_read(&resources);
     assert_int_equal(resources.guest_version, GUEST_VERSION_FIRST);
     assert_int_equal(resources.cpu_level, CPU_HOST);
