@@ -81,6 +81,8 @@ dist-hook:
 	$(top_srcdir)/build-aux/copy-sources $(top_srcdir) $(distdir)
 
 # For ./check: what `make check` would run, one a line.
-.PHONY: list-tests
+.PHONY: list-tests list-long-tests
 list-tests:
 	@printf '%s\n' $(TESTS)
+list-long-tests:
+	@printf '%s\n' $(LONG_TESTS)

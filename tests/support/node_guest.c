@@ -140,17 +140,3 @@ void node_guest_command(struct node_vm *vm, const char *command, struct qmp_argu
     loop_wait(vm->node->loop, &vm->done, GUEST_PATIENCE_MS);
     assert_ok(vm->status);
 }
-
-bool checks_all(void)
-{
-    const char *level = getenv("TCCP_CHECK_LEVEL");
-
-    return level && strcmp(level, "all") == 0;
-}
-
-void skip_unless_all(void)
-{
-    if (!checks_all()) {
-        skip();
-    }
-}

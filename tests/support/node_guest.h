@@ -36,9 +36,4 @@ void node_guest_type(struct node_vm *vm, const char *line);
 /* One command of QMP that has to succeed. */
 void node_guest_command(struct node_vm *vm, const char *command, struct qmp_arguments *arguments);
 
-/* Whether tests that take long are to run. */
-bool checks_all(void);
-/* For one of those. */
-void skip_unless_all(void);
-
 #endif

@@ -44,20 +44,6 @@ int port_world_new_space(struct port_world *world)
     return space;
 }
 
-bool port_world_is_thorough(void)
-{
-    const char *level = getenv("TCCP_CHECK_LEVEL");
-
-    return level && strcmp(level, "all") == 0;
-}
-
-void port_world_only_with_all(void)
-{
-    if (!port_world_is_thorough()) {
-        skip();
-    }
-}
-
 void port_world_turn(struct port_world *world, uint64_t deadline_ms, const char *awaited)
 {
     if (time_boot_ms() > deadline_ms) {

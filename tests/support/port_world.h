@@ -52,9 +52,6 @@ struct port_world {
 
 int port_world_open(void **state);
 int port_world_close(void **state);
-/* Whether TCCP_CHECK_LEVEL is "all"; the second skips the test if not. */
-bool port_world_is_thorough(void);
-void port_world_only_with_all(void);
 /* Returns it, and closes it when the test ends. */
 int port_world_own(struct port_world *world, int fd);
 int port_world_new_space(struct port_world *world);

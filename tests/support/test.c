@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 enum { TEST_COUNT_MAX = 1024 };
@@ -12,6 +13,13 @@ enum { TEST_COUNT_MAX = 1024 };
 struct test_program test_program;
 static struct CMUnitTest tests[TEST_COUNT_MAX];
 static size_t test_count;
+
+bool checks_all(void)
+{
+    const char *level = getenv("TCCP_CHECK_LEVEL");
+
+    return level && strcmp(level, "all") == 0;
+}
 
 void test_add(struct CMUnitTest test)
 {

@@ -17,13 +17,20 @@
 /* `TEST(a_claim) { ... }`; they run in the order of the file. `state` is cmocka's. */
 #define TEST(name) TEST_WITH(name, NULL, NULL)
 /* ... with a fixture of its own. */
-#define TEST_WITH(name, before, after)                                                             \
+#define TEST_WITH(name, before, after) TEST_IF(true, name, before, after)
+/* ... that is there only for `./check --all`. cmocka's skip() would count as a failure. */
+#define LONG_TEST(name) TEST_IF(checks_all(), name, NULL, NULL)
+#define TEST_IF(condition, name, before, after)                                                    \
     static void name(void **state);                                                                \
     BEFORE_MAIN(add_##name)                                                                        \
     {                                                                                              \
-        test_add((struct CMUnitTest){#name, name, before, after, NULL});                           \
+        if (condition) {                                                                           \
+            test_add((struct CMUnitTest){#name, name, before, after, NULL});                       \
+        }                                                                                          \
     }                                                                                              \
     static void name(__attribute__((unused)) void **state)
+/* Whether TCCP_CHECK_LEVEL is "all". */
+bool checks_all(void);
 
 /* What holds for all tests of a file: `TESTS_HAVE(.before_each = open, .after_each = close);` */
 #define TESTS_HAVE(...)                                                                            \

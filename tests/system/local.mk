@@ -96,8 +96,9 @@ TESTS += $(SYSTEM_PORT)
 tests_system_test_port_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_filter_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
-TESTS += %D%/test_port_kernel.sh
 
-# Four images are built and booted, with TCCP_CHECK_LEVEL=all.
-TESTS += tests/system/ordinary_images.bats
+# Only for ./check --all: the tests of cards on Debian's kernel, and four images that are built and booted.
+LONG_TESTS = %D%/test_port_kernel.sh %D%/ordinary_images.bats
+TESTS += $(LONG_TESTS)
+tests/system/quickstart.log: TEST_LIMIT_S = 2000
 tests/system/ordinary_images.log: TEST_LIMIT_S = 5400

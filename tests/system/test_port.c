@@ -385,7 +385,7 @@ TEST(a_card_is_made_wherever_tccp_port_is_killed)
 {
     struct port_world *world = *state;
     const int wire = frames_wire(world);
-    const unsigned stride = port_world_is_thorough() ? 1 : 9;
+    const unsigned stride = checks_all() ? 1 : 9;
     struct test_node *node = node_ready(world);
     struct guest_card card = test_card(10);
     bool was_early = true;
@@ -470,12 +470,11 @@ TEST(a_new_agent_keeps_running_cards_and_closes_taps_meant_for_the_last)
     HOST_WAIT("[ $(ip -o link | grep -c ': tg') = 1 ]");
 }
 
-TEST(silence_refuses_a_new_card_and_is_a_problem_of_a_running_one)
+LONG_TEST(silence_refuses_a_new_card_and_is_a_problem_of_a_running_one)
 {
     struct port_world *world = *state;
     struct test_vm *running;
 
-    port_world_only_with_all();
     running = test_vm_make(world->nodes, test_card(10), "none");
     test_node_freeze_port(world->nodes);
     test_vm_allow(running, "all", 1);

@@ -328,7 +328,7 @@ static bool rule_take_out(const struct test_vm *vm, unsigned number, char *ret_r
 }
 
 /* ... on at least one kind of card. */
-TEST(without_any_one_rule_a_claim_fails)
+LONG_TEST(without_any_one_rule_a_claim_fails)
 {
     struct port_world *world = *state;
     static char needed[1 << 17], spare[1 << 17];
@@ -336,7 +336,6 @@ TEST(without_any_one_rule_a_claim_fails)
     char rule[256];
     int wire;
 
-    port_world_only_with_all();
     wire = frames_wire(world);
     for (unsigned kind = BOTH; kind <= BARE; kind *= 2) {
         struct test_vm *vm = vm_make(world, kind);

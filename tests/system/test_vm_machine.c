@@ -121,12 +121,11 @@ TEST(the_next_agent_finds_the_notes_whose_size_nobody_changes)
     assert_ok(node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id));
 }
 
-TEST(a_guest_says_20_kib_that_no_agent_reads_and_nothing_is_lost)
+LONG_TEST(a_guest_says_20_kib_that_no_agent_reads_and_nothing_is_lost)
 {
     const struct guest_plan plan = {.user_data = "#!/bin/sh\n# tccp.quiet\nseq 4500\npoweroff -f"};
     struct world *world = *state;
 
-    skip_unless_all();
     world_run_guest(world, &plan);
     world_replace_agent(world);
     loop_wait(&world->loop, &world->vm.closed, GUEST_PATIENCE_MS);

@@ -126,14 +126,13 @@ TEST(a_disk_that_needs_uefi_boots)
     source_end(pair);
 }
 
-TEST(secure_boot_refuses_a_loader_that_nobody_signed)
+LONG_TEST(secure_boot_refuses_a_loader_that_nobody_signed)
 {
     struct pair *pair = *state;
     const struct guest_plan plan = {
         .platform = {FIRMWARE_UEFI_SECURE_BOOT, CPU_V2_AES, BOARD_Q35_7_2},
         .boots_from_disk = true};
 
-    skip_unless_all();
     disk_make(pair, uefi_disk);
     (void)node_guest_expect(source_run(pair, 1, &plan), "Access Denied");
     assert_null(strstr(pair->source.vm.console, "BdsDxe: starting Boot"));
@@ -181,18 +180,16 @@ static void migrate_and_reboot(struct pair *pair, struct guest_plan plan, const 
     assert_ok(node_ask(&to->node, LAUNCHER_DESTROY, &pair_vm_id));
 }
 
-TEST(a_guest_that_migrated_has_the_right_hardware_clock_and_reboots)
+LONG_TEST(a_guest_that_migrated_has_the_right_hardware_clock_and_reboots)
 {
-    skip_unless_all();
     migrate_and_reboot(*state, (struct guest_plan){.platform.cpu = CPU_V2}, "guest: disk mounted");
 }
 
-TEST(a_guest_with_uefi_on_q35_migrates_and_reboots)
+LONG_TEST(a_guest_with_uefi_on_q35_migrates_and_reboots)
 {
     const struct guest_plan plan = {.platform = {FIRMWARE_UEFI, CPU_V3, BOARD_Q35_7_2},
                                     .boots_from_disk = true};
 
-    skip_unless_all();
     disk_make(*state, uefi_disk);
     migrate_and_reboot(*state, plan, "guest: ready");
 }

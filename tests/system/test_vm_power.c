@@ -107,13 +107,12 @@ TEST(a_guest_that_may_not_run_is_not_resumed_by_a_reboot)
     assert_ok(node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id));
 }
 
-TEST(a_guest_reboots_by_its_button_and_after_a_panic_and_a_stop_ends_it)
+LONG_TEST(a_guest_reboots_by_its_button_and_after_a_panic_and_a_stop_ends_it)
 {
     struct world *world = *state;
     struct node_vm *vm = &world->vm;
     const char *count;
 
-    skip_unless_all();
     world_run_guest(world, &(struct guest_plan){0});
     owner_begin(world, QMP_FRESH);
     /* It misses the first press. */
@@ -135,12 +134,11 @@ TEST(a_guest_reboots_by_its_button_and_after_a_panic_and_a_stop_ends_it)
     assert_false(owner.stop_is_due);
 }
 
-TEST(a_new_agent_ends_the_reboot_that_it_finds_and_then_a_poweroff_ends_the_vm)
+LONG_TEST(a_new_agent_ends_the_reboot_that_it_finds_and_then_a_poweroff_ends_the_vm)
 {
     struct world *world = *state;
     struct node_vm *vm = &world->vm;
 
-    skip_unless_all();
     world_run_guest(world, &(struct guest_plan){0});
     owner_begin(world, QMP_FRESH);
     power_reboot(owner.power, WORLD_LONG_MS);
@@ -180,7 +178,7 @@ static void on_press(void *argument, const char *name, const struct qmp_value *d
     *(bool *)argument |= strcmp(name, "POWERDOWN") == 0;
 }
 
-TEST(a_launcher_that_ends_lets_a_guest_shut_down_however_much_it_says)
+LONG_TEST(a_launcher_that_ends_lets_a_guest_shut_down_however_much_it_says)
 {
     /* It ignores its button until it has said more than the socket holds. */
     const struct guest_plan plan = {
@@ -193,7 +191,6 @@ TEST(a_launcher_that_ends_lets_a_guest_shut_down_however_much_it_says)
     struct qmp_arguments *pause;
     bool by_guest = false;
 
-    skip_unless_all();
     world_run_guest(world, &plan);
     (void)node_guest_expect(&world->vm, "deaf");
     pause = qmp_arguments_new();

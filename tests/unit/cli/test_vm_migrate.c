@@ -565,7 +565,7 @@ TEST(a_vm_shows_its_migrations)
         assert_int_equal(said.exit_code, EXIT_DONE);
         (void)snprintf(expected, sizeof expected,
                        "\"migration\": %s,\n  \"last_migration\": %s,\n  "
-                       "\"last_migration_done\": %s\n",
+                       "\"last_migration_done\": %s,\n",
                        shown[i].migration, shown[i].last, shown[i].moved);
         if (!strstr(said.output, expected)) {
             fail_msg("%s instead of %s", said.output, expected);
