@@ -11,7 +11,8 @@
 #include <string.h>
 
 enum {
-    SEED_COUNT = 40,
+    SEED_COUNT = 10,
+    ALL_SEED_COUNT = 40,
     STEP_COUNT = 1500,
     SET_COUNT = 80, /* more than there is room for */
     NAMED_MAX = 4,
@@ -280,7 +281,7 @@ TEST_WITH(core_and_model_agree, NULL, say_seed)
     if (test_program.only_seed != 0) {
         run_seed(test_program.only_seed);
     } else {
-        for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
+        for (uint64_t seed = 1; seed <= (checks_all() ? ALL_SEED_COUNT : SEED_COUNT); seed++) {
             run_seed(seed);
         }
     }

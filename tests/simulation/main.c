@@ -132,6 +132,14 @@ static void say(unsigned number, bool good, const char *claim)
     (void)fflush(stdout);
 }
 
+static uint64_t last_seed(void)
+{
+    const char *level = getenv("TCCP_CHECK_LEVEL");
+
+    return level && strcmp(level, "all") == 0 ? CHECK_LAST
+                                              : CHECK_FIRST + (CHECK_LAST - CHECK_FIRST) / 4;
+}
+
 int main(int argc, char **argv)
 {
     unsigned replicas = CHECK_REPLICAS;
@@ -153,7 +161,7 @@ int main(int argc, char **argv)
     }
     printf("1..8\n");
     say(1, run_kept(replicas), "seeds_that_failed_before_hold");
-    say(2, run_range(replicas, CHECK_FIRST, CHECK_LAST, false), "no_seed_violates_an_invariant");
+    say(2, run_range(replicas, CHECK_FIRST, last_seed(), false), "no_seed_violates_an_invariant");
     say(3, finds(replicas, "a", 400), "a_launcher_without_generations_is_found");
     say(4, finds(replicas, "b", 400), "a_source_that_resumes_by_itself_is_found");
     say(5, finds(replicas, "c", 400), "a_losing_copy_destroyed_too_early_is_found");
