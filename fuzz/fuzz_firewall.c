@@ -9,12 +9,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char *text = strndup(size ? (const char *)data : "", size);
+    char *text = calloc(1, size + 1);
     struct firewall firewall, again;
     struct ip_prefix prefix;
     struct refusal refusal;
 
     ASSERT(text);
+    if (size > 0) {
+        memcpy(text, data, size);
+    }
     if (firewall_parse(text, &firewall, &refusal) == STATUS_OK) {
         ASSERT(firewall_parse(firewall_show(&firewall).text, &again, &refusal) == STATUS_OK);
         ASSERT(strcmp(firewall_show(&again).text, firewall_show(&firewall).text) == 0);
