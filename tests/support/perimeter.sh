@@ -268,6 +268,7 @@ perimeter_guest_count()
 
     pid=$(perimeter_qemus "$1" | head -n 1)
     [ -n "$pid" ] || return 1
+    # QEMU may end meanwhile.
     memory=$(find -L "/proc/$pid/fd" -maxdepth 1 -type f -size $((96 << 20))c -print -quit 2>/dev/null || true)
     [ -n "$memory" ] || return 1
     grep -aoE 'count [0-9]+' "$memory" | sort -k2n | tail -n 1 | cut -d' ' -f2

@@ -152,7 +152,7 @@ poke() {
     chmod +x tools/qemu-img
     PATH=$folder/tools:$PATH "$tccpctl" image seal raw.zst --out image --vcpu 1 --memory 64M 2>errors &
     pid=$!
-    until [ -s seen ]; do sleep 0.05; done
+    timeout 120 sh -c 'until [ -s seen ]; do sleep 0.05; done'
     kill -KILL "$pid"
     wait "$pid" || true # it was killed
     read -r names blocks <seen

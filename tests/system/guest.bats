@@ -240,13 +240,13 @@ END
     customer vm migrate web --wait
     eventually 30 n2 -- answers
     refute fetch 10.9.1.10
-    guest_do 'reboot -f' || true
+    guest_do 'reboot -f' || true # The guest is gone before it answers.
     eventually 90 n2 -- has_booted 3
     [ "$(web_node)" = n2 ]
 }
 
 @test "a panic is told to its owner with its cause, also by the next agent; the operator reads no line" {
-    guest_do 'echo 0 >/proc/sys/kernel/panic; echo c >/proc/sysrq-trigger' || true
+    guest_do 'echo 0 >/proc/sys/kernel/panic; echo c >/proc/sysrq-trigger' || true # The guest is gone before it answers.
     eventually 60 n2 -- web_has '.panicked_at != null'
     kill -KILL "$(child_of n2 nodeagent)"
     customer vm allow web tcp/80 --wait
