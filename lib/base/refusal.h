@@ -250,7 +250,19 @@ enum refusal_cause {
       "the operator finds the cause in the log of the node's launcher")                            \
     X(NO_CONSOLE, "no-console", FAILED, ASKER, "the VM's console is not there", "")                \
     X(IMAGE_SOURCE, "image-source", FAILED, ASKER,                                                 \
-      "the image cannot be fetched from its location", "")
+      "the image cannot be fetched from its location", "")                                         \
+    X(DISK_OLDER, "disk-older", UNTRUSTED, ASKER,                                                  \
+      "the disk is older than the coordinator remembers it",                                       \
+      "have the operator bring back its last files, or go on from this state with `tccpctl vm "    \
+      "disk accept`")                                                                              \
+    X(DISK_NEWER, "disk-newer", UNTRUSTED, ASKER,                                                  \
+      "the disk has writes that the coordinator does not remember",                                \
+      "if the coordinator was recovered, go on from this state with `tccpctl vm disk accept`")     \
+    X(DISK_CHANGED, "disk-changed", UNTRUSTED, ASKER,                                              \
+      "the disk's files were changed, damaged or mixed",                                           \
+      "have the operator bring back its last files")                                               \
+    X(DISK_MISSING, "disk-missing", FAILED, ASKER, "the disk's files cannot be reached",           \
+      "the operator has to bring back the folder; then `tccpctl vm start`")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

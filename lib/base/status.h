@@ -30,7 +30,8 @@
     X(BUSY, "busy")                                                                                \
     X(CRYPTO, "cryptographic library failed")                                                      \
     X(TPM, "TPM command failed")                                                                   \
-    X(UNSUPPORTED, "not supported")
+    X(UNSUPPORTED, "not supported")                                                                \
+    X(FULL, "no space left")
 
 enum status {
 #define X(name, text) STATUS_##name,

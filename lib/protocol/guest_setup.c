@@ -1,6 +1,7 @@
 #include "lib/protocol/guest_setup.h"
 
 #include "lib/protocol/boot_data.h"
+#include "lib/protocol/disk_state.h"
 #include "lib/protocol/guest_setup_message.h"
 #include "lib/protocol/image_manifest.h"
 #include "lib/protocol/message.h"
@@ -111,6 +112,7 @@ Tccp__GuestSetup *guest_setup_to_message(const struct guest_setup *setup,
     message->n_networks = setup->network_count;
     message->allow = message_string(setup->allow);
     message->disk_size = setup->disk_size;
+    message->disk_lasts = setup->disk_lasts;
     return message;
 }
 
@@ -155,7 +157,11 @@ static const char *find_fault(const Tccp__GuestSetup *message)
         strcmp(firewall_show(&firewall).text, message->allow) != 0) {
         return "allow";
     }
-    return message->disk_size > IMAGE_BLOB_SIZE_MAX ? "disk_size" : NULL;
+    if (message->disk_size > IMAGE_BLOB_SIZE_MAX ||
+        (message->disk_lasts && !disk_size_is_good(message->disk_size))) {
+        return "disk_size";
+    }
+    return NULL;
 }
 
 enum status guest_setup_of_message(const Tccp__GuestSetup *message, struct guest_setup **ret_setup,
@@ -185,6 +191,7 @@ enum status guest_setup_of_message(const Tccp__GuestSetup *message, struct guest
     TRY(bytes_copy(protobuf_view(message->boot_data), &setup->boot_data));
     strcpy(setup->allow, message->allow);
     setup->disk_size = message->disk_size;
+    setup->disk_lasts = message->disk_lasts;
     *ret_setup = TAKE(setup);
     return STATUS_OK;
 }

@@ -30,6 +30,7 @@ struct guest_setup {
     char networks[GUEST_CARD_COUNT_MAX][NAME_LENGTH_MAX + 1];
     char allow[FIREWALL_TEXT_LENGTH_MAX + 1]; /* as firewall_show() writes it */
     uint64_t disk_size;                       /* bytes, as the guest sees it; 0: not known */
+    bool disk_lasts;                          /* then disk_size_is_good(disk_size) */
 };
 /* Of one on the heap; NULL is ignored. */
 void guest_setup_free(struct guest_setup *setup);

@@ -1,5 +1,6 @@
 #include "lib/protocol/launch_order.h"
 
+#include "lib/protocol/disk_message.h"
 #include "lib/protocol/message.h"
 #include "lib/protocol/sealing.h"
 
@@ -96,6 +97,7 @@ struct guest_message {
     Tccp__GuestOrder message;
     struct bytes cards[GUEST_CARD_COUNT_MAX];
     ProtobufCBinaryData card_data[GUEST_CARD_COUNT_MAX];
+    struct disk_order_message disk;
 };
 
 static void guest_message_free(struct guest_message *guest)
@@ -118,6 +120,9 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     guest->message.n_cards = order->card_count;
     guest->message.allow = message_string(order->allow);
     guest->message.allow_number = order->allow_number;
+    if (order->disk) {
+        guest->message.disk = disk_order_to_message(order->disk, &guest->disk);
+    }
     return STATUS_OK;
 }
 
@@ -181,6 +186,12 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
         if (strcmp(card->network, setup->networks[guest->card_count]) != 0) {
             return refuse(refusal, REFUSAL_ORDER, "the cards are not those of the request");
         }
+    }
+    if ((message->disk != NULL) != setup->disk_lasts) {
+        return refuse(refusal, REFUSAL_ORDER, "the disk is not that of the request");
+    }
+    if (message->disk && !disk_order_of_message(message->disk, &guest->disk)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the disk");
     }
     guest->allow_number = message->allow_number;
     return firewall_parse(message->allow, &guest->firewall, refusal);

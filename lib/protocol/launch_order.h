@@ -11,6 +11,7 @@
 #ifndef TCCP_PROTOCOL_LAUNCH_ORDER_H
 #define TCCP_PROTOCOL_LAUNCH_ORDER_H
 
+#include "lib/protocol/disk_state.h"
 #include "lib/protocol/launch_request.h"
 
 enum {
@@ -43,6 +44,7 @@ struct guest_order {
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     const char *allow; /* a firewall's text */
     uint64_t allow_number;
+    const struct disk_order *disk; /* NULL: its disk does not last */
 };
 
 /* The same as a node reads it. The request is believed after launch_order_open(). */
@@ -52,6 +54,7 @@ struct ordered_guest {
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     struct firewall firewall;
     uint64_t allow_number;
+    struct disk_order disk; /* where the request says that it lasts */
 };
 
 struct order_content {
@@ -91,7 +94,7 @@ struct order_expectation {
 
 /*
  * Refusals: MALFORMED, BAD_SIGNATURE; ORDER (for another node, or the manifest is not the one that
- * the header names, or the cards not those that the customer asked for); REGISTRATION (not our
+ * the header names, or cards or disk not those that the customer asked for); REGISTRATION (not our
  * present one).
  */
 WARN_UNUSED enum status launch_order_check(struct view bytes,

@@ -1,5 +1,6 @@
 #include "lib/protocol/migration_report.h"
 
+#include "lib/protocol/disk_message.h"
 #include "lib/protocol/message.h"
 
 #include "proto/vm.pb-c.h"
@@ -14,6 +15,7 @@ enum status migration_report_make(const struct migration_report *report, const s
                                   const struct signer *tk_sign, struct bytes *ret_bytes)
 {
     Tccp__MigrationReport message = TCCP__MIGRATION_REPORT__INIT;
+    Tccp__DiskState disk;
     OWN(bytes) struct bytes document = {0};
 
     ASSERT(report->side < SIDE_COUNT);
@@ -24,6 +26,9 @@ enum status migration_report_make(const struct migration_report *report, const s
     message.generation = report->generation;
     message.session = protobuf_data(digest_view(&report->session));
     message.configuration = protobuf_data(digest_view(&report->configuration));
+    if (report->disk.closed) {
+        message.disk = disk_state_to_message(&report->disk, &disk);
+    }
     TRY(protobuf_pack(&message.base, MIGRATION_REPORT_SIZE_MAX, &document));
     return signed_message_make(SIGNED_MIGRATION_REPORT, scope, bytes_view(&document), tk_sign,
                                ret_bytes);
@@ -47,7 +52,9 @@ static bool report_parse(struct view document, struct migration_report *report)
                                                                                 : SIDE_DESTINATION;
     report->migration = message->migration;
     report->generation = message->generation;
-    return true;
+    report->disk = (struct disk_state){0};
+    return !message->disk || (disk_state_of_message(message->disk, &report->disk) &&
+                              report->disk.closed && report->side == SIDE_SOURCE);
 }
 
 enum status migration_report_check(struct view bytes,

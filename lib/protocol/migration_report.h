@@ -3,6 +3,7 @@
 #ifndef TCCP_PROTOCOL_MIGRATION_REPORT_H
 #define TCCP_PROTOCOL_MIGRATION_REPORT_H
 
+#include "lib/protocol/disk_state.h"
 #include "lib/protocol/migration_ticket.h"
 
 /* Completed and frozen (source), loaded and frozen (destination). */
@@ -13,6 +14,7 @@ struct migration_report {
     uint64_t generation;
     struct digest session;
     struct digest configuration; /* of the machine: both must name the same */
+    struct disk_state disk;      /* closed: of a source whose disk lasts; else zeroes */
 };
 WARN_UNUSED enum status migration_report_make(const struct migration_report *report,
                                               const struct scope *scope,

@@ -60,3 +60,8 @@ enum status vm_overlay_key(struct view key, const struct digest *vm, uint64_t ge
     TRY(writer_take(&writer, &info));
     return passphrase_derive(key, bytes_view(&info), ret_passphrase);
 }
+
+enum status vm_disk_key(struct view key, const struct digest *vm, struct secret *ret_key)
+{
+    return vm_subkey(key, "tccp-disk-key", vm, ret_key);
+}

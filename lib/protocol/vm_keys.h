@@ -1,14 +1,15 @@
 /*
  * A VM's keys (docs/PROTOCOL.md, section 10), all by HKDF-SHA256 and of 32 bytes:
  *
- *     K_VM         of the image's key, with a salt    info = "tccp-vm-key"
- *     image key    of the image's key                 info = "tccp-image-key"
- *     overlay key  of K_VM                            info = "tccp-overlay-key" | vm | generation
- * (u64) others       of K_VM                            info = their tag | vm
+ *     K_VM         of the image's, with a salt  info = "tccp-vm-key"
+ *     image key    of the image's key         info = "tccp-image-key"
+ *     overlay key  of K_VM                    info = "tccp-overlay-key" | vm | generation (u64)
+ *     disk key     of K_VM                    info = "tccp-disk-key" | vm
+ *     others       of K_VM                    info = their tag | vm
  *
- * The two of disks are lower-case hexadecimal text: LUKS in QEMU takes text only. Neither perimeter
- * nor epoch is in any: the image was sealed before it was known where it would run, and outlives
- * epochs; the vm id binds the perimeter.
+ * Image key and overlay key are lower-case hexadecimal text: LUKS in QEMU takes text only. Neither
+ * perimeter nor epoch is in any: the image was sealed before it was known where it would run, and
+ * outlives epochs; the vm id binds the perimeter.
  */
 #ifndef TCCP_PROTOCOL_VM_KEYS_H
 #define TCCP_PROTOCOL_VM_KEYS_H
@@ -34,5 +35,8 @@ WARN_UNUSED enum status vm_image_key(struct view key, struct secret *ret_passphr
 /* Of what the VM writes: another one for each VM and each generation. */
 WARN_UNUSED enum status vm_overlay_key(struct view key, const struct digest *vm,
                                        uint64_t generation, struct secret *ret_passphrase);
+/* Of a disk that lasts: the key of each of its layers follows from it. */
+WARN_UNUSED enum status vm_disk_key(struct view key, const struct digest *vm,
+                                    struct secret *ret_key);
 
 #endif

@@ -1,0 +1,87 @@
+/*
+ * SANS-IO. One layer of a disk that lasts: blocks, encrypted and authenticated, in files that
+ * anybody may read, change or put back (docs/DISKS.md). Only files that agree with the state which
+ * the coordinator remembers are taken.
+ *
+ *     store_open --> opened --store_begin--> writing --store_close--> closed
+ *                    (reads)                    ^-----store_go_on-------'
+ *
+ * No file is changed but while it is writing, and only inside a call.
+ */
+#ifndef TCCP_DISK_STORE_H
+#define TCCP_DISK_STORE_H
+
+#include "lib/base/refusal.h"
+#include "lib/protocol/disk_state.h"
+
+enum {
+    STORE_BLOCK_SIZE = 4096, /* bytes; also what offsets, sizes and buffers of files align to */
+    STORE_WRITE_SIZE_MAX = 1 << 20, /* bytes of one store_write() */
+    STORE_KEY_SIZE = 32,
+    STORE_SALT_SIZE = 16,
+};
+#define STORE_SIZE_MAX (2 * DISK_SIZE_MAX) /* bytes that can be addressed */
+
+enum store_file { STORE_FILE_DATA, STORE_FILE_LEAVES, STORE_FILE_TREE, STORE_FILE_LOG };
+enum { STORE_FILE_COUNT = STORE_FILE_LOG + 1 };
+/* "data", "leaves", "tree", "log". */
+const char *store_file_name(enum store_file file);
+
+/* Sparse files: what was never written reads as zeroes, also beyond their ends. STATUS_IO; of
+ * write and sync also STATUS_FULL. A write that fails may have been done in any part. */
+struct store_files {
+    enum status (*read)(void *argument, enum store_file file, uint64_t offset, void *ret_data,
+                        size_t size);
+    enum status (*write)(void *argument, enum store_file file, uint64_t offset, const void *data,
+                         size_t size);
+    enum status (*sync)(void *argument, enum store_file file);
+    void *argument;
+};
+
+struct store_config {
+    struct store_files files;
+    struct view key; /* of the layer; STORE_KEY_SIZE bytes, copied */
+    struct disk_state remembered;
+    uint64_t log_size; /* bytes, of a layer that is new; 0: the usual */
+};
+
+struct store;
+
+/*
+ * Takes the remembered state; or, where that is not closed, a later one by the remembered writer.
+ * Empty files are the state of sequence 0. What it takes is durable when this returns. Refusals:
+ * DISK_OLDER, DISK_NEWER, DISK_CHANGED. *ret_found: with the first two the state that the files are
+ * in, closed, which an opening would take if it were remembered; otherwise zeroes.
+ */
+WARN_UNUSED enum status store_open(const struct store_config *config, struct store **ret_store,
+                                   struct disk_state *ret_found, struct refusal *ret_refusal);
+/* Writes nothing. NULL is fine. */
+void store_free(struct store *store);
+DEFINE_OWN_POINTER(store, store_free)
+
+/* As far as it is durable. Before store_begin() its writer is the remembered one. */
+struct disk_state store_state(const struct store *store);
+
+/* Marks the files, durably, as this writer's. Only after the coordinator has committed the state
+ * with it. salt: fresh. STATUS_CONFLICT: they have had that writer, or a later one. */
+WARN_UNUSED enum status store_begin(struct store *store, uint64_t writer,
+                                    const uint8_t salt[STORE_SALT_SIZE]);
+
+/* Offsets and sizes are multiples of STORE_BLOCK_SIZE. What was never written reads as zeroes.
+ * STATUS_UNTRUSTED: a block is not what was written. */
+WARN_UNUSED enum status store_read(struct store *store, uint64_t offset, void *ret_data,
+                                   size_t size);
+/* After a crash it is there whole or not at all. One that fails (STATUS_FULL, STATUS_IO) costs no
+ * other, and may be tried again. STATUS_DENIED: the store is not writing. */
+WARN_UNUSED enum status store_write(struct store *store, uint64_t offset, struct view data);
+/* Once a sync has failed nobody knows what the files hold: store_is_broken(). */
+WARN_UNUSED enum status store_flush(struct store *store);
+/* Every call but store_state() and store_free() fails; another store may open the files. */
+bool store_is_broken(const struct store *store);
+
+/* Flushes, and takes no more writes: its state is closed. Quick, for a guest may wait for it. */
+WARN_UNUSED enum status store_close(struct store *store);
+/* Nobody else has taken the disk since store_close(): the same writer goes on. */
+void store_go_on(struct store *store);
+
+#endif

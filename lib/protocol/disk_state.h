@@ -1,0 +1,36 @@
+/*
+ * What the coordinator remembers of a disk that lasts, and tells the node that is to open it
+ * (docs/DISKS.md). A store (lib/disk/store.h) takes files only if they agree with it. PURE.
+ */
+#ifndef TCCP_PROTOCOL_DISK_STATE_H
+#define TCCP_PROTOCOL_DISK_STATE_H
+
+#include "lib/base/sha256.h"
+#include "lib/base/typed.h"
+
+enum {
+    DISK_SECTOR_SIZE = 512,
+    DISK_NOTE_COUNT_MAX = 1024, /* in one DiskNotes */
+};
+#define DISK_SIZE_MAX (UINT64_C(16) << 40) /* bytes */
+
+/* All zeroes: a disk that nobody has taken yet. */
+struct disk_state {
+    uint64_t writer;     /* the generation at which the store that writes it took it */
+    uint64_t sequence;   /* of its last write; 0: nothing was written */
+    struct digest chain; /* over all writes up to that one; zeroes before the first */
+    bool closed;         /* the writer has written its last */
+};
+
+struct disk_order {
+    struct disk_state state;
+    uint64_t size;                     /* bytes, as the guest sees it */
+    char storage[NAME_LENGTH_MAX + 1]; /* the shared folder's name; "": it lies on its node */
+};
+
+static inline bool disk_size_is_good(uint64_t size)
+{
+    return size > 0 && size <= DISK_SIZE_MAX && size % DISK_SECTOR_SIZE == 0;
+}
+
+#endif

@@ -1,0 +1,58 @@
+/*
+ * The agent's end of the control socket of one VM's tccp-disk. Requests are answered in their
+ * order, from the loop, and have no time limit: a store that its launcher has stopped answers when
+ * it goes on. Answers to an earlier agent's requests are overlooked.
+ */
+#ifndef TCCP_NODEAGENT_DISK_CLIENT_H
+#define TCCP_NODEAGENT_DISK_CLIENT_H
+
+#include "lib/disk/store.h"
+
+struct disk_client;
+struct uv_loop_s;
+
+struct disk_answer {
+    enum status status;            /* STATUS_CLOSED: tccp-disk has ended */
+    const struct refusal *refusal; /* with STATUS_REFUSED */
+    struct disk_state state;       /* with STATUS_OK; with a refusal what was found, or zeroes */
+    const char *problem;           /* why it fails QEMU's requests at present; "": it does not */
+};
+typedef void (*disk_on_answer)(void *argument, const struct disk_answer *answer);
+
+/* Takes `fd` when it succeeds. on_closed: tccp-disk has ended; after all answers. */
+WARN_UNUSED enum status disk_client_open(struct uv_loop_s *loop, int fd,
+                                         void (*on_closed)(void *argument), void *argument,
+                                         struct disk_client **ret_client);
+/* No callback comes after it; also from inside one. NULL is fine. */
+void disk_client_close(struct disk_client *client);
+
+struct disk_setup {
+    struct view key;             /* vm_disk_key() */
+    int files[STORE_FILE_COUNT]; /* stay the caller's */
+    int nbd_fd;                  /* tccp-disk's end of the stream socket to QEMU; likewise */
+    uint64_t size;               /* bytes, of the disk as the guest sees it */
+    /* NULL: a migration brings the VM, and another store still writes. Until disk_client_run() this
+     * one shows an empty disk, and does not touch the files. */
+    const struct disk_state *remembered;
+};
+/* Once, first. Answers with the state that it has opened. QEMU may read, and not write. */
+void disk_client_setup(struct disk_client *client, const struct disk_setup *setup,
+                       disk_on_answer on_answer, void *argument);
+
+/*
+ * Before each `cont` under a grant, with what the coordinator has committed; QEMU may write after
+ * it. Doing it twice does no harm.
+ * - A store that writes, or has written, as that writer or a later one goes on.
+ * - One that was opened has to be at just that sequence and chain, and begins as that writer.
+ * - Any other opens the files anew, at just that sequence and chain, and begins as that writer.
+ * `size` is the guest's, and raises the store's limit.
+ */
+void disk_client_run(struct disk_client *client, const struct disk_state *state, uint64_t size,
+                     disk_on_answer on_answer, void *argument);
+/* Flushes, and answers with the state. STATUS_NOT_READY: it has not begun to write. */
+void disk_client_note(struct disk_client *client, disk_on_answer on_answer, void *argument);
+/* Flushes, refuses writes from now on, and answers with the closed state; also after QEMU's end,
+ * and again. STATUS_NOT_READY: it has not begun to write. */
+void disk_client_release(struct disk_client *client, disk_on_answer on_answer, void *argument);
+
+#endif
