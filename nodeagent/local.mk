@@ -57,6 +57,12 @@ nodeagent_port_tccp_port_SOURCES = %D%/port/main.c
 nodeagent_port_tccp_port_LDADD = $(LINK_PORT) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-port.8
 
+# Disks that last: the agent's client, and tccp-disk, whose parts are a library for tests.
+noinst_LIBRARIES += nodeagent/disk/libdiskclient.a
+nodeagent_disk_libdiskclient_a_SOURCES = \
+	%D%/disk/disk_client.c %D%/disk/disk_client.h \
+	%D%/disk/disk_control.c %D%/disk/disk_control.h
+
 # Serial lines, their logs, and the owners' channels.
 noinst_LIBRARIES += nodeagent/libconsole.a
 nodeagent_libconsole_a_SOURCES = \
@@ -137,8 +143,9 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vms_internal.h \
 	%D%/vm/vms_orders.c \
 	%D%/vm/vms_reports.c
-LINK_VMS = nodeagent/libvms.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a nodeagent/libconsole.a \
-	nodeagent/libvm.a nodeagent/launcher/liblauncher.a lib/image/libimage.a $(LINK_REGISTRANT) $(JANSSON_LIBS)
+LINK_VMS = nodeagent/libvms.a nodeagent/disk/libdiskclient.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a \
+	nodeagent/libconsole.a nodeagent/libvm.a nodeagent/launcher/liblauncher.a lib/image/libimage.a \
+	$(LINK_REGISTRANT) $(JANSSON_LIBS)
 
 sbin_PROGRAMS += nodeagent/nodeagent
 nodeagent_nodeagent_SOURCES = %D%/main.c

@@ -73,7 +73,7 @@ static void tell_with_fds(struct launcher *launcher, const struct launcher_notic
                                   guest->console_fd, guest->notes_fd};
 
     tell(launcher, notice, fds,
-         knows_setup && guest->console_fd >= 0 ? VM_FD_COUNT : VM_FD_COUNT_FIRST);
+         knows_setup && guest->console_fd >= 0 ? VM_FD_DISK : VM_FD_COUNT_FIRST);
 }
 
 /* --- guests --- */

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { FLAG_INCOMING = 1, FLAG_KERNEL = 2, FLAG_SETUP = 4, FLAGS_ALL = 7 };
+enum { FLAG_INCOMING = 1, FLAG_KERNEL = 2, FLAG_SETUP = 4, FLAG_DISK = 8, FLAGS_ALL = 15 };
 
 static const char *const state_names[GUEST_STATE_COUNT] = {
     [GUEST_PREPARING] = "preparing", [GUEST_RUNNING] = "running", [GUEST_SETTLING] = "settling",
@@ -81,12 +81,14 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
     flags = reader_u8(reader);
     machine->command_line = reader_sized16(reader, GUEST_COMMAND_LINE_SIZE_MAX);
     request->is_incoming = flags & FLAG_INCOMING;
+    request->has_disk = flags & FLAG_DISK;
     machine->has_kernel = flags & FLAG_KERNEL;
     machine->version = GUEST_VERSION_FIRST;
     if (flags & FLAG_SETUP) {
         parse_setup(reader, machine);
     }
     reader_require(reader, !(flags & ~FLAGS_ALL));
+    reader_require(reader, !request->has_disk || (flags & FLAG_SETUP));
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);
     reader_require(reader, guest_machine_is_served(machine));
     reader_require(reader, machine->has_kernel || machine->command_line.size == 0);
@@ -163,6 +165,7 @@ enum status launcher_request_encode(const struct launcher_request *request,
         writer_u32(&writer, machine->memory_mib);
         writer_u16(&writer, machine->vcpus);
         writer_u8(&writer, (uint8_t)((request->is_incoming ? FLAG_INCOMING : 0) |
+                                     (request->has_disk ? FLAG_DISK : 0) |
                                      (machine->has_kernel ? FLAG_KERNEL : 0) |
                                      (guest_machine_has_setup(machine) ? FLAG_SETUP : 0)));
         writer_sized16(&writer, machine->command_line);

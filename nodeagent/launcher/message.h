@@ -58,7 +58,8 @@ struct launcher_request {
                               which renewal or registration was accepted */
     uint32_t prepare_ms;   /* START: until when it must have a grant or be frozen */
     bool is_incoming;      /* START: waits for a migration instead of booting */
-    bool knows_setup;      /* LIST: the agent takes VM_FD_CONSOLE and VM_FD_NOTES */
+    bool has_disk;         /* START, of guest version 2: with a tccp-disk */
+    bool knows_setup;      /* LIST: the agent takes the descriptors of guest version 2 */
     struct guest_machine machine; /* START */
     struct view payload;          /* TRUST: CA certificate; GRANT: signed grant */
 };
@@ -95,6 +96,8 @@ enum {
     /* Of guest version 2 only: */
     VM_FD_CONSOLE, /* the agent's end of the serial port: a stream socket, non-blocking */
     VM_FD_NOTES,   /* VM_NOTES_SIZE bytes of memory, zeroes at first, from each agent to the next */
+    /* Only where START had `has_disk`: */
+    VM_FD_DISK, /* the agent's end of the control socket of its tccp-disk (disk_client.h) */
     VM_FD_COUNT,
     VM_FD_COUNT_FIRST = VM_FD_CONSOLE,
 };

@@ -75,7 +75,8 @@ static struct launcher_reply reply_of(enum status status, const struct refusal *
 /* False if they are not a VM's. */
 static bool fds_take(struct channel_message *message, int ret_fds[VM_FD_COUNT])
 {
-    if (message->fd_count != VM_FD_COUNT_FIRST && message->fd_count != VM_FD_COUNT) {
+    if (message->fd_count != VM_FD_COUNT_FIRST && message->fd_count != VM_FD_DISK &&
+        message->fd_count != VM_FD_COUNT) {
         return false;
     }
     for (unsigned i = 0; i < VM_FD_COUNT; i++) {

@@ -6,8 +6,8 @@
 # A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
 # stand above its main(), is here.
 SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/members tcd/nodes tcd/vms tcd/admin
-nodeagent/launcher nodeagent/port nodeagent/fetch nodeagent/registration nodeagent/qmp nodeagent/qemu nodeagent/console
-nodeagent/migration nodeagent/vm"
+nodeagent/launcher nodeagent/port nodeagent/disk nodeagent/fetch nodeagent/registration nodeagent/qmp nodeagent/qemu
+nodeagent/console nodeagent/migration nodeagent/vm"
 # The headers that are included against that order, and by whom: the whole that each part of a member is handed, the
 # head of its sessions, and where a node's messages about VMs go.
 CROSSINGS='
@@ -26,7 +26,7 @@ jansson.h     nodeagent/qmp/ tests/
 confuse.h     lib/daemon/
 archive.h     cli/ tests/
 archive_entry.h cli/ tests/
-seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/port/ nodeagent/fetch/ tests/
+seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/port/ nodeagent/disk/ nodeagent/fetch/ tests/
 libmnl/       nodeagent/port/
 nftables/     nodeagent/port/
 curl/         nodeagent/fetch/

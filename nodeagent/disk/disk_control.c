@@ -1,0 +1,138 @@
+#include "nodeagent/disk/disk_control.h"
+
+#include <string.h>
+
+enum { REFUSAL_NAME_SIZE = 64 };
+
+static bool bool_read(struct reader *reader)
+{
+    const uint8_t value = reader_u8(reader);
+
+    reader_require(reader, value <= 1);
+    return value;
+}
+
+static struct disk_state state_read(struct reader *reader)
+{
+    struct disk_state state = {0};
+
+    state.writer = reader_u64(reader);
+    state.sequence = reader_u64(reader);
+    reader_copy(reader, state.chain.bytes, sizeof state.chain.bytes);
+    state.closed = bool_read(reader);
+    return state;
+}
+
+static void state_write(struct writer *writer, const struct disk_state *state)
+{
+    writer_u64(writer, state->writer);
+    writer_u64(writer, state->sequence);
+    writer_view(writer, digest_view(&state->chain));
+    writer_u8(writer, state->closed);
+}
+
+static void text_read(struct reader *reader, char *ret_text, size_t size)
+{
+    const struct view text = reader_sized16(reader, size - 1);
+
+    for (size_t i = 0; i < text.size; i++) {
+        ret_text[i] = text.data[i] >= ' ' && text.data[i] <= '~' ? (char)text.data[i] : '?';
+    }
+    ret_text[text.size] = '\0';
+}
+
+static bool kind_has_state(enum disk_request_kind kind)
+{
+    return kind == DISK_REQUEST_SETUP || kind == DISK_REQUEST_RUN;
+}
+
+enum status disk_request_parse(struct view message, struct disk_request *ret_request)
+{
+    struct reader reader = reader_of(message);
+    const uint8_t kind = reader_u8(&reader);
+    struct disk_request request = {.tag = reader_u64(&reader)};
+
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_RELEASE) {
+        return STATUS_MALFORMED;
+    }
+    request.kind = (enum disk_request_kind)kind;
+    if (kind_has_state(request.kind)) {
+        request.size = reader_u64(&reader);
+        request.state = state_read(&reader);
+        reader_require(&reader, disk_size_is_good(request.size));
+    }
+    if (request.kind == DISK_REQUEST_SETUP) {
+        request.is_incoming = bool_read(&reader);
+        request.key = reader_view(&reader, DISK_KEY_SIZE);
+    }
+    if (!reader_done(&reader)) {
+        return STATUS_MALFORMED;
+    }
+    *ret_request = request;
+    return STATUS_OK;
+}
+
+enum status disk_request_encode(const struct disk_request *request, struct secret *ret_message)
+{
+    OWN(writer) struct writer writer = writer_new(DISK_CONTROL_SIZE_MAX);
+    OWN(bytes) struct bytes head = {0};
+    const bool is_setup = request->kind == DISK_REQUEST_SETUP;
+
+    ASSERT(request->key.size == (is_setup ? DISK_KEY_SIZE : 0));
+    writer_u8(&writer, (uint8_t)request->kind);
+    writer_u64(&writer, request->tag);
+    if (kind_has_state(request->kind)) {
+        writer_u64(&writer, request->size);
+        state_write(&writer, &request->state);
+    }
+    if (is_setup) {
+        writer_u8(&writer, request->is_incoming);
+    }
+    TRY(writer_take(&writer, &head));
+    /* A writer would leave copies of the key behind as it grows. */
+    TRY(secret_new(head.size + request->key.size, ret_message));
+    memcpy(ret_message->data, head.data, head.size);
+    if (is_setup) {
+        memcpy(ret_message->data + head.size, request->key.data, request->key.size);
+    }
+    return STATUS_OK;
+}
+
+enum status disk_reply_parse(struct view message, struct disk_reply *ret_reply)
+{
+    struct reader reader = reader_of(message);
+    struct disk_reply reply = {.tag = reader_u64(&reader)};
+    const uint8_t status = reader_u8(&reader);
+    char name[REFUSAL_NAME_SIZE];
+
+    reader_require(&reader, status < STATUS_COUNT);
+    reply.state = state_read(&reader);
+    text_read(&reader, reply.problem, sizeof reply.problem);
+    if (status == STATUS_REFUSED) {
+        text_read(&reader, name, sizeof name);
+        text_read(&reader, reply.refusal.detail, sizeof reply.refusal.detail);
+        reply.refusal.code = refusal_of_name(name);
+        reader_require(&reader, reply.refusal.code < REFUSAL_CODE_COUNT);
+    }
+    if (!reader_done(&reader)) {
+        return STATUS_MALFORMED;
+    }
+    reply.status = (enum status)status;
+    *ret_reply = reply;
+    return STATUS_OK;
+}
+
+enum status disk_reply_encode(const struct disk_reply *reply, struct bytes *ret_message)
+{
+    OWN(writer) struct writer writer = writer_new(DISK_CONTROL_SIZE_MAX);
+
+    writer_u64(&writer, reply->tag);
+    writer_u8(&writer, (uint8_t)reply->status);
+    state_write(&writer, &reply->state);
+    writer_sized16(&writer, view_string(reply->problem));
+    if (reply->status == STATUS_REFUSED) {
+        writer_sized16(&writer, view_string(refusal_name(reply->refusal.code)));
+        writer_sized16(&writer, view_string(reply->refusal.detail));
+    }
+    return writer_take(&writer, ret_message);
+}

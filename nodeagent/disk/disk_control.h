@@ -1,0 +1,55 @@
+/*
+ * What agent and tccp-disk say to each other over the control socket (SOCK_SEQPACKET): one message
+ * a datagram, integers big-endian. disk_client.h says what the requests do. PURE.
+ */
+#ifndef TCCP_NODEAGENT_DISK_CONTROL_H
+#define TCCP_NODEAGENT_DISK_CONTROL_H
+
+#include "lib/base/secret.h"
+#include "lib/disk/store.h"
+
+enum {
+    DISK_CONTROL_SIZE_MAX = 1024, /* bytes, of a message */
+    DISK_KEY_SIZE = 32,           /* bytes */
+    DISK_PROBLEM_SIZE = 128,      /* characters, with the NUL */
+    /* Beside a SETUP, and no other message: the files in their order, then the socket to QEMU. */
+    DISK_SETUP_FD_NBD = STORE_FILE_COUNT,
+    DISK_SETUP_FD_COUNT,
+};
+
+enum disk_request_kind {
+    DISK_REQUEST_SETUP = 1,
+    DISK_REQUEST_RUN,
+    DISK_REQUEST_NOTE,
+    DISK_REQUEST_RELEASE,
+};
+
+struct disk_request {
+    enum disk_request_kind kind;
+    uint64_t tag;            /* returned with the reply */
+    uint64_t size;           /* SETUP, RUN */
+    struct disk_state state; /* SETUP, RUN */
+    bool is_incoming;        /* SETUP: nothing is remembered, and `state` is zeroes */
+    struct view key;         /* SETUP: DISK_KEY_SIZE bytes */
+};
+
+struct disk_reply {
+    uint64_t tag;
+    enum status status;
+    struct refusal refusal; /* with STATUS_REFUSED */
+    struct disk_state state;
+    char problem[DISK_PROBLEM_SIZE];
+};
+
+/* STATUS_MALFORMED. The key points into `message`. */
+WARN_UNUSED enum status disk_request_parse(struct view message, struct disk_request *ret_request);
+/* The key is copied to no other place than *ret_message. */
+WARN_UNUSED enum status disk_request_encode(const struct disk_request *request,
+                                            struct secret *ret_message);
+
+/* STATUS_MALFORMED. Texts come out as printable ASCII. */
+WARN_UNUSED enum status disk_reply_parse(struct view message, struct disk_reply *ret_reply);
+WARN_UNUSED enum status disk_reply_encode(const struct disk_reply *reply,
+                                          struct bytes *ret_message);
+
+#endif
