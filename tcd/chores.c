@@ -82,7 +82,7 @@ static void purge_tombstones(struct tcd *tcd, uint64_t now_ms)
     }
     tcd->purge_due_ms = now_ms + INTERVAL_MS;
     while ((vm = registry_vm_next(tcd_registry(tcd), &cursor))) {
-        if (vm_is_purgeable(vm, command.tombstones_purged.horizon_s)) {
+        if (registry_vm_is_purgeable(tcd_registry(tcd), vm, command.tombstones_purged.horizon_s)) {
             propose(tcd->replica, &command, expiry_done, tcd);
             return;
         }

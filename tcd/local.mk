@@ -72,6 +72,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/set_aside.c %D%/state/set_aside.h \
 	%D%/state/state_keeper.c %D%/state/state_keeper.h \
 	%D%/state/state_number.c %D%/state/state_number.h \
+	%D%/vms/vm_disks.c \
 	%D%/vms/vm_guests.c \
 	%D%/vms/vm_hosts.c \
 	%D%/vms/vm_migrations.c \

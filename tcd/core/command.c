@@ -64,6 +64,8 @@ void command_free(struct command *command)
     }
     if (command->kind == COMMAND_RENEWAL_BATCH) {
         free(command->renewal_batch.items);
+    } else if (command->kind == COMMAND_DISKS_NOTED) {
+        free(command->disks_noted.items);
     } else if (command->kind == COMMAND_HOST_REPORTED) {
         free(command->host_reported.networks);
     } else if (command->kind == COMMAND_MANIFEST_APPLIED ||

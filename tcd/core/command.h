@@ -14,6 +14,7 @@
 #include "lib/base/firewall.h"
 #include "lib/base/ip_range.h"
 #include "lib/base/refusal.h"
+#include "lib/protocol/disk_state.h"
 #include "lib/protocol/guest_card.h"
 #include "lib/protocol/guest_platform.h"
 #include "lib/protocol/launch_policy.h"
@@ -77,7 +78,12 @@
     X(MIGRATION_ABORTED, "migration-aborted", RESTS_GENERATION, BY_USER)                           \
     X(RESUMED, "resumed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                                \
     X(OWNERSHIP_REVERTED, "ownership-reverted",                                                    \
-      RESTS_MANIFEST | RESTS_EPOCH | RESTS_GENERATION | RESTS_PEER, BY_USER)
+      RESTS_MANIFEST | RESTS_EPOCH | RESTS_GENERATION | RESTS_PEER, BY_USER)                       \
+    X(DISKS_OPENED, "disks-opened", RESTS_REGISTRATION | RESTS_GENERATION, 0)                      \
+    X(DISKS_NOTED, "disks-noted", 0, 0)                                                            \
+    X(DISK_ACCEPTED, "disk-accepted", RESTS_GENERATION, BY_CUSTOMER)                               \
+    X(DISK_RESIZED, "disk-resized", RESTS_GENERATION, BY_CUSTOMER)                                 \
+    X(DISK_ERASED, "disk-erased", RESTS_REGISTRATION | RESTS_GENERATION, 0)
 
 enum command_kind {
 #define X(kind, name, rests, roles) COMMAND_##kind,
@@ -171,6 +177,8 @@ struct host_resources {
     uint32_t firmwares; /* bit n: enum guest_firmware n */
     unsigned network_count;
     struct core_name *networks;
+    char storage[NAME_LENGTH_MAX + 1]; /* the name of its shared folder */
+    uint64_t disk_space;               /* bytes for its local disks together; 0: not counted */
 };
 
 enum ip_family { FAMILY_IP4, FAMILY_IP6, FAMILY_COUNT };
@@ -206,11 +214,12 @@ struct quota {
     struct quota_limit limits[BOUND_COUNT];
 };
 
-/* What stays for the life of a VM of guest version 2. */
+/* What stays for the life of a VM of guest version 2; but a disk that lasts may grow. */
 struct guest_traits {
     struct guest_platform platform;
     struct digest second_key; /* key id; zero: none */
     uint64_t disk_size;       /* bytes; 0: not known */
+    bool disk_lasts;          /* then disk_size_is_good(disk_size) */
 };
 
 /* Without a firewall's text there is none: the VM is of guest version 1. */
@@ -248,6 +257,12 @@ struct renewal {
     struct digest policy; /* zero: by an older one, or older sets, and nothing new begins there */
     struct boot_counters boot;
     struct appraisal_progress progress;
+};
+
+struct disk_note {
+    struct digest vm;
+    uint64_t registration; /* that said so */
+    struct disk_state state;
 };
 
 struct command {
@@ -363,13 +378,21 @@ struct command {
             uint64_t reboot_number;          /* VM_REBOOTED */
             struct view last_words;          /* VM_STOPPED */
             struct firewall_text allow;      /* VM_ALLOWED */
+            struct disk_state disk;          /* DISKS_OPENED; VM_STOPPED, where it is closed */
+            struct disk_state found;         /* DISK_ACCEPTED; VM_STOPPED, likewise */
+            uint64_t disk_size;              /* DISK_RESIZED; bytes */
         } vm;
         struct {
             uint64_t migration;
             enum migration_side side;                /* REPORTED */
             struct digest session, configuration;    /* REPORTED */
             char reason[CORE_DETAIL_LENGTH_MAX + 1]; /* ABORTED */
+            struct disk_state disk;                  /* REPORTED by a source whose disk lasts */
         } migration;
+        struct {
+            unsigned count;
+            struct disk_note *items;
+        } disks_noted;
         struct {
             uint64_t horizon_s;
         } tombstones_purged;

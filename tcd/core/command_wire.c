@@ -71,6 +71,7 @@ static bool launch_is_possible(const struct command *command)
 
     return !launch_policy_contradiction(&command->launch_authorized.policy) &&
            guest_platform_is_valid(&guest->traits.platform) &&
+           (!guest->traits.disk_lasts || disk_size_is_good(guest->traits.disk_size)) &&
            (guest_launch_is_present(guest) ||
             command->launch_authorized.request.size <= LAUNCH_REQUEST_SIZE_MAX);
 }
@@ -95,6 +96,8 @@ static enum status body_finish(struct command *command)
         return malformed_unless(chunk_lies_in_its_set(command));
     case COMMAND_LEVEL_RAISED:
         return command->level_raised.level <= LEVEL_LATEST ? STATUS_OK : STATUS_UNSUPPORTED;
+    case COMMAND_HOST_REPORTED:
+        return malformed_unless(field_is_storage(command->host_reported.storage));
     case COMMAND_LAUNCH_AUTHORIZED:
         return malformed_unless(launch_is_possible(command));
     case COMMAND_NETWORK_ADDED:

@@ -36,3 +36,8 @@ bool field_tpm_name(ProtobufCBinaryData source, struct tpm_name *ret_name)
     memcpy(ret_name->bytes, source.data, source.len);
     return true;
 }
+
+bool field_is_storage(const char *text)
+{
+    return text[0] == '\0' || typed_is_valid(TYPED_NAME, text, NULL);
+}

@@ -17,5 +17,7 @@ static inline enum status malformed_unless(bool good)
 {
     return good ? STATUS_OK : STATUS_MALFORMED;
 }
+/* The name of a shared folder, or "". */
+bool field_is_storage(const char *text);
 
 #endif

@@ -3,7 +3,6 @@
 #include "lib/perimeter/era.h"
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
-#include "tcd/core/digest.h"
 #include "tcd/core/networks.h"
 #include "tcd/core/vms.h"
 
@@ -113,15 +112,6 @@ void guest_doubt(const struct registry *registry, struct vm *vm)
 
 /* --- commands --- */
 
-/* A leaf, but the VM is in its state since when it was. */
-static void note(struct registry *registry, const struct vm *vm)
-{
-    registry->made_generation = vm->generation;
-    audit_begin(registry);
-    vm_audit(registry, vm);
-    digest_touch_vm(registry, vm);
-}
-
 static enum refusal_code refuse_first_version(struct registry *registry, const char *lack)
 {
     return state_refuse(registry, REFUSAL_WRONG_STATE,
@@ -142,7 +132,7 @@ enum refusal_code guest_request_reboot(struct registry *registry, const struct c
     vm->guest.reboot_requested = true;
     vm->guest.reboot_number = number_after(registry, vm->guest.reboot_number);
     vm->guest.reboot_grace_ms = command->vm.grace_ms;
-    note(registry, vm);
+    vm_note_aside(registry, vm);
     return REFUSAL_NONE;
 }
 
@@ -159,7 +149,7 @@ enum refusal_code guest_rebooted(struct registry *registry, const struct command
     }
     vm->guest.reboot_requested = false;
     vm->guest.rebooted_at_s = registry->time_s;
-    note(registry, vm);
+    vm_note_aside(registry, vm);
     return REFUSAL_NONE;
 }
 
@@ -172,7 +162,7 @@ enum refusal_code guest_allow(struct registry *registry, const struct command *c
     }
     set_allow(&vm->guest, &command->vm.allow);
     vm->guest.allow_number = number_after(registry, vm->guest.allow_number);
-    note(registry, vm);
+    vm_note_aside(registry, vm);
     audit_text(registry, "allow", vm->guest.allow);
     return REFUSAL_NONE;
 }

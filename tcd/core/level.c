@@ -41,6 +41,17 @@ static const struct {
     {&tccp__log__snapshot_record__descriptor, 12 /* network */, 4},
     {&tccp__log__snapshot_record__descriptor, 13 /* quota */, 4},
     {&tccp__log__vm_record__descriptor, 43 /* guest */, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISKS_OPENED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISKS_NOTED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_ACCEPTED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_RESIZED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_ERASED, 4},
+    {&tccp__log__host_resources__descriptor, 9 /* storage */, 4},
+    {&tccp__log__host_resources__descriptor, 10 /* disk_space */, 4},
+    {&tccp__log__vm_stopped__descriptor, 5 /* disk */, 4},
+    {&tccp__log__vm_stopped__descriptor, 6 /* found */, 4},
+    {&tccp__log__migration_reported__descriptor, 5 /* disk */, 4},
+    {&tccp__log__vm_record__descriptor, 44 /* disk */, 4},
 };
 
 uint32_t level_of(const void *descriptor, uint32_t number)

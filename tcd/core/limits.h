@@ -24,6 +24,7 @@ enum {
     REFERENCE_SIZE_MAX = 16 * 1024 * 1024,       /* bytes of one */
     REFERENCE_TOTAL_SIZE_MAX = 64 * 1024 * 1024, /* of all, counted as large as they will be */
     RENEWAL_COUNT_MAX = CORE_NODE_COUNT_MAX,     /* in one batch of renewals */
+    CORE_DISK_NOTE_COUNT_MAX = 4096,             /* in one batch of notes */
     CORE_NETWORK_COUNT_MAX = 4096,
     CORE_QUOTA_COUNT_MAX = CORE_USER_COUNT_MAX,
     /* What requests have beyond their ordinary size: of all VMs, of those of one customer. */

@@ -8,6 +8,8 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/command_weight.c \
 	%D%/command_wire.c \
 	%D%/digest.c %D%/digest.h \
+	%D%/disk_waits.c \
+	%D%/disks.c %D%/disks.h \
 	%D%/documents.c %D%/documents.h \
 	%D%/fields.c %D%/fields.h \
 	%D%/guests.c %D%/guests.h \

@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disks.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/responses.h"
 #include "tcd/core/vms.h"
@@ -49,6 +50,10 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
     }
     if (!vm->policy.may_migrate) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "its policy forbids migration");
+    }
+    if (vm_disk_is_local(vm)) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "its disk lies on its node, and only one in a shared folder moves");
     }
     if (vm->stop_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is to be stopped");
@@ -122,6 +127,7 @@ enum refusal_code migration_report(struct registry *registry, const struct comma
     enum migration_side side = command->migration.side;
     const struct vm_place *place = side == SIDE_SOURCE ? &vm->owner : &vm->peer;
     const struct node *node = node_find_registration(registry, command->rests.registration);
+    enum refusal_code verdict;
 
     if (place->registration != command->rests.registration) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "the ticket is another's");
@@ -139,6 +145,10 @@ enum refusal_code migration_report(struct registry *registry, const struct comma
             return state_refuse(registry, REFUSAL_WRONG_STATE,
                                 "the other side reported another session");
         }
+    }
+    if (side == SIDE_SOURCE &&
+        (verdict = disk_release(registry, vm, &command->migration.disk)) != REFUSAL_NONE) {
+        return verdict;
     }
     vm->session = command->migration.session;
     vm->configuration = command->migration.configuration;
@@ -200,6 +210,7 @@ enum refusal_code migration_finish(struct registry *registry, const struct comma
     vm_decide(registry, vm, VM_RESUMING);
     audit_number(registry, "migration", migration);
     audit_digest(registry, "session", &vm->session);
+    disk_hand_over(registry, vm);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }
@@ -209,6 +220,7 @@ static void abort_now(struct registry *registry, struct vm *vm, const char *reas
     migration_close(registry, vm, false);
     state_text(vm->detail, sizeof vm->detail, reason);
     vm->peer_complete = vm->reported[SIDE_DESTINATION];
+    disk_migration_aborted(vm);
     vm->generation++;
     vm_set_state(registry, vm, VM_RESUMING);
     vm->changed_at_s = registry->time_s;
@@ -317,6 +329,7 @@ enum refusal_code ownership_revert(struct registry *registry, const struct comma
     vm->last_migration_done = false;
     vm->release_count++;
     vm_decide(registry, vm, VM_RESUMING);
+    disk_hand_over(registry, vm);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }

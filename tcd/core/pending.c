@@ -1,5 +1,6 @@
 #include "tcd/core/pending.h"
 
+#include "tcd/core/disks.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/recovery.h"
 #include "tcd/core/responses.h"
@@ -23,6 +24,7 @@ const char *pending_kind_name(enum pending_kind kind)
         [PENDING_WITHDRAW] = "withdraw",
         [PENDING_PAUSE] = "pause",
         [PENDING_RESTART] = "restart",
+        [PENDING_ERASE] = "erase",
     };
 
     ASSERT(kind < PENDING_KIND_COUNT);
@@ -148,7 +150,7 @@ static void of_owner(const struct registry *registry, const struct node *owner, 
     if (vm->state == VM_PAUSED) {
         return;
     }
-    if (vm->granted_generation != vm->generation) {
+    if (vm->granted_generation != vm->generation && !vm->disk.is_opening) {
         add(list, PENDING_GRANT, owner);
     }
     if (vm->state == VM_LAUNCHING) {
@@ -203,7 +205,8 @@ bool pending_seeks_place(const struct registry *registry, const struct vm *vm)
 
     return (vm->state == VM_RUNNING && vm->policy.on_quarantine == ON_QUARANTINE_MIGRATE && owner &&
             owner->standing == NODE_QUARANTINED) ||
-           (owner && pending_is_to_restart(registry, vm));
+           (owner && pending_is_to_restart(registry, vm)) ||
+           (vm->disk.is_to_erase && !vm_disk_is_local(vm));
 }
 
 static void of_lost(const struct registry *registry, const struct node *owner,
@@ -222,6 +225,15 @@ static void of_lost(const struct registry *registry, const struct node *owner,
     }
     if (pending_is_to_restart(registry, vm) && (node = placement_pick(registry, &demand, 0))) {
         add(list, PENDING_RESTART, node);
+    }
+}
+
+static void of_deleted(const struct registry *registry, struct list *list)
+{
+    const struct node *node = disk_eraser(registry, list->vm);
+
+    if (node) {
+        add(list, PENDING_ERASE, node);
     }
 }
 
@@ -255,8 +267,10 @@ size_t pending_of_vm(const struct registry *registry, const struct vm *vm,
     case VM_LOST:
         of_lost(registry, owner, peer, &list);
         break;
-    case VM_STOPPED:
     case VM_DELETED:
+        of_deleted(registry, &list);
+        break;
+    case VM_STOPPED:
     case VM_STATE_COUNT:
         break;
     }

@@ -9,15 +9,15 @@
 #include "tcd/core/registry.h"
 
 enum pending_kind {
-    PENDING_LAUNCH,        /* the order, with the key, to `node` */
-    PENDING_GRANT,         /* propose GRANT_ISSUED for `node` */
-    PENDING_RESUME,        /* granted: have `node` run it and report RESUMED */
-    PENDING_READOPT,       /* `node` registered anew: ask for its inventory; then VM_READOPTED or
-                              VM_STOPPED */
-    PENDING_FENCE,         /* `node` has no lease: when it cannot run any more, VM_FENCED */
-    PENDING_STOP,          /* have `node` stop it, then VM_STOPPED */
-    PENDING_TICKET_SOURCE, /* the migration ticket to `node`; MIGRATION_ABORTED when nothing
-                              comes of it for too long */
+    PENDING_LAUNCH,  /* the order, with the key, to `node`; DISKS_OPENED where its disk lasts */
+    PENDING_GRANT,   /* propose GRANT_ISSUED for `node` */
+    PENDING_RESUME,  /* granted: have `node` run it and report RESUMED */
+    PENDING_READOPT, /* `node` registered anew: ask for its inventory; then VM_READOPTED or
+                        VM_STOPPED */
+    PENDING_FENCE,   /* `node` has no lease: when it cannot run any more, VM_FENCED */
+    PENDING_STOP,    /* have `node` stop it, then VM_STOPPED */
+    PENDING_TICKET_SOURCE,      /* the migration ticket to `node`; MIGRATION_ABORTED when nothing
+                                   comes of it for too long */
     PENDING_TICKET_DESTINATION, /* the ticket and the key */
     PENDING_DONE,               /* both reported: propose MIGRATION_DONE */
     PENDING_ABORT,              /* a side of the migration is gone: propose MIGRATION_ABORTED */
@@ -29,6 +29,7 @@ enum pending_kind {
     PENDING_PAUSE,    /* have `node` freeze it: its grant was withdrawn */
     PENDING_RESTART,  /* it was lost with its node, and its policy has it started anew: propose
                          RESTART_AUTHORIZED to `node` */
+    PENDING_ERASE,    /* it is deleted: have `node` erase its disk's files, then DISK_ERASED */
     PENDING_KIND_COUNT
 };
 const char *pending_kind_name(enum pending_kind kind);
@@ -44,7 +45,7 @@ struct pending {
 
 enum { PENDING_COUNT_MAX = 4 }; /* for one VM */
 
-/* Is it to be started anew from its image, by itself? Not while another copy is within reach, which
+/* Is it to be started anew, by itself? Not while another copy is within reach, which
  * may take its place or is to be destroyed, and never after a start that failed. */
 bool pending_is_to_restart(const struct registry *registry, const struct vm *vm);
 
@@ -52,7 +53,8 @@ bool pending_is_to_restart(const struct registry *registry, const struct vm *vm)
  * not run. */
 uint64_t pending_stop_grace_ms(const struct vm *vm, const struct node *owner);
 
-/* Is a new place sought for it? Then pending_of_vm() looks at all nodes. */
+/* Is a new place sought for it, or a node to erase its files? Then pending_of_vm() looks at all
+ * nodes. */
 bool pending_seeks_place(const struct registry *registry, const struct vm *vm);
 
 /* What is pending for one VM; the number of entries filled. */

@@ -19,6 +19,15 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = vm->guest.cards[i].network.text;
     }
+    if (vm_disk_is_local(vm)) {
+        demand.disk_node = vm->disk.node;
+        demand.disk_node_until_s = UINT64_MAX;
+    } else if (vm_disk_lasts(vm)) {
+        demand.storage = vm->disk.storage;
+        /* A copy that its node has lost sight of writes for as long as it holds its cards. */
+        demand.disk_node = vm->owner.node;
+        demand.disk_node_until_s = vm_has_ended(vm) ? vm->guest.cards_held_until_s : 0;
+    }
     return demand;
 }
 
@@ -31,7 +40,8 @@ struct placement_demand placement_demand_of_launch(const struct command *launch)
         .vcpu_count = launch->launch_authorized.vcpu_count,
         .guest_version = guest_launch_is_present(guest) ? GUEST_VERSION_SETUP : GUEST_VERSION_FIRST,
         .platform = guest->traits.platform,
-        .network_count = guest->network_count};
+        .network_count = guest->network_count,
+        .new_disk_size = guest->traits.disk_lasts ? guest->traits.disk_size : 0};
 
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = guest->networks[i].text;
@@ -124,13 +134,27 @@ static enum objection guest_objection(const struct host_resources *host,
     return lacking_network(host, demand) ? OBJECTION_NETWORK : OBJECTION_NONE;
 }
 
-uint64_t placement_memory_left(const struct node *node)
+static uint64_t left_of(uint64_t size, uint64_t taken)
 {
-    if (node->host.memory_size == 0) {
+    if (size == 0) {
         return UINT64_MAX;
     }
-    return node->host.memory_size > node->memory_taken ? node->host.memory_size - node->memory_taken
-                                                       : 0;
+    return size > taken ? size - taken : 0;
+}
+
+uint64_t placement_memory_left(const struct node *node)
+{
+    return left_of(node->host.memory_size, node->memory_taken);
+}
+
+uint64_t placement_disk_space_left(const struct node *node)
+{
+    return left_of(node->host.disk_space, node->disk_taken);
+}
+
+bool placement_shares_disk(const struct node *node, const struct launch_policy *policy)
+{
+    return policy->may_migrate && node->host.storage[0] != '\0';
 }
 
 enum objection placement_objection(const struct registry *registry, const struct node *node,
@@ -138,6 +162,9 @@ enum objection placement_objection(const struct registry *registry, const struct
 {
     enum objection objection;
 
+    if (node->id != demand->disk_node && registry_time_s(registry) < demand->disk_node_until_s) {
+        return OBJECTION_DISK_ELSEWHERE;
+    }
     if (registry_node_admits(registry, node) != REFUSAL_NONE) {
         return OBJECTION_UNFIT;
     }
@@ -152,6 +179,13 @@ enum objection placement_objection(const struct registry *registry, const struct
     }
     if ((objection = guest_objection(&node->host, demand)) != OBJECTION_NONE) {
         return objection;
+    }
+    if (demand->storage && strcmp(node->host.storage, demand->storage) != 0) {
+        return OBJECTION_STORAGE;
+    }
+    if (!placement_shares_disk(node, demand->policy) &&
+        placement_disk_space_left(node) < demand->new_disk_size) {
+        return OBJECTION_DISK_SPACE;
     }
     if (demand->runs_on && cpu_differs(demand->platform.cpu, &demand->runs_on->host, &node->host)) {
         return OBJECTION_CPU;
@@ -195,6 +229,7 @@ bool placement_is_for_old_node(const struct registry *registry,
     size_t cursor = 0;
 
     plain.guest_version = GUEST_VERSION_FIRST;
+    plain.new_disk_size = 0;
     while ((node = registry_node_next(registry, &cursor))) {
         if ((!only || node == only) && guest_objection(&node->host, demand) == OBJECTION_RELEASE &&
             placement_objection(registry, node, &plain) == OBJECTION_NONE) {
@@ -207,22 +242,21 @@ bool placement_is_for_old_node(const struct registry *registry,
 /* Nodes with one objection, as they are found. */
 struct objectors {
     unsigned count;
-    uint64_t memory_left; /* the most */
-    char names[96];       /* "n1, n2", as many as fit */
+    uint64_t most_left; /* bytes of what they have too little of */
+    char names[96];     /* "n1, n2", as many as fit */
     unsigned named;
     const struct node *first;
 };
 
-static void note_objector(struct objectors *objectors, const struct node *node)
+static void note_objector(struct objectors *objectors, const struct node *node, uint64_t left)
 {
     size_t length = strlen(objectors->names), size = sizeof objectors->names - length;
-    uint64_t left = placement_memory_left(node);
 
     if (objectors->count++ == 0) {
         objectors->first = node;
     }
-    if (left != UINT64_MAX && left > objectors->memory_left) {
-        objectors->memory_left = left;
+    if (left != UINT64_MAX && left > objectors->most_left) {
+        objectors->most_left = left;
     }
     if (strlen(node->name.text) + 3 < size) {
         (void)snprintf(objectors->names + length, size, "%s%s", length ? ", " : "",
@@ -236,6 +270,7 @@ static void write_objectors(struct writer *writer, const struct placement_demand
                             bool names_nodes)
 {
     static const char *const words[OBJECTION_COUNT] = {
+        [OBJECTION_DISK_ELSEWHERE] = "not the node that holds its disk",
         [OBJECTION_UNFIT] = "not live or not trusted",
         [OBJECTION_POLICY] = "not what its policy asks for",
         [OBJECTION_IDLE] = "without a tccp-launcher, and so without VMs",
@@ -244,13 +279,17 @@ static void write_objectors(struct writer *writer, const struct placement_demand
         [OBJECTION_FIRMWARE] = "without the firmware",
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
+        [OBJECTION_STORAGE] = "without the shared folder",
+        [OBJECTION_DISK_SPACE] = "too little space left for disks",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
         [OBJECTION_MEMORY] = "too little memory left",
     };
 
     writer_format(writer, "%s%s", writer->size ? "; " : "", words[objection]);
-    if (objection == OBJECTION_MEMORY) {
-        writer_format(writer, " (%" PRIu64 " MiB at most)", objectors->memory_left >> 20);
+    if (objection == OBJECTION_MEMORY || objection == OBJECTION_DISK_SPACE) {
+        writer_format(writer, " (%" PRIu64 " MiB at most)", objectors->most_left >> 20);
+    } else if (objection == OBJECTION_STORAGE) {
+        writer_format(writer, " %s", demand->storage);
     } else if (objection == OBJECTION_FIRMWARE) {
         writer_format(writer, " %s", guest_firmware_name(demand->platform.firmware));
     } else if (objection == OBJECTION_CPU_LEVEL) {
@@ -282,7 +321,11 @@ struct placement_reasons placement_reasons(const struct registry *registry,
 
     while ((node = registry_node_next(registry, &cursor))) {
         if (node->in_manifest && node->id != besides && (!only || node == only)) {
-            note_objector(&objectors[placement_objection(registry, node, demand)], node);
+            const enum objection objection = placement_objection(registry, node, demand);
+
+            note_objector(&objectors[objection], node,
+                          objection == OBJECTION_DISK_SPACE ? placement_disk_space_left(node)
+                                                            : placement_memory_left(node));
         }
     }
     for (unsigned i = OBJECTION_COUNT - 1; i > OBJECTION_NONE; i--) {

@@ -14,6 +14,11 @@ struct placement_demand {
     struct guest_platform platform;
     unsigned network_count;
     const char *networks[GUEST_CARD_COUNT_MAX];
+    /* Of a disk that lasts; else zeroes. */
+    uint64_t new_disk_size; /* bytes, of one that is yet to be made */
+    const char *storage;    /* the shared folder that it lies in */
+    /* No node but this one before that time: the disk lies there, or may still be written there. */
+    uint64_t disk_node, disk_node_until_s;
 };
 /* Both point into what they are made of. */
 struct placement_demand placement_demand_of_launch(const struct command *launch);
@@ -26,16 +31,19 @@ enum refusal_code placement_allows(const struct node *node, const struct launch_
  * is no reason, unless a guest of version 2 needs it. */
 enum objection {
     OBJECTION_NONE,
-    OBJECTION_UNFIT,    /* registry_node_admits() says why */
-    OBJECTION_POLICY,   /* the VM's own */
-    OBJECTION_IDLE,     /* it runs no VMs at all */
-    OBJECTION_CORDONED, /* no new VMs */
-    OBJECTION_RELEASE,  /* it does not run VMs of that guest version */
+    OBJECTION_DISK_ELSEWHERE, /* its disk is bound to another node */
+    OBJECTION_UNFIT,          /* registry_node_admits() says why */
+    OBJECTION_POLICY,         /* the VM's own */
+    OBJECTION_IDLE,           /* it runs no VMs at all */
+    OBJECTION_CORDONED,       /* no new VMs */
+    OBJECTION_RELEASE,        /* it does not run VMs of that guest version */
     OBJECTION_FIRMWARE,
     OBJECTION_CPU_LEVEL,
-    OBJECTION_NETWORK, /* it lacks one of them */
-    OBJECTION_CPU,     /* a guest that saw the one CPU does not survive on the other */
-    OBJECTION_MEMORY,  /* less is left than it needs */
+    OBJECTION_NETWORK,    /* it lacks one of them */
+    OBJECTION_STORAGE,    /* it lacks the shared folder */
+    OBJECTION_DISK_SPACE, /* less is left than a new local disk needs */
+    OBJECTION_CPU,        /* a guest that saw the one CPU does not survive on the other */
+    OBJECTION_MEMORY,     /* less is left than it needs */
     OBJECTION_COUNT
 };
 enum objection placement_objection(const struct registry *registry, const struct node *node,
@@ -43,6 +51,10 @@ enum objection placement_objection(const struct registry *registry, const struct
 bool placement_has_network(const struct host_resources *host, const char *name);
 /* What is left for VMs there, bytes; UINT64_MAX where the node never said what it has. */
 uint64_t placement_memory_left(const struct node *node);
+/* The same for local disks that last. */
+uint64_t placement_disk_space_left(const struct node *node);
+/* Does a disk that lasts lie in the shared folder, if its VM is launched on this node? */
+bool placement_shares_disk(const struct node *node, const struct launch_policy *policy);
 
 /*
  * The node without an objection that has the fewest VMs, of those that have as many CPUs as the VM

@@ -104,6 +104,14 @@ enum status quota_check_start(const struct registry *registry, const struct vm *
                                    : STATUS_OK;
 }
 
+enum status quota_check_growth(const struct registry *registry, const struct vm *vm,
+                               uint64_t growth, struct refusal *ret_refusal)
+{
+    const uint64_t more[BOUND_COUNT] = {[BOUND_DISK] = growth};
+
+    return check_more(registry, &vm->customer, more, ret_refusal);
+}
+
 /* --- commands --- */
 
 static void quota_audit(struct registry *registry, const struct quota *quota)

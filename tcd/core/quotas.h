@@ -28,5 +28,8 @@ enum refusal_code quota_remove(struct registry *registry, const struct command *
 WARN_UNUSED enum status quota_check_launch(const struct registry *registry,
                                            const struct command *launch,
                                            struct refusal *ret_refusal);
+/* Likewise, of so many bytes more of its disk. */
+WARN_UNUSED enum status quota_check_growth(const struct registry *registry, const struct vm *vm,
+                                           uint64_t growth, struct refusal *ret_refusal);
 
 #endif

@@ -134,6 +134,7 @@ struct node {
     struct host_resources host;
     unsigned vm_count;     /* owned, or a copy of which lies there */
     uint64_t memory_taken; /* bytes, by VMs and copies that have not ended */
+    uint64_t disk_taken;   /* bytes, by the local disks that last of VMs that are not deleted */
 };
 enum node_state node_state(const struct node *node);
 
@@ -170,6 +171,16 @@ struct vm_guest {
     struct bytes last_words; /* sealed under K_VM; from its end to its next start */
 };
 
+/* Of a disk that lasts (disks.h); else all zeroes. Its size is among the guest's traits. */
+struct vm_disk {
+    char storage[NAME_LENGTH_MAX + 1]; /* the shared folder's name; "": it is local */
+    uint64_t node; /* id, of a local one; of any deleted VM's, the node that had it last */
+    struct disk_state state; /* the remembered one */
+    bool is_opening;         /* the last start has no DISKS_OPENED yet, and so no grant */
+    struct disk_state found; /* where it is closed: the last start was refused this one */
+    bool is_to_erase;        /* the VM is deleted, and no node has said that its files are gone */
+};
+
 enum vm_state {
     VM_LAUNCHING, /* its key was released, the node has not reported yet */
     VM_RUNNING,
@@ -179,7 +190,7 @@ enum vm_state {
     VM_RESUMING, /* a decision on its migration was made, the owner has not reported yet */
     VM_STOPPED,
     VM_LOST,    /* the owner's copy is no more, or fenced for so long that it cannot run */
-    VM_DELETED, /* a tombstone, until its ticket cannot be used any more */
+    VM_DELETED, /* a tombstone, until its ticket cannot be used any more and its files are gone */
     VM_STATE_COUNT
 };
 const char *vm_state_name(enum vm_state state);
@@ -194,7 +205,7 @@ struct vm {
     enum vm_state state;
     uint64_t generation;         /* raised by every decision on who may run it */
     uint64_t granted_generation; /* of the last run grant */
-    uint64_t start_generation;   /* at which it was last started from its image */
+    uint64_t start_generation;   /* at which it was last started */
     uint64_t missed_generation;  /* at which a recovery lost track of it; 0: none did */
     struct core_name name;
     struct digest customer; /* key id */
@@ -228,13 +239,17 @@ struct vm {
 
     uint32_t guest_version; /* GUEST_VERSION_FIRST or GUEST_VERSION_SETUP */
     struct vm_guest guest;
+    struct vm_disk disk;
 };
 
 /* Is this the key of its customer, or its second key? */
 bool vm_is_owned_by(const struct vm *vm, const struct digest *key_id);
 /* Nothing of it is in its node's memory any more. */
 bool vm_has_ended(const struct vm *vm);
-/* A tombstone that may be forgotten at this horizon. */
-bool vm_is_purgeable(const struct vm *vm, uint64_t horizon_s);
+/* It is lost, or stopped without its store having closed the disk: writes may be missing. */
+bool vm_was_cut_off(const struct vm *vm);
+/* What it writes outlives a stop; ... and lies on its node, not in a shared folder. */
+bool vm_disk_lasts(const struct vm *vm);
+bool vm_disk_is_local(const struct vm *vm);
 
 #endif

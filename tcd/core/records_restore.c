@@ -1,6 +1,7 @@
 /* Records from snapshots. Strict: a registry that was restored is one that could have been. */
 #include "tcd/core/snapshot.h"
 
+#include "tcd/core/disks.h"
 #include "tcd/core/documents.h"
 #include "tcd/core/fields.h"
 #include "tcd/core/manifest.h"
@@ -166,7 +167,7 @@ static enum status restore_node(struct registry *registry, const Tccp__Log__Node
     }
     if (node->id >= registry->next_node || node->registration.id >= registry->next_registration ||
         registry->nodes.count >= CORE_NODE_RECORD_COUNT_MAX ||
-        table_find(&registry->nodes, &node->id) ||
+        !field_is_storage(node->host.storage) || table_find(&registry->nodes, &node->id) ||
         table_find(&registry->nodes_by_ek, &node->ek_id) ||
         (node->in_manifest && table_find(&registry->nodes_by_name, &node->name)) ||
         (node->registration.id != 0 && node_find_registration(registry, node->registration.id))) {
@@ -350,6 +351,8 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !place_is_known(registry, &owner) || !place_is_known(registry, &peer) ||
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
+        vm_disk_lasts(vm) != (message->disk != NULL) ||
+        (message->disk && !disk_is_consistent(registry, vm, owner.node)) ||
         !cards_restore(registry, &vm->guest)) {
         return STATUS_MALFORMED;
     }

@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/operations.h"
@@ -40,6 +41,9 @@ static uint64_t rank_of(const struct vm *vm, const struct sighting *sighting)
 {
     const uint64_t claim = claim_of(sighting);
 
+    if (vm_disk_is_local(vm) && sighting->node != vm->disk.node) {
+        return 0;
+    }
     if (claim > known_generation(vm) && era_of(claim) <= ERA_MAX) {
         return 2 * claim + sighting->is_exact;
     }
@@ -66,6 +70,8 @@ static bool may_be_behind(const struct vm *vm, const struct sighting *source,
 const struct sighting *recovery_choose(const struct vm *vm, const struct sighting *sightings,
                                        size_t count)
 {
+    /* Memory that is behind a disk that lasts would ruin it. */
+    const bool may_revert = vm->policy.may_revert && !vm_disk_lasts(vm);
     const struct sighting *best = NULL;
     uint64_t best_rank = 0;
 
@@ -77,8 +83,7 @@ const struct sighting *recovery_choose(const struct vm *vm, const struct sightin
             best_rank = rank;
         }
     }
-    return best && (vm->policy.may_revert || !may_be_behind(vm, best, sightings, count)) ? best
-                                                                                         : NULL;
+    return best && (may_revert || !may_be_behind(vm, best, sightings, count)) ? best : NULL;
 }
 
 /* --- RECOVERED --- */
@@ -187,6 +192,7 @@ static enum vm_state vm_find(struct registry *registry, struct vm *vm,
         era_of(command->vm.start_generation) < registry->perimeter.era) {
         vm->start_generation = command->vm.start_generation;
     }
+    disk_locate(vm);
     state_text(vm->detail, sizeof vm->detail, "");
     return VM_RESUMING;
 }
@@ -202,6 +208,9 @@ enum refusal_code recovery_locate(struct registry *registry, const struct comman
     }
     if (is_found && !node_find(registry, command->vm.node)) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such node");
+    }
+    if (is_found && vm_disk_is_local(vm) && command->vm.node != vm->disk.node) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT, "its disk lies on another node");
     }
     state = is_found ? vm_find(registry, vm, command) : vm_miss(vm);
     vm_decide(registry, vm, state);

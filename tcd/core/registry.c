@@ -3,6 +3,7 @@
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
 #include "tcd/core/manifest.h"
 #include "tcd/core/members.h"
@@ -250,6 +251,11 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_MIGRATION_ABORTED] = migration_abort,
     [COMMAND_RESUMED] = vm_resumed,
     [COMMAND_OWNERSHIP_REVERTED] = ownership_revert,
+    [COMMAND_DISKS_OPENED] = disk_opened,
+    [COMMAND_DISKS_NOTED] = disks_noted,
+    [COMMAND_DISK_ACCEPTED] = disk_accept,
+    [COMMAND_DISK_RESIZED] = disk_resize,
+    [COMMAND_DISK_ERASED] = disk_erased,
 };
 
 static enum refusal_code check_level(struct registry *registry, const struct command *command)

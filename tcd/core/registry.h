@@ -34,7 +34,7 @@ struct outcome {
     uint64_t leaf_index; /* of a repeated request: that of then */
     size_t leaf_count;
     const struct view *leaves;
-    /* RENEWAL_BATCH: a verdict for each item. */
+    /* RENEWAL_BATCH, DISKS_NOTED: a verdict for each item. */
     size_t item_count;
     const enum refusal_code *items;
 };
@@ -132,6 +132,9 @@ const struct user *registry_user_by_key(const struct registry *registry,
 const struct vm *registry_vm_next(const struct registry *registry, size_t *cursor);
 const struct vm *registry_vm(const struct registry *registry, const struct digest *id);
 const struct vm *registry_vm_by_migration(const struct registry *registry, uint64_t migration);
+/* A tombstone that may be forgotten at this horizon. */
+bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *vm,
+                              uint64_t horizon_s);
 /* The other copy of a VM was received from a node that is revoked now, and the migration was not
  * done: it never runs (docs/PROTOCOL.md, section 3). */
 bool registry_vm_came_from_revoked(const struct registry *registry, const struct vm *vm);

@@ -59,7 +59,8 @@ static bool host_is_empty(const void *part)
     const struct host_resources *host = part;
 
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
-           !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count;
+           !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
+           !host->storage[0] && !host->disk_space;
 }
 
 static bool subnet_is_empty(const void *part)
@@ -82,6 +83,20 @@ static bool guest_launch_is_empty(const void *guest)
 static bool guest_is_empty(const void *guest)
 {
     return !((const struct vm_guest *)guest)->allow;
+}
+
+static bool disk_state_is_empty(const void *part)
+{
+    const struct disk_state *state = part;
+
+    return !state->writer && !state->sequence && digest_is_zero(&state->chain) && !state->closed;
+}
+
+static bool disk_is_empty(const void *part)
+{
+    const struct vm_disk *disk = part;
+
+    return !disk->storage[0] && !disk->node;
 }
 
 static bool place_is_empty(const void *place)
@@ -113,7 +128,9 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE(guest_version, guest_version),
     VALUE_IN(cpu_level, cpu_level, 0, CPU_LEVEL_COUNT - 1),
     VALUE_IN(firmwares, firmwares, 0, (1U << FIRMWARE_COUNT) - 1),
-    NAME_LIST(networks, networks, network_count, CORE_HOST_NETWORK_COUNT_MAX));
+    NAME_LIST(networks, networks, network_count, CORE_HOST_NETWORK_COUNT_MAX),
+    TEXT(storage, storage),
+    VALUE(disk_space, disk_space));
 
 static LAYOUT(subnet, struct subnet,
     IP_ADDRESS(first, range.first),
@@ -148,7 +165,14 @@ static LAYOUT(guest_traits, struct guest_traits,
     VALUE(cpu, platform.cpu),
     VALUE(board, platform.board),
     OPTIONAL_DIGEST(second_key, second_key),
-    VALUE_IN(disk_size, disk_size, 0, CORE_DISK_SIZE_MAX));
+    VALUE_IN(disk_size, disk_size, 0, CORE_DISK_SIZE_MAX),
+    VALUE(disk_lasts, disk_lasts));
+
+static LAYOUT(disk_state, struct disk_state,
+    VALUE(writer, writer),
+    VALUE(sequence, sequence),
+    OPTIONAL_DIGEST(chain, chain),
+    VALUE(closed, closed));
 
 static LAYOUT(finding, struct finding,
     TEXT(subject, subject),
@@ -193,6 +217,11 @@ static LAYOUT(renewal, struct renewal,
     DIGEST(policy, policy),
     PART(boot, boot, boot_counters),
     OPTIONAL_PART(progress, progress, appraisal_progress, NULL));
+
+static LAYOUT(disk_note, struct disk_note,
+    DIGEST(vm, vm),
+    VALUE(registration, registration),
+    PART(state, state, disk_state));
 
 static LAYOUT(guest_launch, struct guest_launch,
     PART(traits, traits, guest_traits),
@@ -313,7 +342,9 @@ BODY(VM_STOPPED, vm_stopped,
     DIGEST(vm, vm.vm),
     ENUM(cause, vm.cause, stop_causes),
     TEXT(detail, vm.detail),
-    VIEW(last_words, vm.last_words, 0, CORE_LAST_WORDS_SIZE_MAX));
+    VIEW(last_words, vm.last_words, 0, CORE_LAST_WORDS_SIZE_MAX),
+    OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty),
+    OPTIONAL_PART(found, vm.found, disk_state, disk_state_is_empty));
 BODY(VM_FENCED, vm_fenced,
     DIGEST(vm, vm.vm));
 BODY(VM_DELETED, vm_deleted,
@@ -355,7 +386,8 @@ BODY(MIGRATION_REPORTED, migration_reported,
     VALUE(migration, migration.migration),
     ENUM(role, migration.side, sides),
     DIGEST(session, migration.session),
-    DIGEST(configuration, migration.configuration));
+    DIGEST(configuration, migration.configuration),
+    OPTIONAL_PART(disk, migration.disk, disk_state, disk_state_is_empty));
 BODY(MIGRATION_DONE, migration_done,
     VALUE(migration, migration.migration));
 BODY(MIGRATION_ABORTED, migration_aborted,
@@ -366,6 +398,20 @@ BODY(RESUMED, resumed,
 BODY(OWNERSHIP_REVERTED, ownership_reverted,
     DIGEST(vm, vm.vm),
     FIXED(pseudonym, vm.pseudonym));
+
+BODY(DISKS_OPENED, disks_opened,
+    DIGEST(vm, vm.vm),
+    PART(disk, vm.disk, disk_state));
+BODY(DISKS_NOTED, disks_noted,
+    PART_LIST(notes, disks_noted.items, disks_noted.count, disk_note, 1, CORE_DISK_NOTE_COUNT_MAX));
+BODY(DISK_ACCEPTED, disk_accepted,
+    DIGEST(vm, vm.vm),
+    PART(found, vm.found, disk_state));
+BODY(DISK_RESIZED, disk_resized,
+    DIGEST(vm, vm.vm),
+    VALUE(size, vm.disk_size));
+BODY(DISK_ERASED, disk_erased,
+    DIGEST(vm, vm.vm));
 
 const struct command_body command_bodies[COMMAND_KIND_COUNT] = {
 #define X(kind, name, rests, roles) {TCCP__LOG__COMMAND__KIND_##kind, kind##_layout},
@@ -499,6 +545,14 @@ static LAYOUT(guest_record, struct vm_guest,
     VALUE(rebooted_at_s, rebooted_at_s),
     BYTES(last_words, last_words, 0, CORE_LAST_WORDS_SIZE_MAX));
 
+static LAYOUT(disk_record, struct vm_disk,
+    TEXT(storage, storage),
+    VALUE(node, node),
+    OPTIONAL_PART(state, state, disk_state, disk_state_is_empty),
+    VALUE(opening, is_opening),
+    OPTIONAL_PART(found, found, disk_state, disk_state_is_empty),
+    VALUE(to_erase, is_to_erase));
+
 LAYOUT(vm_record, struct vm,
     DIGEST(id, id),
     ENUM(state, state, vm_states),
@@ -535,7 +589,8 @@ LAYOUT(vm_record, struct vm,
     VALUE(lifetime_ms, lifetime_ms),
     VALUE(last_migration, last_migration),
     VALUE(last_migration_done, last_migration_done),
-    OPTIONAL_PART(guest, guest, guest_record, guest_is_empty));
+    OPTIONAL_PART(guest, guest, guest_record, guest_is_empty),
+    OPTIONAL_PART(disk, disk, disk_record, disk_is_empty));
 
 LAYOUT(network_record, struct network,
     PART(settings, settings, network_settings),

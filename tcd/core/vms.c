@@ -3,6 +3,7 @@
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
 #include "tcd/core/networks.h"
 #include "tcd/core/nodes.h"
@@ -45,11 +46,20 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_MIGRATION_ABORTED] = IN(VM_MIGRATING),
     [COMMAND_RESUMED] = IN(VM_RESUMING),
     [COMMAND_OWNERSHIP_REVERTED] = IN(VM_LOST),
+    [COMMAND_DISKS_OPENED] = IN(VM_LAUNCHING),
+    [COMMAND_DISK_ACCEPTED] = IN(VM_STOPPED) | IN(VM_LOST),
+    [COMMAND_DISK_RESIZED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
+    [COMMAND_DISK_ERASED] = IN(VM_DELETED),
 };
 
 /* ... and from level 2 on (tcd/core/level.h). */
 static const unsigned vm_moves_later[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_STOPPED] = IN(VM_LOST),
+};
+
+/* ... and where its disk lasts, unless a recovery has lost track of it. */
+static const unsigned vm_moves_lasting[COMMAND_KIND_COUNT] = {
+    [COMMAND_VM_STOP_REQUESTED] = IN(VM_LOST),
 };
 
 const char *vm_state_name(enum vm_state state)
@@ -115,13 +125,15 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
                                 enum command_kind kind)
 {
     const unsigned later = registry_level(registry) >= 2 ? vm_moves_later[kind] : 0;
+    const unsigned lasting =
+        vm_disk_lasts(vm) && !recovery_seeks(registry, vm) ? vm_moves_lasting[kind] : 0;
 
     if (recovery_doubts(registry, vm) && kind != COMMAND_VM_LOCATED &&
         kind != COMMAND_VM_STOP_REQUESTED && kind != COMMAND_VM_ALLOWED) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "the coordinator was recovered, and still looks for the VM");
     }
-    if (((vm_moves[kind] | later) & IN(vm->state)) == 0) {
+    if (((vm_moves[kind] | later | lasting) & IN(vm->state)) == 0) {
         return state_refuse(registry,
                             vm->state == VM_DELETED ? REFUSAL_TOMBSTONE : REFUSAL_WRONG_STATE,
                             "the VM is %s", vm_state_name(vm->state));
@@ -152,6 +164,8 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "node %s runs no VMs", node->name.text);
     case OBJECTION_CORDONED:
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "node %s", node->name.text);
+    case OBJECTION_DISK_ELSEWHERE:
+    case OBJECTION_STORAGE:
     case OBJECTION_RELEASE:
     case OBJECTION_FIRMWARE:
     case OBJECTION_CPU_LEVEL:
@@ -164,6 +178,9 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_MEMORY:
         return state_refuse(registry, REFUSAL_STALE_VERSION, "node %s has no memory left for it",
                             node->name.text);
+    case OBJECTION_DISK_SPACE:
+        return state_refuse(registry, REFUSAL_STALE_VERSION,
+                            "node %s has no space left for its disk", node->name.text);
     case OBJECTION_NONE:
     case OBJECTION_COUNT:
         break;
@@ -176,10 +193,16 @@ bool vm_has_ended(const struct vm *vm)
     return vm->state == VM_STOPPED || vm->state == VM_LOST || vm->state == VM_DELETED;
 }
 
+bool vm_was_cut_off(const struct vm *vm)
+{
+    return vm->state == VM_LOST ||
+           (vm->state == VM_STOPPED && vm->disk.state.writer != 0 && !vm->disk.state.closed);
+}
+
 enum change { ADDED, REMOVED };
 
 static void count_on(const struct registry *registry, uint64_t node_id, enum change change,
-                     uint64_t memory_size)
+                     uint64_t memory_size, uint64_t disk_size)
 {
     struct node *node = node_id != 0 ? node_find(registry, node_id) : NULL;
 
@@ -190,17 +213,21 @@ static void count_on(const struct registry *registry, uint64_t node_id, enum cha
     if (change == ADDED) {
         node->vm_count++;
         node->memory_taken += memory_size;
+        node->disk_taken += disk_size;
     } else {
-        ASSERT(node->vm_count > 0 && node->memory_taken >= memory_size);
+        ASSERT(node->vm_count > 0 && node->memory_taken >= memory_size &&
+               node->disk_taken >= disk_size);
         node->vm_count--;
         node->memory_taken -= memory_size;
+        node->disk_taken -= disk_size;
     }
 }
 
 /* A VM has an owner from its launch to its deletion: so long it counts for its customer, too. */
 static void count_owner(struct registry *registry, const struct vm *vm, enum change change)
 {
-    count_on(registry, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size);
+    count_on(registry, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size,
+             vm_disk_is_local(vm) ? vm->guest.traits.disk_size : 0);
     if (vm->owner.node != 0) {
         (change == ADDED ? account_add : account_remove)(registry, vm);
     }
@@ -215,9 +242,9 @@ void vm_set_owner(struct registry *registry, struct vm *vm, struct vm_place plac
 
 void vm_set_peer(struct registry *registry, struct vm *vm, struct vm_place place)
 {
-    count_on(registry, vm->peer.node, REMOVED, vm->memory_size);
+    count_on(registry, vm->peer.node, REMOVED, vm->memory_size, 0);
     vm->peer = place;
-    count_on(registry, vm->peer.node, ADDED, vm->memory_size);
+    count_on(registry, vm->peer.node, ADDED, vm->memory_size, 0);
 }
 
 void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
@@ -225,6 +252,7 @@ void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
     count_owner(registry, vm, REMOVED);
     vm->state = state;
     guest_follow_state(vm);
+    disk_follow_state(vm);
     count_owner(registry, vm, ADDED);
     if (state != VM_LOST && state != VM_STOPPED) {
         vm->missed_generation = 0;
@@ -246,6 +274,14 @@ void vm_note(struct registry *registry, struct vm *vm, enum vm_state state)
     registry->made_generation = vm->generation;
     audit_begin(registry);
     vm_audit(registry, vm);
+}
+
+void vm_note_aside(struct registry *registry, const struct vm *vm)
+{
+    registry->made_generation = vm->generation;
+    audit_begin(registry);
+    vm_audit(registry, vm);
+    digest_touch_vm(registry, vm);
 }
 
 void vm_decide(struct registry *registry, struct vm *vm, enum vm_state state)
@@ -346,6 +382,7 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     vm->memory_size = command->launch_authorized.memory_size;
     vm->release_count = 1;
     guest_launch(registry, vm, &command->launch_authorized.guest);
+    disk_launch(vm, node);
     table_insert(&registry->vms, vm);
     vm_set_owner(registry, vm, place_of(node));
     vm_decide(registry, vm, VM_LAUNCHING);
@@ -366,7 +403,7 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     struct placement_demand demand = placement_demand_of(vm, NULL);
     struct refusal refusal;
 
-    if (vm->state == VM_LOST && !vm->policy.may_restart &&
+    if (vm_was_cut_off(vm) && !vm->policy.may_restart &&
         (registry_level(registry) < 2 || !vm_is_owned_by(vm, &command->actor))) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its policy does not allow a new start after a loss");
@@ -400,7 +437,9 @@ static void restart_note(const struct registry *registry, struct vm *vm,
     char detail[sizeof vm->detail] = "";
 
     if (digest_is_zero(&command->actor) && registry_level(registry) >= 2) {
-        (void)snprintf(detail, sizeof detail, "started anew from its image: %.*s",
+        (void)snprintf(detail, sizeof detail, "%s: %.*s",
+                       vm_disk_lasts(vm) ? "started again from its disk"
+                                         : "started anew from its image",
                        (int)sizeof detail - 32, vm->detail);
     }
     state_text(vm->detail, sizeof vm->detail, detail);
@@ -427,6 +466,7 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
     vm->release_count++;
     restart_note(registry, vm, command);
+    disk_restart(vm);
     vm_decide(registry, vm, VM_LAUNCHING);
     vm->start_generation = vm->generation;
     if (vm->detail[0]) {
@@ -468,6 +508,9 @@ enum refusal_code vm_launched(struct registry *registry, const struct command *c
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
+    if (vm_disk_lasts(vm) && vm->granted_generation < vm->start_generation) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "no grant was issued for it");
+    }
     vm->measurement = command->vm.measurement;
     vm->proof = command->vm.proof;
     vm_note(registry, vm, VM_RUNNING);
@@ -477,22 +520,52 @@ enum refusal_code vm_launched(struct registry *registry, const struct command *c
     return REFUSAL_NONE;
 }
 
+/* No copy of it goes on, wherever one may turn up, and it does not start by itself. */
+static void decide_stopped(struct registry *registry, struct vm *vm)
+{
+    vm->peer_complete = false;
+    vm->lost_with_node = false;
+    vm_decide(registry, vm, VM_STOPPED);
+}
+
 enum refusal_code vm_request_stop(struct registry *registry, const struct command *command)
 {
     struct vm *vm = checked_vm(registry, command);
 
-    guest_request_stop(vm, command->vm.grace_ms);
-    vm->stop_requested = true;
-    vm_note(registry, vm, vm->state);
+    if (vm->state == VM_LOST) {
+        decide_stopped(registry, vm);
+    } else {
+        guest_request_stop(vm, command->vm.grace_ms);
+        vm->stop_requested = true;
+        vm_note(registry, vm, vm->state);
+    }
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }
 
 /* To a VM of these states the loss of its node is the end of a run. One that was only being started
- * would be started again and again. */
+ * would be started again and again; but one that has a run behind it on its disk is to outlast a
+ * second power cut, too. */
 static bool goes_with_node(const struct registry *registry, const struct vm *vm)
 {
-    return registry_level(registry) >= 2 && vm->state != VM_LAUNCHING && !vm->stop_requested;
+    return registry_level(registry) >= 2 && !vm->stop_requested &&
+           (vm->state != VM_LAUNCHING || (vm_disk_lasts(vm) && !digest_is_zero(&vm->measurement)));
+}
+
+/* The end of a run, with its leaf. One whose disk lasts, and that was to stop, has nothing to lose
+ * with its node. */
+static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause cause)
+{
+    const bool is_stopped =
+        cause == STOP_ENDED || (cause == STOP_LOST && vm->stop_requested && vm_disk_lasts(vm));
+
+    vm->lost_with_node = cause == STOP_LOST && goes_with_node(registry, vm);
+    vm->stop_requested = false;
+    if (is_stopped) {
+        decide_stopped(registry, vm);
+    } else {
+        vm_decide(registry, vm, VM_LOST);
+    }
 }
 
 /* Its node was away for so long that the VM was lost, and is back without it: nothing of it will be
@@ -513,6 +586,7 @@ enum refusal_code vm_stopped(struct registry *registry, const struct command *co
 {
     struct vm *vm = checked_vm(registry, command);
     const struct node *node = resting_node(registry, command), *destination;
+    bool has_closed;
 
     /* A registration later than the VM's speaks for the node too: its inventory has no such VM. */
     if (node->id != vm->owner.node) {
@@ -529,14 +603,13 @@ enum refusal_code vm_stopped(struct registry *registry, const struct command *co
         response_of(registry, vm, node, &destination) == RESPONSE_STOP) {
         state_text(vm->detail, sizeof vm->detail, registry_response_cause(vm, node).text);
     }
-    vm->lost_with_node = command->vm.cause == STOP_LOST && goes_with_node(registry, vm);
-    vm->stop_requested = false;
-    if (command->vm.cause == STOP_ENDED) {
-        vm->peer_complete = false;
-    }
-    vm_decide(registry, vm, command->vm.cause == STOP_ENDED ? VM_STOPPED : VM_LOST);
+    has_closed = disk_stopped(registry, vm, node, command);
+    decide_end(registry, vm, command->vm.cause);
     guest_stopped(registry, vm, node, command);
     audit_text(registry, "detail", vm->detail);
+    if (has_closed) {
+        disk_audit(registry, vm);
+    }
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }
@@ -552,14 +625,12 @@ enum refusal_code vm_fence(struct registry *registry, const struct command *comm
     if (node->registration.live) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "node %s has a lease", node->name.text);
     }
-    vm->lost_with_node = goes_with_node(registry, vm);
-    vm->stop_requested = false;
     if (registry_level(registry) >= 2) {
         state_text(vm->detail, sizeof vm->detail,
                    node->standing == NODE_GOOD ? "its node lost its lease, and was not back in time"
                                                : registry_response_cause(vm, node).text);
     }
-    vm_decide(registry, vm, VM_LOST);
+    decide_end(registry, vm, STOP_LOST);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }
@@ -568,6 +639,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
 {
     struct vm *vm = checked_vm(registry, command);
 
+    disk_delete(vm);
     vm_set_owner(registry, vm, (struct vm_place){0});
     vm_set_peer(registry, vm, (struct vm_place){0});
     vm->peer_complete = false;
@@ -604,8 +676,12 @@ enum refusal_code vm_readopt(struct registry *registry, const struct command *co
     if (vm->state == VM_PAUSED || (vm->state == VM_LOST && registry_level(registry) >= 2)) {
         state_text(vm->detail, sizeof vm->detail, "");
     }
-    vm_decide(registry, vm,
-              vm->state == VM_LOST || vm->state == VM_PAUSED ? VM_RESUMING : vm->state);
+    if (disk_readopt(vm)) {
+        vm_decide(registry, vm, VM_LAUNCHING);
+    } else {
+        vm_decide(registry, vm,
+                  vm->state == VM_LOST || vm->state == VM_PAUSED ? VM_RESUMING : vm->state);
+    }
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }
@@ -629,6 +705,10 @@ enum refusal_code vm_grant(struct registry *registry, const struct command *comm
     if (vm->granted_generation == vm->generation) {
         return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "granted before");
     }
+    if (vm->disk.is_opening) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "its disk is not opened yet");
+    }
+    disk_grant(vm);
     vm->granted_generation = vm->generation;
     vm_note(registry, vm, vm->state);
     digest_touch_vm(registry, vm);
@@ -651,10 +731,11 @@ enum refusal_code vm_copy_destroyed(struct registry *registry, const struct comm
     return REFUSAL_NONE;
 }
 
-bool vm_is_purgeable(const struct vm *vm, uint64_t horizon_s)
+bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *vm,
+                              uint64_t horizon_s)
 {
     return vm->state == VM_DELETED && vm->ticket_expiry_s <= horizon_s &&
-           vm->guest.cards_held_until_s <= horizon_s;
+           vm->guest.cards_held_until_s <= horizon_s && !disk_awaits_erasure(registry, vm);
 }
 
 enum refusal_code tombstones_purge(struct registry *registry, const struct command *command)
@@ -668,7 +749,7 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
     }
     registry->tombstone_horizon_s = horizon_s;
     while ((vm = table_next(&registry->vms, &cursor))) {
-        if (vm_is_purgeable(vm, horizon_s)) {
+        if (registry_vm_is_purgeable(registry, vm, horizon_s)) {
             cards_take_back(registry, &vm->guest);
             ASSERT(table_remove(&registry->vms, &vm->id) == vm);
             vm_free(vm);

@@ -40,7 +40,7 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
 /* May a key of this VM go to the node now (I1), which holds the VM already? */
 enum refusal_code vm_check_release(struct registry *registry, const struct node *node,
                                    const struct launch_policy *policy);
-/* ... and to one that does not hold it yet? STALE_VERSION where there is not enough memory left:
+/* ... and to one that does not hold it yet? STALE_VERSION where there is not enough room left:
  * whoever asked is to place the VM anew. */
 enum refusal_code vm_check_placement(struct registry *registry, const struct node *node,
                                      const struct placement_demand *demand);
@@ -54,6 +54,8 @@ void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
 void vm_decide(struct registry *registry, struct vm *vm, enum vm_state state);
 /* The same without a new generation: a report of what had been decided. */
 void vm_note(struct registry *registry, struct vm *vm, enum vm_state state);
+/* A leaf and the digest, once the record is changed; the VM is in its state since when it was. */
+void vm_note_aside(struct registry *registry, const struct vm *vm);
 void vm_audit(struct registry *registry, const struct vm *vm);
 void vm_free(struct vm *vm);
 

@@ -4,6 +4,8 @@
  */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
+#include "lib/protocol/disk_message.h"
+#include "tcd/core/disks.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/vms/vm_orders_internal.h"
 
@@ -28,10 +30,19 @@ static bool is_allow_pending(const struct vm *vm, const struct guest_news *news)
              news->allow_number == vm->guest.allow_number);
 }
 
+/* One that does not run yet is told before its grant. */
+static bool is_growth_pending(const struct vm *vm, const struct guest_news *news)
+{
+    return vm_disk_lasts(vm) && vm->state == VM_RUNNING &&
+           vm->granted_generation == vm->generation &&
+           !(news && news->disk_size >= vm->guest.traits.disk_size);
+}
+
 struct guest_condition vm_orders_guest(const struct vm_orders *orders, const struct vm *vm)
 {
     const bool has_news = vm->guest_version >= GUEST_VERSION_SETUP && vm->state != VM_DELETED;
     const struct guest_news *news = has_news ? news_of(orders, vm) : NULL;
+    const bool has_disk = news && vm_disk_lasts(vm) && !vm_has_ended(vm);
 
     return (struct guest_condition){
         .is_allow_pending = is_allow_pending(vm, news),
@@ -39,6 +50,8 @@ struct guest_condition vm_orders_guest(const struct vm_orders *orders, const str
         .problem = news && !vm_has_ended(vm) ? news->problem : "",
         .last_words = bytes_view(news && vm->guest.last_words.size == 0 ? &news->last_words
                                                                         : &vm->guest.last_words),
+        .disk_size = has_disk ? news->disk_size : 0,
+        .disk_problem = has_disk ? news->disk_problem : "",
     };
 }
 
@@ -54,7 +67,7 @@ static void tell(struct vm_orders *orders, const struct vm *vm, const struct nod
     if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
         vm_orders_is_due(orders, &told->at_ms, REPEAT_MS)) {
         message->generation = vm->generation;
-        vm_orders_send_command(orders, &vm->id, node, message);
+        (void)vm_orders_send_command(orders, &vm->id, node, message);
     }
 }
 
@@ -68,6 +81,18 @@ void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct 
     tell(orders, vm, node, &news->told_stop, message.grace_ms, &message);
 }
 
+static void tell_size(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                      struct guest_news *news)
+{
+    const struct disk_order order = disk_order_of(vm);
+    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
+    struct disk_order_message room;
+
+    message.action = TCCP__VM_ACTION__VM_ACTION_DISK;
+    message.disk = disk_order_to_message(&order, &room);
+    tell(orders, vm, node, &news->told_size, order.size, &message);
+}
+
 void vm_guests_look(struct vm_orders *orders, const struct vm *vm)
 {
     const struct vm_guest *guest = &vm->guest;
@@ -75,8 +100,8 @@ void vm_guests_look(struct vm_orders *orders, const struct vm *vm)
     const struct node *node;
     struct guest_news *news;
 
-    if ((guest->allow_number == 0 && !guest->reboot_requested) || vm->state == VM_LAUNCHING ||
-        vm_has_ended(vm)) {
+    if ((guest->allow_number == 0 && !guest->reboot_requested && !vm_disk_lasts(vm)) ||
+        vm->state == VM_LAUNCHING || vm_has_ended(vm)) {
         return;
     }
     node = registry_node(tcd_registry(orders->tcd), vm->owner.node);
@@ -89,6 +114,9 @@ void vm_guests_look(struct vm_orders *orders, const struct vm *vm)
         allow.number = guest->allow_number;
         allow.allow = guest->allow;
         tell(orders, vm, node, &news->told_allow, allow.number, &allow);
+    }
+    if (is_growth_pending(vm, news_of(orders, vm))) {
+        tell_size(orders, vm, node, news);
     }
     if (guest->reboot_requested && vm->state == VM_RUNNING) {
         reboot.action = TCCP__VM_ACTION__VM_ACTION_REBOOT;
@@ -122,6 +150,8 @@ static void take_news(const struct vm *vm, const Tccp__GuestStatus *message,
     news->generation = message->generation;
     news->allow_number = message->allow_number;
     take_problem(message->problem, news->problem);
+    news->disk_size = message->disk_size;
+    take_problem(message->disk_problem, news->disk_problem);
     /* A node to which it has moved knows nothing of an earlier panic. */
     if (message->panicked_at_s != 0) {
         news->panicked_at_s = message->panicked_at_s;

@@ -71,13 +71,6 @@ static void take_text(const char *source, char *destination, size_t size)
     }
 }
 
-static void ignore_outcome(void *argument, enum status status, const struct outcome *outcome)
-{
-    (void)argument;
-    (void)status;
-    (void)outcome;
-}
-
 static bool is_known(const struct node *node, const struct host_resources *host)
 {
     const struct host_resources *known = &node->host;
@@ -87,6 +80,7 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            strcmp(known->cpu_model, host->cpu_model) == 0 &&
            known->guest_version == host->guest_version && known->cpu_level == host->cpu_level &&
            known->firmwares == host->firmwares && known->network_count == host->network_count &&
+           strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
                                                host->network_count * sizeof *host->networks) == 0);
 }
@@ -96,6 +90,8 @@ static struct host_resources at_level(struct host_resources host, uint32_t level
     if (level < LEVEL_GUESTS) {
         host.guest_version = host.firmwares = host.network_count = 0;
         host.cpu_level = CPU_HOST;
+        host.disk_space = 0;
+        memset(host.storage, 0, sizeof host.storage);
     }
     return host;
 }
@@ -116,11 +112,12 @@ static void bring_in(struct vm_orders *orders, struct reported_host *report)
 
         report->proposed_ms = orders->now_ms;
         registry_rest_on_node(node, &command.rests);
-        propose(orders->tcd->replica, &command, ignore_outcome, NULL);
+        propose(orders->tcd->replica, &command, vm_orders_ignore_outcome, NULL);
     }
 }
 
-/* Of a later release's report, what this one knows. What is no name is no network's. */
+/* Of a later release's report, what this one knows. What is no name is no network's, and no
+ * folder's. */
 static void take_guests(const Tccp__HostReport *message, struct host_resources *host)
 {
     const size_t most = message->n_networks < CORE_HOST_NETWORK_COUNT_MAX
@@ -131,6 +128,10 @@ static void take_guests(const Tccp__HostReport *message, struct host_resources *
     host->cpu_level =
         message->cpu_level < CPU_LEVEL_COUNT ? message->cpu_level : CPU_LEVEL_COUNT - 1;
     host->firmwares = message->firmwares & ((1U << FIRMWARE_COUNT) - 1);
+    host->disk_space = message->disk_space;
+    if (typed_is_valid(TYPED_NAME, message->storage, NULL)) {
+        strcpy(host->storage, message->storage);
+    }
     host->networks = calloc(most + 1, sizeof *host->networks);
     ASSERT(host->networks);
     for (size_t i = 0; i < most; i++) {

@@ -228,6 +228,7 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
     case PENDING_WITHDRAW:
     case PENDING_PAUSE:
     case PENDING_RESTART:
+    case PENDING_ERASE:
     case PENDING_KIND_COUNT:
         ASSERT(!"a step of a migration");
     }
@@ -331,6 +332,9 @@ static enum status take_report(struct vm_orders *orders, const struct node *node
     command.migration.side = report.side;
     command.migration.session = report.session;
     command.migration.configuration = report.configuration;
+    if (vm_disk_lasts(vm)) {
+        command.migration.disk = report.disk;
+    }
     if (!vm->reported[command.migration.side] &&
         vm_orders_is_due(orders, &vm_orders_state(orders, &vm->id)->reported_ms[report.side],
                          DECIDE_AGAIN_MS)) {

@@ -212,6 +212,13 @@ static void proposal_applied(void *argument, enum status status, const struct ou
     vm_orders_look(proposal.orders, &proposal.vm);
 }
 
+void vm_orders_ignore_outcome(void *argument, enum status status, const struct outcome *outcome)
+{
+    (void)argument;
+    (void)status;
+    (void)outcome;
+}
+
 void vm_orders_propose_on(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                           struct command *command)
 {
@@ -255,6 +262,10 @@ static void send_grant(struct vm_orders *orders, const struct vm *vm, const stru
     OWN(bytes) struct bytes bytes = {0};
     enum status status = run_grant_make(&grant, authority_scope(tcd->authority), &signer, &bytes);
 
+    /* No guest runs before its store knows as which writer. */
+    if (status == STATUS_OK && vm_disk_lasts(vm)) {
+        status = vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_DISK);
+    }
     if (status == STATUS_OK) {
         status = node_server_send(tcd->node_server, node->registration.id,
                                   TCCP__NODE_MESSAGE_KIND__RUN_GRANT, bytes_view(&bytes));
@@ -288,8 +299,8 @@ void vm_orders_resumed(struct vm_orders *orders, const struct node *node)
     }
 }
 
-void vm_orders_send_command(struct vm_orders *orders, const struct digest *vm,
-                            const struct node *node, Tccp__VmCommand *message)
+enum status vm_orders_send_command(struct vm_orders *orders, const struct digest *vm,
+                                   const struct node *node, Tccp__VmCommand *message)
 {
     OWN(bytes) struct bytes bytes = {0};
     enum status status;
@@ -303,6 +314,7 @@ void vm_orders_send_command(struct vm_orders *orders, const struct digest *vm,
     if (status != STATUS_OK) {
         vm_orders_log_failure("command-not-sent", vm, status, NULL);
     }
+    return status;
 }
 
 void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
@@ -312,7 +324,7 @@ void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64
 
     message.generation = generation;
     message.action = action;
-    vm_orders_send_command(orders, vm, node, &message);
+    (void)vm_orders_send_command(orders, vm, node, &message);
 }
 
 bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_t interval_ms)
@@ -491,6 +503,9 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
     case PENDING_RESTART:
         restart(orders, state, vm, node);
         break;
+    case PENDING_ERASE:
+        vm_disks_erase(orders, vm, node);
+        break;
     case PENDING_READOPT: /* by the node's inventory */
     case PENDING_KIND_COUNT:
         break;
@@ -503,7 +518,7 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
     }
 }
 
-/* Of VMs that are deleted, and of which no copy is left to destroy. */
+/* Of VMs that are deleted, and of which no files are left to erase. */
 static void forget_deleted(struct vm_orders *orders)
 {
     const struct registry *registry = tcd_registry(orders->tcd);
@@ -512,9 +527,8 @@ static void forget_deleted(struct vm_orders *orders)
 
     while ((state = table_next(&orders->table, &cursor))) {
         const struct vm *vm = registry_vm(registry, &state->vm);
-        struct pending pending[PENDING_COUNT_MAX];
 
-        if (!vm || (vm->state == VM_DELETED && pending_of_vm(registry, vm, pending) == 0)) {
+        if (!vm || (vm->state == VM_DELETED && !vm->disk.is_to_erase)) {
             state_free(table_remove(&orders->table, &state->vm));
         }
     }
@@ -616,6 +630,7 @@ void vm_orders_tick(struct vm_orders *orders, uint64_t now_ms)
     }
     orders->first_seeker = seekers > first + SEARCH_COUNT_MAX ? first + SEARCH_COUNT_MAX : 0;
     forget_deleted(orders);
+    vm_disks_tick(orders);
     vm_hosts_tick(orders);
 }
 

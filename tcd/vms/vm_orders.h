@@ -53,6 +53,7 @@ void vm_orders_inventory(struct vm_orders *orders, const struct node *node, stru
 void vm_orders_migration_report(struct vm_orders *orders, const struct node *node,
                                 struct view message);
 void vm_orders_guest_status(struct vm_orders *orders, const struct node *node, struct view message);
+void vm_orders_disk_notes(struct vm_orders *orders, const struct node *node, struct view message);
 void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node,
                                struct view message);
 
@@ -64,6 +65,9 @@ struct guest_condition {
     uint64_t panicked_at_s; /* since its last start; 0: it did not */
     const char *problem;    /* with its cards; "": none */
     struct view last_words; /* sealed under K_VM */
+    /* Of a disk that lasts, while the VM has not ended. */
+    uint64_t disk_size;       /* bytes, as the guest sees it; 0: not known */
+    const char *disk_problem; /* why the guest waits for it; "": it does not */
 };
 struct guest_condition vm_orders_guest(const struct vm_orders *orders, const struct vm *vm);
 

@@ -1,6 +1,6 @@
 /* Inside vm_orders: what its files share. vm_orders.c carries out what is pending; vm_release.c
  * seals keys; vm_migrations.c leads migrations; vm_reports.c takes what nodes say;
- * vm_hosts.c what they have; vm_guests.c how their guests are. */
+ * vm_hosts.c what they have; vm_guests.c how their guests are; vm_disks.c of their disks. */
 #ifndef TCCP_TCD_VM_ORDERS_INTERNAL_H
 #define TCCP_TCD_VM_ORDERS_INTERNAL_H
 
@@ -23,10 +23,18 @@ struct guest_news {
     uint64_t allow_number, panicked_at_s;
     struct bytes last_words;
     char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
+    uint64_t disk_size;
+    char disk_problem[GUEST_PROBLEM_LENGTH_MAX + 1];
     struct told_number {
         uint64_t number, generation, at_ms;
-    } told_allow, told_reboot, told_stop;
+    } told_allow, told_reboot, told_stop, told_size;
     uint64_t rebooted_ms; /* when that was proposed last */
+};
+
+struct disk_news {
+    struct disk_note note;        /* that the state has yet to take; all zeroes: none */
+    uint64_t noted_ms, erased_ms; /* when that was proposed last */
+    uint64_t told_erase_ms;
 };
 
 /* What this leader knows of a VM beside the state. */
@@ -54,6 +62,7 @@ struct order_state {
     struct merkle_proof inclusion;
     bool has_proof;
     struct guest_news guest;
+    struct disk_news disk;
 };
 
 /* A registration of a bad node that is still to hear of its VMs. */
@@ -93,9 +102,11 @@ uint64_t vm_orders_fence_ms(const struct vm *vm, uint64_t lease_s);
 /* Has the node end its copy. */
 void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
                        const struct node *node, Tccp__VmAction action);
-/* The same with all fields but the VM's id filled in. */
-void vm_orders_send_command(struct vm_orders *orders, const struct digest *vm,
-                            const struct node *node, Tccp__VmCommand *message);
+/* The same with all fields but the VM's id filled in. A failure is logged. */
+enum status vm_orders_send_command(struct vm_orders *orders, const struct digest *vm,
+                                   const struct node *node, Tccp__VmCommand *message);
+/* A proposal_done for what is proposed again until the state has it. */
+void vm_orders_ignore_outcome(void *argument, enum status status, const struct outcome *outcome);
 /* Proposes the command, which rests on the versions of the state now; those of a peer are filled in
  * already where it rests on them. */
 void vm_orders_propose_on(struct vm_orders *orders, const struct vm *vm, const struct node *node,
@@ -145,10 +156,26 @@ void vm_hosts_clear(struct vm_orders *orders, enum status status);
 
 /* --- vm_guests.c --- */
 
-/* Tells its node of a reboot or a firewall that is still to come. */
+/* Tells its node of a reboot, a firewall or a disk's size that is still to come. */
 void vm_guests_look(struct vm_orders *orders, const struct vm *vm);
 /* PENDING_STOP. */
 void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+
+/* --- vm_disks.c --- */
+
+/* VM_ACTION_DISK or VM_ACTION_ERASE, with what the state remembers of the disk. */
+enum status vm_disks_tell(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                          Tccp__VmAction action);
+/* PENDING_ERASE. */
+void vm_disks_erase(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+/* DISK_OPENED and DISK_ERASED, of the VM's present generation. */
+void vm_disks_opened(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                     const Tccp__VmReport *report);
+void vm_disks_erased(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+/* What ENDED or FAILED says of the disk, into its VM_STOPPED. */
+void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command);
+/* Proposes the notes that the state does not have yet. */
+void vm_disks_tick(struct vm_orders *orders);
 
 /* --- vm_migrations.c --- */
 

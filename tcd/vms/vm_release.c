@@ -1,6 +1,7 @@
 /* Release after commit: the only place where a VM's key is sealed to a node. See vm_orders.h. */
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/launch_request.h"
+#include "tcd/core/disks.h"
 #include "tcd/core/networks.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/vms/vm_orders_internal.h"
@@ -31,12 +32,14 @@ static void release_free(struct release *release)
     free(release);
 }
 
-static struct guest_order guest_order_of(const struct registry *registry, const struct vm *vm)
+static struct guest_order guest_order_of(const struct registry *registry, const struct vm *vm,
+                                         const struct disk_order *disk)
 {
     struct guest_order order = {.request = bytes_view(&vm->request),
                                 .card_count = vm->guest.card_count,
                                 .allow = vm->guest.allow,
-                                .allow_number = vm->guest.allow_number};
+                                .allow_number = vm->guest.allow_number,
+                                .disk = vm_disk_lasts(vm) ? disk : NULL};
 
     for (unsigned i = 0; i < order.card_count; i++) {
         order.cards[i] = registry_card(registry, &vm->guest.cards[i]);
@@ -50,7 +53,8 @@ static enum status make_order(const struct release *release, const struct vm *vm
 {
     const struct tcd *tcd = release->orders->tcd;
     struct signer signer = vm_orders_signer(tcd);
-    const struct guest_order guest = guest_order_of(tcd_registry(tcd), vm);
+    const struct disk_order disk = disk_order_of(vm);
+    const struct guest_order guest = guest_order_of(tcd_registry(tcd), vm, &disk);
     struct order_content content = {
         .header = {.vm = vm->id,
                    .node_size = node->ek_name.size,

@@ -176,6 +176,8 @@ static bool command_of_event(Tccp__VmEvent event, struct command *command)
         return true;
     case TCCP__VM_EVENT__VM_EVENT_PAUSED:           /* was decided before */
     case TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED: /* no command about the copy */
+    case TCCP__VM_EVENT__VM_EVENT_DISK_OPENED:
+    case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED:
     case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
     case _TCCP__VM_EVENT_IS_INT_SIZE:
         break;
@@ -224,12 +226,19 @@ void vm_orders_report(struct vm_orders *orders, const struct node *node, struct 
                       node->name.text);
         }
     } else if (vm && report->generation == vm->generation &&
+               report->event == TCCP__VM_EVENT__VM_EVENT_DISK_OPENED) {
+        vm_disks_opened(orders, vm, node, report);
+    } else if (vm && report->generation == vm->generation &&
+               report->event == TCCP__VM_EVENT__VM_EVENT_DISK_ERASED) {
+        vm_disks_erased(orders, vm, node);
+    } else if (vm && report->generation == vm->generation &&
                command_of_event(report->event, &command)) {
         take_detail(report->detail, command.vm.detail, sizeof command.vm.detail);
         if (vm->guest_version >= GUEST_VERSION_SETUP &&
             report->last_words.len <= CORE_LAST_WORDS_SIZE_MAX) {
             command.vm.last_words = protobuf_view(report->last_words);
         }
+        vm_disks_take_end(vm, report, &command);
         vm_orders_propose(orders, vm, node, &command);
     } else {
         log_event(LOG_NOTICE, "vm-report-ignored", "node=%s", node->name.text);

@@ -1,0 +1,88 @@
+/* What a VM whose disk lasts waits for, in words. Nothing here decides anything. See disks.h. */
+#include "tcd/core/disks.h"
+
+#include "tcd/core/pending.h"
+#include "tcd/core/placement.h"
+#include "tcd/core/recovery.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+PRINTF_LIKE(1, 2) static struct disk_wait say(const char *format, ...)
+{
+    struct disk_wait wait;
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(wait.text, sizeof wait.text, format, arguments);
+    va_end(arguments);
+    return wait;
+}
+
+static struct disk_wait of_refused_disk(const struct vm *vm)
+{
+    return say("its disk was found at write %" PRIu64 ", and write %" PRIu64 " is remembered: have "
+               "the right files put back and use `vm start %s`, or take these as its owner with "
+               "`vm disk accept %s`",
+               vm->disk.found.sequence, vm->disk.state.sequence, vm->name.text, vm->name.text);
+}
+
+/* What follows once nothing is in the way. */
+static struct disk_wait next_step(const struct vm *vm)
+{
+    if (vm->lost_with_node && vm->policy.may_restart) {
+        return say("it starts again by itself");
+    }
+    return say("`vm start %s`%s starts it from its disk", vm->name.text,
+               vm->policy.may_restart || !vm_was_cut_off(vm) ? "" : " by its owner");
+}
+
+static struct disk_wait of_local_disk(const struct registry *registry, const struct vm *vm,
+                                      const struct placement_demand *demand, bool names_nodes)
+{
+    const struct node *node = registry_node(registry, vm->disk.node);
+    const struct disk_wait where = names_nodes ? say("node %s", node->name.text) : say("a node");
+
+    if (!node->in_manifest || node->standing == NODE_REVOKED) {
+        return say("its disk lies on %s, which was revoked: it cannot start, and `vm delete %s` "
+                   "gives it up",
+                   where.text, vm->name.text);
+    }
+    if (!node->registration.live || node->standing == NODE_QUARANTINED) {
+        return say("it waits for its disk, which lies on %s that is %s; then %s", where.text,
+                   node->standing == NODE_QUARANTINED ? "in quarantine" : "away",
+                   next_step(vm).text);
+    }
+    return say("it waits for the node of its disk (%s); then %s",
+               placement_reasons(registry, demand, node, 0, names_nodes).text, next_step(vm).text);
+}
+
+struct disk_wait disk_waits_for(const struct registry *registry, const struct vm *vm,
+                                bool names_nodes)
+{
+    const struct placement_demand demand = placement_demand_of(vm, NULL);
+
+    if (!vm_disk_lasts(vm) || (vm->state != VM_STOPPED && vm->state != VM_LOST)) {
+        return (struct disk_wait){""};
+    }
+    if (recovery_doubts(registry, vm)) {
+        return say("the coordinator was recovered, and waits for all nodes to say where it is");
+    }
+    if (vm->disk.found.closed) {
+        return of_refused_disk(vm);
+    }
+    if (!placement_pick(registry, &demand, 0)) {
+        return vm_disk_is_local(vm)
+                   ? of_local_disk(registry, vm, &demand, names_nodes)
+                   : say("it waits for a node that takes it (%s); then %s",
+                         placement_reasons(registry, &demand, NULL, 0, names_nodes).text,
+                         next_step(vm).text);
+    }
+    if (vm->lost_with_node && vm->policy.may_restart && !pending_is_to_restart(registry, vm)) {
+        return say("it waits for a node that may still hold a copy of it; `vm start %s` does "
+                   "without that copy's memory",
+                   vm->name.text);
+    }
+    return next_step(vm);
+}
