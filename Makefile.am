@@ -63,6 +63,7 @@ include lib/predict/local.mk
 include lib/policy/local.mk
 include lib/perimeter/local.mk
 include lib/protocol/local.mk
+include lib/disk/local.mk
 include lib/image/local.mk
 include lib/tpm/local.mk
 include lib/net/local.mk

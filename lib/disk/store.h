@@ -1,6 +1,6 @@
 /*
  * SANS-IO. One layer of a disk that lasts: blocks, encrypted and authenticated, in files that
- * anybody may read, change or put back (docs/DISKS.md). Only files that agree with the state which
+ * anybody may read, change or put back (docs/STORE.md). Only files that agree with the state which
  * the coordinator remembers are taken.
  *
  *     store_open --> opened --store_begin--> writing --store_close--> closed
@@ -42,7 +42,9 @@ struct store_config {
     struct store_files files;
     struct view key; /* of the layer; STORE_KEY_SIZE bytes, copied */
     struct disk_state remembered;
-    uint64_t log_size; /* bytes, of a layer that is new; 0: the usual */
+    /* Bytes, of a layer that is new; 0: the usual. Brought to between 64 KiB and 256 MiB. One below
+     * 2 MiB is for tests: a write that it cannot hold is STATUS_TOO_LARGE. */
+    uint64_t log_size;
 };
 
 struct store;
@@ -52,6 +54,7 @@ struct store;
  * Empty files are the state of sequence 0. What it takes is durable when this returns. Refusals:
  * DISK_OLDER, DISK_NEWER, DISK_CHANGED. *ret_found: with the first two the state that the files are
  * in, closed, which an opening would take if it were remembered; otherwise zeroes.
+ * STATUS_UNSUPPORTED: the files are of a later format.
  */
 WARN_UNUSED enum status store_open(const struct store_config *config, struct store **ret_store,
                                    struct disk_state *ret_found, struct refusal *ret_refusal);
@@ -59,16 +62,18 @@ WARN_UNUSED enum status store_open(const struct store_config *config, struct sto
 void store_free(struct store *store);
 DEFINE_OWN_POINTER(store, store_free)
 
-/* As far as it is durable. Before store_begin() its writer is the remembered one. */
+/* As far as it is durable. Before store_begin() its writer is the remembered one. Only writes raise
+ * the sequence, and one that fails leaves a gap. Closed only by store_close(). */
 struct disk_state store_state(const struct store *store);
 
 /* Marks the files, durably, as this writer's. Only after the coordinator has committed the state
- * with it. salt: fresh. STATUS_CONFLICT: they have had that writer, or a later one. */
+ * with it. salt: fresh. STATUS_CONFLICT: they have had that writer, or a later one. One that
+ * fails may be tried again. A store that is writing or closed may begin anew, as a later writer. */
 WARN_UNUSED enum status store_begin(struct store *store, uint64_t writer,
                                     const uint8_t salt[STORE_SALT_SIZE]);
 
 /* Offsets and sizes are multiples of STORE_BLOCK_SIZE. What was never written reads as zeroes.
- * STATUS_UNTRUSTED: a block is not what was written. */
+ * STATUS_UNTRUSTED: a block is not what was written. The caller's buffers need no alignment. */
 WARN_UNUSED enum status store_read(struct store *store, uint64_t offset, void *ret_data,
                                    size_t size);
 /* After a crash it is there whole or not at all. One that fails (STATUS_FULL, STATUS_IO) costs no

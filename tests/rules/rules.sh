@@ -57,7 +57,8 @@ libbase.a:log.o fprintf fputs fputc fwrite __fprintf_chk vfprintf __vfprintf_chk
 
 # Sans-I/O libraries get time and entropy as arguments, and touch neither files nor sockets nor threads.
 SANS_IO_LIBRARIES="lib/base/libbase.a lib/crypto/libcrypto.a lib/attest/libattest.a lib/predict/libpredict.a
-lib/policy/libpolicy.a lib/perimeter/libperimeter.a lib/protocol/libprotocol.a tcd/core/libcore.a"
+lib/policy/libpolicy.a lib/perimeter/libperimeter.a lib/protocol/libprotocol.a lib/disk/libdisk.a
+tcd/core/libcore.a"
 SANS_IO_FORBIDDEN='
 socket connect bind listen accept accept4 send sendto sendmsg recv recvfrom recvmsg getaddrinfo poll ppoll select epoll_.*
 open open64 openat openat64 __open_2 __open64_2 creat fopen fopen64 fdopen freopen popen opendir read write pread.* pwrite.*

@@ -1,0 +1,271 @@
+#include "lib/disk/store_format.h"
+
+#include "lib/crypto/kdf.h"
+
+#include <string.h>
+
+enum {
+    RECORD_PREFIX_SIZE = SHA256_SIZE + 2 * sizeof(uint32_t), /* MAC, kind, size of the body */
+    MARK_BODY_SIZE = sizeof(uint64_t) + STORE_SALT_SIZE,
+    WRITE_FIELDS_SIZE = 3 * sizeof(uint64_t), /* before the tags */
+};
+
+static bool begins_with_mac(struct view bytes, const struct digest *mac)
+{
+    return secret_equal((struct view){bytes.data, SHA256_SIZE}, digest_view(mac));
+}
+
+static uint64_t read_number(struct reader *reader)
+{
+    uint64_t number = reader_u64(reader);
+
+    reader_require(reader, number <= STORE_NUMBER_MAX);
+    return number;
+}
+
+static void write_reference(struct writer *writer, const struct store_reference *reference)
+{
+    writer_view(writer, digest_view(&reference->digest));
+    writer_u64(writer, reference->second_place);
+}
+
+static struct store_reference read_reference(struct reader *reader)
+{
+    struct store_reference reference;
+
+    reader_copy(reader, reference.digest.bytes, SHA256_SIZE);
+    reference.second_place = reader_u64(reader) != 0;
+    return reference;
+}
+
+static void write_history(struct writer *writer, const struct store_history *history)
+{
+    writer_view(writer, digest_view(&history->link));
+    writer_u64(writer, history->marked.number);
+    writer_view(writer, VIEW_OF_ARRAY(history->marked.key.bytes));
+    writer_u64(writer, history->author.number);
+    writer_view(writer, VIEW_OF_ARRAY(history->author.key.bytes));
+    writer_u64(writer, history->sequence);
+    writer_u64(writer, history->base_sequence);
+    writer_view(writer, digest_view(&history->base_chain));
+}
+
+static struct store_history read_history(struct reader *reader)
+{
+    struct store_history history;
+
+    reader_copy(reader, history.link.bytes, SHA256_SIZE);
+    history.marked.number = reader_u64(reader);
+    reader_copy(reader, history.marked.key.bytes, STORE_KEY_ID_SIZE);
+    history.author.number = reader_u64(reader);
+    reader_copy(reader, history.author.key.bytes, STORE_KEY_ID_SIZE);
+    history.sequence = read_number(reader);
+    history.base_sequence = reader_u64(reader);
+    reader_copy(reader, history.base_chain.bytes, SHA256_SIZE);
+    reader_require(reader, history.author.number <= history.marked.number &&
+                               history.base_sequence <= history.sequence);
+    return history;
+}
+
+struct digest store_head_mac(const struct store_keys *keys, const uint8_t *head)
+{
+    const struct view pieces[] = {view_string("tccp-store-head"),
+                                  {head + SHA256_SIZE, STORE_HEAD_SIZE - SHA256_SIZE}};
+
+    return hmac_sha256_list(secret_view(&keys->mac), pieces, ARRAY_SIZE(pieces));
+}
+
+void store_head_pack(const struct store_keys *keys, const struct store_head *head,
+                     uint8_t *ret_block)
+{
+    struct writer writer = store_writer_at(ret_block + SHA256_SIZE, STORE_HEAD_SIZE - SHA256_SIZE);
+    struct digest mac;
+
+    memset(ret_block, 0, STORE_BLOCK_SIZE);
+    writer_u64(&writer, STORE_VERSION);
+    writer_u64(&writer, head->number);
+    writer_u64(&writer, head->log_blocks);
+    writer_u64(&writer, head->position);
+    write_history(&writer, &head->history);
+    write_reference(&writer, &head->root);
+    ASSERT(writer.status == STATUS_OK);
+    mac = store_head_mac(keys, ret_block);
+    memcpy(ret_block, mac.bytes, SHA256_SIZE);
+}
+
+enum status store_head_parse(const struct store_keys *keys, struct view block,
+                             struct store_head *ret_head)
+{
+    struct reader reader = reader_of(block);
+    struct view bytes = reader_view(&reader, STORE_HEAD_SIZE);
+    struct digest mac;
+
+    if (reader.bad) {
+        return STATUS_NOT_FOUND;
+    }
+    mac = store_head_mac(keys, bytes.data);
+    if (!begins_with_mac(bytes, &mac)) {
+        return STATUS_NOT_FOUND;
+    }
+    reader = reader_of(bytes);
+    (void)reader_view(&reader, SHA256_SIZE);
+    if (reader_u64(&reader) != STORE_VERSION) {
+        return STATUS_UNSUPPORTED;
+    }
+    ret_head->number = read_number(&reader);
+    ret_head->log_blocks = reader_u64(&reader);
+    ret_head->position = read_number(&reader);
+    ret_head->history = read_history(&reader);
+    ret_head->root = read_reference(&reader);
+    reader_require(&reader, ret_head->log_blocks >= STORE_LOG_BLOCKS_MIN &&
+                                ret_head->log_blocks <= STORE_LOG_BLOCKS_MAX);
+    reader_require(&reader, view_is_zero(reader_rest(&reader)));
+    return reader_done(&reader) ? STATUS_OK : STATUS_MALFORMED;
+}
+
+size_t store_header_blocks(size_t block_count)
+{
+    size_t size = RECORD_PREFIX_SIZE + WRITE_FIELDS_SIZE + block_count * AEAD_TAG_SIZE;
+
+    return (size + STORE_BLOCK_SIZE - 1) / STORE_BLOCK_SIZE;
+}
+
+enum status store_record_mac(const struct store_keys *keys, const struct digest *link,
+                             struct view bytes, struct digest *ret_mac)
+{
+    struct reader reader = reader_of(bytes);
+    struct view pieces[4] = {view_string("tccp-store-record"), digest_view(link)};
+
+    (void)reader_view(&reader, SHA256_SIZE);
+    pieces[2] = reader_view(&reader, sizeof(uint32_t));
+    pieces[3] = reader_sized32(&reader, STORE_HEADER_BLOCKS_MAX * STORE_BLOCK_SIZE);
+    if (reader.bad) {
+        return STATUS_NOT_FOUND;
+    }
+    *ret_mac = hmac_sha256_list(secret_view(&keys->mac), pieces, ARRAY_SIZE(pieces));
+    return STATUS_OK;
+}
+
+void store_record_pack(const struct store_keys *keys, const struct store_history *before,
+                       struct store_record *record, uint8_t *ret_header)
+{
+    size_t size = store_header_blocks(record->block_count) * STORE_BLOCK_SIZE;
+    struct writer writer = store_writer_at(ret_header + SHA256_SIZE, size - SHA256_SIZE);
+    enum status status;
+
+    memset(ret_header, 0, size);
+    writer_u32(&writer, record->kind);
+    switch (record->kind) {
+    case STORE_RECORD_MARK:
+        writer_u32(&writer, MARK_BODY_SIZE);
+        writer_u64(&writer, record->writer);
+        writer_view(&writer, record->salt);
+        break;
+    case STORE_RECORD_WRITE:
+        writer_u32(&writer, (uint32_t)(WRITE_FIELDS_SIZE + record->tags.size));
+        writer_u64(&writer, record->sequence);
+        writer_u64(&writer, record->synced);
+        writer_u64(&writer, record->first_block);
+        writer_view(&writer, record->tags);
+        break;
+    }
+    status = store_record_mac(keys, &before->link, (struct view){ret_header, size}, &record->mac);
+    ASSERT(writer.status == STATUS_OK && status == STATUS_OK);
+    memcpy(ret_header, record->mac.bytes, SHA256_SIZE);
+}
+
+static void read_mark(struct reader *body, const struct store_history *before,
+                      struct store_record *record)
+{
+    record->kind = STORE_RECORD_MARK;
+    record->writer = reader_u64(body);
+    record->salt = reader_view(body, STORE_SALT_SIZE);
+    reader_require(body, record->writer > before->marked.number);
+}
+
+static void read_write(struct reader *body, const struct store_history *before,
+                       struct store_record *record)
+{
+    record->kind = STORE_RECORD_WRITE;
+    record->sequence = read_number(body);
+    record->synced = reader_u64(body);
+    record->first_block = reader_u64(body);
+    record->block_count = body->left / AEAD_TAG_SIZE;
+    record->tags = reader_view(body, record->block_count * AEAD_TAG_SIZE);
+    reader_require(body, before->marked.number != 0 && record->sequence > before->sequence &&
+                             record->synced <= before->sequence);
+    reader_require(body, record->block_count > 0 && record->block_count <= STORE_WRITE_BLOCKS_MAX &&
+                             record->first_block <= STORE_BLOCK_COUNT - record->block_count);
+}
+
+enum status store_record_parse(const struct store_keys *keys, const struct store_history *before,
+                               struct view bytes, struct store_record *ret_record)
+{
+    struct reader reader = reader_of(bytes), body;
+    uint32_t kind;
+
+    *ret_record = (struct store_record){0};
+    TRY(store_record_mac(keys, &before->link, bytes, &ret_record->mac));
+    if (!begins_with_mac(bytes, &ret_record->mac)) {
+        return STATUS_NOT_FOUND;
+    }
+    (void)reader_view(&reader, SHA256_SIZE);
+    kind = reader_u32(&reader);
+    body = reader_of(reader_sized32(&reader, bytes.size));
+    if (kind == STORE_RECORD_MARK) {
+        read_mark(&body, before, ret_record);
+    } else if (kind == STORE_RECORD_WRITE) {
+        read_write(&body, before, ret_record);
+    } else {
+        return STATUS_UNSUPPORTED;
+    }
+    return reader_done(&body) ? STATUS_OK : STATUS_MALFORMED;
+}
+
+static struct reader slot_reader(const uint8_t *page, size_t slot)
+{
+    ASSERT(slot < STORE_PAGE_SLOTS);
+    return reader_of((struct view){page + slot * STORE_SLOT_SIZE, STORE_SLOT_SIZE});
+}
+
+static struct writer slot_writer(uint8_t *page, size_t slot)
+{
+    ASSERT(slot < STORE_PAGE_SLOTS);
+    return store_writer_at(page + slot * STORE_SLOT_SIZE, STORE_SLOT_SIZE);
+}
+
+struct store_seal store_page_seal(const uint8_t *page, size_t slot)
+{
+    struct reader reader = slot_reader(page, slot);
+    struct store_seal seal;
+
+    reader_copy(&reader, seal.tag, sizeof seal.tag);
+    reader_copy(&reader, seal.key.bytes, sizeof seal.key.bytes);
+    seal.sequence = reader_u64(&reader);
+    return seal;
+}
+
+void store_page_set_seal(uint8_t *page, size_t slot, const struct store_seal *seal)
+{
+    struct writer writer = slot_writer(page, slot);
+
+    writer_view(&writer, VIEW_OF_ARRAY(seal->tag));
+    writer_view(&writer, VIEW_OF_ARRAY(seal->key.bytes));
+    writer_u64(&writer, seal->sequence);
+    ASSERT(writer.size == STORE_SLOT_SIZE);
+}
+
+struct store_reference store_page_reference(const uint8_t *page, size_t slot)
+{
+    struct reader reader = slot_reader(page, slot);
+
+    return read_reference(&reader);
+}
+
+void store_page_set_reference(uint8_t *page, size_t slot, const struct store_reference *reference)
+{
+    struct writer writer = slot_writer(page, slot);
+
+    write_reference(&writer, reference);
+    ASSERT(writer.size == STORE_SLOT_SIZE);
+}

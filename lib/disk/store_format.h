@@ -1,0 +1,82 @@
+/* The bytes of heads, records and pages (docs/STORE.md, "Files"). They stay readable for ever. */
+#ifndef TCCP_DISK_STORE_FORMAT_H
+#define TCCP_DISK_STORE_FORMAT_H
+
+#include "lib/disk/store_history.h"
+
+enum {
+    STORE_VERSION = 1,
+    STORE_HEAD_SIZE = 512, /* bytes, with the MAC */
+    STORE_HEAD_PLACES = 2, /* the first blocks of the file `tree` */
+    STORE_LOG_BLOCKS_MIN = 16,
+    STORE_LOG_BLOCKS_MAX = 65536,
+    STORE_WRITE_BLOCKS_MAX = STORE_WRITE_SIZE_MAX / STORE_BLOCK_SIZE,
+    STORE_HEADER_BLOCKS_MAX = 2, /* of a record */
+    STORE_SLOT_SIZE = 40,        /* bytes of a seal or a reference in a page */
+    STORE_PAGE_SLOTS = STORE_BLOCK_SIZE / STORE_SLOT_SIZE,
+};
+#define STORE_BLOCK_COUNT (STORE_SIZE_MAX / STORE_BLOCK_SIZE)
+/* Of sequences, positions and heads' numbers that are read, so that counting on never wraps. */
+#define STORE_NUMBER_MAX (UINT64_C(1) << 62)
+
+/* To a page of the tree. */
+struct store_reference {
+    struct digest digest; /* zeroes: nothing below it was ever written */
+    bool second_place;
+};
+
+/* What data, leaves and tree hold, and where the log goes on from there. */
+struct store_head {
+    uint64_t number; /* counts heads, from 0 */
+    uint64_t log_blocks;
+    uint64_t position; /* in the log, of the first record that is not applied */
+    struct store_history history;
+    struct store_reference root;
+};
+
+/* Fills a block. */
+void store_head_pack(const struct store_keys *keys, const struct store_head *head,
+                     uint8_t *ret_block);
+/* STATUS_NOT_FOUND: the MAC does not hold. STATUS_UNSUPPORTED, STATUS_MALFORMED: it does. */
+WARN_UNUSED enum status store_head_parse(const struct store_keys *keys, struct view block,
+                                         struct store_head *ret_head);
+/* The MAC that belongs at the beginning of these STORE_HEAD_SIZE bytes. */
+struct digest store_head_mac(const struct store_keys *keys, const uint8_t *head);
+
+enum store_record_kind { STORE_RECORD_MARK = 1, STORE_RECORD_WRITE = 2 };
+
+/* A record's header. The ciphertext of a write's blocks follows it in the log. */
+struct store_record {
+    enum store_record_kind kind;
+    struct digest mac;
+    /* Of a mark: */
+    uint64_t writer;
+    struct view salt;
+    /* Of a write: */
+    uint64_t sequence;
+    uint64_t synced; /* the sequence up to which the log was durable before it */
+    uint64_t first_block;
+    size_t block_count;
+    struct view tags;
+};
+
+/* Of a record with so many blocks of ciphertext. */
+size_t store_header_blocks(size_t block_count);
+/* Fills the header's blocks, and the record's MAC. before: what the record follows. */
+void store_record_pack(const struct store_keys *keys, const struct store_history *before,
+                       struct store_record *record, uint8_t *ret_header);
+/* bytes: what lies in the log from there on; the record points into them. Statuses as of a head. */
+WARN_UNUSED enum status store_record_parse(const struct store_keys *keys,
+                                           const struct store_history *before, struct view bytes,
+                                           struct store_record *ret_record);
+/* The MAC that belongs at the beginning of these bytes. STATUS_NOT_FOUND: they are too few. */
+WARN_UNUSED enum status store_record_mac(const struct store_keys *keys, const struct digest *link,
+                                         struct view bytes, struct digest *ret_mac);
+
+/* The slots of a page whose digest holds: seals in a leaf, references in the others. */
+struct store_seal store_page_seal(const uint8_t *page, size_t slot);
+void store_page_set_seal(uint8_t *page, size_t slot, const struct store_seal *seal);
+struct store_reference store_page_reference(const uint8_t *page, size_t slot);
+void store_page_set_reference(uint8_t *page, size_t slot, const struct store_reference *reference);
+
+#endif

@@ -1,0 +1,233 @@
+/* Finds the state that the files are in, and writes nothing (docs/STORE.md, "Opening"). */
+#include "lib/disk/store_internal.h"
+
+#include <stdlib.h>
+
+enum {
+    USUAL_LOG_BLOCKS = 8192,
+    /* After a short record the next headers are likely near, and one read brings many. */
+    SHORT_RECORD_BLOCKS = 9,
+    READ_AHEAD_BLOCKS = 64,
+};
+
+static uint64_t smaller(uint64_t left, uint64_t right)
+{
+    return left < right ? left : right;
+}
+
+static uint64_t larger(uint64_t left, uint64_t right)
+{
+    return left > right ? left : right;
+}
+
+static struct view buffer_blocks(const struct store *store, size_t first, size_t count)
+{
+    return (struct view){store->buffer + first * STORE_BLOCK_SIZE, count * STORE_BLOCK_SIZE};
+}
+
+/* Without a head, files may hold only the torn first one: it is durable before all else is written.
+ * The buffer holds the heads' places. */
+static enum status take_as_empty(struct store *store, uint64_t log_size)
+{
+    uint64_t blocks = log_size == 0 ? USUAL_LOG_BLOCKS : log_size / STORE_BLOCK_SIZE;
+
+    TRY(store->files.read(store->files.argument, STORE_FILE_LOG, 0, store->buffer,
+                          STORE_BLOCK_SIZE));
+    if (!view_is_zero(buffer_blocks(store, 0, STORE_HEAD_PLACES))) {
+        return STATUS_UNTRUSTED;
+    }
+    store->head.log_blocks = smaller(larger(blocks, STORE_LOG_BLOCKS_MIN), STORE_LOG_BLOCKS_MAX);
+    return STATUS_OK;
+}
+
+static enum status find_head(struct store *store, uint64_t log_size)
+{
+    TRY(store->files.read(store->files.argument, STORE_FILE_TREE, 0, store->buffer,
+                          STORE_HEAD_PLACES * STORE_BLOCK_SIZE));
+    for (size_t place = 0; place < STORE_HEAD_PLACES; place++) {
+        struct store_head head;
+        enum status status = store_head_parse(&store->keys, buffer_blocks(store, place, 1), &head);
+
+        if (status == STATUS_NOT_FOUND) {
+            continue;
+        }
+        TRY(status);
+        if (head.number % STORE_HEAD_PLACES != place) {
+            return STATUS_UNTRUSTED;
+        }
+        if (!store->has_head || head.number > store->head.number) {
+            store->head = head;
+            store->has_head = true;
+        }
+    }
+    return store->has_head ? STATUS_OK : take_as_empty(store, log_size);
+}
+
+/*
+ * Takes in the records before a position, as far as their headers chain. *ret_synced: up to which
+ * sequence they are known to have been durable, so that no crash can have torn them.
+ */
+static enum status follow_headers(struct store *store, const struct disk_state *remembered,
+                                  uint64_t limit, uint64_t *ret_synced)
+{
+    struct store_log *log = &store->log;
+    uint64_t read_from = 0, read_to = 0; /* the positions that the buffer holds */
+    size_t blocks = STORE_BUFFER_BLOCKS; /* of the record before */
+
+    *ret_synced = log->history.sequence;
+    while (log->end < limit) {
+        uint64_t header_to = smaller(log->end + STORE_HEADER_BLOCKS_MAX, limit);
+        struct store_record record;
+        enum status status;
+
+        if (header_to > read_to) {
+            read_from = log->end;
+            read_to = blocks > SHORT_RECORD_BLOCKS ? header_to
+                                                   : smaller(log->end + READ_AHEAD_BLOCKS, limit);
+            TRY(store_log_read(log, read_from, store->buffer, read_to - read_from));
+        }
+        status = store_record_parse(
+            &store->keys, &log->history,
+            buffer_blocks(store, log->end - read_from, header_to - log->end), &record);
+        if (status == STATUS_NOT_FOUND) {
+            break;
+        }
+        TRY(status);
+        blocks = store_header_blocks(record.block_count) + record.block_count;
+        if (blocks > limit - log->end) {
+            return STATUS_MALFORMED;
+        }
+        store_log_add(log, &record);
+        *ret_synced = larger(*ret_synced, record.synced);
+        if (record.kind == STORE_RECORD_MARK || store_history_is_at(&log->history, remembered)) {
+            *ret_synced = log->history.sequence;
+        }
+    }
+    return STATUS_OK;
+}
+
+/* Where the first record after that sequence begins of which a block is not whole; else the end. */
+static enum status find_torn(struct store *store, uint64_t synced, uint64_t *ret_position)
+{
+    const struct store_log *log = &store->log;
+    uint8_t plaintext[STORE_BLOCK_SIZE];
+    uint64_t read_from = 0, read_to = 0;
+    enum status status = STATUS_OK;
+
+    *ret_position = log->end;
+    for (uint64_t position = log->start; position < log->end && status == STATUS_OK; position++) {
+        const struct store_log_entry *entry = store_log_at(log, position);
+
+        if (entry->block == STORE_NO_BLOCK || entry->seal.sequence <= synced) {
+            continue;
+        }
+        if (position >= read_to) {
+            read_from = position;
+            read_to = smaller(position + STORE_BUFFER_BLOCKS, log->end);
+            status = store_log_read(log, read_from, store->buffer, read_to - read_from);
+            if (status != STATUS_OK) {
+                break;
+            }
+        }
+        status = store_keys_decrypt(&store->keys, entry->block, &entry->seal,
+                                    buffer_blocks(store, position - read_from, 1).data, plaintext);
+        if (status == STATUS_UNTRUSTED) {
+            *ret_position = store_log_record_of(log, position);
+        }
+    }
+    secret_wipe(plaintext, sizeof plaintext);
+    return *ret_position < log->end ? STATUS_OK : status;
+}
+
+static enum status replay(struct store *store, const struct disk_state *remembered)
+{
+    struct store_log *log = &store->log;
+    uint64_t synced, torn;
+
+    TRY(follow_headers(store, remembered, log->start + log->blocks, &synced));
+    TRY(find_torn(store, synced, &torn));
+    if (torn == log->end) {
+        return STATUS_OK;
+    }
+    store_log_rewind(log, &store->head);
+    return follow_headers(store, remembered, torn, &synced);
+}
+
+/* One block through the whole tree: a file that is missing or another disk's is refused at once,
+ * and not by the guest's first read. */
+static enum status probe(struct store *store)
+{
+    uint8_t plaintext[STORE_BLOCK_SIZE];
+    uint64_t block;
+    enum status status;
+
+    TRY(store_tree_first(store->tree, &block));
+    status = store_read(store, block * STORE_BLOCK_SIZE, plaintext, sizeof plaintext);
+    secret_wipe(plaintext, sizeof plaintext);
+    return status;
+}
+
+static enum status changed_if_bad(enum status status, const char *what, struct refusal *ret_refusal)
+{
+    if (status == STATUS_UNTRUSTED || status == STATUS_MALFORMED) {
+        return refuse(ret_refusal, REFUSAL_DISK_CHANGED, "%s", what);
+    }
+    return status;
+}
+
+static enum status load(struct store *store, const struct store_config *config,
+                        struct refusal *ret_refusal)
+{
+    /* A store that was killed may have left writes that can be read and are not yet durable. */
+    TRY(store_sync(store, STORE_FILE_TREE));
+    TRY(store_sync(store, STORE_FILE_LOG));
+    TRY(changed_if_bad(find_head(store, config->log_size),
+                       "the file `tree` has no head of this disk", ret_refusal));
+    TRY(store_log_init(&store->log, &store->files, &store->head));
+    TRY(store_tree_new(&store->files, &store->head.root, &store->tree));
+    if (store->has_head) {
+        TRY(changed_if_bad(replay(store, &config->remembered),
+                           "the file `log` has a record that no store writes", ret_refusal));
+    }
+    return changed_if_bad(probe(store), "the first block, or a page above it, is not as written",
+                          ret_refusal);
+}
+
+enum status store_open(const struct store_config *config, struct store **ret_store,
+                       struct disk_state *ret_found, struct refusal *ret_refusal)
+{
+    OWN(store) struct store *store = calloc(1, sizeof *store);
+    enum status status;
+
+    *ret_found = (struct disk_state){0};
+    if (!store || !(store->buffer =
+                        aligned_alloc(STORE_BLOCK_SIZE, STORE_BUFFER_BLOCKS * STORE_BLOCK_SIZE))) {
+        return STATUS_NO_MEMORY;
+    }
+    store->files = config->files;
+    TRY(store_keys_init(&store->keys, config->key));
+    TRY(load(store, config, ret_refusal));
+    store->durable = store_history_state(&store->log.history);
+    status = store_history_judge(&store->log.history, &config->remembered, ret_refusal);
+    if (status != STATUS_OK) {
+        *ret_found = store->durable;
+        ret_found->closed = true;
+        return status;
+    }
+    store->durable.writer = config->remembered.writer;
+    *ret_store = TAKE(store);
+    return STATUS_OK;
+}
+
+void store_free(struct store *store)
+{
+    if (!store) {
+        return;
+    }
+    store_tree_free(store->tree);
+    store_log_free(&store->log);
+    store_keys_free(&store->keys);
+    free(store->round.moves);
+    free(store->buffer);
+    free(store);
+}

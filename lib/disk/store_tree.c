@@ -1,0 +1,284 @@
+#include "lib/disk/store_tree.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    SLOTS = STORE_PAGE_SLOTS,
+    LEVELS = 5, /* leaves are level 0 */
+    TOP = LEVELS - 1,
+    CACHE_SETS = 251, /* a prime, so that strides spread */
+    CACHE_WAYS = 4,
+};
+_Static_assert((uint64_t)SLOTS *SLOTS *SLOTS *SLOTS *SLOTS >= STORE_BLOCK_COUNT,
+               "the levels must reach every block");
+
+struct page_name {
+    unsigned level;
+    uint64_t index; /* within its level */
+};
+
+struct cached_page {
+    struct page_name name;
+    struct digest digest;
+    uint8_t bytes[STORE_BLOCK_SIZE];
+};
+
+struct store_tree {
+    _Alignas(STORE_BLOCK_SIZE) uint8_t incoming[STORE_BLOCK_SIZE];
+    /* The update's pages from the root down to one leaf, changed and not yet written. */
+    uint8_t path_pages[LEVELS][STORE_BLOCK_SIZE];
+    struct {
+        bool is_open, second_place;
+        uint64_t index;
+    } path[LEVELS];
+    uint64_t next_leaf; /* those below it the update has written or passed */
+    struct store_reference root, next_root;
+    const struct store_files *files;
+    struct cached_page *cache[CACHE_SETS][CACHE_WAYS]; /* the latest of a set first */
+};
+
+static const uint8_t empty_page[STORE_BLOCK_SIZE];
+
+enum status store_tree_new(const struct store_files *files, const struct store_reference *root,
+                           struct store_tree **ret_tree)
+{
+    struct store_tree *tree = aligned_alloc(STORE_BLOCK_SIZE, sizeof *tree);
+
+    if (!tree) {
+        return STATUS_NO_MEMORY;
+    }
+    memset(tree, 0, sizeof *tree);
+    tree->files = files;
+    tree->root = tree->next_root = *root;
+    *ret_tree = tree;
+    return STATUS_OK;
+}
+
+void store_tree_free(struct store_tree *tree)
+{
+    if (!tree) {
+        return;
+    }
+    for (size_t set = 0; set < CACHE_SETS; set++) {
+        for (size_t way = 0; way < CACHE_WAYS; way++) {
+            free(tree->cache[set][way]);
+        }
+    }
+    free(tree);
+}
+
+static struct page_name page_above(uint64_t block, unsigned level)
+{
+    struct page_name name = {level, block / SLOTS};
+
+    for (unsigned i = 0; i < level; i++) {
+        name.index /= SLOTS;
+    }
+    return name;
+}
+
+static enum store_file page_file(struct page_name name)
+{
+    return name.level == 0 ? STORE_FILE_LEAVES : STORE_FILE_TREE;
+}
+
+/* In `tree` each page comes before those below it, so that the file of a small disk is short. */
+static uint64_t page_offset(struct page_name name, bool second_place)
+{
+    uint64_t number = 0, subtree = 0;
+
+    if (name.level == 0) {
+        return (2 * name.index + second_place) * STORE_BLOCK_SIZE;
+    }
+    for (unsigned level = 1; level < TOP; level++) {
+        subtree = subtree * SLOTS + 1;
+        if (level >= name.level) {
+            number += 1 + name.index % SLOTS * subtree;
+            name.index /= SLOTS;
+        }
+    }
+    return (STORE_HEAD_PLACES + 2 * number + second_place) * STORE_BLOCK_SIZE;
+}
+
+static bool is_named(const struct cached_page *page, struct page_name name)
+{
+    return page && page->name.level == name.level && page->name.index == name.index;
+}
+
+/* The front of the page's set, to which this moves the page, or else the one to be given up. */
+static struct cached_page **cache_slot(struct store_tree *tree, struct page_name name)
+{
+    struct cached_page **set = tree->cache[(name.index * LEVELS + name.level) % CACHE_SETS];
+    struct cached_page *page;
+    size_t way = 0;
+
+    while (way < CACHE_WAYS - 1 && !is_named(set[way], name)) {
+        way++;
+    }
+    for (page = set[way]; way > 0; way--) {
+        set[way] = set[way - 1];
+    }
+    set[0] = page;
+    return set;
+}
+
+/* Without memory for it, the page is read again next time. */
+static void cache_keep(struct cached_page **slot, struct page_name name,
+                       const struct digest *digest, const uint8_t *bytes)
+{
+    if (*slot || (*slot = malloc(sizeof **slot))) {
+        (*slot)->name = name;
+        (*slot)->digest = *digest;
+        memcpy((*slot)->bytes, bytes, STORE_BLOCK_SIZE);
+    }
+}
+
+/* *ret_page holds until the next page is loaded or written. */
+static enum status page_load(struct store_tree *tree, struct page_name name,
+                             const struct store_reference *reference, const uint8_t **ret_page)
+{
+    struct cached_page **slot;
+    struct digest digest;
+
+    if (digest_is_zero(&reference->digest)) {
+        *ret_page = empty_page;
+        return STATUS_OK;
+    }
+    slot = cache_slot(tree, name);
+    if (is_named(*slot, name) && digest_equal(&(*slot)->digest, &reference->digest)) {
+        *ret_page = (*slot)->bytes;
+        return STATUS_OK;
+    }
+    TRY(tree->files->read(tree->files->argument, page_file(name),
+                          page_offset(name, reference->second_place), tree->incoming,
+                          STORE_BLOCK_SIZE));
+    digest = sha256(VIEW_OF_ARRAY(tree->incoming));
+    if (!digest_equal(&digest, &reference->digest)) {
+        return STATUS_UNTRUSTED;
+    }
+    cache_keep(slot, name, &digest, tree->incoming);
+    *ret_page = tree->incoming;
+    return STATUS_OK;
+}
+
+enum status store_tree_get(struct store_tree *tree, uint64_t block, struct store_seal *ret_seal)
+{
+    struct store_reference reference = tree->root;
+    const uint8_t *page;
+
+    for (unsigned level = TOP; level > 0; level--) {
+        TRY(page_load(tree, page_above(block, level), &reference, &page));
+        reference = store_page_reference(page, page_above(block, level - 1).index % SLOTS);
+    }
+    TRY(page_load(tree, page_above(block, 0), &reference, &page));
+    *ret_seal = store_page_seal(page, block % SLOTS);
+    return STATUS_OK;
+}
+
+static size_t first_used_slot(const uint8_t *page)
+{
+    for (size_t slot = 0; slot < SLOTS; slot++) {
+        if (!view_is_zero((struct view){page + slot * STORE_SLOT_SIZE, STORE_SLOT_SIZE})) {
+            return slot;
+        }
+    }
+    return 0;
+}
+
+enum status store_tree_first(struct store_tree *tree, uint64_t *ret_block)
+{
+    struct store_reference reference = tree->root;
+    uint64_t index = 0;
+
+    for (unsigned level = LEVELS; level-- > 0;) {
+        const uint8_t *page;
+        size_t slot;
+
+        TRY(page_load(tree, (struct page_name){level, index}, &reference, &page));
+        slot = first_used_slot(page);
+        index = index * SLOTS + slot;
+        if (level > 0) {
+            reference = store_page_reference(page, slot);
+        }
+    }
+    *ret_block = index;
+    return index < STORE_BLOCK_COUNT ? STATUS_OK : STATUS_UNTRUSTED;
+}
+
+/* Copies a page into the path, below its parent. */
+static enum status path_enter(struct store_tree *tree, struct page_name name)
+{
+    struct store_reference reference =
+        name.level == TOP
+            ? tree->root
+            : store_page_reference(tree->path_pages[name.level + 1], name.index % SLOTS);
+    const uint8_t *page;
+
+    TRY(page_load(tree, name, &reference, &page));
+    memcpy(tree->path_pages[name.level], page, STORE_BLOCK_SIZE);
+    tree->path[name.level].is_open = true;
+    tree->path[name.level].index = name.index;
+    tree->path[name.level].second_place = page != empty_page && !reference.second_place;
+    return STATUS_OK;
+}
+
+/* Writes the path's lowest page, and tells its parent. */
+static enum status path_leave(struct store_tree *tree, unsigned level)
+{
+    struct page_name name = {level, tree->path[level].index};
+    const uint8_t *page = tree->path_pages[level];
+    struct store_reference reference = {sha256((struct view){page, STORE_BLOCK_SIZE}),
+                                        tree->path[level].second_place};
+
+    TRY(tree->files->write(tree->files->argument, page_file(name),
+                           page_offset(name, reference.second_place), page, STORE_BLOCK_SIZE));
+    cache_keep(cache_slot(tree, name), name, &reference.digest, page);
+    if (level == TOP) {
+        tree->next_root = reference;
+    } else {
+        store_page_set_reference(tree->path_pages[level + 1], name.index % SLOTS, &reference);
+    }
+    if (level == 0) {
+        tree->next_leaf = name.index + 1;
+    }
+    tree->path[level].is_open = false;
+    return STATUS_OK;
+}
+
+enum status store_tree_set(struct store_tree *tree, uint64_t block, const struct store_seal *seal)
+{
+    for (unsigned level = 0; level < LEVELS; level++) {
+        if (tree->path[level].is_open &&
+            tree->path[level].index != page_above(block, level).index) {
+            TRY(path_leave(tree, level));
+        }
+    }
+    /* A page that was entered twice would be written over the place that is in force. */
+    ASSERT(block / SLOTS >= tree->next_leaf);
+    for (unsigned level = LEVELS; level-- > 0;) {
+        if (!tree->path[level].is_open) {
+            TRY(path_enter(tree, page_above(block, level)));
+        }
+    }
+    store_page_set_seal(tree->path_pages[0], block % SLOTS, seal);
+    return STATUS_OK;
+}
+
+enum status store_tree_finish(struct store_tree *tree, struct store_reference *ret_root)
+{
+    for (unsigned level = 0; level < LEVELS; level++) {
+        if (tree->path[level].is_open) {
+            TRY(path_leave(tree, level));
+        }
+    }
+    *ret_root = tree->next_root;
+    return STATUS_OK;
+}
+
+void store_tree_switch(struct store_tree *tree)
+{
+    ASSERT(!tree->path[TOP].is_open);
+    tree->root = tree->next_root;
+    tree->next_leaf = 0;
+}
