@@ -3,6 +3,7 @@
 #include "cli/files.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/protocol/launch_request.h"
 #include "lib/protocol/vm_keys.h"
 
 #include "proto/vm.pb-c.h"
@@ -102,6 +103,15 @@ enum status launch_record_prove(const struct launch_record *record,
     expectation.tc_sign = tc_sign;
     memcpy(expectation.nonce, record->nonce, sizeof expectation.nonce);
     return launch_proof_check(proof, &expectation, ret_verdict, ret_refusal);
+}
+
+bool launch_record_disk_lasts(const struct launch_record *record)
+{
+    OWN(launch_request) struct launch_request request = {0};
+    struct refusal refusal;
+
+    return launch_request_parse(bytes_view(&record->request), &request, &refusal) == STATUS_OK &&
+           request.guest && request.guest->disk_lasts;
 }
 
 enum exit_code launch_record_load(const struct cli *cli, const char *path,

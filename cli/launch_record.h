@@ -42,6 +42,9 @@ WARN_UNUSED enum status launch_record_prove(const struct launch_record *record,
                                             struct view proof, struct launch_verdict *ret_verdict,
                                             struct refusal *ret_refusal);
 
+/* What its request asks for. False also where it has none that can be read. Pure. */
+bool launch_record_disk_lasts(const struct launch_record *record);
+
 /* Files. Failures are reported. */
 enum exit_code launch_record_load(const struct cli *cli, const char *path,
                                   struct launch_record *ret_record);

@@ -11,6 +11,7 @@ cli_libcli_a_SOURCES = \
 	%D%/cluster.c \
 	%D%/commands.c %D%/commands.h \
 	%D%/completion.c \
+	%D%/disk_options.c %D%/disk_options.h \
 	%D%/documents.c %D%/documents.h \
 	%D%/ete.c \
 	%D%/ete_endorse.c \

@@ -165,7 +165,7 @@ static enum exit_code values_set(const struct cli *cli, const struct config_file
 }
 
 static enum exit_code file_read(const struct cli *cli, const char *path,
-                                struct launch_policy *policy)
+                                struct launch_policy *policy, bool *ret_names_restart)
 {
     OWN(config_file) struct config_file *file = NULL;
     char error[CONFIG_ERROR_SIZE] = "";
@@ -184,22 +184,31 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
     }
     policy->may_migrate = config_flag(file, "may-migrate");
     policy->may_restart = config_flag(file, "may-restart");
+    *ret_names_restart = config_has(file, "may-restart");
     policy->may_revert = config_flag(file, "may-revert");
     policy->needs_host_profile = config_flag(file, "needs-host-profile");
     return values_set(cli, file, policy);
 }
 
-enum exit_code policy_read(const struct cli *cli, struct launch_policy *ret_policy)
+enum exit_code policy_read(const struct cli *cli, struct launch_policy *ret_policy,
+                           bool *ret_names_restart)
 {
     struct launch_policy policy = {.after_ms = POLICY_AFTER_MS_DEFAULT};
     const char *path = option_value(cli, "policy");
-    enum exit_code exit_code = path ? file_read(cli, path, &policy) : EXIT_DONE;
+    const bool restarts = option_is_set(cli, "may-restart");
+    const bool stays_down = option_is_set(cli, "no-restart");
+    bool file_names_restart = false;
+    enum exit_code exit_code =
+        path ? file_read(cli, path, &policy, &file_names_restart) : EXIT_DONE;
 
+    if (exit_code == EXIT_DONE && restarts && stays_down) {
+        return report_usage(cli, "--may-restart and --no-restart: take one of the two");
+    }
     if (exit_code == EXIT_DONE) {
         exit_code = values_set(cli, NULL, &policy);
     }
     policy.may_migrate |= option_is_set(cli, "may-migrate");
-    policy.may_restart |= option_is_set(cli, "may-restart");
+    policy.may_restart = restarts || (policy.may_restart && !stays_down);
     policy.may_revert |= option_is_set(cli, "may-revert");
     policy.needs_host_profile |= option_is_set(cli, "needs-host-profile");
     if (exit_code == EXIT_DONE && policy.on_quarantine == ON_QUARANTINE_MIGRATE &&
@@ -207,5 +216,6 @@ enum exit_code policy_read(const struct cli *cli, struct launch_policy *ret_poli
         return report_usage(cli, "on-quarantine migrate needs may-migrate");
     }
     *ret_policy = policy;
+    *ret_names_restart = restarts || stays_down || file_names_restart;
     return exit_code;
 }

@@ -19,7 +19,9 @@
 
 #include "lib/protocol/launch_policy.h"
 
-enum exit_code policy_read(const struct cli *cli, struct launch_policy *ret_policy);
+/* *ret_names_restart: may_restart was asked for or switched off, and is not left to the default. */
+enum exit_code policy_read(const struct cli *cli, struct launch_policy *ret_policy,
+                           bool *ret_names_restart);
 
 /* Adds "key=value,value". Pure. REFUSAL_MALFORMED, REFUSAL_LIMIT. */
 WARN_UNUSED enum status policy_require(struct launch_policy *policy, const char *text,

@@ -196,6 +196,8 @@ OPTIONS(vm_launch_options) = {
     {"user-data", 0, "FILE", "for cloud-init: #cloud-config or a script, up to 16K; may be gzip"},
     {"hostname", 0, "HOST", "what the guest calls itself (its name)"},
     {"second-key", 0, "FILE", "the public key of a user who can do with it all that you can"},
+    {"disk-size", 0, "SIZE", "of its disk, as in 20G; no less than the image's (that)"},
+    {"ephemeral", 0, NULL, "its disk does not last: each start begins from the image"},
     {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
     {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"},
     {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; may be repeated"},
@@ -205,7 +207,8 @@ OPTIONS(vm_launch_options) = {
     {"after", 0, "DURATION", "so long after it lost it, up to 7d (5m)"},
     {"may-migrate", 0, NULL, "the VM may be moved to another node"},
     {"may-restart", 0, NULL,
-     "it is started anew from its image, by itself, when it is lost with its node"},
+     "it is started by itself when it is lost with its node (so it is where its disk lasts)"},
+    {"no-restart", 0, NULL, "when it is lost it stays down until its owner starts it"},
     {"may-revert", 0, NULL,
      "a migration that got lost may go back to the copy that was left, above a disk that may be "
      "newer"},
@@ -240,7 +243,9 @@ const struct cli_command vm_commands[] = {
      "Verifies the perimeter against the pinned id, seals the VM's key and policy to its endorsed\n"
      "coordinator, and asks for the launch. With --wait until the VM runs and that was proved;\n"
      "writes DIR/NAME.launch and DIR/NAME.proof. Each VM has a key of its own; only its node and\n"
-     "its owners can read its host name, SSH keys and user data.",
+     "its owners can read its host name, SSH keys and user data. Its disk lasts until `vm "
+     "delete`,\n"
+     "unless --ephemeral; where it cannot, a warning says so.",
      vm_launch_options, vm_launch_run},
     {"vm", "proof", "get|verify FILE...", 2, ARGUMENT_COUNT_MAX,
      "get the proof of the node where a VM runs, or verify offline",

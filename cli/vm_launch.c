@@ -4,6 +4,7 @@
  * VM's owners.
  */
 #include "cli/commands.h"
+#include "cli/disk_options.h"
 #include "cli/files.h"
 #include "cli/guest_options.h"
 #include "cli/image_folder.h"
@@ -28,7 +29,9 @@ struct vm_launch {
     struct secret image_key, key; /* K_VM */
     struct guest_options guest;
     unsigned guest_version;
+    struct disk_options disk;
     struct launch_policy policy;
+    bool names_restart; /* else may_restart follows the disk */
     uint64_t validity_s;
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
     char record_path[IMAGE_PATH_SIZE];
@@ -107,7 +110,7 @@ static enum exit_code prepare(const struct cli *cli, struct vm_launch *launch)
         exit_code = options_read(cli, launch);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = policy_read(cli, &launch->policy);
+        exit_code = policy_read(cli, &launch->policy, &launch->names_restart);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = guest_options_read(cli, &launch->guest);
@@ -120,6 +123,9 @@ static enum exit_code prepare(const struct cli *cli, struct vm_launch *launch)
     }
     if (exit_code == EXIT_DONE && !option_is_set(cli, "location")) {
         exit_code = image_folder_check_blobs(cli, &launch->image, false);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = disk_options_read(cli, image_folder_disk_size(&launch->image), &launch->disk);
     }
     return exit_code;
 }
@@ -167,6 +173,9 @@ static enum status ticket_make(struct vm_launch *launch, struct view cust_sign,
     uint8_t entropy[HPKE_ENTROPY_SIZE];
     enum status status;
 
+    if (!launch->names_restart) {
+        launch->policy.may_restart = launch->disk.lasts;
+    }
     TRY(launch_policy_build(&launch->policy, &policy));
     entropy_fill(entropy, sizeof entropy);
     status = ticket_seal(
@@ -207,7 +216,8 @@ static enum status setup_make(const struct vm_launch *launch, const struct scope
     setup->network_count = guest->network_count;
     memcpy(setup->networks, guest->networks, sizeof setup->networks);
     memcpy(setup->allow, firewall_show(&guest->firewall).text, sizeof setup->allow);
-    setup->disk_size = image_folder_disk_size(&launch->image);
+    setup->disk_size = launch->disk.size;
+    setup->disk_lasts = launch->disk.lasts;
     TRY(private_key_public(session_identity(launch->session)->key, &cust_sign));
     TRY(vm_image_key(secret_view(&launch->image_key), &passphrase));
     entropy_fill(&entropy, sizeof entropy);
@@ -375,12 +385,15 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
     if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
         return report_refusal(cli, "launch the VM", refusal);
     }
-    if (launch->guest.is_asked_for || !guest_platform_is_first(&launch->image.manifest.platform)) {
-        return report_refusal_with(cli, "launch the VM", refusal,
-                                   "networks, boot data, second keys, UEFI and CPU levels need "
-                                   "members and nodes of this release: ask the operator");
+    if (launch->guest.is_asked_for || option_is_set(cli, "disk-size") ||
+        !guest_platform_is_first(&launch->image.manifest.platform)) {
+        return report_refusal_with(
+            cli, "launch the VM", refusal,
+            "disks that last, networks, boot data, second keys, UEFI and CPU "
+            "levels need members and nodes of this release: ask the operator");
     }
     launch->guest_version = GUEST_VERSION_FIRST;
+    launch->disk.lasts = false;
     exit_code = record_keep(cli, launch);
     if (exit_code == EXIT_DONE) {
         exit_code = send(cli, launch, ret_response);
@@ -394,6 +407,23 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
     return exit_code;
 }
 
+/* Nobody finds out at the first stop that the disk is not what the default promises. */
+static void disk_warn(const struct cli *cli, const struct vm_launch *launch)
+{
+    const char *cause = "the image's disk is not in the folder, so its size is not known";
+
+    if (option_is_set(cli, "ephemeral") || launch_record_disk_lasts(&launch->record)) {
+        return;
+    }
+    if (option_is_set(cli, "again")) {
+        cause = "so it was asked for the first time";
+    } else if (launch->guest_version == GUEST_VERSION_FIRST) {
+        cause = "that needs members and nodes of this release";
+    }
+    note(cli, "warning: the disk of %s does NOT last, and what it writes is lost at each stop: %s",
+         launch->record.name, cause);
+}
+
 static enum exit_code launched_show(const struct cli *cli, const struct vm_launch *launch,
                                     const Tccp__Done *done)
 {
@@ -402,6 +432,7 @@ static enum exit_code launched_show(const struct cli *cli, const struct vm_launc
         {"VM", "vm", 0},
         {"IMAGE", "image", COLUMN_WIDE},
         {"STATE", "state", 0},
+        {"DISK LASTS", "disk_lasts", 0},
         {"AUDIT LEAF", "audit_leaf", 0},
         {"REVISION", "revision", COLUMN_WIDE},
         {"RECORD", "record", COLUMN_WIDE},
@@ -414,6 +445,7 @@ static enum exit_code launched_show(const struct cli *cli, const struct vm_launc
     value_set_hex(object, "vm", digest_view(&launch->record.vm));
     value_set_hex(object, "image", digest_view(&image));
     value_set_string(object, "state", "launching");
+    value_set_bool(object, "disk_lasts", launch_record_disk_lasts(&launch->record));
     value_set_number(object, "audit_leaf", done->leaf_index);
     value_set_number(object, "revision", done->revision);
     value_set_string(object, "record", launch->record_path);
@@ -440,6 +472,7 @@ enum exit_code vm_launch_run(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
+    disk_warn(cli, &launch);
     if (!option_is_set(cli, "wait")) {
         return launched_show(cli, &launch, response->done);
     }

@@ -19,6 +19,7 @@ static const struct column columns[] = {
     {"PSEUDONYM", "pseudonym", 0},
     {"GENERATION", "generation", 0},
     {"IMAGE", "image", 0},
+    {"DISK LASTS", "disk_lasts", 0},
     {"HOST PROFILE", "host_profile", 0},
     {"DEVELOPMENT", "development", 0},
     {"AUDIT LEAF", "audit_leaf", 0},
@@ -40,6 +41,7 @@ static struct value *verdict_value(const struct launch_record *record, const cha
     value_set_hex(object, "pseudonym", VIEW_OF_ARRAY(report->fields.pseudonym));
     value_set_number(object, "generation", report->fields.generation);
     value_set_hex(object, "image", digest_view(&report->fields.image));
+    value_set_bool(object, "disk_lasts", launch_record_disk_lasts(record));
     /* Earlier coordinators signed the manifest's word for it, which nothing had checked. */
     value_set_bool(object, "host_profile", false);
     value_set_bool(object, "development", report->development);
@@ -54,6 +56,13 @@ static struct value *verdict_value(const struct launch_record *record, const cha
 static void warn(const struct cli *cli, const struct launch_record *record,
                  const struct launch_verdict *verdict)
 {
+    /* The first generation is the launch: nothing ran before it. */
+    if (verdict->report.fields.generation > 1 && launch_record_disk_lasts(record)) {
+        note(cli,
+             "the proof names the image that %s was launched from, not what it has written to its "
+             "disk since",
+             record->name);
+    }
     if (verdict->report.development) {
         note(cli, "warning: %s runs in a DEVELOPMENT perimeter: its PCRs protect nothing",
              record->name);
@@ -260,6 +269,7 @@ static enum status record_of_owned(const struct owned_vm *owned, struct launch_r
     record->vm = owned->id;
     memcpy(record->nonce, owned->secret.nonce.data, sizeof record->nonce);
     record->sealed_at_s = now_s();
+    TRY(bytes_copy(protobuf_view(owned->status->request), &record->request));
     TRY(bytes_copy(bytes_view(&owned->request.guest->owners[0].key), &record->cust_sign));
     return bytes_copy(bytes_view(&owned->request.manifest_bytes), &record->image_manifest);
 }
