@@ -41,7 +41,7 @@ struct option_spec {
 };
 
 struct cli_command {
-    const char *noun, *verb; /* verb NULL: the noun alone */
+    const char *noun, *verb; /* verb NULL: the noun alone; "disk list": one of a group */
     const char *arguments;   /* for help, "" where it takes none */
     size_t argument_min, argument_max;
     const char *summary; /* one line */

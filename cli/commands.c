@@ -40,12 +40,12 @@ static const struct cli_command lone_commands[] = {
 /* Each is at the end of its noun's file. */
 extern const struct cli_command ete_commands[], perimeter_commands[], policy_commands[],
     cluster_commands[], node_commands[], user_commands[], network_commands[], quota_commands[],
-    image_commands[], vm_commands[], vm_console_commands[];
+    image_commands[], vm_commands[], vm_disk_commands[], vm_console_commands[];
 
 static const struct cli_command *const tables[] = {
-    ete_commands,   perimeter_commands, policy_commands,     cluster_commands,
-    node_commands,  user_commands,      network_commands,    quota_commands,
-    image_commands, vm_commands,        vm_console_commands, lone_commands,
+    ete_commands,     perimeter_commands,  policy_commands, cluster_commands, node_commands,
+    user_commands,    network_commands,    quota_commands,  image_commands,   vm_commands,
+    vm_disk_commands, vm_console_commands, lone_commands,
 };
 
 const struct cli_command *command_at(size_t index)
@@ -117,4 +117,53 @@ const struct cli_command *command_find(const char *noun, const char *verb)
         }
     }
     return NULL;
+}
+
+const char *command_in_group(const struct cli_command *command, const char *noun, const char *group)
+{
+    const size_t length = strlen(group);
+
+    return command->verb && strcmp(command->noun, noun) == 0 &&
+                   strncmp(command->verb, group, length) == 0 && command->verb[length] == ' '
+               ? command->verb + length + 1
+               : NULL;
+}
+
+bool group_exists(const char *noun, const char *group)
+{
+    for (size_t i = 0; command_at(i); i++) {
+        if (command_in_group(command_at(i), noun, group)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct cli_command *command_find_in_group(const char *noun, const char *group,
+                                                const char *word)
+{
+    for (size_t i = 0; command_at(i); i++) {
+        const char *second = command_in_group(command_at(i), noun, group);
+
+        if (second && strcmp(second, word) == 0) {
+            return command_at(i);
+        }
+    }
+    return NULL;
+}
+
+int command_new_word_length(size_t index)
+{
+    const struct cli_command *command = command_at(index);
+    const struct cli_command *before = index ? command_at(index - 1) : NULL;
+    size_t length;
+
+    if (!command->verb) {
+        return 0;
+    }
+    length = strcspn(command->verb, " ");
+    return before && before->verb && strcmp(before->noun, command->noun) == 0 &&
+                   strncmp(before->verb, command->verb, length + 1) == 0
+               ? 0
+               : (int)length;
 }

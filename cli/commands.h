@@ -32,10 +32,23 @@ bool noun_exists(const char *noun);
 /* verb NULL: the noun alone. NULL where there is none. */
 const struct cli_command *command_find(const char *noun, const char *verb);
 
+/* Verbs of two words are a group, by their first one. The second word of such a command of this
+ * noun and group; NULL for any other. */
+const char *command_in_group(const struct cli_command *command, const char *noun,
+                             const char *group);
+bool group_exists(const char *noun, const char *group);
+/* NULL where there is none. */
+const struct cli_command *command_find_in_group(const char *noun, const char *group,
+                                                const char *word);
+/* Of its verb's first word; 0 where the command before it is of the same group, or it has
+ * no verb. For lists that name a group once. */
+int command_new_word_length(size_t index);
+
 /* --- help.c --- */
 
 void help_overview(FILE *file);
-void help_noun(const char *noun, FILE *file);
+/* group NULL: all of the noun. */
+void help_noun(const char *noun, const char *group, FILE *file);
 void help_command(const struct cli_command *command, FILE *file);
 void help_man(FILE *file);
 

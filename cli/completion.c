@@ -28,9 +28,29 @@ static void verbs_print(const char *noun, FILE *file)
     const char *blank = "";
 
     for (size_t i = 0; command_at(i); i++) {
-        if (strcmp(command_at(i)->noun, noun) == 0 && command_at(i)->verb) {
-            (void)fprintf(file, "%s%s", blank, command_at(i)->verb);
+        if (strcmp(command_at(i)->noun, noun) == 0 && command_new_word_length(i)) {
+            (void)fprintf(file, "%s%.*s", blank, command_new_word_length(i), command_at(i)->verb);
             blank = " ";
+        }
+    }
+}
+
+/* Where its verb has two words: the blank between them. */
+static const char *group_end(const struct cli_command *command)
+{
+    return command->verb ? strchr(command->verb, ' ') : NULL;
+}
+
+static void bash_groups_print(FILE *file)
+{
+    (void)fprintf(file, "        elif [ \"$COMP_CWORD\" = 3 ]; then\n");
+    for (size_t i = 0; command_at(i); i++) {
+        const struct cli_command *command = command_at(i);
+        const char *end = group_end(command);
+
+        if (end) {
+            (void)fprintf(file, "            [ \"$noun $verb\" != \"%s %.*s\" ] || words+=\"%s\"\n",
+                          command->noun, (int)(end - command->verb), command->verb, end);
         }
     }
 }
@@ -49,7 +69,7 @@ static void bash_print(FILE *file)
                         "    local noun=${COMP_WORDS[1]-} verb=${COMP_WORDS[2]-}\n"
                         "    case $word in\n    -*)\n        words=\"");
     options_print(common_options, file);
-    (void)fprintf(file, "\"\n        case \"$noun $verb\" in\n");
+    (void)fprintf(file, "\"\n        case \"$noun $verb ${COMP_WORDS[3]-}\" in\n");
     for (size_t i = 0; command_at(i); i++) {
         if (command_at(i)->options) {
             (void)fprintf(file, "        \"%s %s\"*) words+=\"", command_at(i)->noun,
@@ -71,7 +91,9 @@ static void bash_print(FILE *file)
             (void)fprintf(file, "\" ;;\n");
         }
     }
-    (void)fprintf(file, "            esac\n        fi\n        ;;\n    esac\n"
+    (void)fprintf(file, "            esac\n");
+    bash_groups_print(file);
+    (void)fprintf(file, "        fi\n        ;;\n    esac\n"
                         "    COMPREPLY=($(compgen -W \"$words\" -- \"$word\"))\n}\n"
                         "complete -o default -F _tccpctl tccpctl\n");
 }
@@ -94,7 +116,8 @@ static void fish_options(const struct option_spec *options, const struct cli_com
             (void)fprintf(file,
                           " -n '__fish_seen_subcommand_from %s; and __fish_seen_subcommand_from "
                           "%s'",
-                          command->noun, command->verb);
+                          command->noun,
+                          group_end(command) ? group_end(command) + 1 : command->verb);
         } else if (command) {
             (void)fprintf(file, " -n '__fish_seen_subcommand_from %s'", command->noun);
         }
@@ -102,6 +125,25 @@ static void fish_options(const struct option_spec *options, const struct cli_com
         fish_string(option->help, file);
         (void)fputc('\n', file);
     }
+}
+
+static void fish_verb(size_t index, FILE *file)
+{
+    const struct cli_command *command = command_at(index);
+    const char *end = group_end(command);
+
+    if (end && command_new_word_length(index)) {
+        (void)fprintf(file, "complete -c tccpctl -n '__fish_seen_subcommand_from %s' -a %.*s\n",
+                      command->noun, command_new_word_length(index), command->verb);
+    }
+    (void)fprintf(file, "complete -c tccpctl -n '__fish_seen_subcommand_from %s", command->noun);
+    if (end) {
+        (void)fprintf(file, "; and __fish_seen_subcommand_from %.*s", (int)(end - command->verb),
+                      command->verb);
+    }
+    (void)fprintf(file, "' -a %s -d ", end ? end + 1 : command->verb);
+    fish_string(command->summary, file);
+    (void)fputc('\n', file);
 }
 
 static void fish_print(FILE *file)
@@ -119,10 +161,7 @@ static void fish_print(FILE *file)
             (void)fputc('\n', file);
         }
         if (command->verb) {
-            (void)fprintf(file, "complete -c tccpctl -n '__fish_seen_subcommand_from %s' -a %s -d ",
-                          command->noun, command->verb);
-            fish_string(command->summary, file);
-            (void)fputc('\n', file);
+            fish_verb(i, file);
         }
         fish_options(command->options, command, file);
     }

@@ -56,11 +56,13 @@ void help_overview(FILE *file)
     options_print(common_options, file);
 }
 
-void help_noun(const char *noun, FILE *file)
+void help_noun(const char *noun, const char *group, FILE *file)
 {
-    (void)fprintf(file, "usage: tccpctl %s VERB [ARGUMENTS] [options]\n\n", noun);
+    (void)fprintf(file, "usage: tccpctl %s%s%s VERB [ARGUMENTS] [options]\n\n", noun,
+                  group ? " " : "", group ? group : "");
     for (size_t i = 0; command_at(i); i++) {
-        if (strcmp(command_at(i)->noun, noun) == 0) {
+        if (group ? command_in_group(command_at(i), noun, group) != NULL
+                  : strcmp(command_at(i)->noun, noun) == 0) {
             summary_print(command_at(i), file);
         }
     }
@@ -194,7 +196,11 @@ enum exit_code help_run(struct cli *cli)
 {
     const char *noun = argument_at(cli, 0), *verb = argument_at(cli, 1);
     const struct cli_command *command = noun ? command_find(noun, verb) : NULL;
+    const bool is_group = verb && group_exists(noun, verb);
 
+    if (is_group && argument_at(cli, 2)) {
+        command = command_find_in_group(noun, verb, argument_at(cli, 2));
+    }
     /* What follows a command is its arguments. */
     if (noun && !command) {
         command = command_find(noun, NULL);
@@ -203,8 +209,8 @@ enum exit_code help_run(struct cli *cli)
         help_man(stdout);
     } else if (command) {
         help_command(command, stdout);
-    } else if (noun && !verb && noun_exists(noun)) {
-        help_noun(noun, stdout);
+    } else if (is_group || (noun && !verb && noun_exists(noun))) {
+        help_noun(noun, verb, stdout);
     } else if (noun) {
         return report(cli, EXIT_NOT_FOUND, "see `tccpctl help`", "there is no command %s%s%s", noun,
                       verb ? " " : "", verb ? verb : "");

@@ -80,6 +80,8 @@ cli_libcli_a_SOURCES = \
 	%D%/vm_console_stream.c %D%/vm_console_stream.h \
 	%D%/vm_console_terminal.c %D%/vm_console_terminal.h \
 	%D%/vm_console_text.c %D%/vm_console_text.h \
+	%D%/vm_disk.c \
+	%D%/vm_disk_text.c %D%/vm_disk_text.h \
 	%D%/vm_find.c \
 	%D%/vm_owner.c %D%/vm_owner.h \
 	%D%/vm_ssh.c %D%/vm_ssh.h \

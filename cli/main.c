@@ -14,8 +14,8 @@ enum { SECRET_HEAP_SIZE = 64 * 1024 };
 struct words {
     char **words;
     int count, at;
-    const char *noun;    /* once it was read */
-    bool only_arguments; /* after "--" */
+    const char *noun, *group; /* once they were read */
+    bool only_arguments;      /* after "--" */
 };
 
 /* Where one stands for a value, that was forgotten; "--name=--wait" means it. */
@@ -96,22 +96,30 @@ static enum exit_code report_surplus(const struct cli *cli, const char *word)
 }
 
 /* word: NULL where none was given. */
-static enum exit_code report_verb(const struct cli *cli, const char *noun, const char *word)
+static enum exit_code report_verb(const struct cli *cli, const struct words *words,
+                                  const char *word)
 {
-    char hint[256] = "there are:";
+    const char *noun = words->noun, *group = words->group;
+    char hint[256] = "there are:", subject[64];
 
     for (size_t i = 0; command_at(i); i++) {
-        size_t used = strlen(hint);
+        const struct cli_command *command = command_at(i);
+        const size_t used = strlen(hint);
 
-        if (command_at(i)->verb && strcmp(command_at(i)->noun, noun) == 0) {
-            (void)snprintf(hint + used, sizeof hint - used, " %s", command_at(i)->verb);
+        if (group && command_in_group(command, noun, group)) {
+            (void)snprintf(hint + used, sizeof hint - used, " %s",
+                           command_in_group(command, noun, group));
+        } else if (!group && strcmp(command->noun, noun) == 0 && command_new_word_length(i)) {
+            (void)snprintf(hint + used, sizeof hint - used, " %.*s", command_new_word_length(i),
+                           command->verb);
         }
     }
-    return word ? report(cli, EXIT_USAGE, hint, "%s has no verb %s", noun, word)
-                : report(cli, EXIT_USAGE, hint, "%s needs a verb", noun);
+    (void)snprintf(subject, sizeof subject, "%s%s%s", noun, group ? " " : "", group ? group : "");
+    return word ? report(cli, EXIT_USAGE, hint, "%s has no verb %s", subject, word)
+                : report(cli, EXIT_USAGE, hint, "%s needs a verb", subject);
 }
 
-/* The noun, the verb, then arguments. */
+/* The noun, the verb of one word or two, then arguments. */
 static enum exit_code word_read(struct cli *cli, struct words *words, const char *word)
 {
     if (cli->command) {
@@ -130,8 +138,13 @@ static enum exit_code word_read(struct cli *cli, struct words *words, const char
         cli->command = command_find(word, NULL);
         return EXIT_DONE;
     }
-    cli->command = command_find(words->noun, word);
-    return cli->command ? EXIT_DONE : report_verb(cli, words->noun, word);
+    if (!words->group && group_exists(words->noun, word)) {
+        words->group = word;
+        return EXIT_DONE;
+    }
+    cli->command = words->group ? command_find_in_group(words->noun, words->group, word)
+                                : command_find(words->noun, word);
+    return cli->command ? EXIT_DONE : report_verb(cli, words, word);
 }
 
 static enum exit_code command_line_read(struct cli *cli, struct words *words)
@@ -165,7 +178,7 @@ static enum exit_code run(struct cli *cli, struct words *words)
         if (cli->command) {
             help_command(cli->command, stdout);
         } else if (words->noun) {
-            help_noun(words->noun, stdout);
+            help_noun(words->noun, words->group, stdout);
         } else {
             help_overview(stdout);
         }
@@ -179,7 +192,7 @@ static enum exit_code run(struct cli *cli, struct words *words)
         return exit_code;
     }
     if (!cli->command) {
-        return words->noun ? report_verb(cli, words->noun, NULL)
+        return words->noun ? report_verb(cli, words, NULL)
                            : report_usage(cli, "a command is missing");
     }
     if (cli->argument_count < cli->command->argument_min) {

@@ -93,9 +93,11 @@ static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
     }
     /* In another state than a moment ago: the next look tells. */
     if (session_refusal(drain->session) != REFUSAL_WRONG_STATE) {
+        const struct refusal *refusal = session_refusal_said(drain->session);
+
         vm->state = DRAIN_LEFT;
-        (void)snprintf(vm->reason, sizeof vm->reason, "%s",
-                       refusal_sentence(session_refusal(drain->session)));
+        (void)snprintf(vm->reason, sizeof vm->reason, "%s%s%.160s", refusal_sentence(refusal->code),
+                       *refusal->detail ? ": " : "", refusal->detail);
     }
     return EXIT_DONE;
 }

@@ -56,7 +56,8 @@ static void print_name(const struct value *object, const struct column *columns)
 
 static bool is_shown(const struct cli *cli, const struct column *column)
 {
-    return !(column->flags & COLUMN_WIDE) || cli->format == FORMAT_WIDE;
+    return column->flags & COLUMN_WIDE ? cli->format == FORMAT_WIDE
+                                       : !(column->flags & COLUMN_ALONE);
 }
 
 struct output_rows output_rows_begin(const struct cli *cli, const struct column *columns)
@@ -184,7 +185,8 @@ enum exit_code output_object(const struct cli *cli, const struct value *object,
         width = length > width ? length : width;
     }
     for (const struct column *column = columns; column->title; column++) {
-        if (is_shown(cli, column) && value_get(object, column->key)) {
+        if ((is_shown(cli, column) || column->flags & COLUMN_ALONE) &&
+            value_get(object, column->key)) {
             print_field(object, column, (int)width);
         }
     }

@@ -5,6 +5,7 @@
 #include "cli/commands.h"
 #include "cli/last_lines.h"
 #include "cli/output.h"
+#include "cli/vm_disk_text.h"
 #include "cli/vm_owner.h"
 #include "cli/vm_ssh.h"
 
@@ -23,6 +24,7 @@ static const struct column columns[] = {
     {"ADDRESS", "addresses", 0},
     {"SINCE", "changed_at", 0},
     {"DETAIL", "detail", 0},
+    {"NEXT", "next", COLUMN_ALONE},
     {"NODE", "node", COLUMN_WIDE},
     {"PSEUDONYM", "pseudonym", COLUMN_WIDE},
     {"CUSTOMER", "customer", COLUMN_WIDE},
@@ -34,6 +36,8 @@ static const struct column columns[] = {
     {"ALLOW", "allow", COLUMN_WIDE},
     {"PANICKED", "panicked_at", COLUMN_WIDE},
     {"SECOND KEY", "second_key", COLUMN_WIDE},
+    {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
+    {"DISK LASTS", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
     {NULL, NULL, 0},
 };
 
@@ -54,6 +58,10 @@ static const struct answer_rule vm_rules[] = {
     {"network_problem", .show = SHOW_OR_NULL},
     {"second_key", .show = SHOW_OR_NULL},
     {"customer_name", .show = SHOW_OR_NULL},
+    {"disk_size", .show = SHOW_OR_NULL},
+    {"disk_condition", .show = SHOW_OR_NULL},
+    {"disk_problem", .show = SHOW_NEVER},
+    {"disk", .show = SHOW_NEVER},
     {"request", .show = SHOW_NEVER},
     {"last_words", .show = SHOW_NEVER},
     {0},
@@ -95,8 +103,11 @@ static const char *remark_on(const Tccp__VmStatus *vm)
 static struct value *vm_shown(const struct answer_plan *plan, const Tccp__VmStatus *vm)
 {
     struct value *object = vm_value(plan, vm);
+    struct disk_text remark;
 
-    if (!*vm->detail && remark_on(vm)) {
+    if (vm_disk_remark(vm, &remark)) {
+        value_set_string(object, "detail", remark.text);
+    } else if (!*vm->detail && remark_on(vm)) {
         value_set_string(object, "detail", remark_on(vm));
     }
     return object;
@@ -172,6 +183,7 @@ enum exit_code vm_get(struct cli *cli)
     }
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     object = vm_shown(&plan, vm);
+    value_set_string(object, "next", vm->disk && *vm->disk->next ? vm->disk->next : NULL);
     value_set(object, "last_lines", last_lines_of(session, vm));
     lines = value_get(object, "last_lines");
     exit_code = output_object(cli, object, columns);
@@ -280,20 +292,21 @@ const struct cli_command vm_commands[] = {
      "Its policy must allow it; its owner and operators may ask. With --wait until it runs there;\n"
      "ends with 1 where it was not moved, with 6 where that is not decided within --timeout.",
      vm_migrate_options, vm_migrate},
-    {"vm", "stop", "NAME|ID", 1, 1, "stop a VM, and lose what it wrote",
-     "Presses its power button, and ends it when the grace is over. Its disk ends with it: what "
-     "it\n"
-     "wrote since its start is lost. Asks at a terminal, unless --yes. With --wait until it has "
-     "ended.",
+    {"vm", "stop", "NAME|ID", 1, 1, "stop a VM; a disk that lasts keeps what it wrote",
+     "Presses its power button, and ends it when the grace is over. A VM whose disk does not last\n"
+     "(--ephemeral) loses what it wrote since its start: for that one it asks at a terminal, "
+     "unless\n"
+     "--yes. With --wait until it has ended.",
      vm_power_options, vm_stop},
-    {"vm", "start", "NAME|ID", 1, 1, "start a VM anew that is stopped or lost",
-     "From its image: its disk is as it was when it was sealed. Its owner may always ask, "
+    {"vm", "start", "NAME|ID", 1, 1, "start a VM that is stopped or lost",
+     "From its disk where that lasts, else anew from its image. Its owner may always ask, "
      "operators\n"
-     "too, but for a VM that was lost only where its policy has --may-restart. With --wait "
-     "until\nit runs.",
+     "too, but for a VM that was lost only where its policy has may-restart. With --wait until it\n"
+     "runs; ends with 3 where its disk is refused as older, newer or changed.",
      vm_start_options, vm_start},
-    {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, for good",
-     "Operators may also have a VM destroyed that the coordinator does not know (`unknown`).", NULL,
-     vm_delete_run},
+    {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, and its disk, for good",
+     "Says what is lost and asks, unless --yes. Operators may also have a VM destroyed that the\n"
+     "coordinator does not know (`unknown`).",
+     NULL, vm_delete_run},
     {0},
 };

@@ -43,10 +43,16 @@ enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, co
                           bool whole, Tccp__AdminResponse **ret_response,
                           const Tccp__VmStatus **ret_vm);
 
+/* That of the first argument, on a connection of its own: who is asked a question afterwards may
+ * take longer than one lasts. */
+enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
+                               const Tccp__VmStatus **ret_vm);
+
 /* Which VM it is about, for the coordinator and for people. */
 struct vm_subject {
     struct digest vm;
     char name[REQUEST_NAME_LENGTH_MAX + 1];
+    bool disk_lasts;
 };
 
 /* Changes the VM that the first argument names. `request` is whole but for the VM's id, which goes
@@ -54,6 +60,11 @@ struct vm_subject {
 enum exit_code vm_change(const struct cli *cli, struct cli_session *session, const char *what,
                          Tccp__AdminRequest *request, ProtobufCBinaryData *id,
                          struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response);
+/* The same of one that was looked up. */
+enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *session,
+                                const char *what, const Tccp__VmStatus *vm,
+                                Tccp__AdminRequest *request, ProtobufCBinaryData *id,
+                                struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response);
 
 /* --- waiting --- */
 
@@ -73,7 +84,8 @@ void vm_wait_patiently(struct cli *cli, struct cli_session *session);
 
 /*
  * Looks at a VM until that is over, through changes of leader, for as long as --timeout says. A VM
- * that is not there any more is a failure, and as a rule one that has ended. Says
+ * that is not there any more is a failure, and as a rule one that has ended: by the name
+ * of the refusal, where its disk was refused. Says
  * on a terminal what becomes of it.
  */
 enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,

@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/guest_options.h"
 #include "cli/perimeter.h"
+#include "cli/size_text.h"
 #include "cli/vm.h"
 #include "cli/vm_ssh.h"
 
@@ -11,21 +12,18 @@
 
 enum { GRACE_DEFAULT_S = 60, GRACE_MAX_S = 3600 };
 
-enum exit_code vm_change(const struct cli *cli, struct cli_session *session, const char *what,
-                         Tccp__AdminRequest *request, ProtobufCBinaryData *id,
-                         struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
+enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *session,
+                                const char *what, const Tccp__VmStatus *vm,
+                                Tccp__AdminRequest *request, ProtobufCBinaryData *id,
+                                struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
 {
-    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
-    const Tccp__VmStatus *vm;
-    enum exit_code exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    enum exit_code exit_code;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
     if (digest_of_view(protobuf_view(vm->vm), &ret_subject->vm) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "cannot %s: the coordinator gives it no id", what);
     }
     (void)snprintf(ret_subject->name, sizeof ret_subject->name, "%s", vm->name);
+    ret_subject->disk_lasts = vm->disk_lasts;
     *id = protobuf_data(digest_view(&ret_subject->vm));
     exit_code = session_ask(session, SESSION_CHANGE, what, request, ret_response);
     if (exit_code == EXIT_DONE && (*ret_response)->kind_case != TCCP__ADMIN_RESPONSE__KIND_DONE) {
@@ -34,22 +32,36 @@ enum exit_code vm_change(const struct cli *cli, struct cli_session *session, con
     return exit_code;
 }
 
+enum exit_code vm_change(const struct cli *cli, struct cli_session *session, const char *what,
+                         Tccp__AdminRequest *request, ProtobufCBinaryData *id,
+                         struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
+{
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    const Tccp__VmStatus *vm;
+    const enum exit_code exit_code =
+        vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+
+    return exit_code == EXIT_DONE
+               ? vm_change_listed(cli, session, what, vm, request, id, ret_subject, ret_response)
+               : exit_code;
+}
+
 /* wait: what --wait waits for, without its subject; NULL: for nothing but the answer. */
 static enum exit_code change(struct cli *cli, const char *what, Tccp__AdminRequest *request,
-                             ProtobufCBinaryData *id, const struct vm_wait *wait)
+                             ProtobufCBinaryData *id, const struct vm_wait *wait,
+                             struct vm_subject *ret_subject)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    struct vm_subject subject;
     enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_change(cli, session, what, request, id, &subject, &response);
+        exit_code = vm_change(cli, session, what, request, id, ret_subject, &response);
     }
     if (exit_code == EXIT_DONE && wait && option_is_set(cli, "wait")) {
         struct vm_wait about = *wait;
 
-        about.subject = &subject;
+        about.subject = ret_subject;
         about.hint = "it goes on: `tccpctl vm get` shows what becomes of it";
         vm_wait_patiently(cli, session);
         exit_code = vm_wait(cli, session, &about);
@@ -81,24 +93,15 @@ static enum exit_code grace_read(const struct cli *cli, uint64_t *ret_grace_ms)
     return exit_code;
 }
 
-/* On a connection of its own: whoever is asked may take longer than one lasts. */
 static enum exit_code stop_confirm(const struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm;
     char question[REQUEST_NAME_LENGTH_MAX + 160];
-    enum exit_code exit_code;
+    const enum exit_code exit_code = vm_look_up_once(cli, &response, &vm);
 
-    {
-        OWN(cli_session) struct cli_session *session = NULL;
-
-        exit_code = cli_session_open(cli, false, &session);
-        if (exit_code == EXIT_DONE) {
-            exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &response, &vm);
-        }
-    }
     /* One that does not run has written nothing that could be lost. */
-    if (exit_code != EXIT_DONE || vm_has_ended(vm) || vm_is_in(vm, "launching")) {
+    if (exit_code != EXIT_DONE || vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, "launching")) {
         return exit_code;
     }
     (void)snprintf(question, sizeof question,
@@ -121,6 +124,7 @@ enum exit_code vm_stop(struct cli *cli)
         .until = "has ended", .look = look_for_end, .takes_end = true};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
+    struct vm_subject subject;
     const bool asks = can_ask(cli);
     enum exit_code exit_code = grace_read(cli, &stop.grace_ms);
 
@@ -132,8 +136,11 @@ enum exit_code vm_stop(struct cli *cli)
     }
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_STOP;
     request.vm_stop = &stop;
-    exit_code = change(cli, "stop the VM", &request, &stop.vm, &wait);
-    if (exit_code == EXIT_DONE && !asks) {
+    exit_code = change(cli, "stop the VM", &request, &stop.vm, &wait, &subject);
+    if (exit_code == EXIT_DONE && subject.disk_lasts) {
+        note(cli, "%s keeps its disk: `tccpctl vm start %s` goes on from it", subject.name,
+             argument_at(cli, 0));
+    } else if (exit_code == EXIT_DONE && !asks) {
         note(cli, "%s ends: all that it wrote since its start is lost", argument_at(cli, 0));
     }
     return exit_code;
@@ -152,15 +159,16 @@ enum exit_code vm_start(struct cli *cli)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStart start = TCCP__VM_START__INIT;
     const char *node = option_value(cli, "node");
+    struct vm_subject subject;
     enum exit_code exit_code;
 
     start.node = protobuf_string(node ? node : "");
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_START;
     request.vm_start = &start;
-    exit_code = change(cli, "start the VM", &request, &start.vm, &wait);
+    exit_code = change(cli, "start the VM", &request, &start.vm, &wait, &subject);
     if (exit_code == EXIT_DONE) {
-        note(cli, "%s starts anew from its image: `tccpctl vm get %s` shows what becomes of it",
-             argument_at(cli, 0), argument_at(cli, 0));
+        note(cli, "%s starts %s: `tccpctl vm get %s` shows what becomes of it", argument_at(cli, 0),
+             subject.disk_lasts ? "from its disk" : "anew from its image", argument_at(cli, 0));
     }
     return exit_code;
 }
@@ -177,12 +185,14 @@ enum exit_code vm_reboot(struct cli *cli)
     static const struct vm_wait wait = {.until = "was reset", .look = look_for_reset};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmReboot reboot = TCCP__VM_REBOOT__INIT;
+    struct vm_subject subject;
     enum exit_code exit_code = grace_read(cli, &reboot.grace_ms);
 
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_REBOOT;
     request.vm_reboot = &reboot;
-    return exit_code == EXIT_DONE ? change(cli, "reboot the VM", &request, &reboot.vm, &wait)
-                                  : exit_code;
+    return exit_code == EXIT_DONE
+               ? change(cli, "reboot the VM", &request, &reboot.vm, &wait, &subject)
+               : exit_code;
 }
 
 /* --- the firewall --- */
@@ -200,6 +210,7 @@ enum exit_code vm_allow(struct cli *cli)
         .until = "has the rules", .look = look_for_rules, .takes_end = true};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmAllow allow = TCCP__VM_ALLOW__INIT;
+    struct vm_subject subject;
     struct firewall firewall;
     struct firewall_text rules;
     enum exit_code exit_code =
@@ -212,7 +223,7 @@ enum exit_code vm_allow(struct cli *cli)
     allow.allow = rules.text;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_ALLOW;
     request.vm_allow = &allow;
-    exit_code = change(cli, "change who reaches the VM", &request, &allow.vm, &wait);
+    exit_code = change(cli, "change who reaches the VM", &request, &allow.vm, &wait, &subject);
     if (exit_code == EXIT_DONE) {
         note(cli, "%s lets in: %s%s", argument_at(cli, 0), rules.text,
              firewall_opens_tcp(&firewall, SSH_PORT) ? "" : "; ssh is not among it");
@@ -222,20 +233,47 @@ enum exit_code vm_allow(struct cli *cli)
 
 /* --- for good --- */
 
+static enum exit_code delete_confirm(const struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__VmStatus *vm = NULL;
+    char loss[96] = "", question[REQUEST_NAME_LENGTH_MAX + 192];
+    const enum exit_code exit_code =
+        can_ask(cli) ? vm_look_up_once(cli, &response, &vm) : EXIT_DONE;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (!vm) {
+        (void)snprintf(loss, sizeof loss, ", and all that it wrote is lost");
+    } else if (vm->disk_lasts) {
+        (void)snprintf(loss, sizeof loss,
+                       ", and its disk of %s is erased with all that it ever wrote",
+                       size_show(vm->disk_size).text);
+    }
+    (void)snprintf(question, sizeof question, "Delete %s? It can never be started again%s; go on",
+                   argument_at(cli, 0), loss);
+    return confirm(cli, question);
+}
+
 enum exit_code vm_delete_run(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDelete delete_request = TCCP__VM_DELETE__INIT;
-    char question[160];
-    enum exit_code exit_code;
+    struct vm_subject subject;
+    enum exit_code exit_code = delete_confirm(cli);
 
-    (void)snprintf(question, sizeof question, "Delete %s? It can never be started again; go on",
-                   argument_at(cli, 0));
-    exit_code = confirm(cli, question);
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DELETE;
     request.vm_delete = &delete_request;
-    return change(cli, "delete the VM", &request, &delete_request.vm, NULL);
+    exit_code = change(cli, "delete the VM", &request, &delete_request.vm, NULL, &subject);
+    if (exit_code == EXIT_DONE && subject.disk_lasts) {
+        note(cli,
+             "the disk of %s is erased as soon as a node reaches its files: `tccpctl vm list "
+             "--all` says so until then",
+             subject.name);
+    }
+    return exit_code;
 }

@@ -156,3 +156,14 @@ enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, co
     (void)report(cli, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs", "there is no VM %s", word);
     return EXIT_NOT_FOUND;
 }
+
+enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
+                               const Tccp__VmStatus **ret_vm)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    const enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    return exit_code == EXIT_DONE
+               ? vm_look_up(cli, session, argument_at(cli, 0), false, ret_response, ret_vm)
+               : exit_code;
+}

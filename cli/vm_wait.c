@@ -1,6 +1,8 @@
 /* Waiting for what becomes of a VM. */
 #include "cli/vm.h"
 
+#include "cli/vm_disk_text.h"
+
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/net/timer.h"
@@ -23,7 +25,7 @@ enum {
     PAUSE_PER_ANSWER = 4,
     PATIENCE_S = 600,
     STATE_SIZE = 32,
-    DETAIL_SIZE = 256,
+    DETAIL_SIZE = sizeof(struct disk_text) + sizeof ": ",
 };
 
 /* What the coordinator said last. */
@@ -46,13 +48,27 @@ static void sight_update(const struct cli *cli, const struct vm_wait *wait,
                          const Tccp__VmStatus *vm, struct sight *sight)
 {
     bool is_new = strcmp(sight->state, vm->state) != 0;
+    struct disk_text remark;
+    const char *detail = vm_disk_remark(vm, &remark) ? remark.text : vm->detail;
 
     (void)snprintf(sight->state, sizeof sight->state, "%s", vm->state);
-    (void)snprintf(sight->detail, sizeof sight->detail, "%s%s", *vm->detail ? ": " : "",
-                   vm->detail);
+    (void)snprintf(sight->detail, sizeof sight->detail, "%s%s", *detail ? ": " : "", detail);
     if (is_new && isatty(STDERR_FILENO)) {
         note(cli, "%s is %s%s", wait->subject->name, sight->state, sight->detail);
     }
+}
+
+static enum exit_code end_report(const struct cli *cli, const char *name, const Tccp__VmStatus *vm,
+                                 const struct sight *sight)
+{
+    char what[REQUEST_NAME_LENGTH_MAX + sizeof "run "];
+    struct refusal refusal;
+
+    if (!vm_disk_refusal(vm, &refusal)) {
+        return report(cli, EXIT_FAILED, "", "%s is %s%s", name, sight->state, sight->detail);
+    }
+    (void)snprintf(what, sizeof what, "run %s", name);
+    return report_refusal(cli, what, &refusal);
 }
 
 static enum exit_code look(const struct cli *cli, struct cli_session *session,
@@ -73,7 +89,7 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     }
     sight_update(cli, wait, vm, sight);
     if (vm_has_ended(vm) && !wait->takes_end) {
-        return report(cli, EXIT_FAILED, "", "%s is %s%s", name, sight->state, sight->detail);
+        return end_report(cli, name, vm, sight);
     }
     return wait->look(wait->argument, vm, ret_is_over);
 }

@@ -26,6 +26,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_call.h \
 	%D%/admin/admin_changes.c \
 	%D%/admin/admin_console.c \
+	%D%/admin/admin_disks.c %D%/admin/admin_disks.h \
 	%D%/admin/admin_evidence.c \
 	%D%/admin/admin_launch.c \
 	%D%/admin/admin_list.c %D%/admin/admin_list.h \

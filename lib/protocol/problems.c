@@ -200,8 +200,8 @@ static void look_at_guests(const struct finder *finder)
     }
     if (status->vms_lost) {
         tell(finder, "vms-lost", "",
-             "`tccpctl vm list` says why, `tccpctl vm start NAME` starts one anew",
-             "VMs are lost (%u)", status->vms_lost);
+             "`tccpctl vm list` says why, `tccpctl vm start NAME` starts one", "VMs are lost (%u)",
+             status->vms_lost);
     }
     if (status->vms_panicked) {
         tell(finder, "vms-panicked", "",
@@ -224,6 +224,36 @@ static void look_at_guests(const struct finder *finder)
              "`tccpctl vm list` names them, `tccpctl vm delete NAME` destroys one",
              "nodes hold VMs, frozen, that this coordinator does not know (%u)",
              status->vms_unknown);
+    }
+}
+
+static void look_at_disks(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+
+    if (status->vms_disk_refused) {
+        tell(finder, "vms-disk-refused", "",
+             "`tccpctl vm list` says why; an operator brings back the last files, or an owner goes "
+             "on with `tccpctl vm disk accept NAME`",
+             "the disks of VMs were refused (%u)", status->vms_disk_refused);
+    }
+    if (status->vms_disk_waiting) {
+        tell(finder, "vms-disk-waiting", "",
+             "`tccpctl vm list` says why; where a folder is full an operator makes room, and they "
+             "go on by themselves",
+             "guests stand still and wait for their disks (%u)", status->vms_disk_waiting);
+    }
+    if (status->vms_waiting_for_node) {
+        tell(
+            finder, "vms-waiting-for-node", "",
+            "an operator brings it back; to operators `tccpctl vm disk list NAME -o wide` names it",
+            "lost VMs wait for a node that reaches their disks (%u)", status->vms_waiting_for_node);
+    }
+    if (status->vms_not_erased) {
+        tell(finder, "vms-not-erased", "",
+             "`tccpctl vm list --all -o wide` names them; bring back their nodes, or `tccpctl node "
+             "revoke NAME` one that is gone for good",
+             "the disks of deleted VMs cannot be erased yet (%u)", status->vms_not_erased);
     }
 }
 
@@ -265,5 +295,6 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
     }
     look_at_documents(&finder);
     look_at_guests(&finder);
+    look_at_disks(&finder);
     look_at_networks(&finder);
 }

@@ -64,6 +64,9 @@ static void fill_node(const struct tcd *tcd, Tccp__NodeStatus *item, const struc
     }
     item->memory_size = node->host.memory_size;
     item->memory_taken = node->memory_taken;
+    item->storage = protobuf_string(node->host.storage);
+    item->disk_space = node->host.disk_space;
+    item->disk_taken = node->disk_taken;
     item->cpu_count = node->host.cpu_count;
     item->accelerator = protobuf_string(node->host.accelerator);
     item->cpu_model = protobuf_string(node->host.cpu_model);

@@ -1,6 +1,7 @@
 /* Requests that only look. */
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
+#include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_members.h"
 #include "tcd/admin/admin_networks.h"
 #include "tcd/admin/admin_vms.h"
@@ -55,17 +56,20 @@ static void count_nodes(const struct tcd *tcd, Tccp__StatusReply *reply)
     }
 }
 
-static void count_guest(const struct tcd *tcd, const struct vm *vm, Tccp__StatusReply *reply)
+static void count_guest(const struct admin_session *session, struct disk_survey *survey,
+                        const struct vm *vm, Tccp__StatusReply *reply)
 {
-    const struct guest_condition condition = vm_orders_guest(tcd->vm_orders, vm);
+    const struct guest_condition condition = vm_orders_guest(session->tcd->vm_orders, vm);
 
     reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
     reply->vms_network_problem += condition.problem[0] != '\0';
+    admin_disk_count(survey, session, vm, &condition, reply);
 }
 
 static void count_vms(const struct admin_session *session, const struct registry *registry,
                       Tccp__StatusReply *reply)
 {
+    struct disk_survey survey = {.registry = registry};
     const struct vm *vm;
     size_t cursor = 0;
 
@@ -79,7 +83,7 @@ static void count_vms(const struct admin_session *session, const struct registry
             continue;
         }
         reply->vms_sought += recovery_doubts(registry, vm);
-        count_guest(session->tcd, vm, reply);
+        count_guest(session, &survey, vm, reply);
         switch (vm->state) {
         case VM_RUNNING:
             reply->vms_running++;

@@ -1,6 +1,7 @@
 /* The list of VMs, as each caller may see it. */
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/vms/vm_orders.h"
@@ -36,8 +37,8 @@ static void fill_card(struct card_item *item, const struct vm_card *card)
 }
 
 /* cards: room for those of the VM. */
-static void fill_guest(const struct admin_call *call, Tccp__VmStatus *item, const struct vm *vm,
-                       void **cards)
+static void fill_guest(const struct admin_call *call, struct disk_survey *survey,
+                       Tccp__VmStatus *item, const struct vm *vm, void **cards)
 {
     const struct admin_session *session = call->session;
     const struct guest_condition condition = vm_orders_guest(session->tcd->vm_orders, vm);
@@ -54,6 +55,7 @@ static void fill_guest(const struct admin_call *call, Tccp__VmStatus *item, cons
     item->rebooted_at_s = guest->rebooted_at_s;
     item->panicked_at_s = condition.panicked_at_s;
     item->network_problem = protobuf_string(condition.problem);
+    admin_disk_fill(survey, vm, &condition, item);
     if (!digest_is_zero(&guest->traits.second_key)) {
         item->second_key = protobuf_data(digest_view(&guest->traits.second_key));
     }
@@ -93,6 +95,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
 enum {
     VMS_REPLY_COUNT_MAX = 4096,
     VMS_REPLY_CARD_COUNT_MAX = 8192,
+    VMS_REPLY_DISK_COUNT_MAX = 32, /* that are described: each costs a look at all nodes */
     VMS_REPLY_SIZE_MAX = 3 * 1024 * 1024,
     VMS_UNKNOWN_COUNT_MAX = 1024,
 };
@@ -161,36 +164,43 @@ static bool list_go_on(const struct registry *registry, struct view after, size_
 /* No less than it takes in the answer: its long fields, and the most that the others can be. */
 static size_t size_of(const Tccp__VmStatus *item)
 {
-    enum { REST_SIZE_MAX = 512, CARD_SIZE_MAX = 160 };
+    enum { REST_SIZE_MAX = 512, CARD_SIZE_MAX = 160, DISK_PART_SIZE_MAX = 1024 };
 
     return REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
            strlen(item->allow) + strlen(item->network_problem) + item->request.len +
-           item->last_words.len;
+           item->last_words.len + strlen(item->disk_problem) +
+           (item->disk ? DISK_PART_SIZE_MAX : 0);
 }
 
 /* As many as one answer has room for. */
 static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStatus *items,
-                      const struct admin_list *cards, Tccp__VmsReply *reply)
+                      const struct admin_list *cards, struct disk_item *disks,
+                      Tccp__VmsReply *reply)
 {
     const struct registry *registry = tcd_registry(call->session->tcd);
-    size_t card_count = 0, size = 0;
+    const char *word = call->request->vms_list->word;
+    struct disk_survey survey = {.registry = registry};
+    size_t card_count = 0, disk_count = 0, size = 0;
     const struct vm *vm;
 
     while ((vm = registry_vm_next(registry, &cursor))) {
         Tccp__VmStatus *item = &items[reply->n_vms];
 
-        if (!admin_may_see(call->session, vm) ||
-            !is_meant(call->request->vms_list->word, vm->name.text, &vm->id)) {
+        if (!admin_may_see(call->session, vm) || !is_meant(word, vm->name.text, &vm->id)) {
             continue;
         }
         if (reply->n_vms == VMS_REPLY_COUNT_MAX || size > VMS_REPLY_SIZE_MAX ||
+            disk_count == VMS_REPLY_DISK_COUNT_MAX ||
             card_count + vm->guest.card_count > cards->capacity) {
             reply->has_more = true;
             return;
         }
         fill_vm(call->session, item, vm);
         if (vm->guest_version >= GUEST_VERSION_SETUP) {
-            fill_guest(call, item, vm, cards->pointers + card_count);
+            fill_guest(call, &survey, item, vm, cards->pointers + card_count);
+        }
+        if (*word && vm_disk_lasts(vm)) {
+            item->disk = admin_disk_describe(call->session, vm, &disks[disk_count++]);
         }
         card_count += item->n_cards;
         size += size_of(item);
@@ -206,6 +216,7 @@ void admin_vms_list(struct admin_call *call)
     Tccp__VmsReply reply = TCCP__VMS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
     OWN(admin_list) struct admin_list cards = {0};
+    struct disk_item disks[VMS_REPLY_DISK_COUNT_MAX];
     struct hex_short unknown_names[VMS_UNKNOWN_COUNT_MAX];
     struct refusal refusal = {0};
     size_t cursor = 0;
@@ -225,7 +236,7 @@ void admin_vms_list(struct admin_call *call)
         !admin_list_make(call, VMS_REPLY_CARD_COUNT_MAX, sizeof(struct card_item), &cards)) {
         return;
     }
-    add_known(call, cursor, list.items, &cards, &reply);
+    add_known(call, cursor, list.items, &cards, disks, &reply);
     if (!reply.has_more && session->caller != CALLER_CUSTOMER) {
         add_unknown(session, request->word, list.items, unknown_names, &reply);
     }

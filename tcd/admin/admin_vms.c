@@ -80,8 +80,7 @@ bool admin_has_guests(struct admin_call *call, const char *what)
 
 /* --- one VM --- */
 
-/* The VM that is named, if the caller may know of it. NULL: the call was answered. */
-static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData name)
+const struct vm *admin_find_vm(struct admin_call *call, ProtobufCBinaryData name)
 {
     const struct admin_session *session = call->session;
     struct refusal refusal = {0};
@@ -103,7 +102,7 @@ static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData nam
     return vm;
 }
 
-static void change_vm(struct admin_call *call, const struct vm *vm, struct command *command)
+void admin_change_vm(struct admin_call *call, const struct vm *vm, struct command *command)
 {
     command->vm.vm = vm->id;
     command->rests.generation = vm->generation;
@@ -125,32 +124,34 @@ static bool grace_is_possible(struct admin_call *call, uint64_t grace_ms)
 void admin_vm_stop(struct admin_call *call)
 {
     const Tccp__VmStop *request = call->request->vm_stop;
-    const struct vm *vm = find_vm(call, request->vm);
+    const struct vm *vm = admin_find_vm(call, request->vm);
     struct command command = {.kind = COMMAND_VM_STOP_REQUESTED};
 
     if (vm && grace_is_possible(call, request->grace_ms)) {
         /* Others have no button, and the level in use may have no such field. */
         command.vm.grace_ms = vm->guest_version >= GUEST_VERSION_SETUP ? request->grace_ms : 0;
-        change_vm(call, vm, &command);
+        admin_change_vm(call, vm, &command);
     }
 }
 
 void admin_vm_reboot(struct admin_call *call)
 {
     const Tccp__VmReboot *request = call->request->vm_reboot;
-    const struct vm *vm = admin_has_guests(call, "reboots") ? find_vm(call, request->vm) : NULL;
+    const struct vm *vm =
+        admin_has_guests(call, "reboots") ? admin_find_vm(call, request->vm) : NULL;
     struct command command = {.kind = COMMAND_VM_REBOOT_REQUESTED,
                               .vm = {.grace_ms = request->grace_ms}};
 
     if (vm && grace_is_possible(call, request->grace_ms)) {
-        change_vm(call, vm, &command);
+        admin_change_vm(call, vm, &command);
     }
 }
 
 void admin_vm_allow(struct admin_call *call)
 {
     const Tccp__VmAllow *request = call->request->vm_allow;
-    const struct vm *vm = admin_has_guests(call, "firewalls") ? find_vm(call, request->vm) : NULL;
+    const struct vm *vm =
+        admin_has_guests(call, "firewalls") ? admin_find_vm(call, request->vm) : NULL;
     struct command command = {.kind = COMMAND_VM_ALLOWED};
     struct firewall firewall;
     struct refusal refusal;
@@ -163,7 +164,7 @@ void admin_vm_allow(struct admin_call *call)
         return;
     }
     command.vm.allow = firewall_show(&firewall);
-    change_vm(call, vm, &command);
+    admin_change_vm(call, vm, &command);
 }
 
 /* --- one that the state does not know --- */
@@ -237,8 +238,8 @@ void admin_vm_delete(struct admin_call *call)
         destroy_unknown(call, &vm);
         return;
     }
-    if ((known = find_vm(call, call->request->vm_delete->vm))) {
-        change_vm(call, known, &(struct command){.kind = COMMAND_VM_DELETED});
+    if ((known = admin_find_vm(call, call->request->vm_delete->vm))) {
+        admin_change_vm(call, known, &(struct command){.kind = COMMAND_VM_DELETED});
     }
 }
 
@@ -328,7 +329,7 @@ static struct transfer *transfer_begin(struct admin_call *call, ProtobufCBinaryD
                                        enum order_purpose purpose, const struct vm **ret_vm)
 {
     const Tccp__RequestId *id = call->request->id;
-    const struct vm *vm = find_vm(call, name);
+    const struct vm *vm = admin_find_vm(call, name);
     struct transfer *transfer = NULL;
     struct refusal refusal;
 
@@ -379,6 +380,9 @@ void admin_vm_migrate(struct admin_call *call)
     /* Where the VM must not move, that is said rather than that there is no place for it. */
     if (!vm->policy.may_migrate) {
         refusal = refusal_make(REFUSAL_NO_PLACEMENT, "its policy forbids migration");
+    } else if (vm_disk_is_local(vm)) {
+        refusal =
+            refusal_make(REFUSAL_NO_PLACEMENT, "its disk lies on its node, and does not move");
     } else {
         demand = placement_demand_of(vm, registry_node(registry, vm->owner.node));
         destination = admin_place(call->session, call->request->vm_migrate->node, &demand,
@@ -441,7 +445,7 @@ void admin_vm_start(struct admin_call *call)
 
 void admin_vm_proof_get(struct admin_call *call)
 {
-    const struct vm *vm = find_vm(call, call->request->vm_proof_get->vm);
+    const struct vm *vm = admin_find_vm(call, call->request->vm_proof_get->vm);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__VmProof message = TCCP__VM_PROOF__INIT;
     OWN(bytes) struct bytes proof = {0};

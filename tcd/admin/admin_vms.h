@@ -14,6 +14,11 @@ const struct node *admin_place(const struct admin_session *session, const char *
 /* Customers know of the VMs that they own, who runs the cloud knows of all. */
 bool admin_may_see(const struct admin_session *session, const struct vm *vm);
 
+/* The VM that is named, if the caller may know of it. NULL: the call was answered. */
+const struct vm *admin_find_vm(struct admin_call *call, ProtobufCBinaryData name);
+/* admin_propose(), of a command about this VM as it is now. */
+void admin_change_vm(struct admin_call *call, const struct vm *vm, struct command *command);
+
 /* The key that a customer has now. REFUSAL_NOT_FOUND for other names, and other users. */
 WARN_UNUSED enum status admin_find_customer(const struct registry *registry, const char *name,
                                             struct digest *ret_key_id, struct refusal *ret_refusal);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 /* --- answers --- */
 
@@ -250,4 +251,43 @@ void run_new(struct run *run, const struct world *world, const char *addresses)
     run_set(run, "addr", run->addresses);
     run_set(run, "perimeter", run->perimeter);
     run_set(run, "identity", run->identity);
+}
+
+struct captured {
+    int fd, saved;
+    FILE *file;
+};
+
+static void capture_begin(struct captured *captured, FILE *stream)
+{
+    captured->fd = fileno(stream);
+    assert_int_equal(fflush(stream), 0);
+    captured->saved = dup(captured->fd);
+    captured->file = tmpfile();
+    assert_non_null(captured->file);
+    assert_true(dup2(fileno(captured->file), captured->fd) >= 0);
+}
+
+static void capture_end(struct captured *captured, FILE *stream, char ret_text[SAID_SIZE])
+{
+    ssize_t size;
+
+    assert_int_equal(fflush(stream), 0);
+    assert_true(dup2(captured->saved, captured->fd) >= 0);
+    (void)close(captured->saved);
+    size = pread(fileno(captured->file), ret_text, SAID_SIZE - 1, 0);
+    assert_true(size >= 0);
+    ret_text[size] = '\0';
+    (void)fclose(captured->file);
+}
+
+void run_captured(struct run *run, enum exit_code (*verb)(struct cli *cli), struct said *ret_said)
+{
+    struct captured output, error;
+
+    capture_begin(&output, stdout);
+    capture_begin(&error, stderr);
+    ret_said->exit_code = verb(&run->cli);
+    capture_end(&error, stderr, ret_said->error);
+    capture_end(&output, stdout, ret_said->output);
 }

@@ -86,4 +86,12 @@ void run_new(struct run *run, const struct world *world, const char *addresses);
 /* Another option; value NULL: a switch. */
 void run_set(struct run *run, const char *name, const char *value);
 
+enum { SAID_SIZE = 4096 };
+struct said {
+    enum exit_code exit_code;
+    char output[SAID_SIZE], error[SAID_SIZE]; /* standard ones */
+};
+/* Runs the verb, and keeps what it prints. */
+void run_captured(struct run *run, enum exit_code (*verb)(struct cli *cli), struct said *ret_said);
+
 #endif

@@ -142,6 +142,22 @@ perimeter_signed() {
     t completion bash
     printf '%s\n' "$output" | bash -n
     contains "$output" "perimeter"
+    completed() (
+        eval "$script"
+        COMP_WORDS=(tccpctl "$@") COMP_CWORD=$#
+        _tccpctl
+        echo "${COMPREPLY[*]}"
+    )
+    script=$output
+    [ "$(completed vm di)" = disk ]
+    [ "$(completed vm disk '')" = "list resize accept" ]
+    [ "$(completed vm launch image --e)" = --ephemeral ]
+    t help vm disk
+    contains "$output" "vm disk accept NAME|ID"
+    t help vm disk resize
+    contains "$output" "usage: tccpctl vm disk resize NAME|ID SIZE"
+    t vm disk shrink
+    expect 64
     t completion zsh
     expect 0
     t completion fish

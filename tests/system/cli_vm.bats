@@ -135,6 +135,22 @@ node_is_live() {
     expect 64
     t carol vm launch image-carol --name web --location relative
     expect 64
+    for size in "" 0 1.5G 20X 1048577 17T 512K; do
+        t carol vm launch image-carol --name web --disk-size "$size"
+        expect 64
+    done
+    [[ $errors == *"less than the image's disk, which has 1M"* ]]
+    t carol vm launch image-carol --name web --disk-size 2M --ephemeral
+    expect 64
+    t carol vm launch image-carol --name web --may-restart --no-restart
+    expect 64
+    mkdir bare
+    cp -p image-carol/{manifest,manifest.sig,vm.key} bare
+    t carol vm launch bare --name web --location "$perimeter/image-carol" --disk-size 2M
+    expect 1
+    [[ $errors == *"its size is not known"* ]]
+    t carol vm disk resize web 20
+    expect 64
     printf 'on-lost-lease = "stop"\nnonsense = 1\n' >policy
     t carol vm launch image-carol --name web --policy policy
     expect 1
@@ -206,6 +222,7 @@ at() {
     expect 0
     vm=$(json .vm)
     [ ${#vm} = 64 ]
+    [ "$(json .disk_lasts)" = true ]
     [ "$(stat -c %a image-carol/web.launch)" = 600 ]
     # The key is in none of the files but its own.
     key=$(od -An -v -tx1 image-carol/vm.key | tr -d ' \n')
@@ -262,8 +279,12 @@ at() {
     t dave vm proof get image-dave/stolen.launch -o json
     refused 4 not-found
     # The same name is free for another customer; who runs the cloud sees both, and where.
-    t dave vm launch image-dave --name web -o json
+    # Without the image's disk at hand, he is told that his does not last.
+    mkdir bare-dave
+    cp -p image-dave/{manifest,manifest.sig,vm.key} bare-dave
+    t dave vm launch bare-dave --name web --location "$perimeter/image-dave" -o json
     expect 0
+    [[ $(json .disk_lasts) == false && $errors == *"does NOT last"* ]]
     t operator vm list -o json
     [ "$(json length)" = 2 ]
     [ "$(json '.[0].node')" = n1 ]
@@ -272,6 +293,26 @@ at() {
     t operator vm get "${vm:0:12}" -o name
     expect 0
     [ "$output" = web ]
+}
+
+@test "a lasting disk is its owner's to grow, and nothing is accepted that was not found" {
+    needs_launcher
+    t carol vm disk list web -o json
+    expect 0
+    [ "$(json '.[0] | [.size, .lasts, .place, .node] | join(" ")')" = "1048576 true local " ]
+    t operator vm disk list "$(ctl carol vm get web -o json | jq -r .vm)" -o json
+    [ "$(json '.[0].node')" = n1 ]
+    t operator vm disk resize "$(ctl carol vm get web -o json | jq -r .vm)" 2M -o json
+    refused 5 not-authorized
+    t dave vm disk resize web 2M -o json
+    refused 1 wrong-state
+    t carol vm disk resize web 512K
+    expect 1
+    t carol vm disk accept web --yes -o json
+    refused 1 wrong-state
+    at_terminal n carol vm delete web
+    expect 1
+    [[ $output == *"its disk of 1M is erased"*"nothing was done"* ]]
 }
 
 @test "a file that is no proof is not trusted" {
@@ -306,7 +347,7 @@ at() {
 
 @test "a launched VM is proved, and the proof verifies offline and nowhere else" {
     needs_launcher
-    t carol vm launch image-carol --name real --require "zone = n3, n1" --after 7d --wait -o json
+    t carol vm launch image-carol --name real --ephemeral --require "zone = n3, n1" --after 7d --wait -o json
     expect 0
     [ "$(json .generation)" -ge 1 ]
     [ "$(json .image)" = "$(sha256sum <image-carol/manifest | cut -d' ' -f1)" ]

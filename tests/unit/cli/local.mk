@@ -13,6 +13,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_value \
 	tests/unit/cli/test_vm \
 	tests/unit/cli/test_vm_console_text \
+	tests/unit/cli/test_vm_disk \
 	tests/unit/cli/test_vm_list \
 	tests/unit/cli/test_vm_migrate
 check_PROGRAMS += $(UNIT_CLI)
@@ -20,6 +21,8 @@ TESTS += $(UNIT_CLI)
 
 tests_unit_cli_test_session_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_session_LDADD = $(LINK_MEMBERTEST)
+tests_unit_cli_test_vm_disk_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_cli_test_vm_disk_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_list_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_vm_list_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_migrate_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(JANSSON_CFLAGS)

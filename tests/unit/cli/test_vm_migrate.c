@@ -11,9 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-enum { MIGRATION = 7, OUTPUT_SIZE = 4096 };
+enum { MIGRATION = 7 };
 
 /* --- a coordinator that has one VM, and a story of it --- */
 
@@ -147,51 +146,6 @@ static void tell(struct member *member, struct connection *connection,
 }
 
 /* --- a run of `vm migrate`, and what it says --- */
-
-struct said {
-    enum exit_code exit_code;
-    char output[OUTPUT_SIZE], error[OUTPUT_SIZE]; /* standard ones */
-};
-
-struct captured {
-    int fd, saved;
-    FILE *file;
-};
-
-static void capture_begin(struct captured *captured, FILE *stream)
-{
-    captured->fd = fileno(stream);
-    assert_int_equal(fflush(stream), 0);
-    captured->saved = dup(captured->fd);
-    captured->file = tmpfile();
-    assert_non_null(captured->file);
-    assert_true(dup2(fileno(captured->file), captured->fd) >= 0);
-}
-
-static void capture_end(struct captured *captured, FILE *stream, char ret_text[OUTPUT_SIZE])
-{
-    ssize_t size;
-
-    assert_int_equal(fflush(stream), 0);
-    assert_true(dup2(captured->saved, captured->fd) >= 0);
-    (void)close(captured->saved);
-    size = pread(fileno(captured->file), ret_text, OUTPUT_SIZE - 1, 0);
-    assert_true(size >= 0);
-    ret_text[size] = '\0';
-    (void)fclose(captured->file);
-}
-
-static void run_captured(struct run *run, enum exit_code (*verb)(struct cli *cli),
-                         struct said *ret_said)
-{
-    struct captured output, error;
-
-    capture_begin(&output, stdout);
-    capture_begin(&error, stderr);
-    ret_said->exit_code = verb(&run->cli);
-    capture_end(&error, stderr, ret_said->error);
-    capture_end(&output, stdout, ret_said->output);
-}
 
 static void run_about(struct run *run, const struct world *world, const char *addresses,
                       const char *vm)

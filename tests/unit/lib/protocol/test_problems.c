@@ -117,6 +117,18 @@ TEST(nodes_and_vms_are_counted)
     assert_string_equal(found(&world), "nodes-untrusted: nodes-expired: nodes-revoked: vms-lost: ");
 }
 
+TEST(disks_that_need_somebody_are_named)
+{
+    struct world world;
+
+    world_start(&world);
+    world.status.vms_disk_refused = world.status.vms_waiting_for_node = 1;
+    assert_string_equal(found(&world), "vms-disk-refused: vms-waiting-for-node: ");
+    world_start(&world);
+    world.status.vms_disk_waiting = world.status.vms_not_erased = 1;
+    assert_string_equal(found(&world), "vms-disk-waiting: vms-not-erased: ");
+}
+
 TEST(guests_and_networks_that_need_somebody_are_named)
 {
     char *names[] = {(char *)(uintptr_t) "lan", (char *)(uintptr_t) "dmz"};

@@ -75,6 +75,16 @@ TEST(an_operator_launches_nothing_and_sees_no_proof)
     assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_ALLOW));
 }
 
+TEST(only_customers_decide_about_disks)
+{
+    for (int caller = 0; caller < CALLER_COUNT; caller++) {
+        assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_DISK_ACCEPT),
+                         caller == CALLER_CUSTOMER);
+        assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_DISK_RESIZE),
+                         caller == CALLER_CUSTOMER);
+    }
+}
+
 TEST(customers_and_auditors_do_not_run_the_cloud)
 {
     static const Tccp__AdminRequest__KindCase operators[] = {
