@@ -240,6 +240,10 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_REBOOTED:
     case COMMAND_VM_ALLOWED:
     case COMMAND_COPY_DESTROYED:
+    case COMMAND_DISKS_OPENED:
+    case COMMAND_DISK_ACCEPTED:
+    case COMMAND_DISK_RESIZED:
+    case COMMAND_DISK_ERASED:
         check_generation(world, vm, outcome, false);
         break;
     case COMMAND_NETWORK_ADDED:
@@ -263,6 +267,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_TOMBSTONES_PURGED:
     case COMMAND_MIGRATION_REPORTED:
     case COMMAND_HOST_REPORTED:
+    case COMMAND_DISKS_NOTED:
     case COMMAND_KIND_COUNT:
         break;
     }

@@ -367,6 +367,7 @@ static void do_pending(struct world *world, struct replica *replica, const struc
             replica_propose(replica, &command, NULL);
         }
         break;
+    case PENDING_ERASE:
     case PENDING_READOPT: /* with the inventory in the next renewal */
     case PENDING_KIND_COUNT:
         break;

@@ -78,6 +78,34 @@ struct command fixture_guest_launch(const struct fixture *fixture, unsigned vm, 
     return command;
 }
 
+struct command fixture_lasting_launch(const struct fixture *fixture, unsigned vm, unsigned node)
+{
+    struct command command = fixture_guest_launch(fixture, vm, node);
+
+    command.launch_authorized.guest.traits.disk_lasts = true;
+    return command;
+}
+
+struct command fixture_storage(const struct fixture *fixture, unsigned node, const char *storage,
+                               uint64_t disk_space)
+{
+    struct command command = fixture_host(fixture, node);
+
+    strcpy(command.host_reported.storage, storage);
+    command.host_reported.disk_space = disk_space;
+    return command;
+}
+
+struct disk_state fixture_disk_state(uint64_t writer, uint64_t sequence, bool closed)
+{
+    struct disk_state state = {.writer = writer, .sequence = sequence, .closed = closed};
+
+    if (sequence > 0) {
+        state.chain = fixture_digest("chain", sequence);
+    }
+    return state;
+}
+
 void fixture_add_guests(struct fixture *fixture)
 {
     static const char *const customers[] = {"alice", "bob", "carol"};
@@ -111,8 +139,17 @@ void fixture_start_guests(struct fixture *fixture, unsigned nodes)
 
 void fixture_bring_up(struct fixture *fixture, unsigned vm)
 {
+    struct command launched = fixture_vm_command(fixture, COMMAND_LAUNCHED, vm);
+
+    if (vm_disk_lasts(fixture_vm(fixture, vm))) {
+        struct command opened = fixture_vm_command(fixture, COMMAND_DISKS_OPENED, vm);
+
+        opened.vm.disk = fixture_vm(fixture, vm)->disk.state;
+        fixture_must(fixture, opened);
+        launched.vm.measurement = fixture_digest("measurement", vm);
+    }
     fixture_grant(fixture, vm);
-    fixture_must(fixture, fixture_vm_command(fixture, COMMAND_LAUNCHED, vm));
+    fixture_must(fixture, launched);
 }
 
 void fixture_delete(struct fixture *fixture, unsigned vm)

@@ -24,6 +24,14 @@ struct command fixture_quota(const struct fixture *fixture, uint64_t customer,
 /* Alice's, with a card on "lan". */
 struct command fixture_guest_launch(const struct fixture *fixture, unsigned vm, unsigned node);
 
+/* The same with a disk that lasts; it lies in the node's shared folder, if that has one. */
+struct command fixture_lasting_launch(const struct fixture *fixture, unsigned vm, unsigned node);
+/* fixture_host() with a shared folder, or "", and so many bytes for local disks. */
+struct command fixture_storage(const struct fixture *fixture, unsigned node, const char *storage,
+                               uint64_t disk_space);
+/* After so many writes; the chain follows from their number. */
+struct disk_state fixture_disk_state(uint64_t writer, uint64_t sequence, bool closed);
+
 /* The command is accepted. */
 void fixture_must(struct fixture *fixture, struct command command);
 /* The verdict's name. */

@@ -7,6 +7,7 @@ LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
 UNIT_CORE = \
 	tests/unit/tcd/core/test_command \
+	tests/unit/tcd/core/test_disks \
 	tests/unit/tcd/core/test_guests \
 	tests/unit/tcd/core/test_level \
 	tests/unit/tcd/core/test_networks \
@@ -24,6 +25,7 @@ check_PROGRAMS += $(UNIT_CORE)
 TESTS += $(UNIT_CORE)
 
 tests_unit_tcd_core_test_command_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_level_LDADD = tests/support/libsofttpm.a $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_networks_LDADD = $(LINK_CORE_TEST)

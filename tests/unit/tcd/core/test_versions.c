@@ -68,6 +68,11 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_RESUMED] = "registration generation",
     [COMMAND_OWNERSHIP_REVERTED] = "manifest epoch generation peer-registration peer-renewal "
                                    "peer-policy",
+    [COMMAND_DISKS_OPENED] = "registration generation",
+    [COMMAND_DISKS_NOTED] = "",
+    [COMMAND_DISK_ACCEPTED] = "generation",
+    [COMMAND_DISK_RESIZED] = "generation",
+    [COMMAND_DISK_ERASED] = "registration generation",
 };
 
 /* Two nodes with leases. VM 1 is brought to where the command is legal. */
@@ -88,6 +93,32 @@ static void lose_in_resuming(struct fixture *fixture)
     stopped = fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1);
     stopped.vm.cause = STOP_LOST;
     must(fixture, stopped);
+}
+
+static struct command make_of_disk(struct fixture *fixture, enum command_kind kind)
+{
+    static struct disk_note note;
+    struct command command;
+
+    fixture_add_guests(fixture);
+    must(fixture, fixture_lasting_launch(fixture, 1, 0));
+    if (kind == COMMAND_DISK_ERASED) {
+        fixture_delete(fixture, 1);
+    } else if (kind == COMMAND_DISK_ACCEPTED) {
+        command = fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1);
+        command.vm.cause = STOP_FAILED;
+        command.vm.found.closed = true;
+        must(fixture, command);
+    }
+    command = fixture_vm_command_at(fixture, kind, 1, 0);
+    command.vm.disk_size = 2 * FIXTURE_DISK_SIZE;
+    if (command_kind_roles(kind) != 0) {
+        command.actor = fixture_key_id(FIXTURE_ALICE);
+    } else if (kind == COMMAND_DISKS_NOTED) {
+        command.disks_noted.count = 1;
+        command.disks_noted.items = &note;
+    }
+    return command;
 }
 
 /* A command that would be accepted. */
@@ -273,6 +304,13 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command = fixture_vm_command(fixture, kind, 1);
         command.vm.reboot_number = 1;
         strcpy(command.vm.allow.text, "none");
+        break;
+    case COMMAND_DISKS_OPENED:
+    case COMMAND_DISKS_NOTED:
+    case COMMAND_DISK_ACCEPTED:
+    case COMMAND_DISK_RESIZED:
+    case COMMAND_DISK_ERASED:
+        command = make_of_disk(fixture, kind);
         break;
     case COMMAND_LEVEL_RAISED:
         command.level_raised.level = LEVEL_FIRST + 1;
