@@ -6,6 +6,7 @@ nodeagent_launcher_liblauncher_a_SOURCES = \
 	%D%/launcher/agent_config.c %D%/launcher/agent_config.h \
 	%D%/launcher/channel.c %D%/launcher/channel.h \
 	%D%/launcher/command.c %D%/launcher/command.h \
+	%D%/launcher/disk_process.c %D%/launcher/disk_process.h \
 	%D%/launcher/fence.c %D%/launcher/fence.h \
 	%D%/launcher/firmware.c %D%/launcher/firmware.h \
 	%D%/launcher/grants.c %D%/launcher/grants.h \
@@ -58,10 +59,22 @@ nodeagent_port_tccp_port_LDADD = $(LINK_PORT) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-port.8
 
 # Disks that last: the agent's client, and tccp-disk, whose parts are a library for tests.
-noinst_LIBRARIES += nodeagent/disk/libdiskclient.a
+noinst_LIBRARIES += nodeagent/disk/libdiskclient.a nodeagent/disk/libdiskserver.a
 nodeagent_disk_libdiskclient_a_SOURCES = \
 	%D%/disk/disk_client.c %D%/disk/disk_client.h \
 	%D%/disk/disk_control.c %D%/disk/disk_control.h
+nodeagent_disk_libdiskserver_a_SOURCES = \
+	%D%/disk/disk_files.c %D%/disk/disk_files.h \
+	%D%/disk/disk_filter.c %D%/disk/disk_filter.h \
+	%D%/disk/disk_layer.c %D%/disk/disk_layer.h \
+	%D%/disk/disk_server.c %D%/disk/disk_server.h \
+	%D%/disk/nbd_session.c %D%/disk/nbd_session.h
+LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
+	lib/disk/libdisk.a $(LINK_IMAGE) $(SECCOMP_LIBS)
+# The launcher looks for the program beside its own, here as where it is installed.
+sbin_PROGRAMS += nodeagent/launcher/tccp-disk
+nodeagent_launcher_tccp_disk_SOURCES = %D%/disk/main.c
+nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON)
 
 # Serial lines, their logs, and the owners' channels.
 noinst_LIBRARIES += nodeagent/libconsole.a

@@ -20,11 +20,11 @@ enum {
     AT_REFCOUNTS,
     AT_LUKS,
     LUKS_CLUSTER_COUNT = (LUKS1_AREA_SIZE + CLUSTER_SIZE - 1) / CLUSTER_SIZE,
-    AT_L1 = AT_LUKS + LUKS_CLUSTER_COUNT,
+    AT_L1_MAX = AT_LUKS + LUKS_CLUSTER_COUNT,
     L1_CLUSTER_COUNT_MAX =
         (QCOW2_DISK_SIZE_MAX / L1_ENTRY_DISK_SIZE * ENTRY_SIZE + CLUSTER_SIZE - 1) / CLUSTER_SIZE,
 };
-_Static_assert(AT_L1 + L1_CLUSTER_COUNT_MAX <= CLUSTER_SIZE / REFCOUNT_SIZE,
+_Static_assert(AT_L1_MAX + L1_CLUSTER_COUNT_MAX <= CLUSTER_SIZE / REFCOUNT_SIZE,
                "one cluster of reference counts is enough");
 _Static_assert(QCOW2_DISK_SIZE_MAX / L1_ENTRY_DISK_SIZE <= UINT32_MAX, "entries are counted in 32");
 
@@ -51,7 +51,13 @@ static void pad_to(struct writer *writer, uint64_t cluster)
     }
 }
 
-static void write_header(struct writer *writer, uint64_t disk_size, uint32_t l1_entry_count)
+static uint64_t l1_cluster(bool has_luks)
+{
+    return has_luks ? AT_L1_MAX : AT_LUKS;
+}
+
+static void write_header(struct writer *writer, uint64_t disk_size, uint32_t l1_entry_count,
+                         bool has_luks)
 {
     writer_u32(writer, QCOW2_MAGIC);
     writer_u32(writer, QCOW2_VERSION);
@@ -59,9 +65,9 @@ static void write_header(struct writer *writer, uint64_t disk_size, uint32_t l1_
     writer_u32(writer, 0);
     writer_u32(writer, CLUSTER_BITS);
     writer_u64(writer, disk_size);
-    writer_u32(writer, QCOW2_CRYPT_LUKS);
+    writer_u32(writer, has_luks ? QCOW2_CRYPT_LUKS : QCOW2_CRYPT_NONE);
     writer_u32(writer, l1_entry_count);
-    writer_u64(writer, offset_of(AT_L1));
+    writer_u64(writer, offset_of(l1_cluster(has_luks)));
     writer_u64(writer, offset_of(AT_REFCOUNT_TABLE));
     writer_u32(writer, 1); /* its clusters */
     writer_u32(writer, 0); /* no snapshots */
@@ -72,26 +78,27 @@ static void write_header(struct writer *writer, uint64_t disk_size, uint32_t l1_
     writer_u32(writer, REFCOUNT_ORDER);
     writer_u32(writer, HEADER_LENGTH);
     ASSERT(writer->status != STATUS_OK || writer->size == HEADER_LENGTH);
-    writer_u32(writer, EXTENSION_CRYPTO);
-    writer_u32(writer, 2 * sizeof(uint64_t));
-    writer_u64(writer, offset_of(AT_LUKS));
-    writer_u64(writer, LUKS1_AREA_SIZE);
+    if (has_luks) {
+        writer_u32(writer, EXTENSION_CRYPTO);
+        writer_u32(writer, 2 * sizeof(uint64_t));
+        writer_u64(writer, offset_of(AT_LUKS));
+        writer_u64(writer, LUKS1_AREA_SIZE);
+    }
     writer_u32(writer, EXTENSION_END);
     writer_u32(writer, 0);
 }
 
-enum status qcow2_format(uint64_t disk_size, struct view passphrase,
-                         const struct luks1_entropy *entropy, struct bytes *ret_head,
-                         uint64_t *ret_size)
+enum status qcow2_lay_out(uint64_t disk_size, struct view luks, struct bytes *ret_head,
+                          uint64_t *ret_size)
 {
     OWN(writer) struct writer writer = writer_new(HEAD_SIZE);
-    OWN(bytes) struct bytes luks = {0};
+    const bool has_luks = luks.size > 0;
     uint64_t l1_entry_count = divide_up(disk_size, L1_ENTRY_DISK_SIZE);
-    uint64_t cluster_count = AT_L1 + divide_up(l1_entry_count * ENTRY_SIZE, CLUSTER_SIZE);
+    uint64_t cluster_count =
+        l1_cluster(has_luks) + divide_up(l1_entry_count * ENTRY_SIZE, CLUSTER_SIZE);
 
     ASSERT(disk_size > 0 && disk_size % QCOW2_SECTOR_SIZE == 0 && disk_size <= QCOW2_DISK_SIZE_MAX);
-    TRY(luks1_format(passphrase, entropy, &luks));
-    write_header(&writer, disk_size, (uint32_t)l1_entry_count);
+    write_header(&writer, disk_size, (uint32_t)l1_entry_count, has_luks);
     pad_to(&writer, AT_REFCOUNT_TABLE);
     writer_u64(&writer, offset_of(AT_REFCOUNTS));
     pad_to(&writer, AT_REFCOUNTS);
@@ -99,7 +106,7 @@ enum status qcow2_format(uint64_t disk_size, struct view passphrase,
         writer_u16(&writer, 1);
     }
     pad_to(&writer, AT_LUKS);
-    writer_view(&writer, bytes_view(&luks));
+    writer_view(&writer, luks);
     TRY(writer_take(&writer, ret_head));
     *ret_size = offset_of(cluster_count);
     return STATUS_OK;

@@ -1,6 +1,6 @@
 /*
- * An empty qcow2 image of version 3 with LUKS inside, as bytes (QEMU's docs/interop/qcow2.txt):
- * the format's numbers, and the start of such a file.
+ * An empty qcow2 image of version 3, with or without LUKS inside, as bytes (QEMU's
+ * docs/interop/qcow2.txt): the format's numbers, and the start of such a file.
  */
 #ifndef TCCP_IMAGE_QCOW2_H
 #define TCCP_IMAGE_QCOW2_H
@@ -11,6 +11,7 @@
 enum {
     QCOW2_MAGIC = 0x514649fb,
     QCOW2_VERSION = 3,
+    QCOW2_CRYPT_NONE = 0,
     QCOW2_CRYPT_LUKS = 2,
     QCOW2_INCOMPATIBLE_DIRTY = 1,
     QCOW2_SECTOR_SIZE = 512, /* disks are a multiple of it */
@@ -27,5 +28,9 @@ enum {
 WARN_UNUSED enum status qcow2_format(uint64_t disk_size, struct view passphrase,
                                      const struct luks1_entropy *entropy, struct bytes *ret_head,
                                      uint64_t *ret_size);
+/* The same around a header of luks1_format(). With an empty one the image is not encrypted, and its
+ * head is three clusters of 64 KiB. STATUS_NO_MEMORY. */
+WARN_UNUSED enum status qcow2_lay_out(uint64_t disk_size, struct view luks, struct bytes *ret_head,
+                                      uint64_t *ret_size);
 
 #endif

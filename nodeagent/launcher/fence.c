@@ -166,3 +166,26 @@ enum fence_signal fence_tick(struct fence *fence, uint64_t now_ms)
     }
     return FENCE_NO_SIGNAL;
 }
+
+enum fence_signal fence_tick_disk(const struct fence *fence, struct disk_fence *disk,
+                                  uint64_t now_ms, uint64_t *ret_next_ms)
+{
+    const bool is_killed = fence->state == GUEST_KILLED, was_stopped = disk->is_stopped;
+    uint64_t until_ms = fence->record.deadline_ms;
+
+    if (!fence->record.has_run) {
+        until_ms = is_killed ? fence->prepare_until_ms : UINT64_MAX;
+    }
+    if (disk->kill_at_ms != 0 && disk->kill_at_ms < until_ms) {
+        until_ms = disk->kill_at_ms;
+    }
+    disk->is_stopped = now_ms >= until_ms || (was_stopped && is_killed);
+    *ret_next_ms = disk->is_stopped ? UINT64_MAX : until_ms;
+    if (disk->is_stopped && disk->kill_at_ms != 0) {
+        return FENCE_KILL;
+    }
+    if (disk->is_stopped == was_stopped) {
+        return FENCE_NO_SIGNAL;
+    }
+    return disk->is_stopped ? FENCE_STOP : FENCE_CONTINUE;
+}

@@ -48,4 +48,21 @@ enum fence_signal fence_tick(struct fence *fence, uint64_t now_ms);
  */
 uint64_t fence_next_ms(const struct fence *fence);
 
+enum { DISK_GRACE_MS = 60 * 1000 }; /* for which a tccp-disk may outlive its QEMU */
+
+/* Of a VM's tccp-disk; zeroes at first. */
+struct disk_fence {
+    bool is_stopped;
+    uint64_t kill_at_ms; /* once QEMU has ended, and the VM is GUEST_KILLED; before that 0 */
+};
+
+/*
+ * The signal for a VM's tccp-disk, after every change of `fence` and at *ret_next_ms. It is stopped
+ * from the deadline on, in every state: that of a frozen VM runs until then, to be released. It
+ * never goes on for a VM that was killed, and is itself killed once QEMU has ended: so the agent
+ * hears first why the VM did.
+ */
+enum fence_signal fence_tick_disk(const struct fence *fence, struct disk_fence *disk,
+                                  uint64_t now_ms, uint64_t *ret_next_ms);
+
 #endif

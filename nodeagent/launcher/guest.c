@@ -142,7 +142,7 @@ enum status guest_start(const struct guest_settings *settings,
     }
     guest->process = (struct qemu_process){.pidfd = -1, .output = -1};
     guest->qmp_fd = guest->memory_fd = guest->secrets_fd = guest->witness_fd = -1;
-    guest->console_fd = guest->notes_fd = -1;
+    guest->console_fd = guest->notes_fd = guest->disk_fd = -1;
     guest->uid_slot = uid_slot;
     guest->memory_mib = request->machine.memory_mib;
     fence_start(&guest->fence, &request->vm, request->generation, now_ms + request->prepare_ms,
@@ -172,11 +172,12 @@ void guest_free(struct guest *guest)
     close_fd(&guest->secrets_fd);
     close_fd(&guest->console_fd);
     close_fd(&guest->notes_fd);
+    close_fd(&guest->disk_fd);
     close_fd(&guest->witness_fd);
     free(guest);
 }
 
-void guest_signal(struct guest *guest, enum fence_signal signal)
+void guest_signal_process(const struct qemu_process *process, enum fence_signal signal)
 {
     static const int numbers[] = {
         [FENCE_NO_SIGNAL] = 0,
@@ -188,11 +189,14 @@ void guest_signal(struct guest *guest, enum fence_signal signal)
     if (signal == FENCE_NO_SIGNAL) {
         return;
     }
-    if (signal == FENCE_KILL) {
-        guest->was_killed = true;
-    }
     /* Fails only for a process that has ended, and that is seen elsewhere. */
-    (void)syscall(SYS_pidfd_send_signal, guest->process.pidfd, numbers[signal], NULL, 0);
+    (void)syscall(SYS_pidfd_send_signal, process->pidfd, numbers[signal], NULL, 0);
+}
+
+void guest_signal(struct guest *guest, enum fence_signal signal)
+{
+    guest->was_killed |= signal == FENCE_KILL;
+    guest_signal_process(&guest->process, signal);
 }
 
 void guest_enforce(struct guest *guest, enum fence_signal signal)

@@ -17,6 +17,7 @@ struct guest {
     int secrets_fd;           /* see VM_FD_SECRETS */
     int memory_fd;            /* can only read */
     int console_fd, notes_fd; /* see VM_FD_CONSOLE and VM_FD_NOTES; -1 in guest version 1 */
+    int disk_fd;              /* see VM_FD_DISK; -1 where it has none */
     int witness_fd;           /* -1 once QEMU closed it */
     struct guest_witness witness;
     bool was_killed;
@@ -28,7 +29,9 @@ struct guest {
 
 /* What every guest of this launcher has in common. */
 struct guest_settings {
-    const char *qemu; /* absolute path */
+    const char *qemu;         /* absolute path */
+    const char *disk_program; /* tccp-disk, likewise */
+    const char *log_level;    /* its name, for tccp-disk */
     enum accelerator accelerator;
     enum cpu_level cpu_level; /* the highest */
     uint64_t fence_ms; /* from SIGSTOP at a deadline to SIGKILL, where the VM's policy says stop */
@@ -48,6 +51,7 @@ WARN_UNUSED enum status guest_start(const struct guest_settings *settings,
 void guest_free(struct guest *guest);
 DEFINE_OWN_POINTER(guest, guest_free)
 
+void guest_signal_process(const struct qemu_process *process, enum fence_signal signal);
 void guest_signal(struct guest *guest, enum fence_signal signal);
 /* A signal that the fence demands by itself: carried out first, told and logged afterwards. */
 void guest_enforce(struct guest *guest, enum fence_signal signal);

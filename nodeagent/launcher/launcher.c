@@ -107,20 +107,24 @@ static void set_timer(struct launcher *launcher, uint64_t next)
 /* Whatever woke us: deadlines come first. */
 static void tick(struct launcher *launcher)
 {
-    uint64_t now = launcher_now_ms();
+    uint64_t now = launcher_now_ms(), next = UINT64_MAX;
 
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         guest_enforce(guest, fence_tick(&guest->fence, now));
+    }
+    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
+        next = earlier(next, disk_process_tick(disk, now));
     }
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         launcher_tell_fenced(launcher, guest);
     }
     if (launcher->is_stopping) {
-        set_timer(launcher, shutdown_tick(launcher, now));
+        next = earlier(next, shutdown_tick(launcher, now));
     } else {
-        set_timer(launcher, earlier(child_tick(launcher, &launcher->agent, now),
-                                    child_tick(launcher, &launcher->port, now)));
+        next = earlier(next, child_tick(launcher, &launcher->agent, now));
+        next = earlier(next, child_tick(launcher, &launcher->port, now));
     }
+    set_timer(launcher, next);
 }
 
 /* --- events --- */
@@ -157,9 +161,8 @@ static void on_guest_event(struct launcher *launcher, int fd)
         guest = guest->next;
     }
     if (!guest) {
-        return;
-    }
-    if (fd == guest->process.pidfd) {
+        launcher_collect_disk(launcher, fd);
+    } else if (fd == guest->process.pidfd) {
         launcher_collect(launcher, guest);
     } else if (fd == guest->witness_fd) {
         launcher_look(launcher, guest);
@@ -233,9 +236,18 @@ static void launcher_free(struct launcher *launcher)
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         guest_signal(guest, FENCE_KILL);
     }
+    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
+        guest_signal_process(&disk->process, FENCE_KILL);
+    }
     child_stop(&launcher->agent, CHILD_PATIENCE_MS);
     while (launcher->guests) {
         launcher_remove_guest(launcher, launcher->guests);
+    }
+    while (launcher->disks) {
+        struct disk_process *disk = launcher->disks;
+
+        launcher->disks = disk->next;
+        disk_process_free(disk);
     }
     /* Last: no card is without its filter. */
     child_stop(&launcher->port, CHILD_PATIENCE_MS);
@@ -266,7 +278,7 @@ enum status launcher_run(const struct launcher_settings *settings,
     TRY(launcher_open(launcher));
     tick(launcher);
     while (!launcher->is_stopping ||
-           (launcher->guests && launcher_now_ms() < launcher->end_at_ms)) {
+           ((launcher->guests || launcher->disks) && launcher_now_ms() < launcher->end_at_ms)) {
         struct epoll_event event;
         /* One at a time: handling one may end what the next would be about. */
         int count = epoll_wait(launcher->epoll_fd, &event, 1, -1);

@@ -1,7 +1,7 @@
 /*
- * The launcher: privileged, small, without keys and without network. It starts QEMU in a sandbox,
- * holds what must outlive the agent, lets a guest run only under a grant that the coordinator
- * signed, and supervises the agent and tccp-port. Its death kills its VMs.
+ * The launcher: privileged, small, without keys and without network. It starts QEMU and tccp-disk
+ * in sandboxes, holds what must outlive the agent, lets a guest run only under a grant that the
+ * coordinator signed, and supervises the agent and tccp-port. Its death kills its VMs.
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_LAUNCHER_H
 #define TCCP_NODEAGENT_LAUNCHER_LAUNCHER_H

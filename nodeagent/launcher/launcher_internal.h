@@ -3,6 +3,7 @@
 #ifndef TCCP_NODEAGENT_LAUNCHER_LAUNCHER_INTERNAL_H
 #define TCCP_NODEAGENT_LAUNCHER_LAUNCHER_INTERNAL_H
 
+#include "nodeagent/launcher/disk_process.h"
 #include "nodeagent/launcher/launcher.h"
 
 struct launcher {
@@ -14,7 +15,8 @@ struct launcher {
     struct guest *guests;
     unsigned guest_count;
     uint64_t memory_mib;
-    bool slot_taken[GUESTS_MAX];
+    struct disk_process *disks;                     /* also those whose guests have ended */
+    uint8_t slot_users[GUESTS_MAX];                 /* a guest, its tccp-disk, both or none */
     struct grant_record remembered[REMEMBERED_MAX]; /* a ring, oldest overwritten */
     size_t remembered_count;
     struct channel_message message;
@@ -39,5 +41,7 @@ void launcher_look(struct launcher *launcher, struct guest *guest);
 /* If its QEMU has ended: tells the agent, and removes the guest. */
 void launcher_collect(struct launcher *launcher, struct guest *guest);
 void launcher_remove_guest(struct launcher *launcher, struct guest *guest);
+/* If it is the pidfd of a tccp-disk that has ended: removes that. */
+void launcher_collect_disk(struct launcher *launcher, int fd);
 
 #endif

@@ -69,11 +69,14 @@ static void tell_state(struct launcher *launcher, const struct guest *guest)
 static void tell_with_fds(struct launcher *launcher, const struct launcher_notice *notice,
                           const struct guest *guest, bool knows_setup)
 {
-    const int fds[VM_FD_COUNT] = {guest->qmp_fd, guest->memory_fd, guest->secrets_fd,
-                                  guest->console_fd, guest->notes_fd};
+    const int fds[VM_FD_COUNT] = {guest->qmp_fd,     guest->memory_fd, guest->secrets_fd,
+                                  guest->console_fd, guest->notes_fd,  guest->disk_fd};
+    unsigned count = VM_FD_COUNT_FIRST;
 
-    tell(launcher, notice, fds,
-         knows_setup && guest->console_fd >= 0 ? VM_FD_DISK : VM_FD_COUNT_FIRST);
+    while (knows_setup && count < VM_FD_COUNT && fds[count] >= 0) {
+        count++;
+    }
+    tell(launcher, notice, fds, count);
 }
 
 /* --- guests --- */
@@ -104,7 +107,12 @@ void launcher_remove_guest(struct launcher *launcher, struct guest *guest)
     }
     *at = guest->next;
     remember(launcher, &guest->fence.record);
-    launcher->slot_taken[guest->uid_slot] = false;
+    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
+        if (disk->fence == &guest->fence) {
+            disk_process_orphan(disk, launcher_now_ms());
+        }
+    }
+    launcher->slot_users[guest->uid_slot]--;
     launcher->guest_count--;
     launcher->memory_mib -= guest->memory_mib;
     guest_free(guest);
@@ -146,6 +154,35 @@ void launcher_collect(struct launcher *launcher, struct guest *guest)
     }
 }
 
+/* --- their disks --- */
+
+static enum status disk_add(struct launcher *launcher, struct guest *guest, struct refusal *refusal)
+{
+    OWN(disk_process) struct disk_process *disk = NULL;
+
+    TRY(disk_process_start(&launcher->settings->guests, guest, &disk, refusal));
+    TRY(launcher_watch(launcher, disk->process.pidfd));
+    launcher->slot_users[disk->uid_slot]++;
+    disk->next = launcher->disks;
+    launcher->disks = TAKE(disk);
+    return STATUS_OK;
+}
+
+void launcher_collect_disk(struct launcher *launcher, int fd)
+{
+    struct disk_process **at = &launcher->disks, *disk;
+
+    while (*at && (*at)->process.pidfd != fd) {
+        at = &(*at)->next;
+    }
+    disk = *at;
+    if (disk && disk_process_collect(disk)) {
+        *at = disk->next;
+        launcher->slot_users[disk->uid_slot]--;
+        disk_process_free(disk);
+    }
+}
+
 /* --- requests --- */
 
 static enum status check_start(struct launcher *launcher, const struct launcher_request *request,
@@ -178,15 +215,25 @@ static enum status do_start(struct launcher *launcher, const struct launcher_req
     unsigned slot = 0;
 
     TRY(check_start(launcher, request, refusal));
-    while (launcher->slot_taken[slot]) {
-        slot++;
+    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
+        if (digest_equal(&disk->fence->record.vm, &request->vm)) {
+            guest_signal_process(&disk->process, FENCE_KILL);
+        }
+    }
+    while (launcher->slot_users[slot] > 0) {
+        if (++slot == GUESTS_MAX) {
+            return refuse(refusal, REFUSAL_LIMIT, "the disks of VMs that ended hold all users");
+        }
     }
     TRY(guest_start(&launcher->settings->guests, request, slot, launcher->message.fds,
                     launcher_now_ms(), &guest, refusal));
     TRY(launcher_watch(launcher, guest->process.pidfd));
     TRY(launcher_watch(launcher, guest->process.output));
     TRY(launcher_watch(launcher, guest->witness_fd));
-    launcher->slot_taken[slot] = true;
+    if (request->has_disk) {
+        TRY(disk_add(launcher, guest, refusal));
+    }
+    launcher->slot_users[slot]++;
     launcher->guest_count++;
     launcher->memory_mib += guest->memory_mib;
     log_guest(guest, "vm-started");
@@ -285,6 +332,9 @@ static enum status do_trust(struct launcher *launcher, const struct launcher_req
         for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
             guest->fence.record.registration = 0;
         }
+        for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
+            disk->last_fence.record.registration = 0;
+        }
     }
     return STATUS_OK;
 }
@@ -297,6 +347,9 @@ static enum status do_lease(struct launcher *launcher, const struct launcher_req
 
     TRY(lease_mark_check(&launcher->lease, &lease, now, refusal));
     launcher->lease = lease;
+    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
+        grant_renew(&disk->last_fence.record, &lease);
+    }
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         enum guest_state before = guest->fence.state;
 

@@ -76,6 +76,7 @@ static const char *root_add_file(const char *path)
     return mount(path, target, NULL, MS_BIND, NULL) != 0 ? "bind mount of a file" : NULL;
 }
 
+/* program: QEMU, whose firmware is added; or NULL. */
 static const char *enter_root(const struct sandbox *sandbox, const char *program)
 {
     static const char *const folders[] = {NEW_ROOT "/usr", NEW_ROOT "/etc", NEW_ROOT "/dev",
@@ -99,7 +100,7 @@ static const char *enter_root(const struct sandbox *sandbox, const char *program
         (failed = root_add_file("/etc/ld.so.cache")) || (failed = root_add_file("/dev/null")) ||
         (failed = root_add_file("/dev/urandom")) ||
         (sandbox->needs_kvm && (failed = root_add_file("/dev/kvm"))) ||
-        (failed = firmware_add(program, NEW_ROOT, QEMU_FD_END))) {
+        (program && (failed = firmware_add(program, NEW_ROOT, QEMU_FD_END)))) {
         return failed;
     }
     /* The process namespace is new: this shows QEMU to itself, and nothing else. */
@@ -210,10 +211,10 @@ static const char *confine(const struct sandbox *sandbox, const char *program)
                   : sandbox_drop_privileges(sandbox->uid, sandbox->gid, groups, group_count);
 }
 
-_Noreturn static void child_run(const struct sandbox *sandbox, const struct qemu_command *command,
-                                const struct qemu_descriptors *descriptors, int output)
+/* All that comes before exec(). qemu: its program; NULL for a tccp-disk. */
+static const char *child_prepare(const struct sandbox *sandbox, const char *qemu,
+                                 const struct qemu_descriptors *descriptors, int output)
 {
-    static char *const environment[] = {NULL};
     const char *failed;
     sigset_t none;
 
@@ -221,39 +222,55 @@ _Noreturn static void child_run(const struct sandbox *sandbox, const struct qemu
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     /* The new root is root's, and QEMU's user has to get through its folders: to /dev/kvm. */
     (void)umask(022);
-    if (!(failed = arrange_descriptors(descriptors, output)) && !(failed = set_limits()) &&
-        !(failed = firmware_add_flash(command->arguments[0], &sandbox->board)) &&
-        !(failed = confine(sandbox, command->arguments[0]))) {
-        if (setsid() < 0 && errno != EPERM) {
-            failed = "setsid";
-        } else if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
-            failed = "no_new_privs";
-        } else if (!(failed = sandbox_end_with_launcher(STDERR_FILENO))) {
-            (void)umask(077);
-            (void)execve(command->arguments[0], command->arguments, environment);
-            failed = "exec of QEMU";
-        }
+    if ((failed = arrange_descriptors(descriptors, output)) || (failed = set_limits()) ||
+        (qemu && (failed = firmware_add_flash(qemu, &sandbox->board))) ||
+        (failed = confine(sandbox, qemu))) {
+        return failed;
     }
-    (void)dprintf(STDERR_FILENO, "sandbox: %s: %s\n", failed, strerror(errno));
+    if (setsid() < 0 && errno != EPERM) {
+        return "setsid";
+    }
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) {
+        return "no_new_privs";
+    }
+    (void)umask(077);
+    return sandbox_end_with_launcher(qemu ? STDERR_FILENO : SANDBOX_FD_CONTROL);
+}
+
+_Noreturn static void child_fail(const char *step)
+{
+    (void)dprintf(STDERR_FILENO, "sandbox: %s: %s\n", step, strerror(errno));
     _exit(EXIT_BEFORE_EXEC);
+}
+
+/* fork() with namespaces and a pidfd. The launcher has one thread. */
+static long child_fork(int *ret_pidfd)
+{
+    const unsigned long namespaces =
+        CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS | CLONE_NEWPID;
+
+    return syscall(SYS_clone, namespaces | CLONE_PIDFD | SIGCHLD, 0, ret_pidfd, 0, 0);
 }
 
 enum status sandbox_start(const struct sandbox *sandbox, const struct qemu_command *command,
                           const struct qemu_descriptors *descriptors,
                           struct qemu_process *ret_process)
 {
-    const unsigned long namespaces =
-        CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS | CLONE_NEWPID;
+    static char *const environment[] = {NULL};
     int output[2], pidfd = -1;
     long pid;
 
     if (pipe2(output, O_CLOEXEC | O_NONBLOCK) != 0) {
         return STATUS_IO;
     }
-    /* fork() with namespaces and a pidfd. The launcher has one thread. */
-    pid = syscall(SYS_clone, namespaces | CLONE_PIDFD | SIGCHLD, 0, &pidfd, 0, 0);
+    pid = child_fork(&pidfd);
     if (pid == 0) {
-        child_run(sandbox, command, descriptors, output[1]);
+        const char *failed = child_prepare(sandbox, command->arguments[0], descriptors, output[1]);
+
+        if (!failed) {
+            (void)execve(command->arguments[0], command->arguments, environment);
+        }
+        child_fail(failed ? failed : "exec of QEMU");
     }
     (void)close(output[1]);
     if (pid < 0) {
@@ -261,5 +278,43 @@ enum status sandbox_start(const struct sandbox *sandbox, const struct qemu_comma
         return STATUS_IO;
     }
     *ret_process = (struct qemu_process){(pid_t)pid, pidfd, output[0]};
+    return STATUS_OK;
+}
+
+_Noreturn static void disk_run(uid_t uid, int program_fd, const char *const *arguments,
+                               int control_fd)
+{
+    const struct sandbox sandbox = {.uid = uid, .gid = (gid_t)uid};
+    const char *journal = getenv("JOURNAL_STREAM"), *failed;
+    struct qemu_descriptors descriptors;
+    char variable[64];
+
+    /* By that it knows how to write its lines. */
+    (void)snprintf(variable, sizeof variable, "JOURNAL_STREAM=%s", journal ? journal : "");
+    memset(descriptors.inherited, -1, sizeof descriptors.inherited);
+    descriptors.inherited[SANDBOX_FD_CONTROL] = control_fd;
+    descriptors.inherited[SANDBOX_FD_PROGRAM] = program_fd;
+    failed = child_prepare(&sandbox, NULL, &descriptors, STDERR_FILENO);
+    if (!failed && fcntl(SANDBOX_FD_PROGRAM, F_SETFD, FD_CLOEXEC) == 0) {
+        /* It takes the arguments without const, and changes nothing. */
+        (void)fexecve(SANDBOX_FD_PROGRAM, (char *const *)(uintptr_t)arguments,
+                      (char *const[]){variable, NULL});
+    }
+    child_fail(failed ? failed : "exec of tccp-disk");
+}
+
+enum status sandbox_start_disk(uid_t uid, int program_fd, const char *const *arguments,
+                               int control_fd, struct qemu_process *ret_process)
+{
+    int pidfd = -1;
+    const long pid = child_fork(&pidfd);
+
+    if (pid == 0) {
+        disk_run(uid, program_fd, arguments, control_fd);
+    }
+    if (pid < 0) {
+        return STATUS_IO;
+    }
+    *ret_process = (struct qemu_process){(pid_t)pid, pidfd, -1};
     return STATUS_OK;
 }

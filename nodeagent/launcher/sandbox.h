@@ -1,7 +1,8 @@
 /*
  * What a QEMU is locked into before it runs its first instruction: own namespaces (a root that
  * holds /usr read-only and little else, no network, no other process), own user, no capability, no
- * way to gain one, no core. QEMU's own seccomp filter comes on top (command.h).
+ * way to gain one, no core. QEMU's own seccomp filter comes on top (command.h). A
+ * tccp-disk gets the same, without firmware.
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_SANDBOX_H
 #define TCCP_NODEAGENT_LAUNCHER_SANDBOX_H
@@ -36,6 +37,14 @@ WARN_UNUSED enum status sandbox_start(const struct sandbox *sandbox,
                                       const struct qemu_command *command,
                                       const struct qemu_descriptors *descriptors,
                                       struct qemu_process *ret_process);
+
+/* Descriptors that a tccp-disk is started with, under these numbers; the second ends at exec(). */
+enum { SANDBOX_FD_CONTROL = 3, SANDBOX_FD_PROGRAM };
+
+/* The same for a tccp-disk, whose program may lie anywhere. It has no `output`, but writes to the
+ * launcher's log. */
+WARN_UNUSED enum status sandbox_start_disk(uid_t uid, int program_fd, const char *const *arguments,
+                                           int control_fd, struct qemu_process *ret_process);
 
 /*
  * For a child of the launcher, before it becomes QEMU or the agent: from here on it ends with the

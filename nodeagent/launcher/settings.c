@@ -2,6 +2,7 @@
 
 #include "lib/daemon/daemon.h"
 #include "lib/perimeter/root.h"
+#include "nodeagent/launcher/disk_process.h"
 
 #include <grp.h>
 #include <limits.h>
@@ -16,6 +17,7 @@
 enum { GUEST_UID_FIRST = 720000, GUEST_UID_MIN = 10000, GUEST_UID_MAX = 2000000000 };
 /* Those of tccp-port, counted from the guests' first. */
 enum { PORT_UID_OFFSET = 4096, PORT_UID_COUNT = 2 };
+_Static_assert((int)GUESTS_MAX <= (int)DISK_UID_OFFSET, "no QEMU has the user of a tccp-disk");
 
 struct port_texts {
     char program[PATH_MAX], uid[16], instance[16];
@@ -56,6 +58,7 @@ static const struct config_key keys[] = {
     {.name = "shutdown-seconds", .type = CONFIG_NUMBER, .default_number = 30, .number_max = 600},
     {.name = "networks", .type = CONFIG_STRINGS},
     {.name = "port-helper", .type = CONFIG_STRING},
+    {.name = "disk-helper", .type = CONFIG_STRING},
     {.name = "log-level", .type = CONFIG_STRING, .default_string = "notice"},
 };
 
@@ -130,7 +133,7 @@ static enum status numbers_read(struct launcher_config *settings, char *ret_erro
     launcher->shutdown_ms = config_number(settings->file, "shutdown-seconds") * 1000;
     launcher->guests.uid_first = (uid_t)config_number(settings->file, "vm-uid-first");
     if (launcher->agent.uid >= launcher->guests.uid_first &&
-        launcher->agent.uid - launcher->guests.uid_first < GUESTS_MAX) {
+        launcher->agent.uid - launcher->guests.uid_first < DISK_UID_OFFSET + GUESTS_MAX) {
         return config_error(settings->file, "vm-uid-first", ret_error,
                             "the agent's own user is among the VMs'");
     }
@@ -163,19 +166,32 @@ static enum status network_read(struct launcher_config *settings, size_t index, 
     return STATUS_OK;
 }
 
-static enum status port_program_find(const struct config_file *file, char ret_path[PATH_MAX],
-                                     char *ret_error)
+/* Where the key says, or beside the launcher's own program. */
+static enum status helper_find(const struct config_file *file, const char *key, const char *name,
+                               char ret_path[PATH_MAX], char *ret_error)
 {
-    char own[PATH_MAX - sizeof "/tccp-port"] = "";
+    char own[PATH_MAX - NAME_MAX] = "";
 
-    if (config_has(file, "port-helper")) {
-        (void)snprintf(ret_path, PATH_MAX, "%s", config_string(file, "port-helper"));
+    if (config_has(file, key)) {
+        (void)snprintf(ret_path, PATH_MAX, "%s", config_string(file, key));
     } else if (readlink("/proc/self/exe", own, sizeof own - 1) > 0) {
-        (void)snprintf(ret_path, PATH_MAX, "%.*s/tccp-port", (int)(strrchr(own, '/') - own), own);
+        (void)snprintf(ret_path, PATH_MAX, "%.*s/%s", (int)(strrchr(own, '/') - own), own, name);
     }
-    return ret_path[0] == '/' ? STATUS_OK
-                              : config_error(file, "port-helper", ret_error,
-                                             "name tccp-port by its absolute path");
+    return ret_path[0] == '/'
+               ? STATUS_OK
+               : config_error(file, key, ret_error, "name %s by its absolute path", name);
+}
+
+static enum status disk_read(struct launcher_config *settings, char *ret_error)
+{
+    settings->disk_program = calloc(1, PATH_MAX);
+    if (!settings->disk_program) {
+        return config_error(settings->file, "disk-helper", ret_error, "out of memory");
+    }
+    settings->launcher.guests.disk_program = settings->disk_program;
+    settings->launcher.guests.log_level = config_string(settings->file, "log-level");
+    return helper_find(settings->file, "disk-helper", "tccp-disk", settings->disk_program,
+                       ret_error);
 }
 
 static enum status port_read(struct launcher_config *settings, char *ret_error)
@@ -201,7 +217,7 @@ static enum status port_read(struct launcher_config *settings, char *ret_error)
     if (!texts) {
         return config_error(settings->file, "networks", ret_error, "out of memory");
     }
-    TRY(port_program_find(settings->file, texts->program, ret_error));
+    TRY(helper_find(settings->file, "port-helper", "tccp-port", texts->program, ret_error));
     (void)snprintf(texts->uid, sizeof texts->uid, "%u", (unsigned)uid);
     (void)snprintf(texts->instance, sizeof texts->instance, "%d", (int)getpid());
     *argument++ = texts->program;
@@ -248,6 +264,7 @@ enum status launcher_config_read(const char *path, struct launcher_config *ret_s
     TRY(agent_user_read(&settings, ret_error));
     TRY(numbers_read(&settings, ret_error));
     TRY(port_read(&settings, ret_error));
+    TRY(disk_read(&settings, ret_error));
     *ret_settings = TAKE(settings);
     return STATUS_OK;
 }
@@ -258,5 +275,6 @@ void launcher_config_free(struct launcher_config *settings)
         config_file_free(settings->file);
     }
     free(settings->port_texts);
+    free(settings->disk_program);
     *settings = (struct launcher_config){0};
 }

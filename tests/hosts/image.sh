@@ -108,6 +108,7 @@ host_root()
     local -A from=(
         [/usr/sbin/nodeagent]=nodeagent/nodeagent
         [/usr/sbin/tccp-launcher]=nodeagent/launcher/tccp-launcher
+        [/usr/sbin/tccp-disk]=nodeagent/launcher/tccp-disk
     )
 
     files=$(host_files) || return 1

@@ -6,6 +6,7 @@
 
 #include "lib/base/log.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,10 +56,15 @@ int main(int argc, char **argv)
         .prepare_max_ms = 60000,
         .shutdown_ms = 60000,
     };
+    char disk_program[PATH_MAX];
 
     if (argc != 4) {
         return 64;
     }
+    (void)snprintf(disk_program, sizeof disk_program, "%s/nodeagent/launcher/tccp-disk",
+                   getenv("TOP_BUILDDIR"));
+    settings.guests.disk_program = disk_program;
+    settings.guests.log_level = getenv("TCCP_TEST_VERBOSE") ? "debug" : "error";
     settings.guests.uid_first = (uid_t)strtoul(argv[1], NULL, 10);
     settings.agent.guests = &settings.guests;
     settings.agent.arguments[0] = argv[2];

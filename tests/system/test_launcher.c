@@ -436,3 +436,27 @@ TEST(a_coordinator_of_a_new_epoch_counts_registrations_anew)
     assert_ok(grant(fixture, key, EPOCH + 1, 3));
     assert_true(deadline_of_the_vm(node) > deadline_ms);
 }
+
+TEST(without_tccp_disk_only_a_vm_whose_disk_lasts_is_refused)
+{
+    struct fixture *fixture = *state;
+    struct node *node = &fixture->node;
+    char *const arguments[] = {fixture->program, (char[]){"--config"}, fixture->config, NULL};
+    int fds[LAUNCHER_FDS_MAX], volume;
+    struct launcher_request request =
+        node_guest_request(NULL, &(struct guest_plan){.boots_from_disk = true}, fds, &volume);
+
+    config_write(fixture, "accelerator = \"tcg\"\nlog-level = \"error\"\n"
+                          "disk-helper = \"/nonexistent/tccp-disk\"");
+    node_start(node, arguments);
+    request.vm = vm_id;
+    request.has_disk = true;
+    assert_refused(node_request(node, &request, fds), node->refusal, REFUSAL_NOT_FOUND);
+    assert_non_null(strstr(node->refusal.detail, "not installed: /nonexistent/tccp-disk"));
+    request.has_disk = false;
+    assert_ok(node_request(node, &request, fds));
+    (void)close(volume);
+    for (unsigned i = 0; i < VM_FD_COUNT; i++) {
+        (void)close(node->reply_fds[i]);
+    }
+}

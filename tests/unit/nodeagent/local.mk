@@ -85,6 +85,16 @@ TESTS += $(UNIT_PORT)
 tests_unit_nodeagent_port_test_dhcp_message_LDADD = $(LINK_PORT) $(LINK_TEST)
 tests_unit_nodeagent_port_test_port_message_LDADD = $(LINK_PORT) $(LINK_TEST)
 
+UNIT_DISK_SERVER = \
+	tests/unit/nodeagent/disk/test_disk_client \
+	tests/unit/nodeagent/disk/test_disk_filter \
+	tests/unit/nodeagent/disk/test_nbd_session
+check_PROGRAMS += $(UNIT_DISK_SERVER)
+TESTS += $(UNIT_DISK_SERVER)
+tests_unit_nodeagent_disk_test_disk_client_LDADD = $(LINK_DISK_WORLD)
+tests_unit_nodeagent_disk_test_disk_filter_LDADD = $(LINK_DISK_SERVER) $(LINK_TEST)
+tests_unit_nodeagent_disk_test_nbd_session_LDADD = $(LINK_DISK_WORLD)
+
 UNIT_CONSOLE = tests/unit/nodeagent/console/test_console tests/unit/nodeagent/migration/test_migration_log
 check_PROGRAMS += $(UNIT_CONSOLE)
 TESTS += $(UNIT_CONSOLE)

@@ -207,3 +207,66 @@ TEST(a_killed_vm_is_beyond_every_grant)
     assert_status(fence_freeze(&fence, &signal), STATUS_CONFLICT);
     assert_int_equal(fence_tick(&fence, UINT64_MAX - 1), FENCE_NO_SIGNAL);
 }
+
+/* --- a VM's tccp-disk --- */
+
+static void assert_disk(const struct fence *fence, struct disk_fence *disk, uint64_t now_ms,
+                        enum fence_signal signal, uint64_t next_ms)
+{
+    uint64_t said_ms;
+
+    assert_int_equal(fence_tick_disk(fence, disk, now_ms, &said_ms), signal);
+    assert_int_equal(said_ms, next_ms);
+}
+
+TEST(the_store_of_a_frozen_vm_runs_until_the_deadline_and_again_after_a_renewal)
+{
+    struct fence fence = fence_new();
+    struct disk_fence disk = {0};
+    enum fence_signal signal;
+
+    assert_disk(&fence, &disk, NOW, FENCE_NO_SIGNAL, UINT64_MAX);
+    (void)grant(&fence, 1, NOW + LEASE, NOW);
+    assert_ok(fence_freeze(&fence, &signal));
+    assert_disk(&fence, &disk, NOW + LEASE - 1, FENCE_NO_SIGNAL, NOW + LEASE);
+    assert_disk(&fence, &disk, NOW + LEASE, FENCE_STOP, UINT64_MAX);
+    (void)fence_renew(&fence, &(struct lease_mark){8, NOW + LEASE}, NOW + LEASE);
+    assert_disk(&fence, &disk, NOW + LEASE, FENCE_NO_SIGNAL, UINT64_MAX);
+    (void)fence_renew(&fence, &(struct lease_mark){7, lease.renewed_ms + LEASE}, NOW + LEASE);
+    assert_disk(&fence, &disk, NOW + LEASE, FENCE_CONTINUE, NOW + 2 * LEASE);
+}
+
+TEST(a_store_that_was_stopped_never_goes_on_for_a_vm_that_was_killed)
+{
+    struct fence fence = fence_new();
+    struct disk_fence disk = {0};
+
+    (void)grant(&fence, 1, NOW + LEASE, NOW);
+    assert_disk(&fence, &disk, NOW + LEASE, FENCE_STOP, UINT64_MAX);
+    (void)fence_destroy(&fence);
+    (void)fence_renew(&fence, &(struct lease_mark){7, NOW + LEASE}, NOW + LEASE);
+    assert_disk(&fence, &disk, NOW + LEASE, FENCE_NO_SIGNAL, UINT64_MAX);
+    disk.kill_at_ms = NOW + DISK_GRACE_MS;
+    assert_disk(&fence, &disk, NOW + LEASE, FENCE_KILL, UINT64_MAX);
+}
+
+TEST(a_store_outlives_its_qemu_until_the_grace_or_its_vms_time_is_over)
+{
+    static const struct {
+        uint64_t deadline_ms, end_ms;
+    } cases[] = {{NOW + LEASE, NOW + LEASE},
+                 {NOW + 2 * DISK_GRACE_MS, NOW + DISK_GRACE_MS},
+                 {0, NOW + PREPARE}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        struct fence fence = fence_new();
+        struct disk_fence disk = {.kill_at_ms = NOW + DISK_GRACE_MS};
+
+        if (cases[i].deadline_ms) {
+            (void)grant(&fence, 1, cases[i].deadline_ms, NOW);
+        }
+        (void)fence_destroy(&fence);
+        assert_disk(&fence, &disk, cases[i].end_ms - 1, FENCE_NO_SIGNAL, cases[i].end_ms);
+        assert_disk(&fence, &disk, cases[i].end_ms, FENCE_KILL, UINT64_MAX);
+    }
+}

@@ -60,6 +60,15 @@ TEST(a_setup_that_no_node_serves_is_malformed)
     }
 }
 
+TEST(only_a_guest_of_version_2_has_a_disk_that_lasts)
+{
+    struct launcher_request first = start_request(), second = setup_request();
+
+    first.has_disk = second.has_disk = true;
+    assert_status(parse_again(&first), STATUS_MALFORMED);
+    assert_ok(parse_again(&second));
+}
+
 TEST(a_setup_comes_through_whole_and_not_with_one_card_more)
 {
     const struct launcher_request request = setup_request();

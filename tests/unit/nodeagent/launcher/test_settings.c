@@ -64,6 +64,12 @@ TEST(what_is_no_network_on_a_bridge_is_refused)
     assert_refuses("nobody", "networks = {\"lan=br0\"}\nvm-uid-first = 61437", "tccp-port's");
 }
 
+TEST(tccp_disk_has_an_absolute_path_and_never_the_agents_user)
+{
+    assert_refuses("root", "disk-helper = \"tccp-disk\"", "tccp-disk by its absolute path");
+    assert_refuses("nobody", "vm-uid-first = 63487", "among the VMs'");
+}
+
 TEST(the_most_networks_with_the_longest_names_fit_and_one_more_does_not)
 {
     OWN(launcher_config) struct launcher_config config = {0};

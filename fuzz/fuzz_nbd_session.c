@@ -1,0 +1,58 @@
+/* What a QEMU that was taken over might say to tccp-disk. The first byte is the size of the pieces
+ * in which it comes; after its end come zeroes, for one long write. */
+#include "nodeagent/disk/nbd_session.h"
+
+#include <string.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static enum status range_check(uint64_t offset, size_t size)
+{
+    ASSERT(size > 0 && size <= STORE_WRITE_SIZE_MAX && (offset | size) % STORE_BLOCK_SIZE == 0);
+    ASSERT(offset < STORE_SIZE_MAX && offset + size <= STORE_SIZE_MAX);
+    return (enum status)(offset / STORE_BLOCK_SIZE % STATUS_COUNT);
+}
+
+static enum status on_read(UNUSED void *argument, uint64_t offset, void *ret_data, size_t size)
+{
+    memset(ret_data, 1, size);
+    return range_check(offset, size);
+}
+
+static enum status on_write(UNUSED void *argument, uint64_t offset, struct view data)
+{
+    (void)view_is_zero(data);
+    return range_check(offset, data.size);
+}
+
+static enum status on_flush(UNUSED void *argument)
+{
+    return STATUS_OK;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const struct nbd_export export = {on_read, on_write, on_flush, NULL};
+    OWN(nbd_session) struct nbd_session *session = NULL;
+    struct reader reader = reader_of((struct view){data, size});
+    const size_t piece = reader_u8(&reader) + 1U;
+    enum status status = nbd_session_new(&export, &session);
+
+    while (status == STATUS_OK && !reader.bad) {
+        const struct view output = nbd_session_output(session);
+        uint8_t *room;
+        size_t count;
+
+        (void)view_is_zero(output);
+        nbd_session_sent(session, output.size);
+        room = nbd_session_room(session, &count);
+        ASSERT(count > 0);
+        if (reader.left > 0) {
+            count = count < piece ? count : piece;
+            count = count < reader.left ? count : reader.left;
+        }
+        reader_copy(&reader, room, count);
+        status = nbd_session_received(session, count);
+    }
+    return 0;
+}

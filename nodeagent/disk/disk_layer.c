@@ -1,0 +1,303 @@
+#include "nodeagent/disk/disk_layer.h"
+
+#include "lib/crypto/kdf.h"
+#include "lib/image/qcow2.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { LIMIT_SPARE_DIVISOR = 16, LIMIT_SPARE_SIZE = 64 << 20 };
+
+/* HKDF's info: a tag, then the layer's number in 32 bits. */
+static const uint8_t key_info[] = {'t', 'c', 'c', 'p', '-', 'd', 'i', 's', 'k', '-',
+                                   'l', 'a', 'y', 'e', 'r', 0,   0,   0,   0};
+
+enum access { ACCESS_READ, ACCESS_WRITE, ACCESS_FLUSH };
+
+struct problem {
+    const char *text; /* NULL: there is none */
+    enum access access;
+    uint64_t offset;
+    bool is_told;
+};
+
+struct disk_layer {
+    struct store_files files;
+    struct secret key;
+    struct store *store; /* NULL: a migration brings the VM, and has not ended */
+    /* The start of the qcow2 that is shown in the store's place; none once the store has one. */
+    struct bytes empty_image;
+    uint64_t limit;  /* bytes */
+    uint64_t writer; /* as which the store has begun; 0: it has not */
+    bool is_closed;  /* the store is */
+    bool may_write;  /* QEMU */
+    struct problem problem;
+};
+
+uint64_t disk_layer_limit(uint64_t size)
+{
+    return size + size / LIMIT_SPARE_DIVISOR + LIMIT_SPARE_SIZE;
+}
+
+/* --- problems --- */
+
+static const char *problem_text(enum access access, enum status status)
+{
+    if (status == STATUS_FULL) {
+        return "the folder of the disk is full";
+    }
+    if (status == STATUS_UNTRUSTED) {
+        return "a block of the disk was changed or damaged";
+    }
+    if (status == STATUS_NO_MEMORY) {
+        return "the node is out of memory";
+    }
+    return access == ACCESS_READ ? "the disk's files cannot be read"
+                                 : "the disk's files cannot be written";
+}
+
+/* Returns `status`. */
+static enum status outcome_keep(struct disk_layer *layer, enum access access, uint64_t offset,
+                                enum status status)
+{
+    struct problem *problem = &layer->problem;
+
+    if (status != STATUS_OK) {
+        *problem = (struct problem){problem_text(access, status), access, offset, false};
+    } else if (problem->access == access && (problem->is_told || problem->offset == offset)) {
+        problem->text = NULL;
+    }
+    return status;
+}
+
+static enum status write_refuse(struct disk_layer *layer, uint64_t offset, enum status status,
+                                const char *text)
+{
+    layer->problem = (struct problem){text, ACCESS_WRITE, offset, false};
+    return status;
+}
+
+const char *disk_layer_tell_problem(struct disk_layer *layer)
+{
+    layer->problem.is_told = true;
+    return layer->problem.text ? layer->problem.text : "";
+}
+
+bool disk_layer_is_broken(const struct disk_layer *layer)
+{
+    return layer->store && store_is_broken(layer->store);
+}
+
+/* --- QEMU's side --- */
+
+static enum status export_read(void *argument, uint64_t offset, void *ret_data, size_t size)
+{
+    struct disk_layer *layer = argument;
+    const struct bytes *image = &layer->empty_image;
+
+    if (!image->data) {
+        return outcome_keep(layer, ACCESS_READ, offset,
+                            store_read(layer->store, offset, ret_data, size));
+    }
+    memset(ret_data, 0, size);
+    if (offset < image->size) {
+        const size_t left = image->size - (size_t)offset;
+
+        memcpy(ret_data, image->data + offset, left < size ? left : size);
+    }
+    return STATUS_OK;
+}
+
+static enum status export_write(void *argument, uint64_t offset, struct view data)
+{
+    struct disk_layer *layer = argument;
+
+    if (!layer->may_write) {
+        return write_refuse(layer, offset, STATUS_DENIED, "this node may not write to the disk");
+    }
+    if (offset + data.size > layer->limit) {
+        return write_refuse(layer, offset, STATUS_FULL,
+                            "the disk takes all the space that its size allows");
+    }
+    return outcome_keep(layer, ACCESS_WRITE, offset, store_write(layer->store, offset, data));
+}
+
+static enum status export_flush(void *argument)
+{
+    struct disk_layer *layer = argument;
+
+    if (layer->writer == 0 || layer->is_closed) {
+        return STATUS_OK;
+    }
+    return outcome_keep(layer, ACCESS_FLUSH, 0, store_flush(layer->store));
+}
+
+struct nbd_export disk_layer_export(struct disk_layer *layer)
+{
+    return (struct nbd_export){export_read, export_write, export_flush, layer};
+}
+
+/* --- the agent's side --- */
+
+/* The store that it had stays unless this succeeds. */
+static enum status files_open(struct disk_layer *layer, const struct disk_state *remembered,
+                              struct disk_reply *reply)
+{
+    const struct store_config config = {
+        .files = layer->files, .key = secret_view(&layer->key), .remembered = *remembered};
+    struct store *store;
+
+    TRY(store_open(&config, &store, &reply->state, &reply->refusal));
+    store_free(layer->store);
+    layer->store = store;
+    layer->writer = 0;
+    layer->is_closed = false;
+    return STATUS_OK;
+}
+
+enum status disk_layer_setup(const struct disk_request *setup, const struct store_files *files,
+                             struct disk_layer **ret_layer, struct disk_reply *reply)
+{
+    OWN(disk_layer) struct disk_layer *layer = calloc(1, sizeof *layer);
+    uint64_t image_size;
+
+    if (!layer) {
+        return STATUS_NO_MEMORY;
+    }
+    layer->files = *files;
+    layer->limit = disk_layer_limit(setup->size);
+    TRY(hkdf_secret(setup->key, (struct view){0}, VIEW_OF_ARRAY(key_info), STORE_KEY_SIZE,
+                    &layer->key));
+    if (!setup->is_incoming) {
+        TRY(files_open(layer, &setup->state, reply));
+        reply->state = store_state(layer->store);
+    }
+    if (setup->is_incoming || reply->state.sequence == 0) {
+        TRY(qcow2_lay_out(setup->size, (struct view){0}, &layer->empty_image, &image_size));
+    }
+    *ret_layer = TAKE(layer);
+    return STATUS_OK;
+}
+
+void disk_layer_free(struct disk_layer *layer)
+{
+    if (layer) {
+        store_free(layer->store);
+        bytes_free(&layer->empty_image);
+        secret_free(&layer->key);
+        free(layer);
+    }
+}
+
+static enum status opened_check(const struct disk_layer *layer, const struct disk_state *committed,
+                                struct disk_reply *reply)
+{
+    const struct disk_state opened = store_state(layer->store);
+
+    if (opened.sequence != committed->sequence) {
+        return refuse(&reply->refusal,
+                      opened.sequence < committed->sequence ? REFUSAL_DISK_OLDER
+                                                            : REFUSAL_DISK_NEWER,
+                      "it was opened at write %" PRIu64 ", and is to run at %" PRIu64,
+                      opened.sequence, committed->sequence);
+    }
+    if (!digest_equal(&opened.chain, &committed->chain)) {
+        return refuse(&reply->refusal, REFUSAL_DISK_CHANGED,
+                      "it was opened with other writes up to %" PRIu64, opened.sequence);
+    }
+    return STATUS_OK;
+}
+
+static enum status writer_begin(struct disk_layer *layer, const struct disk_state *committed,
+                                const uint8_t salt[STORE_SALT_SIZE], struct disk_reply *reply)
+{
+    /* The old writer's last writes count when the files are judged. */
+    layer->may_write = false;
+    TRY(export_flush(layer));
+    if (!layer->store || layer->writer != 0) {
+        struct disk_state exactly = *committed;
+
+        exactly.closed = true;
+        TRY(files_open(layer, &exactly, reply));
+    }
+    TRY(opened_check(layer, committed, reply));
+    TRY(store_begin(layer->store, committed->writer, salt));
+    layer->writer = committed->writer;
+    return STATUS_OK;
+}
+
+/* The very bytes that QEMU may have read, in one write: a crash leaves all of them or none. */
+static enum status empty_image_write(struct disk_layer *layer)
+{
+    if (layer->empty_image.data && store_state(layer->store).sequence == 0) {
+        TRY(store_write(layer->store, 0, bytes_view(&layer->empty_image)));
+        TRY(store_flush(layer->store));
+    }
+    bytes_free(&layer->empty_image);
+    return STATUS_OK;
+}
+
+static enum status run_do(struct disk_layer *layer, const struct disk_state *committed,
+                          const uint8_t salt[STORE_SALT_SIZE], struct disk_reply *reply)
+{
+    if (layer->writer < committed->writer) {
+        TRY(writer_begin(layer, committed, salt, reply));
+    } else if (layer->is_closed) {
+        store_go_on(layer->store);
+        layer->is_closed = false;
+    }
+    return empty_image_write(layer);
+}
+
+enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *run,
+                           const uint8_t salt[STORE_SALT_SIZE], struct disk_reply *reply)
+{
+    enum status status;
+
+    if (run->state.writer == 0) {
+        return STATUS_MALFORMED;
+    }
+    status = run_do(layer, &run->state, salt, reply);
+    if (status == STATUS_FULL || status == STATUS_IO) {
+        return outcome_keep(layer, ACCESS_WRITE, 0, status);
+    }
+    TRY(status);
+    if (disk_layer_limit(run->size) > layer->limit) {
+        layer->limit = disk_layer_limit(run->size);
+    }
+    layer->may_write = true;
+    layer->problem.text = NULL;
+    reply->state = store_state(layer->store);
+    return STATUS_OK;
+}
+
+enum status disk_layer_note(struct disk_layer *layer, struct disk_reply *reply)
+{
+    enum status status;
+
+    if (layer->writer == 0) {
+        return STATUS_NOT_READY;
+    }
+    /* What cannot be flushed for now does not make less true what was. */
+    status = export_flush(layer);
+    if (disk_layer_is_broken(layer)) {
+        return status;
+    }
+    reply->state = store_state(layer->store);
+    return STATUS_OK;
+}
+
+enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *reply)
+{
+    if (layer->writer == 0) {
+        return STATUS_NOT_READY;
+    }
+    layer->may_write = false;
+    if (!layer->is_closed) {
+        TRY(outcome_keep(layer, ACCESS_FLUSH, 0, store_close(layer->store)));
+        layer->is_closed = true;
+    }
+    reply->state = store_state(layer->store);
+    return STATUS_OK;
+}

@@ -1,0 +1,39 @@
+/*
+ * SANS-IO. One VM's disk as tccp-disk holds it: a store, when QEMU may write to it, and what QEMU
+ * sees while there is nothing in it. disk_client.h says what setup, run, note and release do.
+ */
+#ifndef TCCP_NODEAGENT_DISK_LAYER_H
+#define TCCP_NODEAGENT_DISK_LAYER_H
+
+#include "nodeagent/disk/disk_control.h"
+#include "nodeagent/disk/nbd_session.h"
+
+struct disk_layer;
+
+/* These four fill in the reply's state and refusal, whatever they return. */
+WARN_UNUSED enum status disk_layer_setup(const struct disk_request *setup,
+                                         const struct store_files *files,
+                                         struct disk_layer **ret_layer, struct disk_reply *reply);
+/* salt: fresh. */
+WARN_UNUSED enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *run,
+                                       const uint8_t salt[STORE_SALT_SIZE],
+                                       struct disk_reply *reply);
+WARN_UNUSED enum status disk_layer_note(struct disk_layer *layer, struct disk_reply *reply);
+WARN_UNUSED enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *reply);
+
+/* Writes nothing. NULL is fine. */
+void disk_layer_free(struct disk_layer *layer);
+DEFINE_OWN_POINTER(disk_layer, disk_layer_free)
+
+/* What QEMU reads and writes. */
+struct nbd_export disk_layer_export(struct disk_layer *layer);
+/* Bytes of the layer that a guest's disk of this size may fill: qcow2 needs tables besides. */
+uint64_t disk_layer_limit(uint64_t size);
+
+/* Why QEMU's requests fail; "": they do not. A cause stays until the request that met it succeeds,
+ * or another of its kind after this call, or a run: others that were under way do not hide it. */
+const char *disk_layer_tell_problem(struct disk_layer *layer);
+/* A sync has failed: nothing more can be promised. */
+bool disk_layer_is_broken(const struct disk_layer *layer);
+
+#endif

@@ -1,0 +1,244 @@
+#include "nodeagent/disk/disk_server.h"
+
+#include "lib/base/log.h"
+#include "lib/crypto/entropy.h"
+#include "nodeagent/disk/disk_files.h"
+#include "nodeagent/disk/disk_layer.h"
+#include "nodeagent/launcher/channel.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Calls on QEMU's socket between two looks at the agent's: a request takes two or more. */
+enum { NBD_STEPS_MAX = 16 };
+
+struct disk_server {
+    const char *vm;
+    int control_fd;
+    struct channel_message message;
+    struct bytes reply; /* for which the control socket had no room */
+    /* From a setup on: */
+    struct disk_files files;
+    struct disk_layer *layer;
+    struct nbd_session *session; /* NULL once QEMU is gone */
+    int nbd_fd;
+};
+
+static bool is_broken(const struct disk_server *server)
+{
+    return server->layer && disk_layer_is_broken(server->layer);
+}
+
+/* --- QEMU --- */
+
+static void nbd_end(struct disk_server *server)
+{
+    if (server->session) {
+        nbd_session_free(TAKE(server->session));
+        (void)close(server->nbd_fd);
+    }
+    server->nbd_fd = -1;
+}
+
+/* STATUS_BUSY: the socket is not ready. */
+static enum status nbd_step(struct disk_server *server)
+{
+    const struct view output = nbd_session_output(server->session);
+    ssize_t count;
+
+    if (output.size > 0) {
+        count = send(server->nbd_fd, output.data, output.size, MSG_DONTWAIT | MSG_NOSIGNAL);
+    } else {
+        size_t size;
+        uint8_t *room = nbd_session_room(server->session, &size);
+
+        count = recv(server->nbd_fd, room, size, MSG_DONTWAIT);
+    }
+    if (count <= 0) {
+        return count < 0 && (errno == EAGAIN || errno == EINTR) ? STATUS_BUSY : STATUS_CLOSED;
+    }
+    if (output.size > 0) {
+        nbd_session_sent(server->session, (size_t)count);
+        return STATUS_OK;
+    }
+    return nbd_session_received(server->session, (size_t)count);
+}
+
+static void nbd_serve(struct disk_server *server)
+{
+    enum status status = STATUS_OK;
+
+    for (unsigned i = 0; i < NBD_STEPS_MAX && status == STATUS_OK && !is_broken(server); i++) {
+        status = nbd_step(server);
+    }
+    if (status == STATUS_MALFORMED) {
+        log_event(LOG_WARNING, "disk-qemu-misbehaved", "vm=%s", server->vm);
+    }
+    if (status != STATUS_OK && status != STATUS_BUSY) {
+        nbd_end(server);
+    }
+}
+
+/* --- the agent --- */
+
+static enum status layer_open(struct disk_server *server, const struct disk_request *request,
+                              const struct store_files *files, struct disk_reply *reply)
+{
+    OWN(disk_layer) struct disk_layer *layer = NULL;
+    struct nbd_export export;
+
+    TRY(disk_layer_setup(request, files, &layer, reply));
+    export = disk_layer_export(layer);
+    TRY(nbd_session_new(&export, &server->session));
+    server->layer = TAKE(layer);
+    return STATUS_OK;
+}
+
+static enum status setup_do(struct disk_server *server, const struct disk_request *request,
+                            struct disk_reply *reply)
+{
+    struct channel_message *message = &server->message;
+    struct store_files files;
+
+    if (server->layer) {
+        return STATUS_CONFLICT;
+    }
+    files = disk_files_take(&server->files, message->fds);
+    /* After a failure they are closed with the message. */
+    TRY(layer_open(server, request, &files, reply));
+    server->nbd_fd = message->fds[DISK_SETUP_FD_NBD];
+    message->fd_count = 0;
+    log_event(LOG_INFO, "disk-set-up", "vm=%s sequence=%" PRIu64 " incoming=%d direct=%d",
+              server->vm, reply->state.sequence, request->is_incoming, server->files.is_direct);
+    return STATUS_OK;
+}
+
+static enum status request_do(struct disk_server *server, const struct disk_request *request,
+                              struct disk_reply *reply)
+{
+    uint8_t salt[STORE_SALT_SIZE];
+
+    if (server->message.fd_count !=
+        (request->kind == DISK_REQUEST_SETUP ? DISK_SETUP_FD_COUNT : 0)) {
+        return STATUS_MALFORMED;
+    }
+    if (request->kind != DISK_REQUEST_SETUP && !server->layer) {
+        return STATUS_NOT_READY;
+    }
+    switch (request->kind) {
+    case DISK_REQUEST_SETUP:
+        return setup_do(server, request, reply);
+    case DISK_REQUEST_RUN:
+        entropy_fill(salt, sizeof salt);
+        return disk_layer_run(server->layer, request, salt, reply);
+    case DISK_REQUEST_NOTE:
+        return disk_layer_note(server->layer, reply);
+    case DISK_REQUEST_RELEASE:
+        return disk_layer_release(server->layer, reply);
+    }
+    return STATUS_MALFORMED;
+}
+
+static enum status request_answer(struct disk_server *server)
+{
+    struct disk_request request;
+    struct disk_reply reply = {0};
+
+    TRY(disk_request_parse((struct view){server->message.data, server->message.size}, &request));
+    reply.tag = request.tag;
+    reply.status = request_do(server, &request, &reply);
+    if (server->layer) {
+        (void)snprintf(reply.problem, sizeof reply.problem, "%s",
+                       disk_layer_tell_problem(server->layer));
+    }
+    if (reply.status == STATUS_REFUSED) {
+        log_event(LOG_WARNING, "disk-refused", "vm=%s reason=%s detail=\"%s\"", server->vm,
+                  refusal_name(reply.refusal.code), reply.refusal.detail);
+    }
+    return disk_reply_encode(&reply, &server->reply);
+}
+
+static enum status control_serve(struct disk_server *server)
+{
+    struct channel_message *message = &server->message;
+
+    if (!server->reply.data) {
+        enum status status = channel_receive(server->control_fd, message);
+
+        if (status == STATUS_OK) {
+            status = request_answer(server);
+        }
+        /* All that a key can be in, also of a message that was dropped. */
+        secret_wipe(message->data, DISK_CONTROL_SIZE_MAX);
+        channel_message_close_fds(message);
+        TRY(status);
+    }
+    TRY(channel_send(server->control_fd, bytes_view(&server->reply), NULL, 0));
+    bytes_free(&server->reply);
+    return STATUS_OK;
+}
+
+/* --- the loop --- */
+
+static void file_error_log(struct disk_server *server)
+{
+    if (server->files.error != 0) {
+        log_event(LOG_WARNING, "disk-file-failed", "vm=%s file=%s error=\"%s\"", server->vm,
+                  store_file_name(server->files.failed_file), strerror(TAKE(server->files.error)));
+    }
+}
+
+static enum status turn(struct disk_server *server)
+{
+    const bool has_output = server->session && nbd_session_output(server->session).size > 0;
+    struct pollfd ends[] = {
+        {.fd = server->control_fd, .events = server->reply.data ? POLLOUT : POLLIN},
+        {.fd = server->nbd_fd, .events = has_output ? POLLOUT : POLLIN},
+    };
+    enum status status = STATUS_OK;
+
+    if (poll(ends, ARRAY_SIZE(ends), -1) < 0) {
+        return errno == EINTR ? STATUS_OK : STATUS_IO;
+    }
+    if (ends[0].revents) {
+        status = control_serve(server);
+    }
+    if (ends[1].revents) {
+        nbd_serve(server);
+    }
+    file_error_log(server);
+    if (is_broken(server)) {
+        return STATUS_IO;
+    }
+    return status == STATUS_BUSY ? STATUS_OK : status;
+}
+
+enum status disk_server_run(int control_fd, const char *vm)
+{
+    struct disk_server server = {.vm = vm, .control_fd = control_fd, .nbd_fd = -1};
+    enum status status = channel_message_new(&server.message);
+
+    while (status == STATUS_OK) {
+        status = turn(&server);
+    }
+    nbd_end(&server);
+    if (server.layer) {
+        const struct nbd_export export = disk_layer_export(server.layer);
+
+        /* As a drive does with its cache when the machine is switched off. */
+        if (status == STATUS_CLOSED) {
+            status = export.flush(export.argument);
+            file_error_log(&server);
+        }
+        disk_layer_free(server.layer);
+        disk_files_close(&server.files);
+    }
+    bytes_free(&server.reply);
+    channel_message_free(&server.message);
+    return status == STATUS_CLOSED ? STATUS_OK : status;
+}

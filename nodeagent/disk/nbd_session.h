@@ -1,0 +1,42 @@
+/*
+ * SANS-IO. The server's side of one NBD connection: fixed newstyle, one export of any name, simple
+ * replies; read, write, flush and FUA. The client is QEMU, and may say anything.
+ *
+ * It is at one message at a time: either it has output, or it has room for input. So a client that
+ * stops anywhere, or does not read, costs its caller no waiting and no memory.
+ */
+#ifndef TCCP_NODEAGENT_DISK_NBD_SESSION_H
+#define TCCP_NODEAGENT_DISK_NBD_SESSION_H
+
+#include "lib/disk/store.h"
+
+/* Offsets and sizes are multiples of STORE_BLOCK_SIZE within STORE_SIZE_MAX; a size is not 0 and at
+ * most STORE_WRITE_SIZE_MAX. The client is told STATUS_FULL as ENOSPC, STATUS_DENIED as EPERM, and
+ * every other failure as EIO. */
+struct nbd_export {
+    enum status (*read)(void *argument, uint64_t offset, void *ret_data, size_t size);
+    enum status (*write)(void *argument, uint64_t offset, struct view data);
+    enum status (*flush)(void *argument);
+    void *argument;
+};
+
+struct nbd_session;
+
+/* Its first output is the greeting. */
+WARN_UNUSED enum status nbd_session_new(const struct nbd_export *export,
+                                        struct nbd_session **ret_session);
+/* NULL is fine. */
+void nbd_session_free(struct nbd_session *session);
+DEFINE_OWN_POINTER(nbd_session, nbd_session_free)
+
+/* What has to be sent before anything more is received; may be empty. */
+struct view nbd_session_output(const struct nbd_session *session);
+void nbd_session_sent(struct nbd_session *session, size_t size);
+
+/* Where the next bytes go, and how many at most; never 0. Only while there is no output. */
+uint8_t *nbd_session_room(struct nbd_session *session, size_t *ret_size);
+/* Carries out the request that these bytes complete. The connection is over after STATUS_CLOSED,
+ * with which the client said goodbye, and after STATUS_MALFORMED. */
+WARN_UNUSED enum status nbd_session_received(struct nbd_session *session, size_t size);
+
+#endif

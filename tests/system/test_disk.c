@@ -1,0 +1,508 @@
+/* tccp-disk as a process, on real files: what it takes, refuses and keeps, whenever it is killed.
+ */
+#include "tests/support/disk_world.h"
+
+#include "nodeagent/disk/disk_layer.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { BLOCK = STORE_BLOCK_SIZE, MIB = 1 << 20, SIZE = 64 * MIB, AT = 2 * MIB };
+
+struct fixture {
+    uv_loop_t loop;
+    char folder[DISK_FOLDER_SIZE];
+    bool is_mounted;
+    struct test_store one, other;
+};
+
+static const struct disk_state untaken;
+
+static int fixture_open(void **state)
+{
+    struct fixture *fixture = calloc(1, sizeof *fixture);
+
+    assert_non_null(fixture);
+    assert_int_equal(uv_loop_init(&fixture->loop), 0);
+    disk_folder_make(fixture->folder);
+    test_store_start(&fixture->one, &fixture->loop);
+    *state = fixture;
+    return 0;
+}
+
+static int fixture_close(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(test_store_end(&fixture->one), 0);
+    assert_int_equal(test_store_end(&fixture->other), 0);
+    if (fixture->is_mounted) {
+        assert_int_equal(umount(fixture->folder), 0);
+    }
+    disk_folder_remove(fixture->folder);
+    assert_int_equal(uv_loop_close(&fixture->loop), 0);
+    free(fixture);
+    return 0;
+}
+
+TESTS_HAVE(.before_each = fixture_open, .after_each = fixture_close, .needs_root = true);
+
+/* A new disk, and the test as its QEMU under writer 1. */
+static struct test_store *begin(struct fixture *fixture)
+{
+    assert_ok(test_store_setup(&fixture->one, fixture->folder, SIZE, &untaken));
+    test_store_greet(&fixture->one);
+    assert_ok(test_store_run(&fixture->one, untaken, 1, SIZE));
+    return &fixture->one;
+}
+
+static enum status reopen(struct fixture *fixture, struct disk_state remembered)
+{
+    assert_int_equal(test_store_end(&fixture->one), 0);
+    test_store_start(&fixture->one, &fixture->loop);
+    return test_store_setup(&fixture->one, fixture->folder, SIZE, &remembered);
+}
+
+static int fill(struct test_store *store, uint64_t offset, uint32_t size, uint8_t value)
+{
+    static uint8_t data[MIB];
+
+    memset(data, value, size);
+    return test_store_ask(store, NBD_WRITE, offset, data, size);
+}
+
+static void assert_block(struct test_store *store, uint64_t offset, uint8_t value)
+{
+    uint8_t data[BLOCK], wanted[BLOCK];
+
+    memset(wanted, value, sizeof wanted);
+    assert_int_equal(test_store_ask(store, NBD_READ, offset, data, sizeof data), 0);
+    assert_memory_equal(data, wanted, sizeof data);
+}
+
+static void assert_same_writes(const struct disk_state *one, const struct disk_state *other)
+{
+    assert_int_equal(one->sequence, other->sequence);
+    assert_true(digest_equal(&one->chain, &other->chain));
+}
+
+static off_t file_size(const struct fixture *fixture, enum store_file file)
+{
+    const int fd = disk_folder_open(fixture->folder, file);
+    const off_t size = lseek(fd, 0, SEEK_END);
+
+    (void)close(fd);
+    return size;
+}
+
+static void kill_and_collect(struct test_store *store)
+{
+    assert_int_equal(kill(store->pid, SIGKILL), 0);
+    assert_int_equal(test_store_end(store), SIGKILL);
+}
+
+TEST(nothing_is_written_before_the_run_or_after_the_release)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = &fixture->one;
+    uint8_t shown[BLOCK], stored[BLOCK];
+
+    assert_status(test_store_run(store, untaken, 1, SIZE), STATUS_NOT_READY);
+    assert_ok(test_store_setup(store, fixture->folder, SIZE, &untaken));
+    assert_status(test_store_setup(store, fixture->folder, SIZE, &untaken), STATUS_CONFLICT);
+    test_store_greet(store);
+    assert_int_equal(fill(store, AT, BLOCK, 1), EPERM);
+    assert_int_equal(test_store_ask(store, NBD_FLUSH, 0, NULL, 0), 0);
+    assert_status(test_store_note(store), STATUS_NOT_READY);
+    assert_status(test_store_release(store), STATUS_NOT_READY);
+    assert_status(test_store_run(store, untaken, 0, SIZE), STATUS_MALFORMED);
+    assert_int_equal(test_store_ask(store, NBD_READ, 0, shown, BLOCK), 0);
+    assert_memory_equal(shown, "QFI\xfb", 4);
+    for (enum store_file file = 0; (int)file < STORE_FILE_COUNT; file++) {
+        assert_int_equal(file_size(fixture, file), 0);
+    }
+
+    /* QEMU has read the image of the first size, so that is the one to keep. */
+    for (unsigned twice = 0; twice < 2; twice++) {
+        assert_ok(test_store_run(store, untaken, 1, 2 * SIZE));
+        assert_int_equal(store->state.sequence, 1);
+        assert_string_equal(store->problem, "");
+    }
+    assert_int_equal(test_store_ask(store, NBD_READ, 0, stored, BLOCK), 0);
+    assert_memory_equal(stored, shown, BLOCK);
+    assert_int_equal(fill(store, AT, BLOCK, 1), 0);
+    for (unsigned twice = 0; twice < 2; twice++) {
+        assert_ok(test_store_release(store));
+        assert_true(store->state.closed && store->state.writer == 1 && store->state.sequence == 2);
+        assert_int_equal(fill(store, AT, BLOCK, 2), EPERM);
+    }
+    assert_block(store, AT, 1);
+}
+
+TEST(files_of_another_state_are_refused_by_name)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = begin(fixture);
+    struct disk_state first, last, wrong;
+
+    assert_ok(test_store_release(store));
+    first = store->state;
+    assert_ok(test_store_run(store, first, 1, SIZE));
+    assert_int_equal(fill(store, AT, BLOCK, 1), 0);
+    assert_ok(test_store_release(store));
+    wrong = last = store->state;
+    assert_refused(reopen(fixture, first), store->refusal, REFUSAL_DISK_NEWER);
+    assert_same_writes(&store->state, &last);
+    wrong.sequence++;
+    assert_refused(reopen(fixture, wrong), store->refusal, REFUSAL_DISK_OLDER);
+
+    /* And so is a run at another state than was opened. */
+    assert_ok(reopen(fixture, last));
+    test_store_greet(store);
+    assert_refused(test_store_run(store, wrong, 2, SIZE), store->refusal, REFUSAL_DISK_OLDER);
+    assert_refused(test_store_run(store, first, 2, SIZE), store->refusal, REFUSAL_DISK_NEWER);
+    wrong.sequence--;
+    wrong.chain.bytes[0] ^= 1;
+    assert_refused(test_store_run(store, wrong, 2, SIZE), store->refusal, REFUSAL_DISK_CHANGED);
+    assert_status(test_store_run(store, last, 1, SIZE), STATUS_CONFLICT);
+    assert_int_equal(fill(store, AT, BLOCK, 2), EPERM);
+    assert_ok(test_store_run(store, last, 2, SIZE));
+    assert_block(store, AT, 1);
+}
+
+TEST(a_changed_block_is_an_error_with_a_cause_and_costs_no_other)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = begin(fixture);
+    const int log = disk_folder_open(fixture->folder, STORE_FILE_LOG);
+    uint8_t data[BLOCK], noise[BLOCK] = {1};
+    off_t last;
+
+    assert_int_equal(fill(store, AT, BLOCK, 1), 0);
+    assert_int_equal(fill(store, AT + BLOCK, BLOCK, 2), 0);
+    assert_ok(test_store_note(store));
+    last = file_size(fixture, STORE_FILE_LOG);
+    do {
+        last -= BLOCK;
+        assert_int_equal(pread(log, data, BLOCK, last), BLOCK);
+    } while (view_is_zero(VIEW_OF_ARRAY(data)));
+    assert_int_equal(pwrite(log, noise, BLOCK, last), BLOCK);
+    assert_int_equal(test_store_ask(store, NBD_READ, AT + BLOCK, noise, BLOCK), EIO);
+    assert_block(store, AT, 1);
+    assert_ok(test_store_note(store));
+    assert_non_null(strstr(store->problem, "changed or damaged"));
+    assert_int_equal(pwrite(log, data, BLOCK, last), BLOCK);
+    assert_block(store, AT + BLOCK, 2);
+    assert_ok(test_store_note(store));
+    assert_string_equal(store->problem, "");
+    (void)close(log);
+}
+
+TEST(a_write_beyond_the_limit_finds_no_space_until_the_disk_grows)
+{
+    struct test_store *store = begin(*state);
+    const uint64_t limit = SIZE + SIZE / 16 + 64 * MIB;
+
+    assert_int_equal(fill(store, limit - BLOCK, 2 * BLOCK, 1), ENOSPC);
+    assert_int_equal(fill(store, limit - 2 * BLOCK, 2 * BLOCK, 1), 0);
+    assert_ok(test_store_note(store));
+    assert_non_null(strstr(store->problem, "that its size allows"));
+    assert_ok(test_store_run(store, untaken, 1, SIZE + BLOCK));
+    assert_int_equal(fill(store, limit, BLOCK, 1), 0);
+    assert_ok(test_store_run(store, untaken, 1, SIZE));
+    assert_int_equal(fill(store, limit, BLOCK, 2), 0);
+    assert_true(disk_layer_limit(DISK_SIZE_MAX) <= STORE_SIZE_MAX);
+}
+
+static void folder_resize(struct fixture *fixture, const char *options)
+{
+    if (!fixture->is_mounted) {
+        assert_int_equal(unshare(CLONE_NEWNS), 0);
+        assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    }
+    assert_int_equal(
+        mount("tmpfs", fixture->folder, "tmpfs", fixture->is_mounted ? MS_REMOUNT : 0, options), 0);
+    fixture->is_mounted = true;
+}
+
+TEST(a_full_folder_costs_only_the_writes_that_meet_it)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = &fixture->one;
+    unsigned count = 0;
+    int error;
+
+    folder_resize(fixture, "size=64k");
+    assert_ok(test_store_setup(store, fixture->folder, SIZE, &untaken));
+    test_store_greet(store);
+    assert_status(test_store_run(store, untaken, 1, SIZE), STATUS_FULL);
+    assert_int_equal(fill(store, AT, BLOCK, 1), EPERM);
+    folder_resize(fixture, "size=4m");
+    assert_ok(test_store_run(store, untaken, 1, SIZE));
+    while ((error = fill(store, AT + count * MIB, MIB, (uint8_t)(count + 1))) == 0) {
+        assert_true(++count < 4);
+    }
+    assert_int_equal(error, ENOSPC);
+    assert_ok(test_store_note(store));
+    assert_string_equal(store->problem, "the folder of the disk is full");
+    assert_block(store, AT + count * MIB, 0);
+    folder_resize(fixture, "size=64m");
+    assert_int_equal(fill(store, AT + count * MIB, MIB, (uint8_t)(count + 1)), 0);
+    assert_ok(test_store_release(store));
+    assert_string_equal(store->problem, "");
+    assert_ok(reopen(fixture, store->state));
+    test_store_greet(store);
+    for (unsigned i = 0; i <= count; i++) {
+        assert_block(store, AT + i * MIB, (uint8_t)(i + 1));
+    }
+}
+
+TEST(a_sync_that_fails_ends_the_store)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = &fixture->one;
+    char path[PATH_MAX];
+    int error = 0;
+
+    /* It takes writes, and has no sync. The first one of `data` comes when the log is full. */
+    (void)snprintf(path, sizeof path, "%s/0.data", fixture->folder);
+    assert_int_equal(symlink("/dev/zero", path), 0);
+    (void)begin(fixture);
+    for (unsigned i = 0; error == 0; i++) {
+        assert_true(i < 1024);
+        error = fill(store, AT, MIB, 1);
+    }
+    loop_wait(store->loop, &store->is_closed, DISK_PATIENCE_MS);
+    assert_status(test_store_release(store), STATUS_CLOSED);
+    assert_int_equal(test_store_end(store), W_EXITCODE(1, 0));
+}
+
+TEST(a_qemu_that_stops_anywhere_or_talks_nonsense_holds_up_no_release)
+{
+    struct test_store *store = begin(*state);
+    static uint8_t data[MIB];
+    uint8_t head[NBD_HEAD_SIZE];
+
+    /* Inside a head; inside its data; and with an answer that it does not read. */
+    nbd_head_make(NBD_WRITE, AT, 2 * BLOCK, head);
+    assert_int_equal(write(store->nbd_fd, head, 10), 10);
+    assert_ok(test_store_note(store));
+    assert_int_equal(write(store->nbd_fd, head + 10, sizeof head - 10), sizeof head - 10);
+    assert_int_equal(write(store->nbd_fd, data, BLOCK), BLOCK);
+    assert_ok(test_store_release(store));
+    assert_int_equal(write(store->nbd_fd, data, BLOCK), BLOCK);
+    assert_int_equal(recv(store->nbd_fd, data, 16, MSG_WAITALL), 16);
+    assert_int_equal(data[7], EPERM);
+    nbd_head_make(NBD_READ, 0, MIB, head);
+    for (unsigned i = 0; i < 4; i++) {
+        assert_int_equal(write(store->nbd_fd, head, sizeof head), sizeof head);
+    }
+    assert_int_equal(recv(store->nbd_fd, data, 16, MSG_WAITALL), 16);
+    assert_ok(test_store_release(store));
+    for (unsigned i = 0; i < 4; i++) {
+        assert_int_equal(recv(store->nbd_fd, data, MIB, MSG_WAITALL), MIB);
+    }
+    assert_int_equal(recv(store->nbd_fd, data, 3 * 16, MSG_WAITALL), 3 * 16);
+    head[0] ^= 1;
+    assert_int_equal(write(store->nbd_fd, head, sizeof head), sizeof head);
+    assert_int_equal(read(store->nbd_fd, data, 1), 0);
+    assert_ok(test_store_release(store));
+    assert_int_equal(store->state.sequence, 1);
+}
+
+TEST(a_new_agent_overlooks_the_answers_to_the_old_one)
+{
+    struct test_store *store = begin(*state);
+
+    assert_int_equal(kill(store->pid, SIGSTOP), 0);
+    process_wait_state(store->loop, store->pid, "T", DISK_PATIENCE_MS);
+    for (unsigned i = 0; i < 5; i++) {
+        disk_client_note(store->client, test_store_on_answer, store);
+    }
+    test_store_replace_client(store);
+    disk_client_release(store->client, test_store_on_answer, store);
+    assert_int_equal(kill(store->pid, SIGCONT), 0);
+    assert_ok(test_store_wait(store));
+    assert_true(store->state.closed);
+}
+
+TEST(the_disk_key_is_in_no_buffer_of_the_store_which_is_confined)
+{
+    struct test_store *store = begin(*state);
+
+    assert_true(process_file_has(store->pid, "status", "Seccomp:\t2"));
+    assert_true(process_file_has(store->pid, "status", "NoNewPrivs:\t1"));
+#ifndef __SANITIZE_ADDRESS__ /* its shadow is terabytes to search */
+    assert_int_equal(process_memory_count(store->pid, TEST_DISK_KEY), 0);
+#endif
+}
+
+TEST(a_disk_is_handed_over_and_back_while_nobody_else_has_written)
+{
+    struct fixture *fixture = *state;
+    struct test_store *source = begin(fixture), *destination = &fixture->other;
+    struct disk_state early, handed;
+
+    test_store_start(destination, &fixture->loop);
+    assert_ok(test_store_setup(destination, fixture->folder, SIZE, NULL));
+    test_store_greet(destination);
+    assert_ok(test_store_release(source));
+    early = source->state;
+
+    /* The first migration is aborted. */
+    assert_ok(test_store_run(source, early, 1, SIZE));
+    assert_int_equal(fill(source, AT, BLOCK, 1), 0);
+    assert_ok(test_store_release(source));
+    handed = source->state;
+    assert_refused(test_store_run(destination, early, 2, SIZE), destination->refusal,
+                   REFUSAL_DISK_NEWER);
+    assert_block(destination, AT, 0);
+    assert_int_equal(fill(destination, AT, BLOCK, 2), EPERM);
+
+    /* The second is reverted, though the destination had begun. */
+    assert_ok(test_store_run(destination, handed, 3, SIZE));
+    assert_same_writes(&destination->state, &handed);
+    assert_block(destination, AT, 1);
+    assert_ok(test_store_release(destination));
+    assert_ok(test_store_run(source, handed, 4, SIZE));
+    assert_int_equal(fill(source, AT, BLOCK, 4), 0);
+    assert_ok(test_store_note(source));
+    assert_int_equal(source->state.writer, 4);
+
+    /* Whoever missed that write does not get the disk. */
+    assert_refused(test_store_run(destination, handed, 5, SIZE), destination->refusal,
+                   REFUSAL_DISK_NEWER);
+    assert_int_equal(fill(destination, AT, BLOCK, 5), EPERM);
+    assert_ok(reopen(fixture, source->state));
+    test_store_greet(source);
+    assert_block(source, AT, 4);
+}
+
+TEST(qemu_finds_an_empty_qcow2_and_later_what_it_wrote)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = &fixture->one;
+    char line[PATH_MAX];
+
+    assert_ok(test_store_setup(store, fixture->folder, SIZE, &untaken));
+    assert_ok(test_store_run(store, untaken, 1, SIZE));
+    assert_int_equal(test_store_shell(store, "qemu-io --image-opts $IMAGE -c 'read -qP 0 63M 1M' "
+                                             "-c 'write -qP 65 512 3M' -c 'write -qfP 66 1000 7' "
+                                             "-c 'truncate 1T' -c 'write -qP 67 1023G 512'"),
+                     0);
+    /* After QEMU's end. */
+    assert_ok(test_store_release(store));
+    assert_ok(reopen(fixture, store->state));
+    assert_int_equal(test_store_shell(store, "qemu-io --image-opts $IMAGE -c 'read -qP 0 0 512' "
+                                             "-c 'read -qP 66 1000 7' -c 'read -qP 65 1007 2M' "
+                                             "-c 'read -qP 67 1023G 512'"),
+                     0);
+    (void)snprintf(line, sizeof line, "! grep -qr AAAAAAAAAAAAAAAA '%s'", fixture->folder);
+    assert_int_equal(system(line), 0);
+}
+
+TEST(the_largest_disk_is_served_to_its_end)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = &fixture->one;
+
+    assert_ok(test_store_setup(store, fixture->folder, DISK_SIZE_MAX, &untaken));
+    assert_ok(test_store_run(store, untaken, 1, DISK_SIZE_MAX));
+    assert_int_equal(test_store_shell(store,
+                                      "qemu-io --image-opts $IMAGE -c 'write -qP 1 16383G 1M' "
+                                      "-c 'read -qP 1 16383G 1M' -c 'read -qP 0 16777215M 1M'"),
+                     0);
+}
+
+/* --- kills --- */
+
+enum { PLACE_COUNT = 16, PLACE_SIZE = 256 * 1024 };
+
+/* What each place was last filled with. */
+struct places {
+    uint32_t flushed[PLACE_COUNT], sent[PLACE_COUNT];
+    uint32_t last;
+};
+
+static void places_check(struct test_store *store, struct places *places)
+{
+    static uint32_t data[PLACE_SIZE / sizeof(uint32_t)];
+
+    for (unsigned i = 0; i < PLACE_COUNT; i++) {
+        assert_int_equal(test_store_ask(store, NBD_READ, AT + i * PLACE_SIZE, data, PLACE_SIZE), 0);
+        assert_memory_equal(data, data + 1, PLACE_SIZE - sizeof data[0]);
+        assert_in_range(data[0], places->flushed[i], places->sent[i]);
+        places->flushed[i] = places->sent[i] = data[0];
+    }
+}
+
+static void places_write_until_the_end(struct test_store *store, struct places *places,
+                                       unsigned *seed)
+{
+    static uint32_t data[PLACE_SIZE / sizeof(uint32_t)];
+    int error = 0;
+
+    while (error == 0) {
+        const unsigned place = (unsigned)rand_r(seed) % PLACE_COUNT;
+        const uint32_t fua = rand_r(seed) % 8 == 0 ? NBD_FUA : 0;
+
+        places->sent[place] = ++places->last;
+        for (size_t i = 0; i < ARRAY_SIZE(data); i++) {
+            data[i] = places->last;
+        }
+        error = test_store_ask(store, NBD_WRITE | fua, AT + place * PLACE_SIZE, data, PLACE_SIZE);
+        if (error == 0 && fua) {
+            memcpy(places->flushed, places->sent, sizeof places->flushed);
+        }
+    }
+    assert_int_equal(error, -1);
+}
+
+static pid_t killer_start(pid_t victim, unsigned delay_us)
+{
+    const pid_t killer = fork();
+
+    if (killer == 0) {
+        (void)usleep(delay_us);
+        _exit(kill(victim, SIGKILL));
+    }
+    return killer;
+}
+
+TEST(what_was_flushed_is_there_whenever_the_store_is_killed)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = &fixture->one;
+    unsigned seed = test_program.only_seed ? (unsigned)test_program.only_seed : 1;
+    struct disk_state remembered = untaken;
+    struct places places = {0};
+
+    for (uint64_t writer = 1; writer <= (checks_all() ? 300 : 10); writer++) {
+        enum status status;
+        pid_t killer;
+
+        assert_ok(reopen(fixture, remembered));
+        remembered = store->state;
+        remembered.writer = writer;
+        test_store_greet(store);
+        places_check(store, &places);
+        /* Every third time so soon that the run itself may be hit. */
+        killer = killer_start(store->pid, (unsigned)rand_r(&seed) % (writer % 3 ? 100000 : 3000));
+        status = test_store_run(store, remembered, writer, SIZE);
+        assert_true(status == STATUS_OK || status == STATUS_CLOSED);
+        places_write_until_the_end(store, &places, &seed);
+        assert_int_equal(waitpid(killer, NULL, 0), killer);
+        kill_and_collect(store);
+    }
+}
