@@ -1,6 +1,6 @@
 /* Requests about guests: who is shown what, and what a launch is told. The state is real, and what
  * is proposed is committed at once; who is answered is the test's. */
-#include "tcd/admin/admin_call.h"
+#include "tcd/admin/admin_disks.h"
 
 #include "tests/support/guest_fixture.h"
 #include "tests/support/vm.h"
@@ -8,6 +8,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/net/timer.h"
+#include "lib/protocol/disk_message.h"
 #include "lib/protocol/launch_request.h"
 #include "lib/protocol/vm_keys.h"
 #include "tcd/state/proposals.h"
@@ -20,6 +21,7 @@ static struct {
     struct vm_fixture *vm;
     struct tcd tcd;
     struct refusal refusal;
+    bool disk_lasts; /* in the next launch */
     Tccp__AdminResponse *response;
 } world;
 
@@ -255,6 +257,7 @@ static struct guest_setup *setup_make(const char *network)
     memset(&entropy, 7, sizeof entropy);
     setup->network_count = 1;
     setup->disk_size = FIXTURE_DISK_SIZE;
+    setup->disk_lasts = world.disk_lasts;
     strcpy(setup->networks[0], network);
     strcpy(setup->allow, "tcp/443");
     assert_ok(
@@ -286,7 +289,8 @@ static const char *launch(const char *network, enum cpu_level cpu)
     digest = image_manifest_digest(bytes_view(&manifest));
     assert_ok(image_manifest_sign(bytes_view(&manifest), &vm->scope.perimeter_id, &vm->by_customer,
                                   &signature));
-    assert_ok(launch_policy_build(&(struct launch_policy){.after_ms = 1000}, &policy));
+    assert_ok(launch_policy_build(&(struct launch_policy){.after_ms = 1000, .may_migrate = true},
+                                  &policy));
     assert_ok(ticket_seal(&(struct ticket_content){.nonce = VIEW_OF_ARRAY(vm->nonce),
                                                    .key = VIEW_OF_ARRAY(vm->key),
                                                    .policy = bytes_view(&policy),
@@ -344,4 +348,210 @@ TEST(the_state_learns_what_the_customer_has_signed)
     assert_int_equal(vm->guest.traits.disk_size, FIXTURE_DISK_SIZE);
     assert_string_equal(vm->guest.allow, "tcp/443");
     assert_string_equal(vm->guest.cards[0].network.text, "lan");
+    assert_false(vm_disk_lasts(vm));
+    assert_string_equal(world.response->done->warning, "");
+}
+
+TEST(a_launch_that_may_migrate_is_warned_of_a_disk_that_cannot)
+{
+    size_t cursor = 0;
+
+    customer_add();
+    world.disk_lasts = true;
+    assert_string_equal(launch("lan", CPU_V3), "none");
+    assert_true(vm_disk_is_local(registry_vm_next(world.core.registry, &cursor)));
+    assert_non_null(strstr(world.response->done->warning, "cannot migrate"));
+}
+
+/* --- disks that last --- */
+
+static const struct disk_state found = {1, 40, {{40}}, true};
+
+/* Alice's, on node 0, which has this shared folder or none. */
+static const struct vm *launch_lasting(unsigned vm, const char *storage)
+{
+    struct command host = fixture_host(&world.core, 0), command;
+
+    strcpy(host.host_reported.storage, storage);
+    fixture_must(&world.core, host);
+    command = fixture_guest_launch(&world.core, vm, 0);
+    command.launch_authorized.guest.network_count = 0;
+    command.launch_authorized.guest.traits.disk_lasts = true;
+    fixture_must(&world.core, command);
+    return fixture_vm(&world.core, vm);
+}
+
+static void start_fail(unsigned vm, const char *detail, struct disk_state state)
+{
+    struct command command = fixture_vm_command(&world.core, COMMAND_VM_STOPPED, vm);
+
+    command.vm.cause = STOP_FAILED;
+    command.vm.found = state;
+    strcpy(command.vm.detail, detail);
+    fixture_must(&world.core, command);
+}
+
+static const char *condition_of(unsigned vm)
+{
+    return LIST(FIXTURE_ALICE, fixture_vm(&world.core, vm)->name.text, false)
+        ->vms[0]
+        ->disk_condition;
+}
+
+/* What the status counts of one VM, of whose guest its node says this. */
+static Tccp__StatusReply counted(unsigned vm, enum caller caller, const char *disk_problem)
+{
+    Tccp__StatusReply reply = TCCP__STATUS_REPLY__INIT;
+
+    admin_disk_count(&(struct disk_survey){.registry = world.core.registry},
+                     &(struct admin_session){.caller = caller}, fixture_vm(&world.core, vm),
+                     &(struct guest_condition){.disk_problem = disk_problem}, &reply);
+    return reply;
+}
+
+TEST(a_customer_is_not_told_where_a_disk_lies)
+{
+    const Tccp__LastingDisk *disk;
+
+    (void)launch_lasting(1, "");
+    (void)launch_lasting(2, "rack");
+    start_fail(1, "", (struct disk_state){0});
+    fixture_expire(&world.core, 0);
+    disk = LIST(FIXTURE_OPERATOR, "vm-1", false)->vms[0]->disk;
+    assert_true(!disk->shared && strcmp(disk->node, "node-0") == 0 && strstr(disk->next, "node-0"));
+    disk = LIST(FIXTURE_ALICE, "vm-1", false)->vms[0]->disk;
+    assert_true(!*disk->node && *disk->next && !strstr(disk->next, "node-0"));
+    assert_string_equal(LIST(FIXTURE_OPERATOR, "vm-2", false)->vms[0]->disk->storage, "rack");
+    disk = LIST(FIXTURE_ALICE, "vm-2", false)->vms[0]->disk;
+    assert_true(disk->shared && !*disk->storage);
+}
+
+TEST(disks_are_described_only_by_name_and_few_in_one_answer)
+{
+    enum { COUNT = 40 };
+    const Tccp__VmsReply *reply;
+
+    for (unsigned vm = 0; vm < COUNT; vm++) {
+        struct command command = fixture_guest_launch(&world.core, vm, 0);
+
+        command.launch_authorized.name = (struct core_name){"web"};
+        command.launch_authorized.guest.network_count = 0;
+        command.launch_authorized.guest.traits.disk_lasts = true;
+        fixture_must(&world.core, command);
+        start_fail(vm, "", (struct disk_state){0});
+        fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_DELETED, vm));
+    }
+    reply = LIST(FIXTURE_ALICE, "", false);
+    assert_true(reply->n_vms == COUNT && reply->vms[0]->disk_lasts && !reply->vms[0]->disk);
+    reply = LIST(FIXTURE_ALICE, "web", false);
+    assert_true(reply->has_more && reply->vms[reply->n_vms - 1]->disk);
+}
+
+TEST(a_refused_disk_is_listed_and_counted_by_its_name)
+{
+    for (unsigned vm = 1; vm <= 3; vm++) {
+        (void)launch_lasting(vm, "");
+    }
+    start_fail(1, "its disk: disk-older: it ends at write 40", found);
+    start_fail(2, "its disk: disk-missing: no folder", (struct disk_state){0});
+    start_fail(3, "its image: disk-older", (struct disk_state){0});
+    assert_string_equal(condition_of(1), "disk-older");
+    assert_int_equal(world.response->vms->vms[0]->disk->found->sequence, found.sequence);
+    assert_string_equal(condition_of(2), "disk-missing");
+    assert_null(world.response->vms->vms[0]->disk->found);
+    assert_string_equal(condition_of(3), "");
+    assert_int_equal(counted(1, CALLER_CUSTOMER, "").vms_disk_refused, 1);
+    assert_int_equal(counted(3, CALLER_CUSTOMER, "").vms_disk_refused, 0);
+}
+
+TEST(who_waits_for_a_node_is_listed_and_counted)
+{
+    for (unsigned vm = 0; vm < 4; vm++) {
+        (void)launch_lasting(vm, vm % 2 ? "rack" : "");
+        start_fail(vm, "", (struct disk_state){0});
+        if (vm >= 2) {
+            fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_DELETED, vm));
+        }
+        assert_string_equal(condition_of(vm), vm >= 2 ? "erasing" : "");
+        assert_int_equal(counted(vm, CALLER_OPERATOR, "").vms_not_erased, 0);
+    }
+    fixture_expire(&world.core, 0);
+    for (unsigned vm = 0; vm < 2; vm++) {
+        assert_string_equal(condition_of(vm), "waits-for-node");
+        assert_int_equal(counted(vm, CALLER_CUSTOMER, "").vms_waiting_for_node, 1);
+        assert_int_equal(counted(vm + 2, CALLER_OPERATOR, "").vms_not_erased, 1);
+        assert_int_equal(counted(vm + 2, CALLER_CUSTOMER, "").vms_not_erased, 0);
+    }
+    fixture_must(&world.core, fixture_node_command(&world.core, COMMAND_NODE_REVOKED, 0));
+    assert_string_equal(condition_of(0), "node-gone");
+    assert_int_equal(counted(2, CALLER_OPERATOR, "").vms_not_erased, 0);
+}
+
+TEST(a_guest_that_waits_for_its_disk_or_its_size_is_listed)
+{
+    const struct vm *vm = launch_lasting(1, "");
+    struct disk_survey survey = {.registry = world.core.registry};
+    struct guest_condition guest = {.disk_size = FIXTURE_DISK_SIZE / 2, .disk_problem = ""};
+    Tccp__VmStatus item = TCCP__VM_STATUS__INIT;
+
+    admin_disk_fill(&survey, vm, &guest, &item);
+    assert_string_equal(item.disk_condition, "growing");
+    guest.disk_problem = "its folder is full";
+    admin_disk_fill(&survey, vm, &guest, &item);
+    assert_string_equal(item.disk_condition, "waits-for-disk");
+    assert_int_equal(counted(1, CALLER_CUSTOMER, guest.disk_problem).vms_disk_waiting, 1);
+}
+
+static const char *accept_as(uint64_t caller, const struct vm *vm, const struct disk_state *state)
+{
+    Tccp__VmDiskAccept message = TCCP__VM_DISK_ACCEPT__INIT;
+    Tccp__DiskState room;
+
+    message.vm = protobuf_data(digest_view(&vm->id));
+    message.found = state ? disk_state_to_message(state, &room) : NULL;
+    return ask(fixture_key_id(caller), admin_vm_disk_accept,
+               &(Tccp__AdminRequest){.vm_disk_accept = &message});
+}
+
+TEST(an_owner_accepts_the_state_that_was_found_and_no_other)
+{
+    const struct vm *vm = launch_lasting(1, "");
+
+    start_fail(1, "its disk: disk-newer: it goes on", found);
+    assert_string_equal(accept_as(FIXTURE_CAROL, vm, &found), "not-found");
+    assert_string_equal(accept_as(FIXTURE_ALICE, vm, NULL), "malformed");
+    assert_string_equal(accept_as(FIXTURE_ALICE, vm, &(struct disk_state){1, 41, {{41}}, true}),
+                        "wrong-state");
+    assert_string_equal(accept_as(FIXTURE_ALICE, vm, &found), "none");
+    assert_int_equal(vm->disk.state.sequence, found.sequence);
+    assert_string_equal(condition_of(1), "");
+}
+
+TEST(an_owner_makes_a_disk_larger_by_whole_sectors)
+{
+    const struct vm *vm = launch_lasting(1, "");
+    Tccp__VmDiskResize resize = TCCP__VM_DISK_RESIZE__INIT;
+    Tccp__AdminRequest request = {.vm_disk_resize = &resize};
+
+    resize.vm = protobuf_data(digest_view(&vm->id));
+    resize.size = 2 * FIXTURE_DISK_SIZE + 1;
+    assert_string_equal(ask(vm->customer, admin_vm_disk_resize, &request), "malformed");
+    resize.size--;
+    assert_string_equal(ask(fixture_key_id(FIXTURE_CAROL), admin_vm_disk_resize, &request),
+                        "not-found");
+    assert_string_equal(ask(vm->customer, admin_vm_disk_resize, &request), "none");
+    assert_int_equal(LIST(FIXTURE_ALICE, "", false)->vms[0]->disk_size, resize.size);
+}
+
+/* By this code `node drain` knows that asking again is of no use. */
+TEST(a_local_disk_is_the_reason_that_a_migration_is_given)
+{
+    const struct vm *vm = launch_lasting(1, "");
+    Tccp__VmMigrate migrate = TCCP__VM_MIGRATE__INIT;
+
+    migrate.vm = protobuf_data(digest_view(&vm->id));
+    assert_string_equal(
+        ask(vm->customer, admin_vm_migrate, &(Tccp__AdminRequest){.vm_migrate = &migrate}),
+        "no-placement");
+    assert_non_null(strstr(world.refusal.detail, "does not move"));
 }
