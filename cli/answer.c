@@ -150,11 +150,25 @@ static bool is_set(const ProtobufCMessage *message, const ProtobufCFieldDescript
     return !value_is_blank(value);
 }
 
+/* Most of what may be null is, and in a long list it pays not to make a value of it first. */
+static bool is_plainly_unset(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+{
+    const void *member = member_at(message, field->offset);
+
+    return field->label != PROTOBUF_C_LABEL_REPEATED &&
+           ((field->type == PROTOBUF_C_TYPE_STRING && **(char *const *)member == '\0') ||
+            (field->type == PROTOBUF_C_TYPE_UINT64 && *(const uint64_t *)member == 0));
+}
+
 static void step_take(const struct answer_step *step, const ProtobufCMessage *message,
                       struct value *object)
 {
     const struct answer_rule *rule = step->rule;
-    OWN(value) struct value *value = field_value(message, step->field, rule->rules);
+    OWN(value)
+    struct value *value =
+        rule->show != SHOW_ALWAYS && !step->set_with && is_plainly_unset(message, step->field)
+            ? value_null()
+            : field_value(message, step->field, rule->rules);
     const bool is_shown =
         rule->show == SHOW_ALWAYS ||
         (step->set_with ? is_set(message, step->set_with) : !value_is_blank(value));

@@ -149,11 +149,19 @@ static struct value_entry *entry_add(struct value *container, struct value *valu
     return &parts->entries[parts->count++];
 }
 
+static uint64_t key_bit(const char *key, size_t length)
+{
+    return UINT64_C(1) << (7 * length + (uint8_t)key[0]) % 64;
+}
+
 /* Objects have a few dozen keys at most. */
 static struct value_entry *entry_find(const struct value *object, const char *key, size_t length)
 {
     const size_t count = object && object->kind == VALUE_OBJECT ? value_part_count(object) : 0;
 
+    if (count == 0 || !(object->parts->key_bits & key_bit(key, length))) {
+        return NULL;
+    }
     for (size_t i = 0; i < count; i++) {
         struct value_entry *entry = &object->parts->entries[i];
 
@@ -187,6 +195,7 @@ void value_set(struct value *object, const char *key, struct value *value)
     entry->key_at = parts->keys_size;
     entry->key_length = length;
     parts->keys_size += length + 1;
+    parts->key_bits |= key_bit(key, length);
 }
 
 void value_set_string(struct value *object, const char *key, const char *string)

@@ -15,7 +15,8 @@ struct value_parts {
     uint32_t count, capacity;
     struct value_entry *entries;
     uint32_t keys_size, keys_capacity;
-    char *keys; /* each with its NUL */
+    char *keys;        /* each with its NUL */
+    uint64_t key_bits; /* one for each key: most that are not there need no search */
 };
 
 struct value {
