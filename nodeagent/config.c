@@ -1,5 +1,6 @@
 #include "nodeagent/config.h"
 
+#include "lib/base/typed.h"
 #include "lib/daemon/daemon.h"
 #include "lib/net/address.h"
 #include "lib/perimeter/root.h"
@@ -13,6 +14,9 @@ static const struct config_key keys[] = {
     {.name = "coordinators", .type = CONFIG_STRINGS, .is_required = true},
     {.name = "state-directory", .type = CONFIG_STRING, .default_string = "/var/lib/tccp/nodeagent"},
     {.name = "shared-directory", .type = CONFIG_STRING},
+    {.name = "storage-name", .type = CONFIG_STRING, .default_string = "shared"},
+    {.name = "disk-directory", .type = CONFIG_STRING},
+    {.name = "disk-space-mib", .type = CONFIG_NUMBER, .number_max = UINT32_MAX},
     {.name = "migration-address", .type = CONFIG_STRING},
     {.name = "image-cache-mib",
      .type = CONFIG_NUMBER,
@@ -78,6 +82,22 @@ static enum status migration_read(struct nodeagent_config *config, char *ret_err
     if (config->migration_address && !is_host_and_port(config->migration_address)) {
         return config_error(config->file, "migration-address", ret_error, "\"%s\" is not host:port",
                             config->migration_address);
+    }
+    return STATUS_OK;
+}
+
+static enum status disks_read(struct nodeagent_config *config, char *ret_error)
+{
+    config->storage_name = config_string(config->file, "storage-name");
+    config->disk_directory = optional_string(config, "disk-directory");
+    config->disk_space = config_number(config->file, "disk-space-mib") << 20;
+    if (!typed_is_valid(TYPED_NAME, config->storage_name, NULL)) {
+        return config_error(config->file, "storage-name", ret_error, "\"%s\" is no name",
+                            config->storage_name);
+    }
+    if (config->disk_directory && config->disk_directory[0] != '/') {
+        return config_error(config->file, "disk-directory", ret_error, "\"%s\" is no absolute path",
+                            config->disk_directory);
     }
     return STATUS_OK;
 }
@@ -148,6 +168,7 @@ static enum status config_take(struct config_file *file, struct nodeagent_config
     TRY(tcti_read(&config, ret_error));
     TRY(coordinators_read(&config, ret_error));
     TRY(migration_read(&config, ret_error));
+    TRY(disks_read(&config, ret_error));
     TRY(images_read(&config, ret_error));
     if (perimeter_id_parse(config_string(file, "perimeter"), &config.perimeter_id) != STATUS_OK) {
         return config_error(file, "perimeter", ret_error, "not a perimeter id (tccp1-...)");

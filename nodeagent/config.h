@@ -17,6 +17,9 @@ struct nodeagent_config {
     size_t coordinator_count;
     const char *state_directory;
     const char *shared_directory;         /* absolute; NULL: this node's VMs cannot migrate */
+    const char *storage_name;             /* of that folder, the same on all nodes that share it */
+    const char *disk_directory;           /* absolute; NULL: in the state directory */
+    uint64_t disk_space;                  /* bytes for lasting disks there; 0: not counted */
     const char *migration_address;        /* host:port to take migrations on; NULL: takes none */
     uint64_t image_cache_size;            /* bytes */
     char image_networks[REACH_TEXT_SIZE]; /* for reach_parse() */

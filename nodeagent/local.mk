@@ -138,6 +138,7 @@ LINK_MIGRATION_LINK = nodeagent/libmigrationlink.a $(LINK_CONSOLE)
 # Launch: the coordinator's orders, carried out.
 noinst_LIBRARIES += nodeagent/libvms.a
 nodeagent_libvms_a_SOURCES = \
+	%D%/vm/disk_folder.c %D%/vm/disk_folder.h \
 	%D%/vm/host_memory.c %D%/vm/host_memory.h \
 	%D%/vm/image_cache.c %D%/vm/image_cache.h \
 	%D%/vm/image_fetch.c %D%/vm/image_fetch.h \
@@ -146,6 +147,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/image_shelf.c %D%/vm/image_shelf.h \
 	%D%/vm/image_source.c %D%/vm/image_source.h \
 	%D%/vm/resources.c %D%/vm/resources.h \
+	%D%/vm/vm_disk.c \
 	%D%/vm/vm_guest.c \
 	%D%/vm/vm_launch.c \
 	%D%/vm/vm_migration.c \
@@ -153,10 +155,11 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_power.c \
 	%D%/vm/vm_record.c %D%/vm/vm_record.h \
 	%D%/vm/vms.c %D%/vm/vms.h \
+	%D%/vm/vms_disks.c \
 	%D%/vm/vms_internal.h \
 	%D%/vm/vms_orders.c \
 	%D%/vm/vms_reports.c
-LINK_VMS = nodeagent/libvms.a nodeagent/disk/libdiskclient.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a \
+LINK_VMS = nodeagent/libvms.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a \
 	nodeagent/libconsole.a nodeagent/libvm.a nodeagent/launcher/liblauncher.a lib/image/libimage.a \
 	$(LINK_REGISTRANT) $(JANSSON_LIBS)
 

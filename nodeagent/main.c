@@ -45,6 +45,7 @@ enum {
 #define MEMORY_NAME "perimeter-memory"
 #define VMS_NAME "vms"
 #define IMAGES_NAME "images"
+#define DISKS_NAME "disks"
 
 const char *argp_program_version = "nodeagent " PACKAGE_VERSION;
 
@@ -154,7 +155,7 @@ struct program {
     int launcher_fd; /* -1: not started by a launcher */
     int port_fd;     /* -1: it has no networks */
     struct vms *vms; /* NULL with --try */
-    char fetch_program[PATH_MAX];
+    char fetch_program[PATH_MAX], disks[PATH_MAX];
     struct signals *signals;
     struct timer *watchdog, *stop; /* to end: agents are not stopped from inside their callbacks */
     enum exit_code exit_code;
@@ -365,6 +366,8 @@ static enum status vms_begin(struct program *program, char *ret_error)
     }
     (void)snprintf(folder, sizeof folder, "%s/" VMS_NAME, config->state_directory);
     (void)snprintf(images, sizeof images, "%s/" IMAGES_NAME, config->state_directory);
+    (void)snprintf(program->disks, sizeof program->disks, "%s/" DISKS_NAME,
+                   config->state_directory);
     fetch_program_find(program->fetch_program);
     return vms_open(
         &(struct vms_config){
@@ -378,6 +381,9 @@ static enum status vms_begin(struct program *program, char *ret_error)
                         config->image_patience_s}},
             .shared_folder = config->shared_directory,
             .migration_address = config->migration_address,
+            .disk_folder = config->disk_directory ? config->disk_directory : program->disks,
+            .disk_space = config->disk_space,
+            .storage_name = config->storage_name,
             .must_keep_memory = !config->development,
             .callbacks = {vms_identity, vms_send, on_launcher_lost},
             .argument = program,

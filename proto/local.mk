@@ -17,6 +17,9 @@ proto_libproto_a_CFLAGS = -std=gnu11 $(TCCP_HARDENING)
 BUILT_SOURCES += $(nodist_proto_libproto_a_SOURCES)
 CLEANFILES += $(nodist_proto_libproto_a_SOURCES)
 
+# Schemas import each other.
+$(proto_libproto_a_OBJECTS): $(PROTO_SCHEMAS:.proto=.pb-c.h)
+
 # One run makes both files; the header names the rule, the source follows from it.
 %.pb-c.h: %.proto
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(PROTOC_C) --proto_path=$(top_srcdir)/proto --c_out=$(@D) $<

@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { READ_SIZE = 4096 };
@@ -66,7 +67,7 @@ static enum status content_write(int fd, const char *path, struct view content)
     return fsync(fd) == 0 ? STATUS_OK : io_failed("fsync", path);
 }
 
-/* Makes the rename itself durable. */
+/* Makes the name durable. */
 static enum status folder_sync(const char *path)
 {
     OWN(descriptor) struct descriptor folder = {-1};
@@ -108,4 +109,12 @@ enum status file_replace(const char *path, struct view content)
         return status;
     }
     return folder_sync(path);
+}
+
+enum status file_make_folder(const char *path)
+{
+    if (mkdir(path, 0700) == 0) {
+        return folder_sync(path);
+    }
+    return errno == EEXIST ? STATUS_OK : io_failed("mkdir", path);
 }

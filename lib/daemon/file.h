@@ -15,4 +15,7 @@ WARN_UNUSED enum status file_read(const char *path, size_t size_max, struct byte
  */
 WARN_UNUSED enum status file_replace(const char *path, struct view content);
 
+/* A folder of mode 0700, durably; fine where it is there. STATUS_IO, logged. */
+WARN_UNUSED enum status file_make_folder(const char *path);
+
 #endif

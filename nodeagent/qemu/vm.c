@@ -44,6 +44,8 @@ struct question {
     vm_on_done on_done;
     void (*on_status)(void *argument, enum status status, const char *state);
     void (*on_text)(void *argument, enum status status, struct view text);
+    void (*on_size)(void *argument, enum status status, const char *error, uint64_t size);
+    uint64_t size; /* that a disk is to have */
     void *argument;
 };
 
@@ -304,8 +306,9 @@ static enum status script_add_key(struct qmp_script *script, const char *id, str
 static enum status script_add_keys(struct qmp_script *script, const struct vm_keys *keys)
 {
     TRY(script_add_key(script, "key-base", keys->base, FD_SET_KEY_BASE, SLOT_KEY_BASE));
-    return script_add_key(script, "key-overlay", keys->overlay, FD_SET_KEY_OVERLAY,
-                          SLOT_KEY_OVERLAY);
+    return keys->overlay.size == 0 ? STATUS_OK
+                                   : script_add_key(script, "key-overlay", keys->overlay,
+                                                    FD_SET_KEY_OVERLAY, SLOT_KEY_OVERLAY);
 }
 
 static void script_remove_keys(struct qmp_script *script)
@@ -367,7 +370,28 @@ static void script_add_image(struct qmp_script *script, const char *name, int fd
     qmp_script_add(script, "blockdev-add", arguments);
 }
 
-static void script_add_disk(struct qmp_script *script, const struct guest_machine *machine)
+/* The same for a store: what it holds is a qcow2 in the clear. */
+static void script_add_store(struct qmp_script *script, int fd)
+{
+    struct qmp_arguments *arguments = qmp_arguments_new();
+
+    qmp_script_get_fd(script, fd, "store");
+    qmp_arguments_string(arguments, "node-name", "overlay-file");
+    qmp_arguments_string(arguments, "driver", "nbd");
+    qmp_arguments_string(arguments, "server.type", "fd");
+    qmp_arguments_string(arguments, "server.str", "store");
+    qmp_script_add(script, "blockdev-add", arguments);
+
+    arguments = qmp_arguments_new();
+    qmp_arguments_string(arguments, "node-name", "overlay");
+    qmp_arguments_string(arguments, "driver", "qcow2");
+    qmp_arguments_string(arguments, "file", "overlay-file");
+    qmp_arguments_string(arguments, "backing", "base");
+    qmp_script_add(script, "blockdev-add", arguments);
+}
+
+static void script_add_disk(struct qmp_script *script, const struct guest_machine *machine,
+                            bool has_store)
 {
     const struct guest_board board = guest_machine_board(machine);
     struct qmp_arguments *arguments = qmp_arguments_new();
@@ -378,6 +402,10 @@ static void script_add_disk(struct qmp_script *script, const struct guest_machin
     qmp_arguments_string(arguments, "addr", board.disk_address);
     if (board.disk_bus) {
         qmp_arguments_string(arguments, "bus", board.disk_bus);
+    }
+    if (has_store) {
+        qmp_arguments_string(arguments, "werror", "stop");
+        qmp_arguments_string(arguments, "rerror", "stop");
     }
     if (guest_machine_has_setup(machine)) {
         /* After a kernel, which has 0. */
@@ -393,6 +421,7 @@ static void script_add_disk(struct qmp_script *script, const struct guest_machin
 void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int base_fd,
                   int overlay_fd, const struct vm_keys *keys, vm_on_done on_done, void *argument)
 {
+    const bool has_store = keys->overlay.size == 0;
     OWN(qmp_script) struct qmp_script *script = NULL;
 
     if (vm->script) {
@@ -406,9 +435,13 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
     }
     script_add_image(script, "base", base_fd, FD_SET_IMAGE_BASE, SLOT_IMAGE_BASE, "key-base", NULL,
                      false);
-    script_add_image(script, "overlay", overlay_fd, FD_SET_IMAGE_OVERLAY, SLOT_IMAGE_OVERLAY,
-                     "key-overlay", "base", true);
-    script_add_disk(script, machine);
+    if (has_store) {
+        script_add_store(script, overlay_fd);
+    } else {
+        script_add_image(script, "overlay", overlay_fd, FD_SET_IMAGE_OVERLAY, SLOT_IMAGE_OVERLAY,
+                         "key-overlay", "base", true);
+    }
+    script_add_disk(script, machine, has_store);
     script_remove_keys(script);
     vm_run_script(vm, TAKE(script), on_done, argument);
 }
@@ -466,6 +499,72 @@ void vm_status(struct vm_handle *vm,
 
     question->on_status = on_status;
     qmp_execute(vm->qmp, "query-status", NULL, -1, VM_COMMAND_TIMEOUT_MS, status_answer, question);
+}
+
+static void unheard_answer(void *argument, const struct qmp_reply *reply)
+{
+    (void)argument, (void)reply;
+}
+
+void vm_retry_disk(struct vm_handle *vm)
+{
+    qmp_execute(vm->qmp, "cont", NULL, -1, VM_COMMAND_TIMEOUT_MS, unheard_answer, NULL);
+}
+
+static void resize_answer(void *argument, const struct qmp_reply *reply)
+{
+    const struct question question = question_take(argument);
+
+    question.on_size(question.argument, reply->status, reply->error, question.size);
+}
+
+/* Of the answer to query-block; 0: the disk is not in it. */
+static uint64_t disk_size_of(const struct qmp_value *drives)
+{
+    for (size_t i = 0; i < qmp_value_count(drives, ""); i++) {
+        const struct qmp_value *drive = qmp_value_item(drives, "", i);
+        const char *name = qmp_value_string(drive, "inserted.node-name");
+        int64_t size;
+
+        if (name && strcmp(name, "overlay") == 0 &&
+            qmp_value_number(drive, "inserted.image.virtual-size", &size) && size > 0) {
+            return (uint64_t)size;
+        }
+    }
+    return 0;
+}
+
+/* QEMU would cut a disk short as readily as it makes one longer. */
+static void drives_answer(void *argument, const struct qmp_reply *reply)
+{
+    struct question *question = argument;
+    const uint64_t size = reply->status == STATUS_OK ? disk_size_of(reply->value) : 0;
+    struct qmp_arguments *arguments;
+
+    if (reply->status == STATUS_OK && size == 0) {
+        resize_answer(question, &(struct qmp_reply){STATUS_NOT_FOUND, "QEMU has no disk", NULL});
+    } else if (reply->status != STATUS_OK || size >= question->size) {
+        question->size = size;
+        resize_answer(question, reply);
+    } else {
+        arguments = qmp_arguments_new();
+        qmp_arguments_string(arguments, "node-name", "overlay");
+        qmp_arguments_number(arguments, "size", (int64_t)question->size);
+        qmp_execute(question->vm->qmp, "block_resize", arguments, -1, VM_COMMAND_TIMEOUT_MS,
+                    resize_answer, question);
+    }
+}
+
+void vm_grow_disk(struct vm_handle *vm, uint64_t size,
+                  void (*on_size)(void *argument, enum status status, const char *error,
+                                  uint64_t size),
+                  void *argument)
+{
+    struct question *question = question_new(vm, argument);
+
+    question->on_size = on_size;
+    question->size = size;
+    qmp_execute(vm->qmp, "query-block", NULL, -1, VM_COMMAND_TIMEOUT_MS, drives_answer, question);
 }
 
 static void console_answer(void *argument, const struct qmp_reply *reply)

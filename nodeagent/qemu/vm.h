@@ -41,7 +41,7 @@ typedef void (*vm_on_done)(void *argument, enum status status, const char *error
 
 /* Keys as LUKS in QEMU takes them: text. They are copied into memfds and not kept. */
 struct vm_keys {
-    struct view base, overlay;
+    struct view base, overlay; /* the second is empty where a store encrypts what is written */
 };
 
 /* Whether QEMU reads and writes this file past the page cache, as two nodes have to that hand a VM
@@ -53,6 +53,9 @@ bool vm_disk_is_direct(int fd);
  * `overlay_fd` (read and write). Both stay the caller's. After it the keys are in QEMU's block
  * layer only, as ciphers: not as text. An incoming VM (is_incoming) opens the overlay without
  * touching it; the source still has it.
+ *
+ * Without a key for the overlay, `overlay_fd` is a socket to a store that speaks NBD, and the guest
+ * is paused where that fails a request.
  */
 void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int base_fd,
                   int overlay_fd, const struct vm_keys *keys, vm_on_done on_done, void *argument);
@@ -67,6 +70,13 @@ void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done
 /* Ends a migration that an earlier agent may have left under way in QEMU; harmless where there is
  * none. Ends when QEMU says that it has given up, in VM_ABANDON_TIMEOUT_MS at the latest. */
 void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument);
+/* Lets a guest go on that was paused at an error of its disk; the request is made again. */
+void vm_retry_disk(struct vm_handle *vm);
+/* Makes the guest's disk so large, and never smaller; `size` in the answer is what it has then. */
+void vm_grow_disk(struct vm_handle *vm, uint64_t size,
+                  void (*on_size)(void *argument, enum status status, const char *error,
+                                  uint64_t size),
+                  void *argument);
 /* Stops the guest. */
 void vm_pause(struct vm_handle *vm, vm_on_done on_done, void *argument);
 

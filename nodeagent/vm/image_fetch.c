@@ -23,6 +23,9 @@ void image_set_close(struct image_set *set)
     close_fd(&set->initrd);
     close_fd(&set->disk);
     close_fd(&set->overlay);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        close_fd(&set->store[i]);
+    }
 }
 
 static enum status blob_get(const struct image_order *order, const char *what,
@@ -94,20 +97,24 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     uint64_t disk_size;
 
     TRY(order_check(order, ret_refusal));
-    TRY(image_overlay_check(&overlay, ret_refusal));
+    TRY(order->disk_folder ? disk_folder_open(&(struct disk_place){order->disk_folder, order->vm},
+                                              order->disk_is_new, set->store, ret_refusal)
+                           : image_overlay_check(&overlay, ret_refusal));
     if (manifest->kernel.size > 0) {
         TRY(blob_load(order, "kernel", &manifest->kernel, &set->kernel, ret_refusal));
         TRY(blob_load(order, "initrd", &manifest->initrd, &set->initrd, ret_refusal));
     }
     TRY(blob_get(order, "disk", &manifest->disk, &set->disk, ret_refusal));
     TRY(luks_image_inspect(set->disk, &disk_size, ret_refusal));
-    /* Quotas count what the launch has stated. */
-    if (order->disk_size != 0 && order->disk_size != disk_size) {
+    /* Quotas count what the launch has stated. A disk that lasts may be larger than its image. */
+    if (order->disk_size != 0 &&
+        (order->disk_folder ? order->disk_size < disk_size : order->disk_size != disk_size)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
                       "the disk has %" PRIu64 " bytes, but the launch states %" PRIu64, disk_size,
                       order->disk_size);
     }
-    return image_overlay_open(&overlay, disk_size, &set->overlay, ret_refusal);
+    return order->disk_folder ? STATUS_OK
+                              : image_overlay_open(&overlay, disk_size, &set->overlay, ret_refusal);
 }
 
 enum status image_fetch(const struct image_order *order, struct image_set *ret_set,

@@ -1,11 +1,12 @@
 /*
  * Everything that a VM is started from: its blobs, brought from where the customer says they lie
- * into the node's cache, and the overlay that it writes to. Blocks: image_jobs.h has it for the
- * loop.
+ * into the node's cache, and the overlay or the lasting disk that it writes to. Blocks:
+ * image_jobs.h has it for the loop.
  */
 #ifndef TCCP_NODEAGENT_IMAGE_FETCH_H
 #define TCCP_NODEAGENT_IMAGE_FETCH_H
 
+#include "nodeagent/vm/disk_folder.h"
 #include "nodeagent/vm/image_cache.h"
 #include "nodeagent/vm/image_overlay.h"
 
@@ -14,8 +15,9 @@ struct image_set {
     int kernel, initrd; /* sealed memory; only with a kernel */
     int disk;           /* only to be read */
     int overlay;
+    int store[STORE_FILE_COUNT]; /* of a disk that lasts, instead of an overlay */
 };
-#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1})
+#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, {-1, -1, -1, -1}})
 void image_set_close(struct image_set *set);
 
 struct image_order {
@@ -32,13 +34,15 @@ struct image_order {
     const char *shared_folder; /* for the overlay; NULL with OVERLAY_PRIVATE, and with no other */
     uint64_t start_generation; /* in the name of a shared overlay */
     struct view overlay_key;   /* text; not for one that exists */
+    const char *disk_folder;   /* of a disk that lasts; NULL: it has an overlay */
+    bool disk_is_new;          /* nothing is known to have been written to it */
 };
 
 /*
  * STATUS_CLOSED: cancelled. Refusals say which blob: those of image_cache_get(), and MALFORMED;
- * those of the overlay see image_overlay.h. On failure nothing is left but an overlay that was
- * there, OVERLAY_SHARED_NEW's forerunner excepted. A shared overlay outlives the set:
- * image_overlay_remove().
+ * those of the overlay see image_overlay.h, of a lasting disk disk_folder.h. On failure nothing is
+ * left but an overlay that was there, OVERLAY_SHARED_NEW's forerunner excepted. A shared overlay
+ * outlives the set: image_overlay_remove().
  */
 WARN_UNUSED enum status image_fetch(const struct image_order *order, struct image_set *ret_set,
                                     struct refusal *ret_refusal);

@@ -61,6 +61,7 @@ void entry_free(struct vm_entry *entry)
     entry_move_free(entry);
     monitor_drop(entry);
     entry_guest_free(entry);
+    entry_disk_free(entry);
     bytes_free(&entry->grant);
     free(entry);
 }
@@ -104,7 +105,8 @@ static void entry_consider(struct vm_entry *entry)
 {
     struct vm_record *record = &entry->record;
 
-    if (entry->calls > 0 || entry->is_held || !record_move(record, RECORD_GONE)) {
+    if (entry->calls > 0 || entry->is_held || record->state != RECORD_ENDING ||
+        entry_disk_close(entry) || !record_move(record, RECORD_GONE)) {
         return;
     }
     entry->ended = ++entry->vms->ended_count;
@@ -215,19 +217,24 @@ void entry_gone(struct vm_entry *entry, const struct launcher_notice *notice)
 
 /* --- grants --- */
 
-static void on_run(void *argument, enum status status, const char *error)
+void entry_does_not_run(struct vm_entry *entry, const char *error)
 {
-    struct vm_entry *entry = argument;
-
-    if (status != STATUS_OK && entry->record.is_whole && ++entry->run_attempts < RUN_ATTEMPTS_MAX) {
+    if (entry->record.is_whole && ++entry->run_attempts < RUN_ATTEMPTS_MAX) {
         /* It may be the only copy, and a disk that is away for a moment comes back: again with the
          * next grant or renewal. */
         log_entry(entry, LOG_WARNING, "vm-does-not-run", error);
         (void)record_move(&entry->record, RECORD_REFUSED);
-        return;
-    }
-    if (status != STATUS_OK) {
+    } else {
         entry_end(entry, RECORD_FAILED, "the guest does not run: %s", error);
+    }
+}
+
+static void on_run(void *argument, enum status status, const char *error)
+{
+    struct vm_entry *entry = argument;
+
+    if (status != STATUS_OK) {
+        entry_does_not_run(entry, error);
         return;
     }
     entry->run_attempts = 0;
@@ -241,19 +248,31 @@ static void on_run(void *argument, enum status status, const char *error)
     }
     log_entry(entry, LOG_NOTICE, "vm-runs", "");
     vms_tell_running(entry);
+    entry_disk_fit(entry);
     if (entry->grant_generation > entry->granted_generation) {
         entry_apply_grant(entry);
     }
 }
 
-/* The launcher has the grant. */
-static void entry_run(struct vm_entry *entry)
+void entry_let_run(struct vm_entry *entry)
 {
     const struct vm_keys keys = {secret_view(&entry->image_key), secret_view(&entry->overlay_key)};
 
-    entry->runs_when_ready = !entry->monitor_ready || (entry->needs_keys && keys.base.size == 0);
-    if (!entry->runs_when_ready) {
-        vm_run(entry->vm, entry->needs_keys ? &keys : NULL, on_run, entry);
+    vm_run(entry->vm, entry->needs_keys ? &keys : NULL, on_run, entry);
+}
+
+/* The launcher has the grant. */
+static void entry_run(struct vm_entry *entry)
+{
+    entry->runs_when_ready = !entry->monitor_ready || !entry_disk_may_run(entry) ||
+                             (entry->needs_keys && entry->image_key.size == 0);
+    if (entry->runs_when_ready) {
+        return;
+    }
+    if (entry->disk) {
+        entry_disk_run(entry);
+    } else {
+        entry_let_run(entry);
     }
 }
 
@@ -351,11 +370,20 @@ static void on_abandoned(void *argument, enum status status, const char *error)
     monitor_is_ready(entry);
 }
 
+void entry_try_attach(struct vm_entry *entry)
+{
+    const struct vm_keys keys = {secret_view(&entry->image_key), secret_view(&entry->overlay_key)};
+    const struct guest_machine machine = entry_machine(entry, &entry->manifest);
+
+    if (entry->monitor_ready && (!entry->disk || entry->disk->is_open)) {
+        vm_plug_disk(entry->vm, &machine, entry->images.disk, entry->images.overlay, &keys,
+                     on_attached, entry);
+    }
+}
+
 static void on_monitor_ready(void *argument)
 {
     struct vm_entry *entry = argument;
-    const struct vm_keys keys = {secret_view(&entry->image_key), secret_view(&entry->overlay_key)};
-    const struct guest_machine machine = entry_machine(entry, &entry->manifest);
     const bool is_fresh = entry->record.state == RECORD_ATTACHING;
     enum status status = entry_power_open(entry, is_fresh ? QMP_FRESH : QMP_RESUMED);
 
@@ -363,8 +391,7 @@ static void on_monitor_ready(void *argument)
         entry_fail(entry, "its power button", status, NULL);
     } else if (is_fresh) {
         entry->monitor_ready = true;
-        vm_plug_disk(entry->vm, &machine, entry->images.disk, entry->images.overlay, &keys,
-                     on_attached, entry);
+        entry_try_attach(entry);
     } else {
         vm_abandon_migration(entry->vm, on_abandoned, entry);
     }
@@ -377,6 +404,7 @@ static void on_monitor_event(void *argument, const char *name, const struct qmp_
 
     entry_move_event(entry, name, data);
     entry_power_event(entry, name);
+    entry_disk_event(entry, name);
     if (strcmp(name, "SHUTDOWN") == 0 && data && qmp_value_flag(data, "guest", &by_guest)) {
         entry->record.was_shut_down = by_guest;
     }
@@ -415,10 +443,13 @@ static void monitor_open(struct vm_entry *entry, enum qmp_start start)
 
 static enum status descriptors_take(struct vm_entry *entry, const int fds[VM_FD_COUNT])
 {
+    const enum status status = entry_disk_started(entry, fds[VM_FD_DISK]);
+
     entry->qmp_fd = fds[VM_FD_QMP];
     entry->memory_fd = fds[VM_FD_MEMORY];
     entry->secrets_fd = fds[VM_FD_SECRETS];
-    return entry_guest_started(entry, fds[VM_FD_CONSOLE], fds[VM_FD_NOTES]);
+    TRY(entry_guest_started(entry, fds[VM_FD_CONSOLE], fds[VM_FD_NOTES]));
+    return status;
 }
 
 void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_state state)
@@ -459,7 +490,9 @@ static void on_started(void *argument, const struct launcher_reply *reply)
     if (!record_move(&entry->record, RECORD_STARTED)) {
         entry_take_down(entry);
     } else if (status != STATUS_OK) {
-        entry_fail(entry, "its console", status, NULL);
+        entry_fail(entry, "its console or its disk", status, NULL);
+    } else if ((status = entry_disk_open(entry)) != STATUS_OK) {
+        entry_fail(entry, "its disk", status, NULL);
     } else {
         monitor_open(entry, QMP_FRESH);
     }
@@ -478,6 +511,7 @@ void entry_try_start(struct vm_entry *entry)
         .generation = entry->record.generation,
         .prepare_ms = PREPARE_MS + (is_incoming ? machine.memory_mib * PREPARE_MS_PER_MIB : 0),
         .is_incoming = is_incoming,
+        .has_disk = entry->disk != NULL,
         .machine = machine,
     };
 
@@ -506,7 +540,10 @@ static void done_fetch(void *argument, struct image_result *result)
     if (entry->record.state == RECORD_ENDING) {
         entry_take_down(entry);
     } else if (result->status != STATUS_OK) {
-        entry_fail(entry, "image", result->status, &result->refusal);
+        const bool is_disk =
+            result->status == STATUS_REFUSED && result->refusal.code == REFUSAL_DISK_MISSING;
+
+        entry_fail(entry, is_disk ? "its disk" : "image", result->status, &result->refusal);
     } else {
         entry_try_start(entry);
     }
@@ -526,6 +563,9 @@ static enum status fetch_start(struct vm_entry *entry)
             entry->overlay_mode == OVERLAY_PRIVATE ? NULL : entry->vms->config.shared_folder,
         .start_generation = entry->start_generation,
         .overlay_key = secret_view(&entry->overlay_key),
+        .disk_folder = entry->disk ? entry->disk->folder : NULL,
+        .disk_is_new =
+            entry->disk && entry->migration == 0 && entry->disk->order.state.sequence == 0,
     };
 
     TRY(image_job_start(entry->vms->image_jobs, &order, done_fetch, entry, &entry->fetch));

@@ -28,6 +28,7 @@ struct vm_move {
     struct migration_link *link; /* to the other agent */
     struct migration *migration; /* QEMU to QEMU */
     struct digest session;       /* zeroes: there is none yet */
+    struct disk_state disk;      /* of a source whose disk lasts, once its store has let go */
     bool is_complete;            /* this side is frozen, with all of the state */
     bool is_over;                /* nothing more is done for it */
     char failure[MIGRATION_REASON_SIZE]; /* why nothing comes of it; "" */
@@ -55,6 +56,7 @@ static enum status make_report(const struct vm_entry *entry,
         .generation = move->ticket.generation,
         .session = move->session,
         .configuration = entry->launched.measurement.configuration,
+        .disk = move->disk,
     };
 
     return migration_report_make(&report, &identity->scope, &signer, ret_report);
@@ -172,6 +174,36 @@ static void move_completed(struct vm_entry *entry)
     move_tell(entry);
 }
 
+static void on_released(void *argument, const struct disk_answer *answer)
+{
+    struct vm_entry *entry = argument;
+    struct vm_move *move = entry->move;
+
+    /* Aborted meanwhile: the store hears of that with the next grant, before a next ticket. */
+    if (move->is_over || move->failure[0]) {
+        return;
+    }
+    if (answer->status != STATUS_OK) {
+        move_fail(entry, "the source's disk could not be handed over");
+        return;
+    }
+    move->disk = answer->state;
+    move_completed(entry);
+}
+
+/* The destination takes a lasting disk in just the state in which the source has left it. */
+static void source_completed(struct vm_entry *entry)
+{
+    migration_link_finish_log(entry->move->link);
+    if (!entry->disk) {
+        move_completed(entry);
+    } else if (entry->disk->store) {
+        disk_client_release(entry->disk->store, on_released, entry);
+    } else {
+        move_fail(entry, "the source's tccp-disk has ended");
+    }
+}
+
 static void source_finished(struct vm_entry *entry, const struct migration_result *result)
 {
     switch (result->outcome) {
@@ -183,8 +215,7 @@ static void source_finished(struct vm_entry *entry, const struct migration_resul
         entry->needs_keys = true;
         (void)record_move(&entry->record, RECORD_FROZEN);
         if (result->is_complete) {
-            migration_link_finish_log(entry->move->link);
-            move_completed(entry);
+            source_completed(entry);
         } else {
             move_fail(entry, result->reason);
         }
@@ -436,7 +467,7 @@ static void take_first(struct vm_entry *entry, const struct migration_ticket *ti
     log_move(entry, LOG_NOTICE, "migration-ticket", "");
     if (side == SIDE_DESTINATION) {
         move_expect(entry, identity);
-    } else if (entry->overlay_mode == OVERLAY_PRIVATE) {
+    } else if (!entry_is_shared(entry)) {
         move_fail(entry, "its disk is not in a folder that other nodes share (shared-directory)");
     }
 }

@@ -3,6 +3,8 @@
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/daemon/file.h"
+#include "lib/net/timer.h"
 #include "lib/protocol/run_grant.h"
 #include "nodeagent/vm/host_memory.h"
 #include "nodeagent/vm/vms_internal.h"
@@ -182,6 +184,10 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_ALLOW:
         guest_do(vms, vm, command, entry_allow);
         break;
+    case TCCP__VM_ACTION__VM_ACTION_DISK:
+    case TCCP__VM_ACTION__VM_ACTION_ERASE:
+        vms_take_disk_command(vms, vm, command);
+        break;
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
     case _TCCP__VM_ACTION_IS_INT_SIZE:
         break;
@@ -334,6 +340,7 @@ static void tell_all(struct vms *vms)
         if (record->state == RECORD_OVER && record->outcome != RECORD_NO_OUTCOME) {
             vms_report(vms, &record->vm, record->generation, record->outcome, record->detail);
         } else {
+            vms_tell_opened(entry);
             vms_tell_running(entry);
         }
     }
@@ -367,6 +374,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     tell_lease(vms, identity.registration_id, renewed_ms);
     while ((entry = table_next(&vms->table, &cursor))) {
         entry_try_again(entry);
+        vms_note_disk(entry, is_new_connection);
     }
     if (is_new_connection) {
         consoles_reset(vms->consoles);
@@ -473,6 +481,10 @@ static enum status launcher_open(struct vms *vms)
         return STATUS_OK;
     }
     TRY(folder_empty(vms->folder));
+    /* VMs that run here go on without it, and a launch that needs it says so. */
+    if (file_make_folder(vms->config.disk_folder) != STATUS_OK) {
+        log_event(LOG_WARNING, "no-disk-directory", "text=\"no VM with a local disk starts\"");
+    }
     TRY(image_jobs_open(vms->config.loop, &vms->config.images, &vms->image_jobs));
     if (vms->config.port_fd >= 0) {
         TRY(port_client_new(vms->config.loop, vms->config.port_fd, &vms->cards));
@@ -519,6 +531,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
     }
     vms->config = *config;
     TABLE_INIT(&vms->table, struct vm_entry, record.vm);
+    vms_disks_init(vms);
     vms->folder = strdup(config->folder);
     if (vms->folder) {
         status = worker_open(config->loop, REMOVAL_THREADS, REMOVAL_QUEUE_MAX, &vms->worker);
@@ -527,6 +540,9 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
         status = consoles_new(
             &(struct consoles_config){config->loop, console_send, console_identity, &vms->config},
             &vms->consoles);
+    }
+    if (status == STATUS_OK) {
+        status = timer_new(config->loop, vms_send_notes, vms, &vms->notes_timer);
     }
     if (status == STATUS_OK) {
         status = port_open(vms, ret_error);
@@ -568,6 +584,10 @@ void vms_close(struct vms *vms)
     consoles_free(vms->consoles);
     launcher_client_close(vms->launcher);
     migration_port_close(vms->port);
+    if (vms->notes_timer) {
+        timer_free(vms->notes_timer);
+    }
+    table_free(&vms->erasures);
     table_free(&vms->table);
     free(vms->folder);
     free(vms);

@@ -32,9 +32,14 @@ struct vms_config {
     int port_fd;        /* to tccp-port, and the caller's; -1: this node has no networks */
     const char *folder; /* the agent's own, for overlays: made if missing, and emptied; copied */
     struct image_cache_config images;
-    /* Where the overlays of VMs lie that may migrate, shared with other nodes, and where this node
+    /* Where the disks of VMs lie that may migrate, shared with other nodes, and where this node
      * takes migrations (host:port). NULL: none. They outlive the vms. */
     const char *shared_folder, *migration_address;
+    /* Disks that last: the folder of local ones, which is made if it is missing, how many bytes
+     * they may take (0: they are not counted), and the shared folder's name. Likewise. */
+    const char *disk_folder;
+    uint64_t disk_space;
+    const char *storage_name;
     bool must_keep_memory; /* no VM is started where its memory may come to lie on a disk */
     struct vms_callbacks callbacks;
     void *argument;

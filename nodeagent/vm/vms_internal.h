@@ -1,7 +1,7 @@
 /* Shared by vms.c (messages of the coordinator and the launcher), vm_launch.c (one VM's way from
  * its order to its end), vm_pause.c (its grants are withdrawn), vm_guest.c and vm_power.c (what
- * guest version 2 has) and vm_migration.c (its part in a
- * migration). */
+ * guest version 2 has), vm_disk.c and vms_disks.c (disks that last) and vm_migration.c (its part in
+ * a migration). */
 #ifndef TCCP_NODEAGENT_VMS_INTERNAL_H
 #define TCCP_NODEAGENT_VMS_INTERNAL_H
 
@@ -9,6 +9,7 @@
 #include "lib/daemon/worker.h"
 #include "lib/protocol/launched.h"
 #include "nodeagent/console/console.h"
+#include "nodeagent/disk/disk_client.h"
 #include "nodeagent/migration/migration_port.h"
 #include "nodeagent/port/port_client.h"
 #include "nodeagent/qemu/launcher_client.h"
@@ -22,11 +23,14 @@ struct vms {
     char *folder;
     struct launcher_client *launcher; /* NULL: there is none */
     struct image_jobs *image_jobs;    /* with a launcher */
-    struct worker *worker;            /* removes shared overlays */
+    struct worker *worker;            /* removes shared overlays, erases disks */
     struct migration_port *port;      /* NULL: this node takes no migrations */
     struct port_client *cards;        /* NULL: this node has no networks */
     struct consoles *consoles;
-    struct table table;   /* struct vm_entry */
+    struct table table;    /* struct vm_entry */
+    struct table erasures; /* that are under way */
+    struct timer *notes_timer;
+    bool gathers_notes;
     uint64_t ended_count; /* VMs, since the agent started */
     bool is_listed;       /* what the launcher held when this agent started is known */
     bool owes_inventory;
@@ -76,6 +80,34 @@ struct entry_guest {
     bool is_stopping;
 };
 
+/* What a VM has whose disk lasts. */
+struct entry_disk {
+    /* Of its order. */
+    const char *folder; /* NULL: no order has come, or this node does not have its storage */
+    bool is_shared;
+    struct secret key; /* until the store has it */
+
+    struct disk_order order;   /* as the coordinator said it last */
+    uint64_t order_generation; /* of that VM_ACTION_DISK; 0: it is the order's */
+
+    struct disk_client *store; /* from QEMU's start until the store has said its last, or is gone */
+    struct timer *timer;
+    bool is_open;
+    unsigned runs_asked;     /* and not answered */
+    uint64_t run_generation; /* of the last of them */
+    bool asks_state, asks_why;
+
+    /* For the coordinator; zeroes: there is none. */
+    struct disk_state opened, noted, told;
+    struct disk_state last;  /* closed, after QEMU's end */
+    struct disk_state found; /* in files that were refused */
+
+    uint64_t size; /* as the guest sees it; 0: QEMU has not been asked */
+    bool is_growing, runs_when_grown;
+    bool is_waited_for; /* QEMU has paused the guest at an error of it */
+    char problem[RECORD_DETAIL_SIZE];
+};
+
 struct vm_entry {
     struct vm_record record; /* key: its vm */
     struct vms *vms;
@@ -96,7 +128,7 @@ struct vm_entry {
     /* On its way up; closed when QEMU has its disk. */
     struct image_job *fetch; /* NULL, or a thread works with these, and with the keys */
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
-    enum overlay_mode overlay_mode;
+    enum overlay_mode overlay_mode; /* OVERLAY_PRIVATE where it has a disk that lasts instead */
     struct image_set images;
 
     /* At the launcher. */
@@ -114,9 +146,10 @@ struct vm_entry {
     uint64_t granted_generation;  /* of the last under which the guest was let run */
     unsigned run_attempts;        /* in a row that failed */
     bool runs_when_ready;         /* the launcher took the grant before the monitor was ready, or
-                                     before the keys were there */
+                                     before the keys or the disk's state were there */
 
     struct entry_guest *guest; /* NULL: of guest version 1 */
+    struct entry_disk *disk;   /* NULL: what it writes ends with it */
     struct vm_move *move;      /* vm_migration.c; NULL: it took part in none */
 
     /* For the coordinator; `has_launched` once an order with the key came. */
@@ -124,6 +157,12 @@ struct vm_entry {
     bool has_launched;
     bool is_adopted; /* it ran under an earlier registration: the coordinator waits for RESUMED */
 };
+
+/* Other nodes reach what it writes. */
+static inline bool entry_is_shared(const struct vm_entry *entry)
+{
+    return entry->disk ? entry->disk->is_shared : entry->overlay_mode != OVERLAY_PRIVATE;
+}
 
 /* --- vms.c --- */
 
@@ -145,6 +184,9 @@ void vms_report(struct vms *vms, const struct digest *vm, uint64_t generation,
                 enum record_outcome outcome, const char *detail);
 void vms_tell_paused(struct vm_entry *entry);
 void vms_tell_running(struct vm_entry *entry);
+/* The state in which its disk was opened, where the coordinator may be waiting for that. */
+void vms_tell_opened(struct vm_entry *entry);
+void vms_tell_erased(struct vms *vms, const struct digest *vm, uint64_t generation);
 /* A GuestStatus, where the VM has one. */
 void vms_tell_guest(struct vm_entry *entry);
 void vms_send_inventory(struct vms *vms);
@@ -155,14 +197,19 @@ void vms_send_inventory(struct vms *vms);
 void entry_begin(struct vm_entry *entry);
 /* Has QEMU started, if both its image and its cards are there. */
 void entry_try_start(struct vm_entry *entry);
+/* Gives QEMU its disk, if both the monitor and the disk are ready. */
+void entry_try_attach(struct vm_entry *entry);
 /* From the launcher's inventory; takes the descriptors. */
 void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_state state);
 /* entry->grant goes to the launcher, then the guest runs. */
 void entry_apply_grant(struct vm_entry *entry);
 /* Lets a guest run that could not be when its grant came; nothing where there is none such. */
 void entry_try_again(struct vm_entry *entry);
-/* Its keys are here now, by an order. */
+/* Something has come that a guest with a grant may have waited for: its keys, its disk's state. */
 void entry_keyed(struct vm_entry *entry);
+/* In RECORD_GRANTING: nothing else is waited for; it cannot be now. */
+void entry_let_run(struct vm_entry *entry);
+void entry_does_not_run(struct vm_entry *entry, const char *error);
 /* One of the calls was answered: is it over? */
 void entry_answered(struct vm_entry *entry);
 /* Ends it, wherever it is; nothing happens where it is ending already. */
@@ -207,6 +254,43 @@ void entry_power_close(struct vm_entry *entry);
 void entry_stop(struct vm_entry *entry, uint64_t grace_ms);
 void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command);
 bool entry_is_rebooting(const struct vm_entry *entry);
+
+/* --- vm_disk.c; nothing is done for a VM whose disk does not last --- */
+
+WARN_UNUSED enum status entry_disk_ordered(struct vm_entry *entry, const struct launch_order *order,
+                                           struct view key, struct refusal *refusal);
+/* Its store was started, for this agent or another; takes the descriptor, which may be -1. */
+WARN_UNUSED enum status entry_disk_started(struct vm_entry *entry, int store_fd);
+/* The store gets key and files, and images.overlay becomes QEMU's socket to it. */
+WARN_UNUSED enum status entry_disk_open(struct vm_entry *entry);
+/* VM_ACTION_DISK. */
+void entry_disk_command(struct vm_entry *entry, uint64_t generation,
+                        const struct disk_order *order);
+/* Is it known as which writer the store goes on, under the grant that the launcher has? */
+bool entry_disk_may_run(const struct vm_entry *entry);
+/* Then, of one that has a disk: the store writes, and entry_let_run() or a failure follows. */
+void entry_disk_run(struct vm_entry *entry);
+/* Lets the disk of a running guest grow to the size that was ordered. */
+void entry_disk_fit(struct vm_entry *entry);
+/* An event of QEMU's monitor. */
+void entry_disk_event(struct vm_entry *entry, const char *name);
+/* QEMU is gone. True: the store's last state is asked for, as one of the entry's calls. */
+bool entry_disk_close(struct vm_entry *entry);
+void entry_disk_free(struct vm_entry *entry);
+
+/* --- vms_disks.c --- */
+
+void vms_disks_init(struct vms *vms);
+/* storage: of a disk_order. NULL: this node does not have it. */
+const char *vms_disk_folder(const struct vms *vms, const char *storage);
+/* After a renewal: how far its disk has come goes to the coordinator, with others, if it is news.
+ */
+void vms_note_disk(struct vm_entry *entry, bool is_new_connection);
+/* Of notes_timer. */
+void vms_send_notes(void *argument);
+/* VM_ACTION_DISK and VM_ACTION_ERASE. */
+void vms_take_disk_command(struct vms *vms, const struct digest *vm,
+                           const Tccp__VmCommand *command);
 
 /* --- vm_pause.c --- */
 

@@ -53,7 +53,7 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
 static enum status take_keys(struct vm_entry *entry, const struct launch_order *order,
                              const struct vm_secret *secret, const struct launch_policy *policy)
 {
-    entry->keeps_keys = policy->may_migrate && entry->overlay_mode != OVERLAY_PRIVATE;
+    entry->keeps_keys = policy->may_migrate && entry_is_shared(entry);
     if (entry->image_key.size > 0) {
         return STATUS_OK; /* They never change. */
     }
@@ -61,18 +61,24 @@ static enum status take_keys(struct vm_entry *entry, const struct launch_order *
                                           bytes_view(&order->guest->request.guest->image_key),
                                           &entry->image_key)
                      : vm_image_key(secret->key, &entry->image_key));
-    return vm_overlay_key(secret->key, &order->header.vm, order->header.start_generation,
-                          &entry->overlay_key);
+    return entry->disk ? STATUS_OK
+                       : vm_overlay_key(secret->key, &order->header.vm,
+                                        order->header.start_generation, &entry->overlay_key);
 }
 
 /* Also of one that an earlier agent started, which decided the same. */
-static enum overlay_mode overlay_mode_of(const struct vms *vms, const struct order_header *header,
+static enum overlay_mode overlay_mode_of(const struct vm_entry *entry,
+                                         const struct order_header *header,
                                          const struct launch_policy *policy)
 {
+    if (entry->disk) {
+        return OVERLAY_PRIVATE;
+    }
     if (header->purpose == ORDER_MIGRATE) {
         return OVERLAY_SHARED_EXISTING;
     }
-    return policy->may_migrate && vms->config.shared_folder ? OVERLAY_SHARED_NEW : OVERLAY_PRIVATE;
+    return policy->may_migrate && entry->vms->config.shared_folder ? OVERLAY_SHARED_NEW
+                                                                   : OVERLAY_PRIVATE;
 }
 
 static void begin(struct vms *vms, struct vm_entry *old, const struct launch_order *order,
@@ -92,7 +98,12 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     entry = entry_new(vms, &record);
     memcpy(entry->location, order->image_location, sizeof entry->location);
     note_order(entry, order, secret, identity);
-    entry->overlay_mode = overlay_mode_of(vms, header, policy);
+    status = entry_disk_ordered(entry, order, secret->key, &refusal);
+    if (status != STATUS_OK) {
+        entry_fail(entry, "its disk", status, &refusal);
+        return;
+    }
+    entry->overlay_mode = overlay_mode_of(entry, header, policy);
     entry->needs_keys = header->purpose == ORDER_MIGRATE;
     status = take_keys(entry, order, secret, policy);
     if (status == STATUS_OK && order->guest) {
@@ -117,11 +128,14 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
 
     note_order(entry, order, secret, identity);
     status = order->guest ? entry_guest_ordered(entry, order, secret->key, &refusal) : STATUS_OK;
+    if (status == STATUS_OK) {
+        status = entry_disk_ordered(entry, order, secret->key, &refusal);
+    }
     if (status != STATUS_OK) {
         vms_log_refusal("guest-not-taken", &order->header.vm, status, &refusal);
     }
     if (entry->is_adopted && entry->start_generation != 0) {
-        entry->overlay_mode = overlay_mode_of(entry->vms, &order->header, policy);
+        entry->overlay_mode = overlay_mode_of(entry, &order->header, policy);
     }
     /* That the coordinator has it readopted decides a migration whose ticket was another agent's,
      * or for another registration. */
@@ -129,10 +143,11 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
         (void)record_move(&entry->record, RECORD_DECIDED);
         entry->is_adopted = true;
     }
-    if ((entry->overlay_mode != OVERLAY_PRIVATE || entry->needs_keys) &&
+    if ((entry_is_shared(entry) || entry->needs_keys) &&
         take_keys(entry, order, secret, policy) == STATUS_OK) {
         entry_keyed(entry);
     }
+    vms_tell_opened(entry);
     vms_tell_running(entry);
 }
 

@@ -1,6 +1,7 @@
 /* What the coordinator is told of this node's VMs. */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
+#include "lib/protocol/disk_message.h"
 #include "nodeagent/vm/resources.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -21,12 +22,30 @@ void vms_send(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
     }
 }
 
+/* The states of its disk that belong to the event. */
+static void disk_add(const struct vm_entry *entry, Tccp__VmReport *message, Tccp__DiskState room[2])
+{
+    const struct entry_disk *disk = entry->disk;
+    const bool has_failed = message->event == TCCP__VM_EVENT__VM_EVENT_FAILED;
+
+    if (message->event == TCCP__VM_EVENT__VM_EVENT_DISK_OPENED) {
+        message->disk = disk_state_to_message(&disk->opened, &room[0]);
+    }
+    if (disk->last.closed && (has_failed || message->event == TCCP__VM_EVENT__VM_EVENT_ENDED)) {
+        message->disk = disk_state_to_message(&disk->last, &room[0]);
+    }
+    if (disk->found.closed && has_failed && message->generation == entry->record.generation) {
+        message->found = disk_state_to_message(&disk->found, &room[1]);
+    }
+}
+
 static void send_event(struct vms *vms, const struct digest *vm, uint64_t generation,
                        Tccp__VmEvent event, const char *detail)
 {
     const struct vm_entry *entry = table_find(&vms->table, vm);
     Tccp__VmReport message = TCCP__VM_REPORT__INIT;
     OWN(bytes) struct bytes bytes = {0};
+    Tccp__DiskState states[2];
 
     message.vm = protobuf_data(digest_view(vm));
     message.generation = generation;
@@ -34,6 +53,9 @@ static void send_event(struct vms *vms, const struct digest *vm, uint64_t genera
     message.detail = protobuf_string(detail);
     if (entry && entry->guest) {
         message.last_words = protobuf_data(bytes_view(&entry->guest->last_words));
+    }
+    if (entry && entry->disk) {
+        disk_add(entry, &message, states);
     }
     if (protobuf_pack(&message.base, REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
         vms_send(vms, TCCP__NODE_MESSAGE_KIND__VM_REPORT, bytes_view(&bytes));
@@ -60,6 +82,22 @@ void vms_tell_paused(struct vm_entry *entry)
                TCCP__VM_EVENT__VM_EVENT_PAUSED, "");
 }
 
+void vms_tell_opened(struct vm_entry *entry)
+{
+    const struct entry_disk *disk = entry->disk;
+
+    if (disk && disk->is_open && disk->order_generation == 0 && entry->migration == 0 &&
+        (entry->record.state == RECORD_ATTACHING || entry->record.state == RECORD_PREPARED)) {
+        send_event(entry->vms, &entry->record.vm, entry->record.generation,
+                   TCCP__VM_EVENT__VM_EVENT_DISK_OPENED, "");
+    }
+}
+
+void vms_tell_erased(struct vms *vms, const struct digest *vm, uint64_t generation)
+{
+    send_event(vms, vm, generation, TCCP__VM_EVENT__VM_EVENT_DISK_ERASED, "");
+}
+
 void vms_tell_guest(struct vm_entry *entry)
 {
     const struct entry_guest *guest = entry->guest;
@@ -82,6 +120,10 @@ void vms_tell_guest(struct vm_entry *entry)
     message.panicked_at_s = notes->panicked_at_s;
     message.last_words = protobuf_data(bytes_view(&last_words));
     message.problem = protobuf_string(guest->problem);
+    if (entry->disk) {
+        message.disk_size = entry->disk->size;
+        message.disk_problem = protobuf_string(entry->disk->problem);
+    }
     if (protobuf_pack(&message.base, REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
         vms_send(entry->vms, TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, bytes_view(&bytes));
     }
@@ -181,6 +223,10 @@ void vms_send_inventory(struct vms *vms)
         networks[host.n_networks] = resources.networks[host.n_networks];
     }
     host.networks = networks;
+    if (vms->config.shared_folder) {
+        host.storage = protobuf_string(vms->config.storage_name);
+    }
+    host.disk_space = vms->config.disk_space;
     message.host = &host;
     vms->owes_inventory = false;
     if (protobuf_pack(&message.base, INVENTORY_SIZE_MAX, &bytes) == STATUS_OK) {
