@@ -30,6 +30,8 @@
 # All return non-zero and say why on standard error.
 # shellcheck shell=bash disable=SC2154  # perimeter, run, programs are the caller's
 
+perimeter_lease_usual=5s # Where the caller sets no $perimeter_lease.
+
 perimeter_pcr_zero=$(printf '0%.0s' {1..64})
 tccpctl=(env -u TCCP_ADDR -u TCCP_PERIMETER -u TCCP_IDENTITY -u TCCP_CONTEXT)
 
@@ -84,7 +86,7 @@ perimeter_manifest()
             "${perimeter_epoch:-1}"
         printf '    not_before = %s\n    not_after = %s\n' "$(date -u -d '-1 day' +%FT00:00:00Z)" \
             "$(date -u -d '+1 year' +%FT00:00:00Z)"
-        printf '    lease = %s\n    member_policy = %s\n    development = yes\n' "${perimeter_lease:-5s}" \
+        printf '    lease = %s\n    member_policy = %s\n    development = yes\n' "${perimeter_lease:-$perimeter_lease_usual}" \
             "$([ -n "${perimeter_boots:-}" ] && printf members || printf any)"
         for name in "$perimeter"/ca/*.der; do
             printf '    manufacturer_ca = %s\n' "$(base64 -w0 "$name")"

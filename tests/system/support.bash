@@ -19,10 +19,24 @@ if [ -f "$perimeter_place" ]; then
     run=$perimeter/run
 fi
 
+# A renewal waits for a sync of the log, and that waits for seconds behind another test that writes an image. So a
+# perimeter whose lease would not outlast that lies in memory, where there is room; the others show the real disk.
+perimeter_parent()
+{
+    local lease=${perimeter_lease:-$perimeter_lease_usual}
+
+    if [[ $lease =~ ^1?[0-9]s$ ]] && findmnt -no FSTYPE,OPTIONS /dev/shm | tail -n 1 | grep -v noexec | grep -q ^tmpfs &&
+        [ "$(df -BG --output=avail /dev/shm | tr -dc 0-9)" -gt 2 ]; then
+        printf /dev/shm
+    else
+        printf /tmp
+    fi
+}
+
 # Sockets lie in it, and their paths are short: not in bats' own folder.
 perimeter_begin()
 {
-    perimeter=$(mktemp -d "${TCCP_TEST_TMP:-/tmp}/tccp-test-XXXXXX")
+    perimeter=$(mktemp -d "${TCCP_TEST_TMP:-$(perimeter_parent)}/tccp-test-XXXXXX")
     run=$perimeter/run
     printf '%s\n' "$perimeter" >"$perimeter_place"
 }
