@@ -273,7 +273,8 @@ perimeter_guest_count()
     # QEMU may end meanwhile.
     memory=$(find -L "/proc/$pid/fd" -maxdepth 1 -type f -size $((96 << 20))c -print -quit 2>/dev/null || true)
     [ -n "$memory" ] || return 1
-    grep -aoE 'count [0-9]+' "$memory" | sort -k2n | tail -n 1 | cut -d' ' -f2
+    # Lines end at NULs: otherwise grep gathers all memory that is empty into one.
+    LC_ALL=C grep -azoE 'count [0-9]+' "$memory" | tr '\0' '\n' | sort -k2n | tail -n 1 | cut -d' ' -f2
 }
 
 # A host's software TPM is not one of our processes: it daemonises, with a pid file of its own.

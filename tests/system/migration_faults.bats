@@ -1,9 +1,10 @@
 #!/usr/bin/env bats
 # Processes that are killed or frozen while a VM moves: whatever happens, it runs once, or is gone and reported so.
 #
-# A test is a moment of the migration; in it, every process that takes part is hit in turn. What holds a moment still
-# is a process that is stopped: coordinators that do not follow commit nothing, an agent that sleeps takes no decision.
-# With TCCP_CHECK_LEVEL=all each process is also frozen and woken, and not only killed.
+# A test is a moment of the migration; in it, processes that take part are hit in turn. What holds a moment still is a
+# process that is stopped: coordinators that do not follow commit nothing, an agent that sleeps takes no decision.
+# With TCCP_CHECK_LEVEL=all every process is killed, and frozen and woken, at every moment. Otherwise each is killed at
+# two moments or more.
 
 load_support() {
     bats_require_minimum_version 1.5.0
@@ -239,12 +240,13 @@ at() {
 
 victims=(leader source-agent source-launcher source-qemu destination-agent destination-launcher destination-qemu)
 
-# every_victim MOMENT HOW
+# every_victim MOMENT HOW SAMPLE...: those of the sample, unless all is checked.
 every_victim() {
-    local victim watcher
+    local victim watcher chosen=("${@:3}")
 
     how=$2
-    for victim in "${victims[@]}"; do
+    [ "${TCCP_CHECK_LEVEL:-}" != all ] || chosen=("${victims[@]}")
+    for victim in "${chosen[@]}"; do
         echo "== $1: $how $victim"
         source_has_vm
         watch_copies 3>&- &
@@ -268,26 +270,24 @@ every_victim() {
 }
 
 @test "killed when the ticket came" {
-    every_victim ticket kill
+    every_victim ticket kill leader source-agent destination-launcher destination-qemu
 }
 
 @test "killed while the memory goes over" {
-    every_victim transfer kill
+    every_victim transfer kill source-agent destination-agent source-launcher source-qemu
 }
 
 @test "killed when both sides are frozen and nothing is decided" {
-    every_victim frozen kill
+    every_victim frozen kill leader source-agent destination-agent source-qemu destination-qemu
 }
 
 @test "killed when the VM was given to the destination, before it knows" {
-    every_victim decided kill
+    every_victim decided kill leader destination-agent source-launcher destination-launcher
 }
 
 @test "frozen and woken at each of these moments" {
-    [ "${TCCP_CHECK_LEVEL:-}" = all ] || victims=(leader source-agent destination-agent)
-    every_victim transfer freeze
-    every_victim frozen freeze
-    [ "${TCCP_CHECK_LEVEL:-}" = all ] || return 0
+    every_victim transfer freeze source-agent destination-agent
+    every_victim frozen freeze leader destination-agent
     every_victim ticket freeze
     every_victim decided freeze
 }
