@@ -274,9 +274,9 @@ END
     web '.last_lines[]' | grep -q 'guest: shutting down'
 }
 
-@test "it starts anew with its address; when its QEMU is killed, its last lines are quoted" {
+@test "it starts again with its address and its disk; when its QEMU is killed, its last lines are quoted" {
     customer vm start web --wait
-    eventually 90 n1 n2 -- has_booted 1
+    eventually 90 n1 n2 -- has_booted 5
     guest_do "echo $MARK >/dev/console"
     eventually 20 n1 n2 -- log_has $MARK
     kill -KILL "$(perimeter_qemus "$(web_node)")"

@@ -65,6 +65,8 @@ tests_support_vm_customer_LDADD = $(LINK_CLI)
 TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
 TESTS += %D%/guest.bats %D%/console.bats
+# Stop and start, power cuts and migrations, with a database in the guest.
+TESTS += %D%/disks.bats
 # The programs of the last release beside these.
 TESTS += %D%/upgrade.bats
 # Processes that die, freeze and wake up at the worst moment.
@@ -111,5 +113,6 @@ tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 # Only for ./check --all: the tests of cards on Debian's kernel, and four images that are built and booted.
 LONG_TESTS = %D%/test_port_kernel.sh %D%/ordinary_images.bats
 TESTS += $(LONG_TESTS)
+tests/system/disks.log: TEST_LIMIT_S = 5400
 tests/system/quickstart.log: TEST_LIMIT_S = 2000
 tests/system/ordinary_images.log: TEST_LIMIT_S = 5400

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # A VM that moves between two nodes, through all programs: three members, two nodes with launchers, real QEMU, a guest
-# that counts. The tests of this file build on each other: one perimeter, and one VM, live through all of them.
+# that counts. The tests of this file build on each other: one perimeter, and one VM, live through all of them. Its
+# disk is an overlay; disks.bats and migration_faults.bats move one that lasts.
 
 load_support() {
     bats_require_minimum_version 1.5.0
@@ -46,7 +47,7 @@ has_registered() {
 @test "a VM moves to the other node while it counts, and nothing of it is left behind" {
     local counted
 
-    customer vm launch "$perimeter/image" --name web --node n1 --may-migrate --wait --timeout 60s
+    customer vm launch "$perimeter/image" --name web --node n1 --ephemeral --may-migrate --wait --timeout 60s
     eventually 60 n1 -- counts_above n1 3
     [ -e "$perimeter/shared/$(vm_id web).1" ]
     counted=$(perimeter_guest_count n1)

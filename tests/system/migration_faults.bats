@@ -4,7 +4,7 @@
 # A test is a moment of the migration; in it, processes that take part are hit in turn. What holds a moment still is a
 # process that is stopped: coordinators that do not follow commit nothing, an agent that sleeps takes no decision.
 # With TCCP_CHECK_LEVEL=all every process is killed, and frozen and woken, at every moment. Otherwise each is killed at
-# two moments or more.
+# one moment or more.
 
 load_support() {
     bats_require_minimum_version 1.5.0
@@ -57,6 +57,8 @@ victim_pid() {
     source-agent) agent_of $source_node ;;
     source-launcher) process_pid $source_node ;;
     source-qemu) perimeter_qemus $source_node | head -n 1 ;;
+    source-store) pgrep -nP "$(process_pid $source_node)" -x tccp-disk ;;
+    destination-store) pgrep -nP "$(process_pid $destination_node)" -x tccp-disk ;;
     destination-agent) agent_of $destination_node ;;
     destination-launcher) process_pid $destination_node ;;
     destination-qemu) perimeter_qemus $destination_node | head -n 1 ;;
@@ -161,9 +163,14 @@ source_has_vm() {
     destination_node=n2
     eventually 30 n1 -- node_is n1 live
     eventually 30 n2 -- node_is n2 live
-    vm=vm-$RANDOM$RANDOM
-    customer vm launch "$perimeter/image" --name "$vm" --node n1 --may-migrate --wait --timeout 60s >/dev/null 2>&1
-    printf '%s' "$vm" >"$perimeter/vm"
+    if [ -f "$perimeter/vm" ]; then
+        # Whatever took the VM along, its disk is one that the next store takes.
+        eventually 30 n1 n2 -- perimeter_ctl vm start "$vm" --node n1 --wait --timeout 60s
+    else
+        vm=web
+        customer vm launch "$perimeter/image" --name "$vm" --node n1 --may-migrate --no-restart --wait --timeout 60s
+        printf '%s' "$vm" >"$perimeter/vm"
+    fi
     eventually 60 n1 -- counts_above n1 2
 }
 
@@ -238,7 +245,8 @@ at() {
     esac
 }
 
-victims=(leader source-agent source-launcher source-qemu destination-agent destination-launcher destination-qemu)
+victims=(leader source-agent source-launcher source-qemu source-store
+    destination-agent destination-launcher destination-qemu destination-store)
 
 # every_victim MOMENT HOW SAMPLE...: those of the sample, unless all is checked.
 every_victim() {
@@ -262,19 +270,18 @@ every_victim() {
         never_two
         # Who holds the only copy may take it along; nobody else may.
         if is_gone; then
-            [[ $victim == *-qemu || $victim == *-launcher ]]
-            rm -f "$perimeter/vm"
+            [[ $victim == *-@(qemu|launcher|store) ]]
         fi
         echo "   $(perimeter_json '"\(.state) on \(.node): \(.detail)"' vm get "$vm")"
     done
 }
 
 @test "killed when the ticket came" {
-    every_victim ticket kill leader source-agent destination-launcher destination-qemu
+    every_victim ticket kill leader source-agent destination-launcher destination-store
 }
 
 @test "killed while the memory goes over" {
-    every_victim transfer kill source-agent destination-agent source-launcher source-qemu
+    every_victim transfer kill source-agent destination-agent destination-qemu source-launcher
 }
 
 @test "killed when both sides are frozen and nothing is decided" {
@@ -282,7 +289,7 @@ every_victim() {
 }
 
 @test "killed when the VM was given to the destination, before it knows" {
-    every_victim decided kill leader destination-agent source-launcher destination-launcher
+    every_victim decided kill leader destination-agent source-store destination-store
 }
 
 @test "frozen and woken at each of these moments" {

@@ -160,6 +160,17 @@ boot_id_is_not() {
     wait_until 600 boot_id_is_not "$boot"
 }
 
+@test "what it wrote is there after a stop and a start, on a disk that has grown" {
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "one more emulated boot: ./check --all; disks.bats starts a small guest"
+    as_customer
+    in_web 'echo kept >written'
+    tccpctl vm stop web --grace 10m --wait
+    tccpctl vm disk resize web 20G
+    tccpctl vm start web --wait
+    wait_until 600 in_web grep -qx kept written
+    [ "$(in_web cat /sys/block/vda/size)" = $((20 << 21)) ]
+}
+
 @test "it shuts down when it is stopped, and its user data was in no file of the perimeter" {
     as_customer
     tccpctl vm stop web --grace 10m --wait

@@ -66,8 +66,8 @@ perimeter_slow_images() {
 
 # launch NAME NODE: asks for a VM there; it is answered once that is committed.
 launch() {
-    customer vm launch "$perimeter/image" --name "$1" --require "zone=$2" -o json --timeout 20s 3>&- | jq -r .vm \
-        >"$perimeter/$1.id"
+    customer vm launch "$perimeter/image" --name "$1" --require "zone=$2" --no-restart -o json --timeout 20s 3>&- |
+        jq -r .vm >"$perimeter/$1.id"
     [ -s "$perimeter/$1.id" ]
 }
 
@@ -383,8 +383,8 @@ session_is_empty() {
 }
 
 @test "a node is lost with a VM that may be started anew: it runs once on another, and says so" {
-    customer vm launch "$perimeter/image" --name c3 --node n2 --may-restart --after 1s -o json --timeout 20s 3>&- |
-        jq -r .vm >"$perimeter/c3.id"
+    customer vm launch "$perimeter/image" --name c3 --node n2 --ephemeral --may-restart --after 1s -o json \
+        --timeout 20s 3>&- | jq -r .vm >"$perimeter/c3.id"
     eventually 20 n2 tc1 tc2 tc3 -- runs_once c3
     process_signal n2 -KILL
     runs_on_n1() {

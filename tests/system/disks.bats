@@ -1,0 +1,320 @@
+#!/usr/bin/env bats
+# Disks that last, through all programs: three members, two nodes with launchers, real QEMU, and SQLite in the guest,
+# which says each row that it has committed, and checks the database at each boot. The tests of this file build on each
+# other. A node's power is cut by killing its launcher, which takes agent, QEMU and store along; what a power cut does
+# to the files is simulated in tests/property.
+
+MARK=marked-in-the-database
+
+load_support() {
+    bats_require_minimum_version 1.5.0
+    # shellcheck source=tests/system/support.bash
+    . "$TOP_SRCDIR/tests/system/support.bash"
+    perimeter_lease=20s
+    perimeter_accelerator=tcg
+}
+
+# The demo guest, with this machine's sqlite3 on its disk.
+image_make() {
+    local demo=$TOP_BUILDDIR/tests/guest/demo sqlite
+
+    outside "$TOP_SRCDIR/tests/guest/build-guest" "$demo" >&2
+    sqlite=$(command -v sqlite3)
+    mkdir -p root/db
+    echo database >root/greeting
+    ldd "$sqlite" | grep -o '/[^ ]*' | xargs cp -L -t root/db "$sqlite"
+    PATH=$PATH:/usr/sbin:/sbin mkfs.ext4 -q -d root raw 64M
+    perimeter_step customer image seal raw --out image --kernel "$demo/kernel" --initrd "$demo/initrd" \
+        --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1
+    cat >user-data <<END
+#!/bin/sh
+# tccp.quiet
+sql() {
+    /data/db/ld-linux* --library-path /data/db /data/db/sqlite3 -bail /data/rows.db 'pragma synchronous = extra' "\$@"
+}
+sql 'create table if not exists rows (n integer primary key, mark text, filler blob)'
+echo "db: \$(sql 'pragma integrity_check' 'select count(*), coalesce(max(n), 0) from rows' | xargs) at boot"
+while [ ! -e /run/button ]; do
+    n=\$(sql "insert into rows (mark, filler) values ('$MARK', randomblob(3000)) returning n") &&
+        echo "db: committed \$n of \$(cat /sys/block/vda/size) sectors"
+    usleep 300000
+done
+END
+}
+
+setup_file() {
+    load_support
+    [ "$(id -u)" = 0 ] || return 0
+    cluster_with_launchers 781000
+    cd "$perimeter" || return
+    mount -t tmpfs -o size=1G,mode=700 disks shared
+    customer_user_make
+    image_make
+}
+
+teardown_file() {
+    load_support
+    [ -f "$perimeter_place" ] || return 0
+    umount --lazy "$perimeter/shared" || true
+    perimeter_finish
+}
+
+setup() {
+    load_support
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    cd "$perimeter" || return
+}
+
+# --- what is seen ---
+
+disk() {
+    customer vm disk list "$1" -o json | jq -r ".[0] | $2"
+}
+
+disk_has() {
+    [ "$(disk "$@")" = true ]
+}
+
+node_of() {
+    perimeter_json .node vm get "$1"
+}
+
+# The last row that the guest has said it has committed, in this run.
+committed() {
+    customer vm log "$1" --tail 20 2>/dev/null | sed -n 's/^db: committed \([0-9]*\) of.*/\1/p' | tail -n 1
+}
+
+has_committed_above() {
+    local row
+
+    row=$(committed "$1") && [ "${row:-0}" -gt "$2" ]
+}
+
+goes_on() {
+    local row
+
+    row=$(committed "$1")
+    eventually 60 n1 n2 -- has_committed_above "$1" "${row:-0}"
+}
+
+log_has() {
+    customer vm log "$1" 2>/dev/null | grep -aq -- "$2"
+}
+
+# boots_with NAME ROWS: a sound database without a gap, of so many rows at least. $rows is how many it has.
+boots_with() {
+    local line
+
+    eventually 120 n1 n2 -- log_has "$1" '^db: .* at boot'
+    line=$(customer vm log "$1" | grep -a '^db: .* at boot')
+    echo "$line; committed were $2"
+    [[ $line =~ ^db:\ ok\ ([0-9]+)\|([0-9]+)\ at ]]
+    rows=${BASH_REMATCH[1]}
+    [ "$rows" = "${BASH_REMATCH[2]}" ]
+    [ "$rows" -ge "$2" ]
+    goes_on "$1"
+}
+
+runs_after() {
+    [ "$(perimeter_json ".state == \"running\" and .generation > $2" vm get "$1")" = true ]
+}
+
+# --- what is done ---
+
+launch() {
+    customer vm launch image --name "$1" --node n1 --user-data user-data --wait "${@:2}"
+    boots_with "$1" 0
+}
+
+power_cut() {
+    process_signal "$1" -KILL
+    process_end "$1"
+}
+
+power_on() {
+    perimeter_start "$1"
+    eventually 30 "$1" tc1 tc2 tc3 -- perimeter_node_serves "$1"
+}
+
+# comes_back NAME: by itself, after a power cut of its node.
+comes_back() {
+    local node generation row
+
+    node=$(node_of "$1") generation=$(perimeter_json .generation vm get "$1") row=$(committed "$1")
+    power_cut "$node"
+    power_on "$node"
+    eventually 90 n1 n2 tc1 tc2 tc3 -- runs_after "$1" "$generation"
+    boots_with "$1" "$row"
+}
+
+files() {
+    printf '%s' "n1/state/disks/$(vm_id web)"
+}
+
+put_back() {
+    rm -rf "$(files)"
+    cp -a "$1" "$(files)"
+}
+
+# refused_as EXIT_CODE NAME: no guest has run.
+refused_as() {
+    local granted
+
+    granted=$(grep -c vm-granted "$run/n1.log")
+    run "-$1" customer vm start web --wait
+    echo "$output"
+    [[ $output == *"$2"* ]]
+    [ "$(disk web .condition)" = "$2" ]
+    [ "$(grep -c vm-granted "$run/n1.log")" = "$granted" ]
+}
+
+# --- on its node ---
+
+@test "what a guest writes is noted by the coordinator, and is in no file in the clear" {
+    launch web --disk-size 128M
+    log_has web 'of 262144 sectors'
+    eventually 60 n1 -- disk_has web '.sequence > 1 and (.closed | not) and .place == "local"'
+    [ -d "$(files)" ]
+    run -1 grep -rlaF $MARK tc? n? run shared
+}
+
+@test "what it wrote is there after a stop and a start" {
+    local row
+
+    row=$(committed web)
+    customer vm stop web --wait
+    disk_has web .closed
+    cp -a "$(files)" first-stop
+    customer vm start web --wait
+    boots_with web "$row"
+    echo "$rows" >first-stop.rows
+    customer vm proof get web --wait
+}
+
+@test "under a new agent it goes on, is noted, and grows while it runs" {
+    local generation sequence
+
+    generation=$(perimeter_json .generation vm get web)
+    pkill -KILL -P "$(process_pid n1)" -x nodeagent
+    eventually 60 n1 -- runs_after web "$generation"
+    sequence=$(disk web .sequence)
+    run -5 perimeter_ctl vm disk resize web 256M
+    customer vm disk resize web 256M --wait
+    eventually 60 n1 -- log_has web 'of 524288 sectors'
+    eventually 60 n1 -- disk_has web ".sequence > $sequence"
+}
+
+@test "after a power cut it comes back by itself, with all that it had committed" {
+    comes_back web
+    log_has web 'of 524288 sectors'
+}
+
+@test "when its store is killed it ends, and says so" {
+    pkill -KILL -P "$(process_pid n1)" -x tccp-disk
+    eventually 30 n1 -- vm_is web lost
+    [[ $(perimeter_json .detail vm get web) == *tccp-disk* ]]
+    eventually 20 n1 -- qemu_count n1 0
+    cp -a "$(files)" latest
+}
+
+@test "files that are older, mixed, changed or missing are refused by name, and the right ones taken again" {
+    put_back first-stop
+    refused_as 3 disk-older
+    put_back latest
+    cp first-stop/0.log "$(files)"
+    run -3 customer vm start web --wait
+    put_back latest
+    head -c "$(stat -c %s latest/0.tree)" /dev/urandom >"$(files)/0.tree"
+    refused_as 3 disk-changed
+    rm -r "$(files)"
+    refused_as 1 disk-missing
+    put_back latest
+    customer vm start web --wait
+    customer vm stop web --force --wait
+}
+
+@test "its owner, and nobody else, can go on from an older state" {
+    put_back first-stop
+    refused_as 3 disk-older
+    run -5 perimeter_ctl vm disk accept web --yes
+    customer vm disk accept web --yes
+    customer vm start web --wait
+    boots_with web 0
+    [ "$rows" = "$(cat first-stop.rows)" ]
+    log_has web 'of 524288 sectors'
+}
+
+@test "a VM that is deleted while its node is away is erased when that is back" {
+    local folder
+
+    folder=$(files)
+    customer vm stop web --force --wait
+    power_cut n1
+    customer vm delete web --yes
+    [ -d "$folder" ]
+    power_on n1
+    eventually 30 n1 tc1 tc2 tc3 -- [ ! -e "$folder" ]
+}
+
+# --- in the shared folder ---
+
+@test "a shared disk moves with its VM while that writes" {
+    launch db --may-migrate --after 1s
+    disk_has db '.place == "shared"'
+    customer vm migrate db --wait
+    [ "$(node_of db)" = n2 ]
+    goes_on db
+    eventually 30 n1 -- refute pgrep -P "$(process_pid n1)" -x tccp-disk
+}
+
+@test "a guest waits while the folder is full, says so, and goes on when there is room" {
+    dd if=/dev/zero of=shared/filler bs=1M status=none 2>/dev/null || true # It ends with the room.
+    eventually 120 n2 -- disk_has db '.condition == "waits-for-disk"'
+    customer vm list
+    rm shared/filler
+    eventually 60 n2 -- disk_has db '.condition == null'
+    goes_on db
+    refute log_has db 'I/O error'
+}
+
+@test "when its node is lost it comes back on the other, with all that it had committed" {
+    local generation row
+
+    generation=$(perimeter_json .generation vm get db) row=$(committed db)
+    power_cut n2
+    eventually 120 n1 tc1 tc2 tc3 -- runs_after db "$generation"
+    [ "$(node_of db)" = n1 ]
+    boots_with db "$row"
+    power_on n2
+}
+
+@test "the database survives a hundred stops, power cuts and migrations at random moments" {
+    local round row seed=${TCCP_SEED:-$RANDOM}
+
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
+    echo "TCCP_SEED=$seed"
+    RANDOM=$seed
+    for ((round = 1; round <= 100; round++)); do
+        sleep "0.$RANDOM" # The moment is the fault's.
+        row=$(committed db)
+        case $((RANDOM % 4)) in
+        0) customer vm stop db --wait ;;
+        1) customer vm stop db --force --wait ;;
+        2) comes_back db ;;
+        3) eventually 60 n1 n2 -- customer vm migrate db --wait ;;
+        esac
+        if vm_is db stopped; then
+            customer vm start db --wait
+            boots_with db "$row"
+        fi
+        goes_on db
+        echo "round $round: row $(committed db) on $(node_of db)"
+    done
+    comes_back db
+}
+
+@test "deleting it leaves nothing in the shared folder" {
+    customer vm stop db --force --wait
+    customer vm delete db --yes
+    eventually 30 n1 n2 -- is_empty shared
+}
