@@ -39,3 +39,8 @@ bench_cards_LDADD = $(LINK_PORT_WORLD)
 
 # bench/console_echo: see its head
 check_PROGRAMS += bench/console_echo
+
+# bench/store: see its head
+check_PROGRAMS += bench/store
+bench_store_SOURCES = %D%/store.c
+bench_store_LDADD = $(LINK_DISK)

@@ -287,3 +287,7 @@ FUZZ_TARGETS += fuzz/fuzz_reach
 fuzz_fuzz_reach_SOURCES = fuzz/fuzz_reach.c $(FUZZ_DRIVER)
 fuzz_fuzz_reach_LDADD = $(LINK_REGISTRANT)
 fuzz_fuzz_reach_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_store
+fuzz_fuzz_store_SOURCES = fuzz/fuzz_store.c $(FUZZ_DRIVER)
+fuzz_fuzz_store_LDADD = $(LINK_STORE_FOLDER)
+fuzz_fuzz_store_LDFLAGS = $(FUZZ_LDFLAGS)

@@ -53,6 +53,11 @@ check_LIBRARIES += tests/support/libimageplace.a
 tests_support_libimageplace_a_SOURCES = %D%/support/image_place.c %D%/support/image_place.h
 LINK_IMAGE_PLACE = tests/support/libimageplace.a $(LINK_VMS) $(LINK_TEST)
 
+# A store's files in memory, with power cuts and faults.
+check_LIBRARIES += tests/support/libstorefolder.a
+tests_support_libstorefolder_a_SOURCES = %D%/support/store_folder.c %D%/support/store_folder.h
+LINK_STORE_FOLDER = tests/support/libstorefolder.a $(LINK_DISK)
+
 # What takes longest begins first.
 include tests/hosts/local.mk
 include tests/unit/lib/base/local.mk
@@ -62,6 +67,7 @@ include tests/unit/lib/predict/local.mk
 include tests/unit/lib/policy/local.mk
 include tests/unit/lib/perimeter/local.mk
 include tests/unit/lib/protocol/local.mk
+include tests/unit/lib/disk/local.mk
 include tests/unit/lib/image/local.mk
 include tests/unit/lib/tpm/local.mk
 include tests/unit/lib/net/local.mk

@@ -84,7 +84,8 @@ WARN_UNUSED enum status store_flush(struct store *store);
 /* Every call but store_state() and store_free() fails; another store may open the files. */
 bool store_is_broken(const struct store *store);
 
-/* Flushes, and takes no more writes: its state is closed. Quick, for a guest may wait for it. */
+/* Flushes, and takes no more writes: its state is closed. Quick, for a guest may wait for it. Only
+ * this, not a flush, makes sure that a write which failed does not turn up after that state. */
 WARN_UNUSED enum status store_close(struct store *store);
 /* Nobody else has taken the disk since store_close(): the same writer goes on. */
 void store_go_on(struct store *store);

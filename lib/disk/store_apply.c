@@ -6,10 +6,12 @@
 #include "lib/disk/store_internal.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum {
-    BEGIN_AT_PART = 4, /* a round begins when this part of the log is used */
-    PACE = 2,          /* blocks that are moved for each that is added */
+    BEGIN_AT_PART = 4,     /* a round begins when this part of the log is used */
+    PACE = 2,              /* blocks that are moved for each that is added */
+    SHORT_RUN_BLOCKS = 32, /* the longest run for which a short write waits */
 };
 
 enum status store_write_head(struct store *store, const struct store_head *head)
@@ -66,40 +68,54 @@ static enum status begin_round(struct store *store)
     return STATUS_OK;
 }
 
-/* Blocks that are neighbours on the disk, in one write. Their tags are checked when they are read.
- */
+/* How many of the moves one read of so many blocks brings, with no more than headers between. */
+static size_t count_near(const struct store_move *moves, size_t count, size_t blocks)
+{
+    size_t near = 1;
+
+    while (near < count && moves[near].position > moves[near - 1].position &&
+           moves[near].position - moves[near - 1].position <= 1 + STORE_HEADER_BLOCKS_MAX &&
+           moves[near].position - moves[0].position < blocks) {
+        near++;
+    }
+    return near;
+}
+
+/* Neighbours on the disk, in one write. Their tags are checked when the guest reads them. */
 static enum status copy_run(struct store *store, const struct store_move *moves, size_t count)
 {
-    for (size_t at = 0, length; at < count; at += length) {
-        length = 1;
-        while (at + length < count && moves[at + length].position == moves[at].position + length) {
-            length++;
+    for (size_t at = 0, near; at < count; at += near) {
+        uint8_t *part = store->buffer + at * STORE_BLOCK_SIZE;
+        uint64_t first = moves[at].position;
+
+        near = count_near(&moves[at], count - at, STORE_BUFFER_BLOCKS - at);
+        TRY(store_log_read(&store->log, first, part, moves[at + near - 1].position - first + 1));
+        for (size_t i = 1; i < near; i++) {
+            memmove(part + i * STORE_BLOCK_SIZE,
+                    part + (moves[at + i].position - first) * STORE_BLOCK_SIZE, STORE_BLOCK_SIZE);
         }
-        TRY(store_log_read(&store->log, moves[at].position, store->buffer + at * STORE_BLOCK_SIZE,
-                           length));
     }
     return store->files.write(store->files.argument, STORE_FILE_DATA,
                               moves[0].block * STORE_BLOCK_SIZE, store->buffer,
                               count * STORE_BLOCK_SIZE);
 }
 
-/* The next run of neighbours within one leaf. */
-static enum status move_run(struct store *store)
+/* The next run of neighbours. */
+static enum status move_run(struct store *store, size_t count_max)
 {
     struct store_round *round = &store->round;
     const struct store_move *moves = round->moves + round->moved;
     size_t left = round->move_count - round->moved, count = 1;
 
-    while (count < left && moves[count].block == moves[0].block + count &&
-           moves[count].block % STORE_PAGE_SLOTS != 0) {
+    while (count < left && count < count_max && moves[count].block == moves[0].block + count) {
         count++;
     }
+    TRY(copy_run(store, moves, count));
     for (size_t i = 0; i < count; i++) {
         TRY(store_tree_set(store->tree, moves[i].block,
                            &store_log_at(&store->log, moves[i].position)->seal));
+        round->moved++;
     }
-    TRY(copy_run(store, moves, count));
-    round->moved += count;
     if (round->moved == round->move_count) {
         round->phase = STORE_ROUND_PAGES;
     }
@@ -139,7 +155,8 @@ static enum status step(struct store *store, size_t blocks)
         return begin_round(store);
     case STORE_ROUND_BLOCKS:
         while (round->phase == STORE_ROUND_BLOCKS && round->moved < goal) {
-            TRY(move_run(store));
+            TRY(move_run(store,
+                         blocks < SHORT_RUN_BLOCKS ? SHORT_RUN_BLOCKS : STORE_WRITE_BLOCKS_MAX));
         }
         break;
     case STORE_ROUND_PAGES:

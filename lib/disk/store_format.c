@@ -1,6 +1,7 @@
 #include "lib/disk/store_format.h"
 
 #include "lib/crypto/kdf.h"
+#include "lib/disk/store_bytes.h"
 
 #include <string.h>
 

@@ -1,5 +1,7 @@
 #include "lib/disk/store_history.h"
 
+#include "lib/disk/store_bytes.h"
+
 #include <inttypes.h>
 #include <string.h>
 

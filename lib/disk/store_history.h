@@ -1,5 +1,4 @@
-/* What a layer's records add up to, and the rule by which it is taken (docs/STORE.md, "Opening").
- */
+/* What a layer's records add up to, and whether it is taken (docs/STORE.md, "Opening"). */
 #ifndef TCCP_DISK_STORE_HISTORY_H
 #define TCCP_DISK_STORE_HISTORY_H
 

@@ -1,5 +1,4 @@
-/* The keys that are derived from a layer's key, and what is done with them (docs/STORE.md, "Keys").
- */
+/* The keys that come from a layer's key, and the blocks under them (docs/STORE.md, "Keys"). */
 #ifndef TCCP_DISK_STORE_KEYS_H
 #define TCCP_DISK_STORE_KEYS_H
 
@@ -42,11 +41,5 @@ WARN_UNUSED enum status store_keys_encrypt(struct store_keys *keys, uint64_t blo
 WARN_UNUSED enum status store_keys_decrypt(struct store_keys *keys, uint64_t block,
                                            const struct store_seal *seal, const uint8_t *ciphertext,
                                            uint8_t *ret_plaintext);
-
-/* Writes into the caller's memory, which has to suffice. Never to be freed or taken. */
-static inline struct writer store_writer_at(uint8_t *data, size_t size)
-{
-    return (struct writer){.data = data, .capacity = size, .size_max = size};
-}
 
 #endif

@@ -10,7 +10,7 @@ enum {
     CACHE_SETS = 251, /* a prime, so that strides spread */
     CACHE_WAYS = 4,
 };
-_Static_assert((uint64_t)SLOTS *SLOTS *SLOTS *SLOTS *SLOTS >= STORE_BLOCK_COUNT,
+_Static_assert(UINT64_C(1) * SLOTS * SLOTS * SLOTS * SLOTS * SLOTS >= STORE_BLOCK_COUNT,
                "the levels must reach every block");
 
 struct page_name {

@@ -23,8 +23,7 @@ WARN_UNUSED enum status store_tree_get(struct store_tree *tree, uint64_t block,
 /* The lowest block that has a seal; 0 if none has. */
 WARN_UNUSED enum status store_tree_first(struct store_tree *tree, uint64_t *ret_block);
 
-/* An update: any number of sets, leaf by leaf upwards; finish; switch. What fails may be repeated.
- */
+/* An update: sets, leaf by leaf upwards; finish; switch. What fails may be repeated. */
 WARN_UNUSED enum status store_tree_set(struct store_tree *tree, uint64_t block,
                                        const struct store_seal *seal);
 /* All pages are written then, and none is synced. */

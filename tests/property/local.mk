@@ -20,3 +20,7 @@ tests_property_test_state_number_property_LDADD = $(LINK_TCD) $(LINK_TEST)
 check_PROGRAMS += tests/property/test_guests_property
 TESTS += tests/property/test_guests_property
 tests_property_test_guests_property_LDADD = $(LINK_CORE_TEST)
+
+check_PROGRAMS += tests/property/test_store_property
+TESTS += tests/property/test_store_property
+tests_property_test_store_property_LDADD = $(LINK_STORE_FOLDER) $(LINK_TEST)

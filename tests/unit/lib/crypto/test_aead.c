@@ -1,6 +1,7 @@
 #include "tests/support/test.h"
 
 #include "lib/crypto/aead.h"
+#include "lib/crypto/aead_context.h"
 #include "tests/support/hex.h"
 
 static const uint8_t key[AEAD_KEY_SIZE] = "an AES key of exactly 32 bytes..";
@@ -87,4 +88,26 @@ TEST(seals_as_the_published_vector)
     assert_ok(aead_open_secret(bytes_view(&vector_key), vector_nonce.data, bytes_view(&aad),
                                bytes_view(&sealed), &secret));
     assert_true(view_equal(secret_view(&secret), bytes_view(&plaintext)));
+}
+
+TEST(a_context_seals_as_a_single_call_does_and_outlives_a_wrong_tag)
+{
+    struct view plaintext = view_string("plaintext");
+    OWN(aead_context) struct aead_context *context = NULL;
+    OWN(bytes) struct bytes sealed = {0};
+    uint8_t text[9], tag[AEAD_TAG_SIZE], opened[sizeof text];
+
+    assert_ok(aead_seal(VIEW_OF_ARRAY(key), nonce, (struct view){0}, plaintext, &sealed));
+    assert_ok(aead_context_new(VIEW_OF_ARRAY(key), &context));
+    for (size_t i = 0; i < sizeof tag; i++) {
+        assert_ok(aead_context_seal(context, nonce, plaintext, text, tag));
+        assert_memory_equal(text, sealed.data, sizeof text);
+        assert_memory_equal(tag, sealed.data + sizeof text, sizeof tag);
+        assert_ok(aead_context_open(context, nonce, VIEW_OF_ARRAY(text), tag, opened));
+        assert_memory_equal(opened, plaintext.data, sizeof opened);
+        tag[i] ^= 0x01;
+        assert_status(aead_context_open(context, nonce, VIEW_OF_ARRAY(text), tag, opened),
+                      STATUS_UNTRUSTED);
+        assert_true(view_is_zero(VIEW_OF_ARRAY(opened)));
+    }
 }

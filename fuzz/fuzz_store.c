@@ -1,0 +1,128 @@
+/*
+ * A store's files: a byte of choices, then an image (tests/support/store_folder.h). They may be by
+ * somebody who has the key, such as a node that ran the VM before: then their MACs are made to
+ * hold.
+ */
+#include "lib/disk/store_format.h"
+#include "tests/support/store_folder.h"
+
+#include <string.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+enum { FORGES = 1, IS_CLOSED = 2, WRITER_SHIFT = 2, FORGED_RECORDS_MAX = 32, WRITES = 12 };
+
+static const uint8_t key[STORE_KEY_SIZE] = "the key of a layer, of 32 bytes.";
+
+static void forge_records(struct store_folder *folder, const struct store_keys *keys,
+                          struct store_head head)
+{
+    for (size_t count = 0; count < FORGED_RECORDS_MAX; count++) {
+        uint8_t header[STORE_HEADER_BLOCKS_MAX][STORE_BLOCK_SIZE];
+        struct store_record record;
+        struct digest mac;
+
+        for (size_t i = 0; i < STORE_HEADER_BLOCKS_MAX; i++) {
+            memcpy(header[i],
+                   store_folder_get(folder, STORE_FILE_LOG, (head.position + i) % head.log_blocks),
+                   STORE_BLOCK_SIZE);
+        }
+        if (view_is_zero((struct view){header[0], SHA256_SIZE}) ||
+            store_record_mac(keys, &head.history.link, VIEW_OF_ARRAY(header), &mac) != STATUS_OK) {
+            return;
+        }
+        memcpy(header[0], mac.bytes, SHA256_SIZE);
+        store_folder_put(folder, STORE_FILE_LOG, head.position % head.log_blocks, header[0]);
+        if (store_record_parse(keys, &head.history, VIEW_OF_ARRAY(header), &record) != STATUS_OK) {
+            return;
+        }
+        if (record.kind == STORE_RECORD_MARK) {
+            store_history_add_mark(&head.history, &mac, record.writer);
+        } else {
+            store_history_add_write(&head.history, &mac, record.sequence);
+        }
+        head.position += store_header_blocks(record.block_count) + record.block_count;
+    }
+}
+
+static void forge(struct store_folder *folder)
+{
+    struct store_keys keys = {0};
+    struct store_head latest = {0}, head;
+
+    ASSERT(store_keys_init(&keys, VIEW_OF_ARRAY(key)) == STATUS_OK);
+    for (size_t place = 0; place < STORE_HEAD_PLACES; place++) {
+        uint8_t block[STORE_BLOCK_SIZE];
+        struct digest mac;
+
+        memcpy(block, store_folder_get(folder, STORE_FILE_TREE, place), sizeof block);
+        if (view_is_zero(VIEW_OF_ARRAY(block))) {
+            continue;
+        }
+        mac = store_head_mac(&keys, block);
+        memcpy(block, mac.bytes, SHA256_SIZE);
+        store_folder_put(folder, STORE_FILE_TREE, place, block);
+        if (store_head_parse(&keys, VIEW_OF_ARRAY(block), &head) == STATUS_OK &&
+            head.number >= latest.number) {
+            latest = head;
+        }
+    }
+    if (latest.log_blocks != 0) {
+        forge_records(folder, &keys, latest);
+    }
+    store_keys_free(&keys);
+}
+
+/* Whatever was taken, what is written to it is read back. */
+static void use(struct store *store)
+{
+    static const uint8_t salt[STORE_SALT_SIZE];
+    uint8_t written[STORE_BLOCK_SIZE], read[STORE_BLOCK_SIZE];
+    enum status status = store_begin(store, store_state(store).writer + 1, salt);
+
+    for (size_t i = 0; i < WRITES && status == STATUS_OK; i++) {
+        uint64_t offset = i % 3 * 101 * STORE_BLOCK_SIZE;
+
+        status = store_read(store, offset, read, sizeof read);
+        ASSERT(status == STATUS_OK || status == STATUS_UNTRUSTED);
+        memset(written, (int)i, sizeof written);
+        status = store_write(store, offset, VIEW_OF_ARRAY(written));
+        ASSERT(status != STATUS_OK || (store_read(store, offset, read, sizeof read) == STATUS_OK &&
+                                       memcmp(read, written, sizeof read) == 0));
+    }
+    ASSERT(status == STATUS_OK || status == STATUS_UNTRUSTED || status == STATUS_CONFLICT);
+    ASSERT(store_close(store) == STATUS_OK);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    OWN(store_folder) struct store_folder folder = {0};
+    OWN(store) struct store *store = NULL;
+    struct reader reader = reader_of((struct view){data, size});
+    uint8_t choices = reader_u8(&reader);
+    struct store_config config = {
+        .files = store_folder_files(&folder),
+        .key = VIEW_OF_ARRAY(key),
+        .remembered = {.writer = choices >> WRITER_SHIFT, .closed = choices & IS_CLOSED},
+        .log_size = STORE_LOG_BLOCKS_MIN * STORE_BLOCK_SIZE};
+    struct disk_state found;
+    struct refusal refusal;
+    enum status status;
+
+    store_folder_load(&folder, reader_rest(&reader));
+    if (choices & FORGES) {
+        forge(&folder);
+    }
+    status = store_open(&config, &store, &found, &refusal);
+    ASSERT(status == STATUS_OK || status == STATUS_REFUSED || status == STATUS_UNSUPPORTED);
+    if (found.closed) {
+        config.remembered = found;
+        status = store_open(&config, &store, &found, &refusal);
+        ASSERT(status == STATUS_OK);
+    }
+    ASSERT(folder.writes == 0);
+    if (status == STATUS_OK) {
+        use(store);
+    }
+    return 0;
+}

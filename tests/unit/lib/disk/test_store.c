@@ -1,0 +1,650 @@
+#include "tests/support/test.h"
+
+#include "lib/disk/store_format.h"
+#include "tests/support/store_folder.h"
+#include "tests/support/vectors.h"
+
+#include <malloc.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { BLOCK = STORE_BLOCK_SIZE, MIB = 1 << 20, SMALL_LOG = 32 * BLOCK };
+
+static const uint8_t key[STORE_KEY_SIZE] = "the key of a layer, of 32 bytes.";
+
+static struct {
+    struct store_folder folder, kept;
+    struct store *store;
+    uint64_t log_size;
+    uint8_t salt[STORE_SALT_SIZE];
+    struct disk_state found;
+    struct refusal refusal;
+    uint8_t data[2 * MIB];
+} the;
+
+static int set_up(UNUSED void **state)
+{
+    the.folder = the.kept = (struct store_folder){0};
+    the.log_size = SMALL_LOG;
+    return 0;
+}
+
+static int tear_down(UNUSED void **state)
+{
+    store_free(TAKE(the.store));
+    store_folder_free(&the.folder);
+    store_folder_free(&the.kept);
+    return 0;
+}
+
+TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
+
+static enum status reopen(struct disk_state remembered)
+{
+    struct store_config config = {store_folder_files(&the.folder), VIEW_OF_ARRAY(key), remembered,
+                                  the.log_size};
+
+    store_free(TAKE(the.store));
+    return store_open(&config, &the.store, &the.found, &the.refusal);
+}
+
+static enum status begin(uint64_t writer)
+{
+    the.salt[0]++;
+    return store_begin(the.store, writer, the.salt);
+}
+
+static void start_empty(void)
+{
+    assert_ok(reopen((struct disk_state){0}));
+    assert_ok(begin(1));
+}
+
+static enum status put(uint64_t block, size_t count, uint8_t value)
+{
+    memset(the.data, value, count * BLOCK);
+    return store_write(the.store, block * BLOCK, (struct view){the.data, count * BLOCK});
+}
+
+static enum status get(uint64_t block, size_t count)
+{
+    return store_read(the.store, block * BLOCK, the.data, count * BLOCK);
+}
+
+static void assert_holds(uint64_t block, size_t count, uint8_t value)
+{
+    assert_ok(get(block, count));
+    assert_int_equal(the.data[0], value);
+    assert_true(memcmp(the.data, the.data + 1, count * BLOCK - 1) == 0);
+}
+
+static struct disk_state flushed(void)
+{
+    assert_ok(store_flush(the.store));
+    return store_state(the.store);
+}
+
+static struct disk_state closed(void)
+{
+    assert_ok(store_close(the.store));
+    return store_state(the.store);
+}
+
+static struct disk_state taken_by(struct disk_state state, uint64_t writer)
+{
+    state.writer = writer;
+    state.closed = false;
+    return state;
+}
+
+/* Until all that was written before has left a small log. */
+static void push_out(void)
+{
+    for (size_t i = 0; i < SMALL_LOG / BLOCK; i++) {
+        assert_ok(put(50, 1, 50));
+    }
+}
+
+static void keep_folder(void)
+{
+    store_folder_free(&the.kept);
+    the.kept = store_folder_copy(&the.folder);
+}
+
+static void swap_folders(void)
+{
+    struct store_folder other = the.kept;
+
+    the.kept = the.folder;
+    the.folder = other;
+}
+
+/* ... and what was found is taken. */
+static void assert_refused_as(struct disk_state remembered, enum refusal_code code)
+{
+    assert_refused(reopen(remembered), the.refusal, code);
+    assert_int_equal(the.found.closed, code != REFUSAL_DISK_CHANGED);
+    if (the.found.closed) {
+        assert_ok(reopen(the.found));
+    }
+}
+
+TEST(an_older_folder_is_refused)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    keep_folder();
+    assert_ok(put(0, 1, 2));
+    remembered = flushed();
+    swap_folders();
+    assert_refused_as(remembered, REFUSAL_DISK_OLDER);
+    assert_holds(0, 1, 1);
+}
+
+TEST(empty_files_are_refused_in_the_place_of_written_ones)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    remembered = flushed();
+    swap_folders();
+    assert_refused_as(remembered, REFUSAL_DISK_OLDER);
+    assert_int_equal(store_state(the.store).sequence, 0);
+}
+
+TEST(a_write_after_the_closed_state_is_refused)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    remembered = closed();
+    store_go_on(the.store);
+    assert_ok(put(0, 1, 2));
+    assert_refused_as(remembered, REFUSAL_DISK_NEWER);
+    assert_holds(0, 1, 2);
+}
+
+TEST(the_mark_of_a_later_writer_is_refused)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    remembered = flushed();
+    assert_ok(begin(2));
+    assert_refused_as(remembered, REFUSAL_DISK_NEWER);
+    assert_int_equal(store_state(the.store).writer, 2);
+}
+
+TEST(an_earlier_writer_that_wrote_on_is_refused)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    remembered = taken_by(flushed(), 2);
+    assert_ok(put(0, 1, 2));
+    assert_refused_as(remembered, REFUSAL_DISK_NEWER);
+    assert_ok(begin(2));
+    assert_ok(put(0, 1, 3));
+    assert_refused_as(remembered, REFUSAL_DISK_NEWER);
+}
+
+/* A coordinator that was put back names one writer twice. */
+TEST(a_twin_of_the_writer_is_refused_even_when_the_remembered_write_has_left_the_log)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    remembered = flushed();
+    swap_folders();
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    assert_memory_not_equal(store_folder_get(&the.folder, STORE_FILE_LOG, 2),
+                            store_folder_get(&the.kept, STORE_FILE_LOG, 2), 16);
+    push_out();
+    assert_refused_as(remembered, REFUSAL_DISK_OLDER);
+}
+
+TEST(a_write_that_failed_cannot_stand_in_for_the_next)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    the.folder.write_fails = 1;
+    assert_status(put(0, 1, 1), STATUS_IO);
+    the.folder.write_fails = 0;
+    keep_folder();
+    assert_ok(put(0, 1, 2));
+    remembered = flushed();
+    swap_folders();
+    assert_refused_as(remembered, REFUSAL_DISK_OLDER);
+}
+
+TEST(a_folder_that_lacks_a_file_is_refused)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(7, 1, 1));
+    push_out();
+    assert_ok(put(8, 1, 1));
+    remembered = closed();
+    keep_folder();
+    for (enum store_file file = 0; file <= STORE_FILE_LOG; file++) {
+        store_folder_truncate(&the.folder, file, 0);
+        assert_refused_as(remembered,
+                          file == STORE_FILE_LOG ? REFUSAL_DISK_OLDER : REFUSAL_DISK_CHANGED);
+        store_folder_take_file(&the.folder, file, &the.kept);
+    }
+    assert_ok(reopen(remembered));
+}
+
+TEST(files_of_another_key_are_not_taken_for_empty)
+{
+    static const uint8_t other[STORE_KEY_SIZE] = {1};
+    struct store_config config = {.files = store_folder_files(&the.folder),
+                                  .key = VIEW_OF_ARRAY(other)};
+
+    start_empty();
+    store_free(TAKE(the.store));
+    assert_refused(store_open(&config, &the.store, &the.found, &the.refusal), the.refusal,
+                   REFUSAL_DISK_CHANGED);
+}
+
+TEST(a_changed_block_or_leaf_fails_its_own_reads)
+{
+    start_empty();
+    assert_ok(put(0, 3, 1));
+    assert_ok(put(STORE_PAGE_SLOTS, 1, 2));
+    push_out();
+    store_folder_flip(&the.folder, STORE_FILE_DATA, BLOCK + 9);
+    store_folder_flip(&the.folder, STORE_FILE_LEAVES, 3 * BLOCK - 1);
+    assert_ok(reopen(closed()));
+    assert_status(get(1, 1), STATUS_UNTRUSTED);
+    assert_true(view_is_zero((struct view){the.data, BLOCK}));
+    assert_status(get(STORE_PAGE_SLOTS, 1), STATUS_UNTRUSTED);
+    assert_holds(2, 1, 1);
+    assert_ok(begin(2));
+    assert_ok(put(1, 1, 3));
+    push_out();
+    assert_holds(1, 1, 3);
+}
+
+TEST(a_changed_block_in_the_log_does_not_end_it_once_it_was_synced)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(1, 1, 1));
+    remembered = flushed();
+    assert_ok(put(2, 1, 2));
+    assert_ok(store_flush(the.store));
+    assert_ok(put(3, 1, 3));
+    store_folder_flip(&the.folder, STORE_FILE_LOG, 4 * BLOCK);
+    assert_ok(reopen(remembered));
+    assert_status(get(2, 1), STATUS_UNTRUSTED);
+    assert_holds(3, 1, 3);
+}
+
+TEST(a_later_format_is_not_read)
+{
+    struct store_keys keys = {0};
+    uint8_t head[BLOCK];
+    struct digest mac;
+
+    start_empty();
+    memcpy(head, store_folder_get(&the.folder, STORE_FILE_TREE, 0), BLOCK);
+    head[SHA256_SIZE + 7]++;
+    assert_ok(store_keys_init(&keys, VIEW_OF_ARRAY(key)));
+    mac = store_head_mac(&keys, head);
+    store_keys_free(&keys);
+    memcpy(head, mac.bytes, SHA256_SIZE);
+    store_folder_put(&the.folder, STORE_FILE_TREE, 1, head);
+    assert_status(reopen(flushed()), STATUS_UNSUPPORTED);
+}
+
+/* The next head would be written over it. */
+TEST(a_head_in_the_wrong_place_is_refused)
+{
+    start_empty();
+    store_folder_put(&the.folder, STORE_FILE_TREE, 1,
+                     store_folder_get(&the.folder, STORE_FILE_TREE, 0));
+    assert_refused_as(flushed(), REFUSAL_DISK_CHANGED);
+}
+
+TEST(records_that_no_store_writes_are_refused_even_with_the_key)
+{
+    const struct store_record records[] = {
+        {.kind = STORE_RECORD_MARK, .writer = 1, .salt = VIEW_OF_ARRAY(the.salt)},
+        {.kind = STORE_RECORD_WRITE, .sequence = 0, .block_count = 1},
+        {.kind = STORE_RECORD_WRITE, .sequence = UINT64_MAX, .block_count = 1},
+        {.kind = STORE_RECORD_WRITE, .sequence = 1, .block_count = 1, .synced = 1},
+        {.kind = STORE_RECORD_WRITE, .sequence = 1, .block_count = 0},
+        {.kind = STORE_RECORD_WRITE, .sequence = 1, .block_count = SMALL_LOG / BLOCK - 1},
+        {.kind = STORE_RECORD_WRITE, .sequence = 1, .block_count = 2, .first_block = UINT64_MAX},
+    };
+    struct store_history before = {0};
+    struct store_keys keys = {0};
+    uint8_t header[BLOCK];
+
+    start_empty();
+    memcpy(before.link.bytes, store_folder_get(&the.folder, STORE_FILE_LOG, 0), SHA256_SIZE);
+    assert_ok(store_keys_init(&keys, VIEW_OF_ARRAY(key)));
+    for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
+        struct store_record record = records[i];
+
+        record.tags = (struct view){the.data, record.block_count * AEAD_TAG_SIZE};
+        store_record_pack(&keys, &before, &record, header);
+        store_folder_put(&the.folder, STORE_FILE_LOG, 1, header);
+        assert_refused_as((struct disk_state){.writer = 1}, REFUSAL_DISK_CHANGED);
+    }
+    store_keys_free(&keys);
+}
+
+TEST(a_store_does_not_close_over_the_record_of_a_failed_write)
+{
+    start_empty();
+    the.folder.cut_at = the.folder.changes + 1;
+    assert_status(put(0, 1, 1), STATUS_IO);
+    the.folder.cut_at = 0;
+    the.folder.room = FOLDER_TAKES_NOTHING;
+    assert_status(store_close(the.store), STATUS_FULL);
+    assert_false(store_state(the.store).closed);
+    the.folder.room = FOLDER_HAS_ROOM;
+    assert_ok(reopen(closed()));
+    assert_holds(0, 1, 0);
+}
+
+TEST(a_head_that_a_killed_store_left_unsynced_outlives_the_next_power_cut)
+{
+    struct disk_state remembered;
+    uint64_t chance = 1;
+
+    assert_ok(reopen((struct disk_state){0}));
+    the.folder.cut_at = the.folder.changes + 1;
+    assert_status(begin(1), STATUS_IO);
+    the.folder.cut_at = 0;
+    start_empty();
+    remembered = flushed();
+    swap_folders();
+    for (size_t i = 0; i < 50; i++) {
+        store_folder_free(&the.folder);
+        the.folder = store_folder_after_cut(&the.kept, &chance);
+        assert_ok(reopen(remembered));
+    }
+}
+
+TEST(every_read_error_of_an_opening_is_an_error)
+{
+    struct disk_state remembered;
+    uint64_t reads;
+
+    start_empty();
+    remembered = flushed();
+    push_out();
+    assert_ok(put(0, 12, 1));
+    the.folder.reads = 0;
+    assert_ok(reopen(remembered));
+    reads = the.folder.reads;
+    for (uint64_t read = 1; read <= reads; read++) {
+        the.folder.failing_read = the.folder.reads + read;
+        assert_status(reopen(remembered), STATUS_IO);
+    }
+}
+
+TEST(no_writer_begins_twice_or_after_a_later_one)
+{
+    assert_ok(reopen((struct disk_state){0}));
+    assert_status(begin(0), STATUS_CONFLICT);
+    assert_ok(begin(3));
+    assert_ok(reopen(flushed()));
+    assert_status(begin(3), STATUS_CONFLICT);
+    assert_ok(reopen(taken_by(flushed(), 5)));
+    assert_status(begin(4), STATUS_CONFLICT);
+    assert_ok(begin(5));
+}
+
+TEST(only_a_store_that_has_begun_and_is_not_closed_writes)
+{
+    assert_ok(reopen((struct disk_state){0}));
+    assert_status(put(0, 1, 1), STATUS_DENIED);
+    assert_true(closed().closed);
+    store_go_on(the.store);
+    assert_status(put(0, 1, 1), STATUS_DENIED);
+    assert_int_equal(the.folder.writes, 0);
+    assert_ok(begin(1));
+    assert_ok(store_close(the.store));
+    assert_status(put(0, 1, 1), STATUS_DENIED);
+    store_go_on(the.store);
+    assert_ok(put(0, 1, 1));
+}
+
+TEST(requests_beyond_the_limits_are_refused)
+{
+    start_empty();
+    assert_status(store_read(the.store, 512, the.data, BLOCK), STATUS_MALFORMED);
+    assert_status(store_write(the.store, 0, (struct view){the.data, 512}), STATUS_MALFORMED);
+    assert_status(get(STORE_BLOCK_COUNT - 1, 2), STATUS_TOO_LARGE);
+    assert_status(put(UINT64_MAX / BLOCK, 2, 1), STATUS_TOO_LARGE);
+    assert_status(put(0, SMALL_LOG / BLOCK, 1), STATUS_TOO_LARGE);
+    assert_ok(put(0, 0, 1));
+    assert_int_equal(flushed().sequence, 0);
+    swap_folders();
+    the.log_size = 0;
+    start_empty();
+    assert_status(put(0, STORE_WRITE_BLOCKS_MAX + 1, 1), STATUS_TOO_LARGE);
+}
+
+TEST(a_failed_sync_ends_the_store)
+{
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    the.folder.sync_fails = 1;
+    assert_status(store_flush(the.store), STATUS_IO);
+    the.folder.sync_fails = 0;
+    assert_true(store_is_broken(the.store));
+    assert_status(store_flush(the.store), STATUS_IO);
+    assert_status(get(0, 1), STATUS_IO);
+    assert_status(put(0, 1, 1), STATUS_IO);
+    assert_status(begin(2), STATUS_IO);
+    assert_status(store_close(the.store), STATUS_IO);
+    assert_int_equal(store_state(the.store).sequence, 0);
+    assert_ok(reopen(store_state(the.store)));
+}
+
+TEST(a_full_folder_loses_nothing_and_the_store_goes_on_when_there_is_room)
+{
+    uint8_t count = 0;
+    enum status status;
+
+    start_empty();
+    push_out();
+    the.folder.room = FOLDER_TAKES_NO_NEW_BLOCK;
+    while ((status = put(1000 + count, 1, count)) == STATUS_OK) {
+        count++;
+    }
+    assert_status(status, STATUS_FULL);
+    assert_ok(reopen(closed()));
+    assert_ok(begin(2));
+    assert_status(put(0, 1, 1), STATUS_FULL);
+    the.folder.room = FOLDER_HAS_ROOM;
+    push_out();
+    while (count-- > 0) {
+        assert_holds(1000 + count, 1, count);
+    }
+}
+
+TEST(writers_without_a_mark_and_marks_without_writes_are_honest)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    remembered = flushed();
+    for (uint64_t writer = 2; writer < 150; writer++) {
+        remembered.writer = writer;
+        assert_ok(reopen(remembered));
+        if (writer % 3 != 0) {
+            assert_ok(begin(writer));
+        }
+    }
+    assert_holds(0, 1, 1);
+}
+
+TEST(the_blocks_of_more_writers_than_ciphers_are_read)
+{
+    assert_ok(reopen((struct disk_state){0}));
+    for (uint8_t writer = 1; writer <= 2 * STORE_CIPHER_COUNT; writer++) {
+        assert_ok(begin(writer));
+        assert_ok(put(writer, 1, 7));
+    }
+    assert_holds(1, 2 * STORE_CIPHER_COUNT, 7);
+}
+
+TEST(a_flush_is_one_sync_and_closing_no_more)
+{
+    start_empty();
+    assert_ok(put(0, 1, 1));
+    the.folder.changes = 0;
+    assert_ok(store_flush(the.store));
+    assert_ok(store_close(the.store));
+    assert_int_equal(the.folder.changes, 1);
+}
+
+/* Headers have two blocks from 253 blocks on. */
+TEST(the_largest_writes_wrap_around_the_log_and_are_torn_as_a_whole)
+{
+    struct disk_state remembered;
+    uint64_t end = 1;
+
+    the.log_size = 2 * MIB;
+    start_empty();
+    for (size_t count = 251; count <= STORE_WRITE_BLOCKS_MAX; count++) {
+        assert_ok(put(count % 2 * 256, count, 1));
+        assert_ok(reopen(flushed()));
+        assert_ok(begin(count));
+        end += store_header_blocks(count) + count + 1;
+    }
+    assert_holds(0, 511, 1);
+    remembered = flushed();
+    assert_ok(put(0, 256, 2));
+    store_folder_flip(&the.folder, STORE_FILE_LOG, (end + 257) % 512 * BLOCK);
+    assert_ok(reopen(remembered));
+    assert_holds(0, 511, 1);
+    assert_ok(begin(300));
+    assert_ok(reopen(flushed()));
+    assert_int_equal(store_state(the.store).writer, 300);
+}
+
+/* Runs of every length, from records of every length, across leaves and the log's end. */
+TEST(long_and_short_writes_end_up_in_their_places)
+{
+    enum { BLOCKS = 700 };
+    uint8_t expected[BLOCKS] = {0}, value = 0;
+    uint64_t chance = 1;
+    size_t next = 0;
+
+    the.log_size = 3 * MIB;
+    start_empty();
+    for (size_t i = 0; i < 600; i++) {
+        size_t count = 1 + chance_below(&chance, i % 20 == 0 ? STORE_WRITE_BLOCKS_MAX : 3);
+
+        if (next + count > BLOCKS || i % 70 == 0) {
+            next = chance_below(&chance, BLOCKS - count);
+        }
+        for (size_t block = 0; block < count; block++) {
+            memset(the.data + block * BLOCK, expected[next + block] = ++value, BLOCK);
+        }
+        assert_ok(store_write(the.store, next * BLOCK, (struct view){the.data, count * BLOCK}));
+        next += count;
+    }
+    assert_ok(reopen(closed()));
+    for (size_t first = 0; first < BLOCKS; first += BLOCKS / 2) {
+        assert_ok(get(first, BLOCKS / 2));
+        for (size_t i = 0; i < BLOCKS / 2; i++) {
+            assert_int_equal(the.data[i * BLOCK], expected[first + i]);
+        }
+    }
+}
+
+TEST(no_write_waits_for_much_of_the_log_and_an_opening_reads_little)
+{
+    uint64_t chance = 1;
+
+    the.log_size = 4 * MIB;
+    start_empty();
+    for (size_t i = 0; i < 1500; i++) {
+        uint64_t before = the.folder.blocks_written + the.folder.blocks_read;
+
+        assert_ok(put(chance_below(&chance, 1 << 20), 1, 1));
+        assert_in_range(the.folder.blocks_written + the.folder.blocks_read - before, 2, 32);
+    }
+    for (size_t i = 0; i < 64; i++) {
+        assert_ok(put(i * 16, 16, 1));
+    }
+    the.folder.blocks_read = 0;
+    assert_ok(reopen(closed()));
+    assert_in_range(the.folder.blocks_read, 1, 128);
+}
+
+static size_t heap_in_use(void)
+{
+    struct mallinfo2 heap = mallinfo2();
+
+    return heap.uordblks + heap.hblkhd;
+}
+
+/* A sanitizer's heap counts as nothing here. */
+TEST(memory_is_small_at_first_and_bounded_however_much_is_read)
+{
+    enum { LEAVES = 1500 };
+    struct disk_state remembered;
+    size_t before;
+
+    the.log_size = MIB;
+    start_empty();
+    for (size_t i = 0; i < LEAVES; i++) {
+        assert_ok(put(i * STORE_PAGE_SLOTS, 1, (uint8_t)i));
+    }
+    remembered = closed();
+    store_free(TAKE(the.store));
+    before = heap_in_use();
+    assert_ok(reopen(remembered));
+    assert_true(heap_in_use() <= before + 3 * MIB / 2);
+    for (size_t i = 0; i < LEAVES; i++) {
+        assert_holds(i * STORE_PAGE_SLOTS, 1, (uint8_t)i);
+    }
+    assert_true(heap_in_use() <= before + 11 * MIB / 2);
+}
+
+/* tests/vectors/store/README.md */
+TEST(files_of_version_1_are_opened_and_written_on)
+{
+    OWN(bytes) struct bytes image = vector_load("store/version-1.bin");
+    struct reader reader = reader_of(bytes_view(&image));
+    struct disk_state remembered = {.writer = 5, .sequence = 14, .closed = true};
+
+    reader_copy(&reader, remembered.chain.bytes, SHA256_SIZE);
+    store_folder_load(&the.folder, reader_rest(&reader));
+    assert_ok(reopen(remembered));
+    for (uint64_t writer = 6; writer <= 7; writer++) {
+        assert_holds(0, 1, 5);
+        assert_holds(1, 1, 1);
+        assert_holds(2, 99, 0);
+        assert_holds(101, 2, 2);
+        assert_holds(STORE_BLOCK_COUNT - 1, 1, 3);
+        assert_holds(20000, 1, 4);
+        assert_holds(200, 1, 6);
+        assert_ok(begin(writer));
+        for (size_t i = 0; i < 16; i++) {
+            assert_ok(put(300, 1, 7));
+        }
+        assert_ok(reopen(closed()));
+    }
+}
