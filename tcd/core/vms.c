@@ -508,8 +508,8 @@ enum refusal_code vm_launched(struct registry *registry, const struct command *c
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    if (vm_disk_lasts(vm) && vm->granted_generation < vm->start_generation) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE, "no grant was issued for it");
+    if (vm->disk.is_opening) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "its disk is not opened yet");
     }
     vm->measurement = command->vm.measurement;
     vm->proof = command->vm.proof;

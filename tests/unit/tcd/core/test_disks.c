@@ -432,6 +432,7 @@ TEST(a_copy_that_comes_back_unopened_has_yet_to_open_its_disk)
     fixture_register(&fixture, ALONE);
     assert_done(OF_VM(COMMAND_VM_READOPTED));
     assert_string_equal(pending_names(), "launch@2");
+    assert_verdict(OF_VM(COMMAND_LAUNCHED), "wrong-state");
 }
 
 TEST(a_copy_that_comes_back_frozen_goes_on_as_the_same_writer)
