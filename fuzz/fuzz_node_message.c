@@ -1,5 +1,7 @@
 /* The envelope of what nodes and the coordinator say to each other, the refusal that can stand in
- * the place of any answer, and the announcement that makes a coordinator give away memory. */
+ * the place of any answer, the announcement that makes a coordinator give away memory, and what
+ * is said of disks that last. */
+#include "lib/protocol/disk_message.h"
 #include "lib/protocol/evidence_transfer.h"
 #include "lib/protocol/node_message.h"
 
@@ -18,6 +20,50 @@ static void announcement(struct view payload, Tccp__NodeMessageKind kind)
                                    read.size <= EVIDENCE_MESSAGE_SIZE_MAX));
 }
 
+/* What is taken is taken again as it is written. */
+static void disk_state(const Tccp__DiskState *message)
+{
+    struct disk_state state, again;
+    Tccp__DiskState room;
+
+    if (disk_state_of_message(message, &state)) {
+        ASSERT(disk_state_of_message(disk_state_to_message(&state, &room), &again));
+        ASSERT(again.sequence == state.sequence && digest_equal(&again.chain, &state.chain));
+    }
+}
+
+static void disk_notes(struct view payload)
+{
+    Tccp__DiskNotes *notes = tccp__disk_notes__unpack(NULL, payload.size, payload.data);
+
+    for (size_t i = 0; notes && i < notes->n_notes; i++) {
+        disk_state(notes->notes[i]->state);
+    }
+    tccp__disk_notes__free_unpacked(notes, NULL);
+}
+
+static void vm_report(struct view payload)
+{
+    Tccp__VmReport *report = tccp__vm_report__unpack(NULL, payload.size, payload.data);
+
+    if (report) {
+        disk_state(report->disk);
+        disk_state(report->found);
+    }
+    tccp__vm_report__free_unpacked(report, NULL);
+}
+
+static void vm_command(struct view payload)
+{
+    Tccp__VmCommand *command = tccp__vm_command__unpack(NULL, payload.size, payload.data);
+    struct disk_order order;
+
+    if (command && disk_order_of_message(command->disk, &order)) {
+        ASSERT(disk_size_is_good(order.size) && !strchr(order.storage, '/'));
+    }
+    tccp__vm_command__free_unpacked(command, NULL);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     Tccp__NodeMessage *message = node_message_unpack((struct view){data, size});
@@ -34,6 +80,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (message->kind == TCCP__NODE_MESSAGE_KIND__EVIDENCE_ANNOUNCE) {
         announcement(protobuf_view(message->payload), TCCP__NODE_MESSAGE_KIND__REGISTER_EVIDENCE);
         announcement(protobuf_view(message->payload), TCCP__NODE_MESSAGE_KIND__RENEW_EVIDENCE);
+    }
+    if (message->kind == TCCP__NODE_MESSAGE_KIND__DISK_NOTES) {
+        disk_notes(protobuf_view(message->payload));
+    } else if (message->kind == TCCP__NODE_MESSAGE_KIND__VM_REPORT) {
+        vm_report(protobuf_view(message->payload));
+    } else if (message->kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND) {
+        vm_command(protobuf_view(message->payload));
     }
     node_message_free(message);
     return 0;

@@ -212,13 +212,6 @@ static void proposal_applied(void *argument, enum status status, const struct ou
     vm_orders_look(proposal.orders, &proposal.vm);
 }
 
-void vm_orders_ignore_outcome(void *argument, enum status status, const struct outcome *outcome)
-{
-    (void)argument;
-    (void)status;
-    (void)outcome;
-}
-
 void vm_orders_propose_on(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                           struct command *command)
 {

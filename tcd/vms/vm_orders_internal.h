@@ -106,7 +106,13 @@ void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64
 enum status vm_orders_send_command(struct vm_orders *orders, const struct digest *vm,
                                    const struct node *node, Tccp__VmCommand *message);
 /* A proposal_done for what is proposed again until the state has it. */
-void vm_orders_ignore_outcome(void *argument, enum status status, const struct outcome *outcome);
+static inline void vm_orders_ignore_outcome(void *argument, enum status status,
+                                            const struct outcome *outcome)
+{
+    (void)argument;
+    (void)status;
+    (void)outcome;
+}
 /* Proposes the command, which rests on the versions of the state now; those of a peer are filled in
  * already where it rests on them. */
 void vm_orders_propose_on(struct vm_orders *orders, const struct vm *vm, const struct node *node,

@@ -2,7 +2,7 @@
 #include "tests/simulation/world.h"
 
 #include "tcd/core/placement.h"
-#include "tests/support/core_fixture.h"
+#include "tests/support/guest_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -163,7 +163,8 @@ static bool launch_request(struct replica *replica, const struct request *reques
                                          .may_revert = request->revert,
                                          .may_restart = true,
                                          .on_quarantine = request->vm % 4};
-    const struct placement_demand demand = {.policy = &policy};
+    const struct placement_demand demand = {
+        .policy = &policy, .guest_version = disk_lasts(request->vm) ? GUEST_VERSION_SETUP : 0};
     const struct node *node = placement_pick(replica->registry, &demand, 0);
 
     if (!node) {
@@ -178,6 +179,11 @@ static bool launch_request(struct replica *replica, const struct request *reques
     command->launch_authorized.image = fixture_digest("image", 0);
     command->launch_authorized.policy = policy;
     command->launch_authorized.ticket_expiry_s = 1 << 30;
+    if (disk_lasts(request->vm)) {
+        command->launch_authorized.customer = fixture_key_id(FIXTURE_ALICE);
+        command->launch_authorized.guest = (struct guest_launch){
+            .traits = {.disk_size = FIXTURE_DISK_SIZE, .disk_lasts = true}, .allow = {"none"}};
+    }
     return true;
 }
 

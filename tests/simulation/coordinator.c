@@ -226,7 +226,7 @@ static void take_off(struct world *world, struct replica *replica)
     ASSERT(flight);
     *flight = (struct flight){.world = world, .replica = replica->index};
     replica->flight_digest = sha256((struct view){buffer.base, buffer.len});
-    memcpy(replica->flight, replica->queue, sizeof replica->queue);
+    memcpy(replica->flight, replica->queue, replica->queue_count * sizeof *replica->queue);
     replica->flight_count = replica->queue_count;
     replica->queue_count = 0;
     replica->in_flight = true;

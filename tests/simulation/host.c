@@ -42,6 +42,7 @@ static void destroy(struct world *world, unsigned index, unsigned vm)
 
     oracle_copy_goes(world, index, vm);
     copy->state = COPY_ABSENT;
+    copy->store = (struct store){0};
     copy->migration = 0;
     copy->frozen_by_migration = false;
     copy->transferred = false;
@@ -111,11 +112,14 @@ static void send(struct world *world, struct message *message)
     network_send(world, message);
 }
 
-static void fill_inventory(const struct host *host, struct message *message)
+static void fill_inventory(struct world *world, unsigned index, struct message *message)
 {
+    const struct host *host = &world->hosts[index];
+
     for (unsigned vm = 0; vm < VM_MAX; vm++) {
         message->inventory[vm].state = host->copies[vm].state;
         message->inventory[vm].seen = host->copies[vm].seen;
+        message->inventory[vm].note = disk_flush(world, index, vm, false);
     }
 }
 
@@ -130,7 +134,7 @@ static void register_again(struct world *world, unsigned index)
     message.key = host->key;
     message.boot = (struct boot_counters){.reset_count = (uint32_t)host->reset_count,
                                           .clock_ms = 1 + world_now(world) - host->booted_at_ms};
-    fill_inventory(host, &message);
+    fill_inventory(world, index, &message);
     send(world, &message);
 }
 
@@ -146,6 +150,11 @@ static void report_vm(struct world *world, unsigned index, unsigned vm)
         message.kind = MESSAGE_STOPPED;
         message.generation = copy->lost_generation;
         message.cause = copy->cause;
+        message.disk = copy->last;
+        message.found = copy->store.found;
+    } else if (copy->state == COPY_FROZEN && copy->store.is_opened) {
+        message.kind = MESSAGE_OPENED;
+        message.disk = copy->store.state;
     } else if (copy->state == COPY_RUNNING && copy->grant_registration == host->registration) {
         message.kind = MESSAGE_RUNNING;
         message.generation = copy->grant_generation;
@@ -153,6 +162,7 @@ static void report_vm(struct world *world, unsigned index, unsigned vm)
         message.kind = MESSAGE_REPORTED;
         message.migration = copy->migration;
         message.side = copy->frozen_by_migration ? SIDE_SOURCE : SIDE_DESTINATION;
+        message.disk = disk_flush(world, index, vm, true);
     }
     if (message.kind != MESSAGE_NONE) {
         send(world, &message);
@@ -182,6 +192,7 @@ static void advance_migration(struct world *world, unsigned index, unsigned vm)
                now >= source->transfer_at_ms) {
         destination->state = COPY_FROZEN;
         destination->transferred = true;
+        destination->store = (struct store){.has_memory = true, .state = source->store.state};
         source->transferred = true;
     }
     if (world->broken.local_resume && source->state == COPY_FROZEN && source->frozen_by_migration &&
@@ -233,6 +244,11 @@ void host_tick(struct world *world, unsigned index)
     }
     if (host->up) {
         enforce_deadlines(world, host);
+        for (unsigned vm = 0; vm < VM_MAX; vm++) {
+            if (host->copies[vm].state == COPY_RUNNING) {
+                disk_write(world, index, vm);
+            }
+        }
     }
     if (host->up && host->agent) {
         agent_tick(world, index);
@@ -253,6 +269,7 @@ void host_disturb(struct world *world, unsigned index)
     switch (world_draw(world, 6)) {
     case 0: /* power failure: nothing is left but the TPM */
         for (unsigned i = 0; i < VM_MAX; i++) {
+            disk_lose_power(world, index, i);
             host->copies[i] = (struct copy){0};
         }
         host->up = false;
@@ -283,6 +300,8 @@ void host_disturb(struct world *world, unsigned index)
         if (host->copies[vm].state == COPY_RUNNING) {
             host->copies[vm].lost_generation = host->copies[vm].grant_generation;
             host->copies[vm].cause = world_draw(world, 2) == 0 ? STOP_ENDED : STOP_LOST;
+            host->copies[vm].last = disk_flush(world, index, vm, world_draw(world, 4) != 0);
+            host->copies[vm].store = (struct store){0};
             host->copies[vm].state = COPY_ABSENT;
             host->copies[vm].migration = 0;
         }
@@ -311,6 +330,22 @@ static void receive_order(struct copy *copy, const struct message *message)
     copy->seen = message->generation;
 }
 
+/* A new start takes the place of whatever copy is there. */
+static void receive_lasting_order(struct world *world, struct copy *copy,
+                                  const struct message *message)
+{
+    if (message->start_generation > copy->started) {
+        *copy = (struct copy){.state = COPY_FROZEN,
+                              .seen = message->generation,
+                              .started = message->start_generation};
+        disk_open(world, message->to, message);
+    } else if (copy->state == COPY_ABSENT && copy->lost_generation != message->generation) {
+        copy->lost_generation = message->generation;
+        copy->cause = STOP_LOST;
+    }
+    copy->seen = message->generation;
+}
+
 static void receive_grant(struct world *world, unsigned index, struct copy *copy,
                           const struct message *message)
 {
@@ -318,6 +353,9 @@ static void receive_grant(struct world *world, unsigned index, struct copy *copy
     if (copy->state == COPY_ABSENT || copy->state == COPY_INCOMING) {
         copy->lost_generation = message->generation;
         copy->cause = STOP_LOST;
+        return;
+    }
+    if (disk_lasts(message->vm) && !disk_run(world, index, message)) {
         return;
     }
     copy->grant_generation = message->generation;
@@ -345,6 +383,8 @@ static void receive_ticket(struct world *world, struct copy *copy, const struct 
     copy->lost_generation = 0;
     if (!source) {
         copy->state = COPY_INCOMING;
+        copy->store = (struct store){0};
+        copy->last = (struct stamp){0};
     }
 }
 
@@ -376,12 +416,20 @@ static void receive_destroy(struct world *world, const struct message *message)
 
     copy->seen = message->generation;
     copy->lost_generation = 0;
+    copy->started = message->generation;
+    if (message->kind == MESSAGE_STOP && copy->store.has_begun) {
+        copy->last = disk_flush(world, message->to, message->vm, true);
+    }
     destroy(world, message->to, message->vm);
     reply.vm = message->vm;
     reply.generation = message->generation;
     if (message->kind == MESSAGE_STOP) {
         reply.kind = MESSAGE_STOPPED;
         reply.cause = STOP_ENDED;
+        reply.disk = copy->last;
+    } else if (message->kind == MESSAGE_ERASE) {
+        reply.kind = MESSAGE_ERASED;
+        disk_erase(world, message->to, message->vm);
     }
     send(world, &reply);
 }
@@ -399,7 +447,7 @@ static void receive_lease(struct world *world, const struct message *message)
     } else if (message->kind == MESSAGE_CHALLENGE && message->registration == host->registration) {
         reply.boot = (struct boot_counters){.reset_count = (uint32_t)host->reset_count,
                                             .clock_ms = 1 + world_now(world) - host->booted_at_ms};
-        fill_inventory(host, &reply);
+        fill_inventory(world, message->to, &reply);
         send(world, &reply);
     } else if (message->kind == MESSAGE_RENEWED && message->registration == host->registration) {
         /* From when the evidence was sent that was accepted: time_ms is the answer's. */
@@ -423,7 +471,9 @@ void host_receive(struct world *world, const struct message *message)
         !is_newest(world, copy, message)) {
         return;
     }
-    if (message->kind == MESSAGE_ORDER) {
+    if (message->kind == MESSAGE_ORDER && disk_lasts(message->vm)) {
+        receive_lasting_order(world, copy, message);
+    } else if (message->kind == MESSAGE_ORDER) {
         receive_order(copy, message);
     } else if (message->kind == MESSAGE_GRANT) {
         receive_grant(world, message->to, copy, message);

@@ -3,6 +3,7 @@
 SIMULATION_SOURCES = \
 	%D%/client.c \
 	%D%/coordinator.c \
+	%D%/disks.c \
 	%D%/host.c \
 	%D%/main.c \
 	%D%/network.c \

@@ -37,17 +37,21 @@ static bool passes(unsigned replicas, uint64_t seed, struct broken broken, bool 
         printf("# %u replicas, seed %llu: %s\n", replicas, (unsigned long long)seed, world.failure);
     }
     if (verbose) {
-        printf("# seed %llu: %llu revisions, %llu refused, %llu repeated, %llu releases, "
-               "%llu migrations, %llu reverts, %llu restarts, %llu readoptions, "
-               "%llu withdrawals, %llu evacuations\n",
-               (unsigned long long)seed, (unsigned long long)world.oracle.history_count,
-               (unsigned long long)world.oracle.refusals, (unsigned long long)world.oracle.repeats,
-               (unsigned long long)world.oracle.releases,
-               (unsigned long long)world.oracle.migrations,
-               (unsigned long long)world.oracle.reverts, (unsigned long long)world.oracle.restarts,
-               (unsigned long long)world.oracle.readoptions,
-               (unsigned long long)world.oracle.withdrawals,
-               (unsigned long long)world.oracle.evacuations);
+        printf(
+            "# seed %llu: %llu revisions, %llu refused, %llu repeated, %llu releases, "
+            "%llu migrations, %llu reverts, %llu restarts, %llu readoptions, "
+            "%llu withdrawals, %llu evacuations, %llu openings, %llu handovers, "
+            "%llu acceptances, %llu erasures\n",
+            (unsigned long long)seed, (unsigned long long)world.oracle.history_count,
+            (unsigned long long)world.oracle.refusals, (unsigned long long)world.oracle.repeats,
+            (unsigned long long)world.oracle.releases, (unsigned long long)world.oracle.migrations,
+            (unsigned long long)world.oracle.reverts, (unsigned long long)world.oracle.restarts,
+            (unsigned long long)world.oracle.readoptions,
+            (unsigned long long)world.oracle.withdrawals,
+            (unsigned long long)world.oracle.evacuations, (unsigned long long)world.oracle.openings,
+            (unsigned long long)world.oracle.handovers,
+            (unsigned long long)world.oracle.acceptances,
+            (unsigned long long)world.oracle.erasures);
     }
     return good;
 }
@@ -102,6 +106,8 @@ static bool set_broken(struct broken *broken, const char *rule)
         broken->no_pause = true;
     } else if (strcmp(rule, "once") == 0) {
         broken->executes_again = true;
+    } else if (strcmp(rule, "mark") == 0) {
+        broken->early_mark = true;
     } else {
         return false;
     }
@@ -132,12 +138,16 @@ static void say(unsigned number, bool good, const char *claim)
     (void)fflush(stdout);
 }
 
-static uint64_t last_seed(void)
+static bool runs_all(void)
 {
     const char *level = getenv("TCCP_CHECK_LEVEL");
 
-    return level && strcmp(level, "all") == 0 ? CHECK_LAST
-                                              : CHECK_FIRST + (CHECK_LAST - CHECK_FIRST) / 4;
+    return level && strcmp(level, "all") == 0;
+}
+
+static uint64_t last_seed(void)
+{
+    return runs_all() ? CHECK_LAST : CHECK_FIRST + (CHECK_LAST - CHECK_FIRST) / 4;
 }
 
 int main(int argc, char **argv)
@@ -159,7 +169,7 @@ int main(int argc, char **argv)
             "no_seed_violates_an_invariant");
         return 0;
     }
-    printf("1..8\n");
+    printf("1..%d\n", runs_all() ? 9 : 8);
     say(1, run_kept(replicas), "seeds_that_failed_before_hold");
     say(2, run_range(replicas, CHECK_FIRST, last_seed(), false), "no_seed_violates_an_invariant");
     say(3, finds(replicas, "a", 400), "a_launcher_without_generations_is_found");
@@ -168,5 +178,8 @@ int main(int argc, char **argv)
     say(6, finds(replicas, "e", 400), "a_launcher_without_deadlines_is_found");
     say(7, finds(replicas, "pause", 400), "a_launcher_that_heeds_no_pause_is_found");
     say(8, finds(replicas, "once", 400), "a_request_executed_twice_is_found");
+    if (runs_all()) {
+        say(9, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
+    }
     return 0;
 }

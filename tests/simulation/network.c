@@ -9,6 +9,7 @@ static void put(struct world *world, const struct message *message, uint64_t del
             world->messages[i] = *message;
             world->messages[i].due_ms = world_now(world) + delay_ms;
             world->messages[i].order = world->sent++;
+            world->message_end = i < world->message_end ? world->message_end : i + 1;
             return;
         }
     }
@@ -43,7 +44,11 @@ void network_deliver(struct world *world)
         struct message *next = NULL;
         struct message message;
 
-        for (size_t i = 0; i < MESSAGE_MAX; i++) {
+        while (world->message_end > 0 &&
+               world->messages[world->message_end - 1].kind == MESSAGE_NONE) {
+            world->message_end--;
+        }
+        for (size_t i = 0; i < world->message_end; i++) {
             struct message *candidate = &world->messages[i];
 
             if (candidate->kind != MESSAGE_NONE && candidate->due_ms <= world_now(world) &&

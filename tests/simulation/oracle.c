@@ -1,6 +1,7 @@
 /* What must never happen (docs/PROTOCOL.md, section 8), watched from outside of the core. */
 #include "tests/simulation/world.h"
 
+#include "tcd/core/disks.h"
 #include "tcd/core/documents.h"
 #include "tcd/core/pending.h"
 #include "tests/support/core_fixture.h"
@@ -273,6 +274,59 @@ static void follow(struct world *world, const struct command *command,
     }
 }
 
+/* No grant before the opening is committed. */
+static void follow_disk(struct world *world, const struct command *command, unsigned vm)
+{
+    struct oracle *oracle = &world->oracle;
+
+    if (command->kind == COMMAND_RESTART_AUTHORIZED) {
+        oracle->is_opened[vm] = false;
+    } else if (command->kind == COMMAND_DISKS_OPENED) {
+        oracle->is_opened[vm] = true;
+        oracle->openings++;
+        world->is_turned_back[vm] = false;
+    } else if (command->kind == COMMAND_GRANT_ISSUED && !oracle->is_opened[vm]) {
+        world_fail(world, "VM %u is granted before its disk was opened", vm);
+    } else if (command->kind == COMMAND_DISK_ACCEPTED) {
+        oracle->remembered[vm] = disk_stamp_of(&command->vm.found);
+        oracle->acceptances++;
+    }
+    oracle->is_deleted[vm] |= command->kind == COMMAND_VM_DELETED;
+    oracle->erasures += command->kind == COMMAND_DISK_ERASED;
+}
+
+/* What is remembered goes back by nothing but an acceptance. */
+static void follow_disks(struct world *world, const struct registry *registry,
+                         const struct command *command, const struct outcome *outcome)
+{
+    const bool is_executed = outcome->verdict == REFUSAL_NONE && !outcome->repeated;
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    while ((vm = registry_vm_next(registry, &cursor))) {
+        const struct stamp now = disk_stamp_of(&vm->disk.state);
+        const unsigned number = vm_disk_lasts(vm) ? world_vm_number(&vm->id) : VM_MAX;
+        struct stamp *before;
+
+        if (number == VM_MAX) {
+            continue;
+        }
+        if (is_executed && (command_kind_rests(command->kind) & RESTS_GENERATION) &&
+            digest_equal(&command->vm.vm, &vm->id)) {
+            follow_disk(world, command, number);
+        }
+        before = &world->oracle.remembered[number];
+        if (now.sequence < before->sequence || now.writer < before->writer ||
+            (now.sequence == before->sequence && now.chain != before->chain)) {
+            world_fail(world, "%s turns the disk of VM %u back", command_kind_name(command->kind),
+                       number);
+        }
+        world->oracle.handovers +=
+            command->kind == COMMAND_MIGRATION_DONE && now.writer != before->writer;
+        *before = now;
+    }
+}
+
 void oracle_applied(struct world *world, const struct replica *replica,
                     const struct command *command, const struct outcome *outcome)
 {
@@ -317,6 +371,7 @@ void oracle_applied(struct world *world, const struct replica *replica,
     } else if (!outcome->repeated) {
         follow(world, command, outcome);
     }
+    follow_disks(world, replica->registry, command, outcome);
 }
 
 /* I3 */
@@ -343,6 +398,16 @@ static const struct registry *newest(const struct world *world)
         }
     }
     return registry;
+}
+
+bool oracle_is_current(const struct world *world, const struct message *message)
+{
+    return message->generation == world->oracle.generations[message->vm];
+}
+
+bool oracle_is_at_rest(const struct world *world, const struct vm *vm)
+{
+    return vm->generation == world->oracle.generations[world_vm_number(&vm->id)];
 }
 
 static bool is_complete(const struct copy *copy)
@@ -385,6 +450,11 @@ static bool vm_is_settled(const struct world *world, const struct registry *regi
 
     for (unsigned host = 0; host < HOST_COUNT; host++) {
         running += world->hosts[host].copies[number].state == COPY_RUNNING;
+    }
+    /* Its owner has started or deleted it, and then the files go wherever a host can reach them. */
+    if (vm_disk_lasts(vm) && vm->state != VM_RUNNING) {
+        return vm->state == VM_DELETED && running == 0 && !disk_awaits_erasure(registry, vm) &&
+               (vm->disk.is_to_erase || !disk_has_files(world, number));
     }
     switch (vm->state) {
     case VM_RUNNING:

@@ -44,6 +44,8 @@ static void tell(struct world *world, const struct replica *replica, enum messag
         message.vm = world_vm_number(&vm->id);
         message.generation = vm->generation;
         message.migration = vm->migration;
+        message.start_generation = vm->start_generation;
+        message.disk = disk_stamp_of(&vm->disk.state);
         message.peer = world_host_number(
             replica->registry, vm->owner.node == node->id ? vm->peer.node : vm->owner.node);
     }
@@ -119,6 +121,12 @@ static void receive_report(struct world *world, struct replica *replica,
         command.migration.migration = message->migration;
         command.migration.side = message->side;
         command.migration.session = fixture_digest("session", message->migration);
+        command.migration.disk = disk_state_of(message->disk);
+    } else if (message->kind == MESSAGE_OPENED && vm->disk.is_opening) {
+        command.kind = COMMAND_DISKS_OPENED;
+        command.vm.disk = disk_state_of(message->disk);
+    } else if (message->kind == MESSAGE_ERASED) {
+        command.kind = COMMAND_DISK_ERASED;
     } else if (message->kind == MESSAGE_PAUSED) {
         oracle_copy_paused(world, message->from, message->vm, message->generation);
         replica->paused_generation[message->vm] = message->generation;
@@ -128,6 +136,8 @@ static void receive_report(struct world *world, struct replica *replica,
     } else if (message->kind == MESSAGE_STOPPED) {
         command.kind = COMMAND_VM_STOPPED;
         command.vm.cause = message->cause;
+        command.vm.disk = disk_state_of(message->disk);
+        command.vm.found = disk_state_of(message->found);
     } else {
         /* Ready: if it was granted, the host may have missed that. */
         if (message->kind == MESSAGE_READY && vm->owner.registration == message->registration &&
@@ -200,10 +210,31 @@ static void act_on_inventory(struct world *world, struct replica *replica,
             vm->state == VM_STOPPED || vm->state == VM_MIGRATING) {
             continue;
         }
-        command = begin_vm(
-            world, replica,
-            has || vm->state == VM_LAUNCHING ? COMMAND_VM_READOPTED : COMMAND_VM_STOPPED, vm, node);
+        command =
+            begin_vm(world, replica,
+                     has || (vm->state == VM_LAUNCHING && !vm_disk_lasts(vm)) ? COMMAND_VM_READOPTED
+                                                                              : COMMAND_VM_STOPPED,
+                     vm, node);
         command.vm.cause = STOP_LOST;
+        replica_propose(replica, &command, NULL);
+    }
+}
+
+/* All of them, as the host said them: which ones count is for the state to say. */
+static void propose_notes(struct world *world, struct replica *replica,
+                          const struct message *message, const struct node *node)
+{
+    struct command command = begin(world, replica, COMMAND_DISKS_NOTED);
+    struct disk_note notes[VM_MAX];
+
+    command.disks_noted.items = notes;
+    for (unsigned vm = 0; vm < VM_MAX; vm++) {
+        if (message->inventory[vm].note.writer != 0) {
+            notes[command.disks_noted.count++] = (struct disk_note){
+                world_vm_id(vm), node->registration.id, disk_state_of(message->inventory[vm].note)};
+        }
+    }
+    if (command.disks_noted.count > 0) {
         replica_propose(replica, &command, NULL);
     }
 }
@@ -368,6 +399,8 @@ static void do_pending(struct world *world, struct replica *replica, const struc
         }
         break;
     case PENDING_ERASE:
+        tell(world, replica, MESSAGE_ERASE, vm, pending->node);
+        break;
     case PENDING_READOPT: /* with the inventory in the next renewal */
     case PENDING_KIND_COUNT:
         break;
@@ -394,6 +427,8 @@ void replica_scan(struct world *world, struct replica *replica)
     scan_leases(world, replica);
     if (registry_level(replica->registry) < LEVEL_LATEST) {
         raise_level(world, replica);
+    } else {
+        disk_prepare(world, replica);
     }
     while ((vm = registry_vm_next(replica->registry, &cursor))) {
         struct pending pending[PENDING_COUNT_MAX];
@@ -405,6 +440,9 @@ void replica_scan(struct world *world, struct replica *replica)
 
         for (size_t i = 0; i < count; i++) {
             do_pending(world, replica, &pending[i]);
+        }
+        if (vm_disk_lasts(vm)) {
+            disk_owner_acts(world, replica, vm);
         }
     }
 }
@@ -468,6 +506,7 @@ static void after_host(struct world *world, struct replica *replica,
     }
     network_send(world, &message);
     act_on_inventory(world, replica, &proposal->message, node);
+    propose_notes(world, replica, &proposal->message, node);
 }
 
 void replica_committed(struct world *world, struct replica *replica,

@@ -4,8 +4,8 @@
  * drawn from one seed; the same seed gives the same run.
  *
  * What is real: the core, the log entries, raft. What is played: the coordinators' shell
- * (coordinator.c), launcher and agent (host.c), clients (client.c), all after docs/PROTOCOL.md,
- * sections 3 to 5. What must never happen is watched by oracle.c.
+ * (coordinator.c), launcher and agent (host.c), stores and files (disks.c), clients (client.c), all
+ * after docs/PROTOCOL.md, sections 3 to 5. What must never happen is watched by oracle.c.
  */
 #ifndef TCCP_TESTS_SIMULATION_WORLD_H
 #define TCCP_TESTS_SIMULATION_WORLD_H
@@ -24,6 +24,7 @@ enum {
     PROPOSAL_MAX = 256,
     HISTORY_MAX = 20000,
     REQUEST_MAX = 400, /* of a client */
+    WRITE_MAX = 600,   /* to one disk */
 
     LEASE_MS = 2000,
     SCAN_MS = 150,
@@ -39,6 +40,7 @@ struct broken {
     bool no_pause;       /* a withdrawn grant is not heeded: the launcher forgets the freeze */
     bool no_deadline;    /* (e) the launcher does not enforce deadlines */
     bool executes_again; /* requests lose their numbers on the way */
+    bool early_mark;     /* a store marks the files as it opens them, before that is committed */
 };
 
 enum message_kind {
@@ -54,6 +56,7 @@ enum message_kind {
     MESSAGE_DESTROY,
     MESSAGE_STOP,
     MESSAGE_PAUSE,
+    MESSAGE_ERASE,
     /* to a coordinator */
     MESSAGE_REGISTER,
     MESSAGE_RENEW,
@@ -63,6 +66,8 @@ enum message_kind {
     MESSAGE_DESTROYED,
     MESSAGE_STOPPED,
     MESSAGE_PAUSED, /* frozen, as asked at that generation */
+    MESSAGE_OPENED, /* its disk */
+    MESSAGE_ERASED,
     MESSAGE_REQUEST,
     /* to a client */
     MESSAGE_ANSWER,
@@ -70,9 +75,30 @@ enum message_kind {
 
 enum copy_state { COPY_ABSENT, COPY_INCOMING, COPY_FROZEN, COPY_RUNNING };
 
+/* A struct disk_state, but small. */
+struct stamp {
+    uint32_t writer, sequence, chain;
+    bool closed;
+};
+
+struct files {
+    uint32_t mark; /* the writer that began last */
+    uint32_t sequence, flushed;
+    uint32_t chains[WRITE_MAX + 1]; /* after each write */
+};
+
+struct store {
+    bool is_opened;  /* and has not begun */
+    bool has_begun;  /* to write, as state.writer */
+    bool has_memory; /* its guest has seen the disk, at state.sequence */
+    struct stamp state, found;
+    uint64_t write_at_ms;
+};
+
 struct inventory_item {
     enum copy_state state;
     uint64_t seen;
+    struct stamp note;
 };
 
 struct message {
@@ -90,6 +116,8 @@ struct message {
     struct boot_counters boot;
     enum refusal_code verdict;
     uint64_t id;
+    uint64_t start_generation;
+    struct stamp disk, found;
     struct inventory_item inventory[VM_MAX];
 };
 
@@ -105,6 +133,9 @@ struct copy {
     bool frozen_by_migration, transferred;
     uint64_t lost_generation; /* it died; to be reported */
     enum stop_cause cause;
+    uint64_t started; /* no order to start at this generation, or an earlier one, is new */
+    struct store store;
+    struct stamp last; /* to be reported with its end */
 };
 
 struct host {
@@ -187,6 +218,9 @@ struct oracle {
     unsigned migration_vm[HISTORY_MAX];
     unsigned executed[CLIENT_COUNT][REQUEST_MAX + 1];
     uint64_t stopped_generation[VM_MAX]; /* at which its policy ended it on a bad node */
+    bool is_opened[VM_MAX], is_deleted[VM_MAX];
+    struct stamp remembered[VM_MAX];
+    uint64_t openings, handovers, acceptances, erasures;
     uint64_t withdrawals, evacuations;
     uint64_t releases, migrations, reverts, restarts, readoptions, refusals, repeats;
 };
@@ -200,7 +234,11 @@ struct world {
     struct host hosts[HOST_COUNT];
     struct client clients[CLIENT_COUNT];
     struct message messages[MESSAGE_MAX];
+    size_t message_end; /* none lies there or beyond */
     uint64_t sent;
+    struct files files[VM_MAX][HOST_COUNT + 1]; /* the last place is the shared folder */
+    bool is_turned_back[VM_MAX];                /* and not opened since */
+    uint32_t write_count;
     uint64_t keys; /* numbers of trusted keys and nonces given so far */
     unsigned vm_count;
     bool trace; /* say what is committed and what happens to copies */
@@ -237,6 +275,23 @@ void host_receive(struct world *world, const struct message *message);
 void host_tick(struct world *world, unsigned host);
 void host_disturb(struct world *world, unsigned host);
 
+/* disks.c */
+bool disk_lasts(unsigned vm);
+const char *disk_storage_of(unsigned host);
+struct disk_state disk_state_of(struct stamp stamp);
+struct stamp disk_stamp_of(const struct disk_state *state);
+/* A store that refuses the files ends its copy: then disk_run() is false. */
+void disk_open(struct world *world, unsigned host, const struct message *order);
+bool disk_run(struct world *world, unsigned host, const struct message *grant);
+void disk_write(struct world *world, unsigned host, unsigned vm);
+/* Zeroes of a store that has not begun. */
+struct stamp disk_flush(struct world *world, unsigned host, unsigned vm, bool closes);
+void disk_lose_power(struct world *world, unsigned host, unsigned vm);
+void disk_erase(struct world *world, unsigned host, unsigned vm);
+bool disk_has_files(const struct world *world, unsigned vm);
+void disk_prepare(struct world *world, struct replica *replica);
+void disk_owner_acts(struct world *world, struct replica *replica, const struct vm *vm);
+
 /* coordinator.c, proposals.c */
 void replica_start(struct world *world, unsigned replica);
 void replica_stop(struct replica *replica);
@@ -264,6 +319,9 @@ void oracle_applied(struct world *world, const struct replica *replica,
 void oracle_copy_runs(struct world *world, unsigned host, unsigned vm);
 void oracle_copy_paused(struct world *world, unsigned host, unsigned vm, uint64_t generation);
 void oracle_copy_goes(struct world *world, unsigned host, unsigned vm);
+/* By the newest state: the message is of the VM's generation; so is this record. */
+bool oracle_is_current(const struct world *world, const struct message *message);
+bool oracle_is_at_rest(const struct world *world, const struct vm *vm);
 void oracle_at_the_end(struct world *world);
 bool oracle_is_settled(const struct world *world);
 

@@ -4,9 +4,10 @@
  * connections are played here: a test says what the majority answers, and what has changed
  * meanwhile.
  */
-#include "tests/support/core_fixture.h"
+#include "tests/support/guest_fixture.h"
 #include "tests/support/vm.h"
 
+#include "lib/protocol/disk_message.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/replication/replica.h"
 #include "tcd/vms/vm_orders_internal.h"
@@ -93,7 +94,7 @@ void vm_orders_log_failure(const char *event, const struct digest *vm, enum stat
 }
 
 /* A registry in which node 0, whose keys are the VM's fixture's, was just given the VM. */
-static void launch(struct fixture_release *fixture)
+static void launch(struct fixture_release *fixture, bool disk_lasts)
 {
     const struct vm_fixture *vm = fixture->vm;
     const struct scope *scope = authority_scope(fixture->authority);
@@ -118,7 +119,10 @@ static void launch(struct fixture_release *fixture)
                                          .ticket = bytes_view(&ticket),
                                          .image_location = "/srv/images"},
         scope, &vm->by_customer, &request));
-    command = fixture_launch(&fixture->core, 1, 0);
+    if (disk_lasts) {
+        fixture_add_guests(&fixture->core);
+    }
+    command = (disk_lasts ? fixture_lasting_launch : fixture_launch)(&fixture->core, 1, 0);
     command.launch_authorized.vm = vm->vm;
     command.launch_authorized.image = vm->image;
     command.launch_authorized.request = bytes_view(&request);
@@ -141,7 +145,7 @@ static int set_up(void **state)
                                digest_view(&seed), &fixture->authority));
     fixture->tcd = (struct tcd){.authority = fixture->authority};
     fixture->orders = (struct vm_orders){.tcd = &fixture->tcd, .now_ms = 5000};
-    launch(fixture);
+    launch(fixture, false);
     *state = fixture;
     return 0;
 }
@@ -300,4 +304,25 @@ TEST(the_owner_gets_the_key_once_a_majority_has_confirmed)
     assert_ok(
         launch_order_open(&order, &expectation.scope, 0, vm->tk_kem, &secret, &policy, &refusal));
     assert_true(view_equal(secret.key, VIEW_OF_ARRAY(vm->key)));
+}
+
+TEST(the_order_carries_what_is_remembered_of_a_disk_that_lasts)
+{
+    struct fixture_release *fixture = *state;
+    OWN(signed_message) struct signed_message message = {0};
+    Tccp__LaunchOrder *order;
+    struct disk_order disk;
+
+    fixture_stop(&fixture->core);
+    fixture_start(&fixture->core, 2);
+    launch(fixture, true);
+    decide(fixture, COMMAND_DISKS_OPENED);
+    release(fixture);
+    answer(fixture, STATUS_OK);
+    assert_ok(
+        signed_message_parse(SIGNED_LAUNCH_ORDER, bytes_view(&fixture->order), &message, NULL));
+    order = tccp__launch_order__unpack(NULL, message.document.size, message.document.data);
+    assert_true(disk_order_of_message(order->guest->disk, &disk));
+    assert_true(disk.state.writer == 1 && disk.size == FIXTURE_DISK_SIZE);
+    tccp__launch_order__free_unpacked(order, NULL);
 }

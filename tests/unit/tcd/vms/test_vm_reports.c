@@ -103,6 +103,25 @@ void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64
     played->told_generation = generation;
     played->told = action;
 }
+void vm_disks_opened(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                     const Tccp__VmReport *report)
+{
+    (void)orders, (void)vm, (void)node, (void)report;
+    fail();
+}
+
+void vm_disks_erased(struct vm_orders *orders, const struct vm *vm, const struct node *node)
+{
+    (void)orders, (void)vm, (void)node;
+    fail();
+}
+
+void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command)
+{
+    (void)report, (void)command;
+    assert_false(vm_disk_lasts(vm));
+}
+
 enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
                                     struct merkle_proof *ret_proof)
 {

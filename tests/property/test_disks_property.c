@@ -1,0 +1,342 @@
+/*
+ * Every state of a VM whose disk lasts, times every command: from owners, operators and nodes that
+ * say whatever they like, across recoveries. After each, what is remembered has gone back by
+ * nothing but an owner's acceptance, and the state is one that a snapshot restores. At the end of a
+ * run the VM is started once more, deleted and erased. Run one seed alone with
+ * `test_disks_property SEED`.
+ */
+#include "lib/perimeter/era.h"
+#include "tcd/core/disks.h"
+#include "tcd/core/pending.h"
+#include "tcd/core/recovery.h"
+#include "tests/support/guest_fixture.h"
+#include "tests/support/test.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { SEED_COUNT = 60, LONG_SEED_COUNT = 1000, COMMAND_COUNT = 250, NODES = 3, VM = 1 };
+enum { LOCAL_NODE = NODES - 1 }; /* the others share a folder */
+
+struct run {
+    struct fixture fixture;
+    uint64_t random;
+    bool has_opened; /* since its last start, as far as the state can know */
+    uint64_t writers[COMMAND_COUNT + 8];
+    unsigned writer_count;
+};
+
+static unsigned accepted[COMMAND_KIND_COUNT];
+
+static uint32_t draw(struct run *run, uint32_t bound)
+{
+    run->random ^= run->random << 13;
+    run->random ^= run->random >> 7;
+    run->random ^= run->random << 17;
+    return (uint32_t)((run->random >> 16) % bound);
+}
+
+static const struct vm *vm_of(const struct run *run)
+{
+    return fixture_vm(&run->fixture, VM);
+}
+
+static unsigned number_of(const struct run *run, uint64_t node_id)
+{
+    unsigned node = 0;
+
+    while (node < NODES - 1 && fixture_node(&run->fixture, node)->id != node_id) {
+        node++;
+    }
+    return node;
+}
+
+/* --- what is said --- */
+
+/* Near the remembered one. */
+static struct disk_state any_state(struct run *run, bool is_mostly_closed)
+{
+    const struct disk_state *known = &vm_of(run)->disk.state;
+    const uint64_t writers[] = {known->writer + 1, known->writer / 2, vm_of(run)->generation};
+    const uint64_t sequence = known->sequence + (draw(run, 2) == 0 ? 0 : draw(run, 3));
+    struct disk_state state = fixture_disk_state(
+        draw(run, 5) == 0 ? writers[draw(run, ARRAY_SIZE(writers))] : known->writer,
+        draw(run, 6) == 0 ? sequence / 2 : sequence, is_mostly_closed == (draw(run, 8) != 0));
+
+    if (state.sequence == known->sequence) {
+        state.chain = known->chain;
+    }
+    state.chain.bytes[0] ^= draw(run, 12) == 0;
+    return state;
+}
+
+static const enum command_kind kinds[] = {
+    COMMAND_NODE_REGISTERED,    COMMAND_NODE_REGISTERED,    COMMAND_LEASE_EXPIRED,
+    COMMAND_NODE_QUARANTINED,   COMMAND_RECOVERED,          COMMAND_RESTART_AUTHORIZED,
+    COMMAND_DISKS_OPENED,       COMMAND_GRANT_ISSUED,       COMMAND_LAUNCHED,
+    COMMAND_DISKS_NOTED,        COMMAND_DISKS_NOTED,        COMMAND_VM_STOP_REQUESTED,
+    COMMAND_VM_STOPPED,         COMMAND_VM_STOPPED,         COMMAND_VM_FENCED,
+    COMMAND_VM_READOPTED,       COMMAND_GRANT_WITHDRAWN,    COMMAND_VM_LOCATED,
+    COMMAND_COPY_DESTROYED,     COMMAND_MIGRATION_REPORTED, COMMAND_MIGRATION_AUTHORIZED,
+    COMMAND_MIGRATION_DONE,     COMMAND_MIGRATION_ABORTED,  COMMAND_RESUMED,
+    COMMAND_OWNERSHIP_REVERTED, COMMAND_DISK_ACCEPTED,      COMMAND_DISK_RESIZED,
+};
+
+/* Half of the time one that may bring the VM further. */
+static enum command_kind any_kind(struct run *run)
+{
+    static const enum command_kind next[VM_STATE_COUNT][4] = {
+        [VM_LAUNCHING] = {COMMAND_DISKS_OPENED, COMMAND_GRANT_ISSUED, COMMAND_LAUNCHED,
+                          COMMAND_VM_READOPTED},
+        [VM_RUNNING] = {COMMAND_MIGRATION_AUTHORIZED, COMMAND_MIGRATION_AUTHORIZED,
+                        COMMAND_COPY_DESTROYED, COMMAND_DISKS_NOTED},
+        [VM_MIGRATING] = {COMMAND_MIGRATION_REPORTED, COMMAND_MIGRATION_REPORTED,
+                          COMMAND_MIGRATION_REPORTED, COMMAND_MIGRATION_DONE},
+        [VM_PAUSED] = {COMMAND_NODE_REGISTERED, COMMAND_VM_READOPTED, COMMAND_VM_READOPTED,
+                       COMMAND_VM_STOPPED},
+        [VM_RESUMING] = {COMMAND_GRANT_ISSUED, COMMAND_RESUMED, COMMAND_VM_STOPPED,
+                         COMMAND_VM_READOPTED},
+        [VM_STOPPED] = {COMMAND_RESTART_AUTHORIZED, COMMAND_RESTART_AUTHORIZED,
+                        COMMAND_COPY_DESTROYED, COMMAND_NODE_REGISTERED},
+        [VM_LOST] = {COMMAND_OWNERSHIP_REVERTED, COMMAND_DISK_ACCEPTED, COMMAND_RESTART_AUTHORIZED,
+                     COMMAND_COPY_DESTROYED},
+    };
+    const enum command_kind kind = kinds[draw(run, ARRAY_SIZE(kinds))];
+    const struct vm *vm = vm_of(run);
+    const struct node *owner = registry_node(run->fixture.registry, vm->owner.node);
+
+    if (draw(run, 2) == 0 && (kind != COMMAND_RECOVERED || draw(run, 4) == 0)) {
+        return kind;
+    }
+    if (!owner->registration.live && draw(run, 2) == 0) {
+        return COMMAND_NODE_REGISTERED;
+    }
+    if (owner->standing != NODE_GOOD && vm->state == VM_RUNNING) {
+        return COMMAND_GRANT_WITHDRAWN;
+    }
+    return recovery_doubts(run->fixture.registry, vm) ? COMMAND_VM_LOCATED
+                                                      : next[vm->state][draw(run, 4)];
+}
+
+static struct command any_of_vm(struct run *run, enum command_kind kind, unsigned node)
+{
+    static const uint64_t actors[] = {FIXTURE_ALICE, FIXTURE_ALICE, FIXTURE_BOB, FIXTURE_OPERATOR};
+    const struct vm *vm = vm_of(run);
+    struct command command = fixture_vm_command_at(
+        &run->fixture, kind, VM,
+        kind == COMMAND_COPY_DESTROYED ? number_of(run, vm->peer.node) : node);
+
+    if (command_kind_roles(kind) != 0 && draw(run, 5) != 0) {
+        command.actor = fixture_key_id(actors[draw(run, ARRAY_SIZE(actors))]);
+    }
+    command.vm.cause = (enum stop_cause)draw(run, STOP_FAILED + 1);
+    command.vm.measurement = fixture_digest("measurement", VM);
+    command.vm.disk = any_state(run, kind == COMMAND_VM_STOPPED);
+    command.vm.found =
+        kind == COMMAND_DISK_ACCEPTED && draw(run, 4) != 0 ? vm->disk.found : any_state(run, true);
+    command.vm.disk_size = vm->guest.traits.disk_size + draw(run, 4) * 512 - 512;
+    command.vm.node = draw(run, 3) == 0 ? 0 : fixture_node(&run->fixture, node)->id;
+    return command;
+}
+
+static struct command any_command(struct run *run, struct disk_note *note)
+{
+    struct fixture *fixture = &run->fixture;
+    const enum command_kind kind = any_kind(run);
+    const unsigned node =
+        draw(run, 4) == 0 ? draw(run, NODES) : number_of(run, vm_of(run)->owner.node);
+    struct command command = fixture_node_command(fixture, kind, node);
+
+    switch ((int)kind) {
+    case COMMAND_NODE_REGISTERED:
+        return fixture_registration(fixture, draw(run, 2) == 0 ? node : draw(run, NODES));
+    case COMMAND_LEASE_EXPIRED:
+    case COMMAND_NODE_QUARANTINED:
+        return command;
+    case COMMAND_RECOVERED:
+        return fixture_recovery(fixture);
+    case COMMAND_DISKS_NOTED:
+        *note =
+            (struct disk_note){vm_of(run)->id, command.rests.registration, any_state(run, false)};
+        command.disks_noted.count = 1;
+        command.disks_noted.items = note;
+        return command;
+    case COMMAND_MIGRATION_AUTHORIZED:
+        return fixture_migration(fixture, VM, draw(run, NODES));
+    case COMMAND_MIGRATION_REPORTED:
+    case COMMAND_MIGRATION_DONE:
+    case COMMAND_MIGRATION_ABORTED:
+        command = fixture_migration_command(fixture, kind, VM, draw(run, SIDE_COUNT));
+        command.migration.disk = any_state(run, true);
+        return command;
+    default:
+        return any_of_vm(run, kind, node);
+    }
+}
+
+/* --- what holds --- */
+
+static void check_memory(const struct run *run, const struct command *command,
+                         const struct vm *before)
+{
+    const struct disk_state *was = &before->disk.state, *is = &vm_of(run)->disk.state;
+    const bool is_lost_writer = is->writer > was->writer &&
+                                era_of(is->writer) < registry_perimeter(run->fixture.registry)->era;
+
+    assert_true(vm_of(run)->guest.traits.disk_size >= before->guest.traits.disk_size);
+    if (command->kind == COMMAND_DISK_ACCEPTED && vm_is_owned_by(before, &command->actor)) {
+        return;
+    }
+    assert_true(is->writer >= was->writer);
+    if (!is_lost_writer && !digest_equal(&is->chain, &was->chain)) {
+        assert_true(is->sequence > was->sequence && !was->closed);
+    }
+    assert_true(is_lost_writer || is->sequence >= was->sequence);
+}
+
+/* Each taking has a writer of its own, above all before. */
+static void check_writer(struct run *run)
+{
+    const uint64_t writer = vm_of(run)->disk.state.writer;
+
+    for (unsigned i = 0; i < run->writer_count; i++) {
+        assert_true(writer > run->writers[i]);
+    }
+    run->writers[run->writer_count++] = writer;
+}
+
+static void check_accepted(struct run *run, enum command_kind kind, const struct vm *before)
+{
+    const struct vm *vm = vm_of(run);
+
+    accepted[kind]++;
+    if (kind == COMMAND_DISKS_OPENED || kind == COMMAND_MIGRATION_DONE ||
+        kind == COMMAND_OWNERSHIP_REVERTED) {
+        check_writer(run);
+    }
+    if (kind == COMMAND_OWNERSHIP_REVERTED) {
+        assert_true(before->granted_generation <= before->generation - 2);
+    }
+    if (kind == COMMAND_RESTART_AUTHORIZED) {
+        run->has_opened = false;
+    } else if (kind == COMMAND_DISKS_OPENED ||
+               (kind == COMMAND_VM_LOCATED && vm->state == VM_RESUMING)) {
+        run->has_opened = true;
+    } else if (kind == COMMAND_GRANT_ISSUED) {
+        assert_true(run->has_opened && !vm->disk.state.closed && !vm->peer_complete);
+    }
+}
+
+static void step(struct run *run)
+{
+    struct disk_note note;
+    const struct command command = any_command(run, &note);
+    const struct vm before = *vm_of(run);
+    const struct vm *vm;
+
+    if (fixture_do(&run->fixture, &command) != REFUSAL_NONE) {
+        assert_memory_equal(&before.disk, &vm_of(run)->disk, sizeof before.disk);
+        return;
+    }
+    check_memory(run, &command, &before);
+    check_accepted(run, command.kind, &before);
+    vm = vm_of(run);
+    assert_int_equal(fixture_node(&run->fixture, LOCAL_NODE)->disk_taken,
+                     vm->disk.node == fixture_node(&run->fixture, LOCAL_NODE)->id
+                         ? vm->guest.traits.disk_size
+                         : 0);
+    assert_int_equal(disk_waits_for(run->fixture.registry, vm, false).text[0] != '\0',
+                     vm_has_ended(vm));
+    assert_null(disk_eraser(run->fixture.registry, vm));
+    assert_true(disk_is_consistent(run->fixture.registry, vm, vm->owner.node));
+    if (draw(run, 16) == 0) {
+        fixture_restore(&run->fixture);
+    }
+}
+
+/* From wherever it has come to, once all nodes are back without it. */
+static void start_delete_and_erase(struct run *run)
+{
+    struct fixture *fixture = &run->fixture;
+    const struct node *eraser;
+    struct command start;
+
+    for (unsigned node = 0; node < NODES; node++) {
+        fixture_register(fixture, node);
+    }
+    if (recovery_doubts(fixture->registry, vm_of(run))) {
+        fixture_must(fixture, fixture_vm_command(fixture, COMMAND_VM_LOCATED, VM));
+    }
+    if (!vm_has_ended(vm_of(run))) {
+        struct command lost = fixture_vm_command(fixture, COMMAND_VM_STOPPED, VM);
+
+        lost.vm.cause = STOP_LOST;
+        fixture_must(fixture, lost);
+    }
+    if (vm_of(run)->peer.node != 0) {
+        fixture_must(fixture, fixture_vm_command_at(fixture, COMMAND_COPY_DESTROYED, VM,
+                                                    number_of(run, vm_of(run)->peer.node)));
+    }
+    start = fixture_vm_command_at(fixture, COMMAND_RESTART_AUTHORIZED, VM,
+                                  vm_disk_is_local(vm_of(run)) ? LOCAL_NODE : 0);
+    start.time_s = vm_of(run)->guest.cards_held_until_s;
+    assert_string_equal(fixture_try_as(fixture, FIXTURE_ALICE, start), "none");
+    fixture_bring_up(fixture, VM);
+    fixture_delete(fixture, VM);
+    fixture_restore(fixture);
+    eraser = disk_eraser(fixture->registry, vm_of(run));
+    assert_non_null(eraser);
+    fixture_must(fixture, fixture_vm_command_at(fixture, COMMAND_DISK_ERASED, VM,
+                                                number_of(run, eraser->id)));
+    assert_true(registry_vm_is_purgeable(fixture->registry, vm_of(run), UINT64_MAX));
+}
+
+static uint64_t failing_seed;
+
+static void run_seed(uint64_t seed)
+{
+    struct run run = {.random = seed * 0x9e3779b97f4a7c15U + 1};
+    struct command launch;
+
+    failing_seed = seed;
+    fixture_start_guests(&run.fixture, NODES);
+    for (unsigned node = 0; node < LOCAL_NODE; node++) {
+        fixture_must(&run.fixture, fixture_storage(&run.fixture, node, "nas", 0));
+    }
+    launch = fixture_lasting_launch(&run.fixture, VM, seed % 4 == 0 ? LOCAL_NODE : 0);
+    launch.launch_authorized.policy.may_restart = draw(&run, 4) != 0;
+    launch.launch_authorized.policy.on_quarantine = draw(&run, ON_QUARANTINE_MIGRATE + 1);
+    fixture_must(&run.fixture, launch);
+    for (unsigned i = 0; i < COMMAND_COUNT; i++) {
+        step(&run);
+    }
+    start_delete_and_erase(&run);
+    fixture_stop(&run.fixture);
+    failing_seed = 0;
+}
+
+static int say_seed(void **state)
+{
+    (void)state;
+    if (failing_seed != 0) {
+        printf("# the last seed was %llu\n", (unsigned long long)failing_seed);
+    }
+    return 0;
+}
+
+TEST_WITH(no_word_turns_a_disk_back_and_every_state_can_be_left, NULL, say_seed)
+{
+    if (test_program.only_seed != 0) {
+        run_seed(test_program.only_seed);
+        return;
+    }
+    for (uint64_t seed = 1; seed <= (checks_all() ? LONG_SEED_COUNT : SEED_COUNT); seed++) {
+        run_seed(seed);
+    }
+    /* What is never accepted was never checked. */
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        if (accepted[kinds[i]] == 0) {
+            fail_msg("%s was never accepted", command_kind_name(kinds[i]));
+        }
+    }
+}

@@ -1,0 +1,445 @@
+/* What the leader tells nodes about disks that last, and what it makes of their words. What it
+ * proposes is committed at once here; no tick comes but where a test says so. */
+#include "tests/support/guest_fixture.h"
+#include "tests/support/vm.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/protocol/disk_message.h"
+#include "lib/protocol/migration_report.h"
+#include "tcd/nodes/node_server.h"
+#include "tcd/replication/replica.h"
+#include "tcd/state/proposals.h"
+#include "tcd/vms/vm_orders_internal.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { VM = 1, LATER_MS = 6000 };
+#define EVENT(name) TCCP__VM_EVENT__VM_EVENT_##name
+
+static struct {
+    struct fixture core;
+    struct tcd tcd;
+    struct authority *authority;
+    struct vm_orders *orders;
+    uint64_t now_ms;
+    char told[256]; /* "grant@NODE;", or "ACTION@NODE WRITER/SEQUENCE GIB;" */
+    bool is_busy;   /* nothing is proposed */
+    bool loses_commands;
+    unsigned batches, notes;
+} world;
+
+const struct registry *machine_registry(const struct machine *machine)
+{
+    (void)machine;
+    return world.core.registry;
+}
+
+bool replica_is_leader(const struct replica *replica)
+{
+    (void)replica;
+    return true;
+}
+
+bool node_server_reaches(const struct node_server *server, uint64_t registration_id)
+{
+    (void)server, (void)registration_id;
+    return true;
+}
+
+static void tell_command(struct view payload, const char *node, char *text, size_t size)
+{
+    Tccp__VmCommand *command = tccp__vm_command__unpack(NULL, payload.size, payload.data);
+    struct disk_order order;
+
+    if (command->action == TCCP__VM_ACTION__VM_ACTION_DESTROY) {
+        (void)snprintf(text, size, "destroy@%s;", node);
+    } else {
+        assert_true(disk_order_of_message(command->disk, &order));
+        assert_string_equal(order.storage, "nas");
+        (void)snprintf(text, size, "%s@%s %u/%u %uG;",
+                       command->action == TCCP__VM_ACTION__VM_ACTION_ERASE ? "erase" : "disk", node,
+                       (unsigned)order.state.writer, (unsigned)order.state.sequence,
+                       (unsigned)(order.size >> 30));
+    }
+    tccp__vm_command__free_unpacked(command, NULL);
+}
+
+enum status node_server_send(struct node_server *server, uint64_t registration_id,
+                             Tccp__NodeMessageKind kind, struct view payload)
+{
+    const struct node *node = registry_node_by_registration(world.core.registry, registration_id);
+    const char *number = node->name.text + strlen("node-");
+    const size_t length = strlen(world.told);
+
+    (void)server;
+    if (kind == TCCP__NODE_MESSAGE_KIND__RUN_GRANT) {
+        (void)snprintf(world.told + length, sizeof world.told - length, "grant@%s;", number);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND && world.loses_commands) {
+        return STATUS_BUSY;
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND) {
+        tell_command(payload, number, world.told + length, sizeof world.told - length);
+    }
+    return STATUS_OK;
+}
+
+void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
+{
+    (void)replica;
+    if (world.is_busy) {
+        done(argument, STATUS_BUSY, NULL);
+        return;
+    }
+    if (command->kind == COMMAND_DISKS_NOTED) {
+        world.batches++;
+        world.notes += command->disks_noted.count;
+    }
+    (void)fixture_do(&world.core, command);
+    done(argument, STATUS_OK, &world.core.outcome);
+}
+
+/* As if the order had been sent. */
+void vm_orders_release(struct vm_orders *orders, const struct digest *vm,
+                       enum order_purpose purpose)
+{
+    struct order_state *state = vm_orders_state(orders, vm);
+
+    (void)purpose;
+    state->released_generation = registry_vm(world.core.registry, vm)->generation;
+    state->sent_ms = time_boot_ms();
+}
+
+void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, ticket_tried done,
+                          void *argument)
+{
+    (void)orders, (void)vm;
+    done(argument, STATUS_OK);
+}
+
+/* Not reached by these tests. */
+enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
+                                    struct merkle_proof *ret_proof)
+{
+    (void)machine, (void)leaf_index, (void)ret_proof;
+    fail();
+    return STATUS_IO;
+}
+
+static const struct vm *vm(void)
+{
+    return fixture_vm(&world.core, VM);
+}
+
+static int start(void **state)
+{
+    const struct digest seed = sha256(view_string("a seed"));
+    struct scope scope;
+
+    (void)state;
+    memset(&world, 0, sizeof world);
+    world.now_ms = time_boot_ms();
+    fixture_start_guests(&world.core, 2);
+    scope = registry_scope(world.core.registry);
+    assert_ok(authority_create(&scope, digest_view(&seed), &world.authority));
+    world.tcd = (struct tcd){.replica = (struct replica *)&world, .authority = world.authority};
+    fixture_must(&world.core, fixture_storage(&world.core, 0, "nas", 0));
+    fixture_must(&world.core, fixture_storage(&world.core, 1, "nas", 0));
+    fixture_must(&world.core, fixture_lasting_launch(&world.core, VM, 0));
+    assert_ok(vm_orders_new(&world.tcd, &world.orders));
+    vm_orders_restart(world.orders, world.now_ms);
+    vm_orders_release(world.orders, &vm()->id, ORDER_LAUNCH);
+    return 0;
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    vm_orders_free(world.orders);
+    authority_free(world.authority);
+    fixture_stop(&world.core);
+    return 0;
+}
+
+TESTS_HAVE(.before_each = start, .after_each = stop);
+
+static const char *told_after(uint64_t passed_ms)
+{
+    const uint64_t now_ms = time_boot_ms();
+
+    world.told[0] = '\0';
+    world.now_ms = (world.now_ms > now_ms ? world.now_ms : now_ms) + passed_ms;
+    vm_orders_tick(world.orders, world.now_ms);
+    return world.told;
+}
+
+typedef void (*taker)(struct vm_orders *orders, const struct node *node, struct view message);
+
+/* What the node is told in answer. */
+static const char *say(unsigned node, taker take, const ProtobufCMessage *message)
+{
+    OWN(bytes) struct bytes bytes = {0};
+
+    world.told[0] = '\0';
+    assert_ok(protobuf_pack(message, 1 << 20, &bytes));
+    take(world.orders, fixture_node(&world.core, node), bytes_view(&bytes));
+    return world.told;
+}
+
+static Tccp__VmReport report_of(Tccp__VmEvent event)
+{
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+
+    report.vm = protobuf_data(digest_view(&vm()->id));
+    report.generation = vm()->generation;
+    report.event = event;
+    return report;
+}
+
+static const char *report(unsigned node, Tccp__VmEvent event, struct disk_state state)
+{
+    Tccp__VmReport message = report_of(event);
+    Tccp__DiskState room;
+
+    *(event == EVENT(FAILED) ? &message.found : &message.disk) =
+        disk_state_to_message(&state, &room);
+    return say(node, vm_orders_report, &message.base);
+}
+
+static void say_status(uint64_t disk_size, const char *problem)
+{
+    Tccp__GuestStatus status = TCCP__GUEST_STATUS__INIT;
+
+    status.vm = protobuf_data(digest_view(&vm()->id));
+    status.generation = vm()->generation;
+    status.disk_size = disk_size;
+    status.disk_problem = protobuf_string(problem);
+    (void)say(0, vm_orders_guest_status, &status.base);
+}
+
+static void bring_up(void)
+{
+    fixture_bring_up(&world.core, VM);
+    say_status(FIXTURE_DISK_SIZE, "");
+}
+
+/* One note, so many times in one message. */
+static void say_notes(unsigned node, unsigned of_vm, uint64_t sequence, size_t count)
+{
+    static Tccp__DiskNote *pointers[DISK_NOTE_COUNT_MAX + 1];
+    const struct disk_state state = fixture_disk_state(1, sequence, false);
+    Tccp__DiskNotes notes = TCCP__DISK_NOTES__INIT;
+    Tccp__DiskNote note = TCCP__DISK_NOTE__INIT, nonsense = TCCP__DISK_NOTE__INIT;
+    Tccp__DiskState room;
+
+    note.vm = protobuf_data(digest_view(&fixture_vm(&world.core, of_vm)->id));
+    note.state = disk_state_to_message(&state, &room);
+    for (size_t i = 0; i < count; i++) {
+        pointers[i] = i == 1 ? &nonsense : &note;
+    }
+    notes.notes = pointers;
+    notes.n_notes = count;
+    (void)say(node, vm_orders_disk_notes, &notes.base);
+}
+
+/* --- grants --- */
+
+TEST(the_grant_follows_the_opening_at_once_and_the_disk_goes_before_it)
+{
+    assert_string_equal(told_after(0), "");
+    assert_string_equal(report(0, EVENT(DISK_OPENED), (struct disk_state){0}),
+                        "disk@0 1/0 1G;grant@0;");
+    assert_string_equal(told_after(LATER_MS), "disk@0 1/0 1G;grant@0;");
+}
+
+TEST(an_opening_counts_only_from_the_owner_at_the_present_generation_and_once)
+{
+    const uint64_t revision = registry_revision(world.core.registry);
+    Tccp__VmReport late = report_of(EVENT(DISK_OPENED));
+
+    late.generation--;
+    assert_string_equal(say(0, vm_orders_report, &late.base), "");
+    assert_string_equal(report(1, EVENT(DISK_OPENED), fixture_disk_state(1, 1, false)), "");
+    assert_int_equal(registry_revision(world.core.registry), revision);
+    (void)report(0, EVENT(DISK_OPENED), (struct disk_state){0});
+    assert_string_equal(report(0, EVENT(DISK_OPENED), (struct disk_state){0}), "");
+    assert_int_equal(registry_revision(world.core.registry), revision + 2);
+}
+
+TEST(a_start_ends_whose_node_has_opened_another_disk)
+{
+    assert_string_equal(report(0, EVENT(DISK_OPENED), fixture_disk_state(1, 1, false)),
+                        "destroy@0;");
+    assert_int_equal(vm()->state, VM_LOST);
+    assert_string_equal(told_after(LATER_MS), "");
+}
+
+TEST(no_grant_is_sent_where_the_disk_could_not_be)
+{
+    world.loses_commands = true;
+    assert_string_equal(report(0, EVENT(DISK_OPENED), (struct disk_state){0}), "");
+}
+
+TEST(the_disk_goes_before_a_grant_on_a_new_connection_and_after_a_readoption)
+{
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+    Tccp__VmCopy copy = TCCP__VM_COPY__INIT, *copies[] = {&copy};
+
+    bring_up();
+    vm_orders_resumed(world.orders, fixture_node(&world.core, 0));
+    assert_string_equal(world.told, "disk@0 1/0 1G;grant@0;");
+    fixture_register(&world.core, 0);
+    copy.vm = protobuf_data(digest_view(&vm()->id));
+    inventory.copies = copies;
+    inventory.n_copies = 1;
+    assert_string_equal(say(0, vm_orders_inventory, &inventory.base), "disk@0 1/0 1G;grant@0;");
+}
+
+TEST(a_node_that_is_back_without_it_is_told_to_start_it_at_once)
+{
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+
+    bring_up();
+    fixture_register(&world.core, 0);
+    (void)say(0, vm_orders_inventory, &inventory.base);
+    assert_int_equal(vm()->state, VM_LAUNCHING);
+}
+
+TEST(the_state_that_the_source_reports_goes_to_the_destination_before_its_grant)
+{
+    OWN(private_key) struct private_key *key = NULL;
+    OWN(public_key) struct public_key *public = NULL;
+    OWN(bytes) struct bytes bytes = {0};
+    struct command registration = fixture_registration(&world.core, 0), destination;
+    struct migration_report source = {.side = SIDE_SOURCE, .vm = vm()->id};
+    struct signer signer;
+
+    vm_key(&key, &public, &signer);
+    registration.node_registered.tk_sign = public_key_spki(public);
+    fixture_must(&world.core, registration);
+    fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_READOPTED, VM));
+    bring_up();
+    fixture_must(&world.core, fixture_migration(&world.core, VM, 1));
+    destination =
+        fixture_migration_command(&world.core, COMMAND_MIGRATION_REPORTED, VM, SIDE_DESTINATION);
+    fixture_must(&world.core, destination);
+    source.migration = vm()->migration;
+    source.generation = vm()->generation;
+    source.session = destination.migration.session;
+    source.configuration = destination.migration.configuration;
+    source.disk = fixture_disk_state(2, 7, true);
+    assert_ok(migration_report_make(&source, authority_scope(world.authority), &signer, &bytes));
+    vm_orders_migration_report(world.orders, fixture_node(&world.core, 0), bytes_view(&bytes));
+    assert_string_equal(world.told, "disk@1 4/7 1G;grant@1;");
+}
+
+/* --- notes and ends --- */
+
+TEST(notes_are_committed_in_one_batch_with_the_last_one_of_each_vm)
+{
+    bring_up();
+    fixture_must(&world.core, fixture_lasting_launch(&world.core, VM + 1, 1));
+    fixture_bring_up(&world.core, VM + 1);
+    say_notes(0, VM, 5, DISK_NOTE_COUNT_MAX);
+    say_notes(0, VM, 6, 3);
+    say_notes(1, VM + 1, 9, 1);
+    (void)told_after(0);
+    (void)told_after(LATER_MS);
+    assert_true(world.batches == 1 && world.notes == 2);
+    assert_int_equal(vm()->disk.state.sequence, 6);
+}
+
+TEST(notes_of_another_node_and_beyond_their_bounds_displace_none)
+{
+    bring_up();
+    say_notes(0, VM, 4, 1);
+    say_notes(1, VM, 5, 1);
+    say_notes(0, VM, 6, DISK_NOTE_COUNT_MAX + 1);
+    vm_orders_disk_notes(world.orders, fixture_node(&world.core, 0), view_string("\xff"));
+    (void)told_after(0);
+    assert_int_equal(vm()->disk.state.sequence, 4);
+}
+
+TEST(a_note_is_proposed_until_the_state_has_it)
+{
+    bring_up();
+    say_notes(0, VM, 5, 1);
+    world.is_busy = true;
+    (void)told_after(0);
+    world.is_busy = false;
+    (void)told_after(LATER_MS);
+    assert_int_equal(vm()->disk.state.sequence, 5);
+}
+
+TEST(an_end_carries_the_closed_state)
+{
+    bring_up();
+    (void)report(0, EVENT(ENDED), fixture_disk_state(1, 5, true));
+    assert_true(vm()->disk.state.closed && vm()->disk.state.sequence == 5);
+}
+
+TEST(a_failure_carries_the_state_that_was_found)
+{
+    (void)report(0, EVENT(FAILED), fixture_disk_state(1, 5, true));
+    assert_true(vm()->disk.found.closed && vm()->disk.found.sequence == 5);
+}
+
+TEST(a_state_that_is_none_does_not_cost_the_report)
+{
+    bring_up();
+    (void)report(0, EVENT(ENDED), fixture_disk_state(0, 5, true));
+    assert_true(vm()->state == VM_STOPPED && !vm()->disk.state.closed);
+}
+
+/* --- sizes, and the end of the files --- */
+
+TEST(a_new_size_is_told_until_the_guest_has_it)
+{
+    struct command resize;
+
+    bring_up();
+    assert_string_equal(told_after(LATER_MS), "");
+    resize = fixture_vm_command(&world.core, COMMAND_DISK_RESIZED, VM);
+    resize.vm.disk_size = 2 * FIXTURE_DISK_SIZE;
+    assert_string_equal(fixture_try_as(&world.core, FIXTURE_ALICE, resize), "none");
+    assert_string_equal(told_after(0), "disk@0 1/0 2G;");
+    say_status(FIXTURE_DISK_SIZE, "full\x1b[2J");
+    assert_string_equal(vm_orders_guest(world.orders, vm()).disk_problem, "full?[2J");
+    assert_int_equal(vm_orders_guest(world.orders, vm()).disk_size, FIXTURE_DISK_SIZE);
+    assert_string_equal(told_after(LATER_MS), "disk@0 1/0 2G;");
+    say_status(2 * FIXTURE_DISK_SIZE, "full");
+    assert_string_equal(told_after(LATER_MS), "");
+    (void)report(0, EVENT(ENDED), (struct disk_state){0});
+    assert_string_equal(vm_orders_guest(world.orders, vm()).disk_problem, "");
+}
+
+TEST(a_node_is_told_to_erase_from_the_delete_until_it_has)
+{
+    bring_up();
+    (void)report(0, EVENT(ENDED), (struct disk_state){0});
+    (void)report(0, EVENT(DISK_ERASED), (struct disk_state){0});
+    assert_string_equal(told_after(LATER_MS), "");
+    fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_DELETED, VM));
+    assert_string_equal(told_after(0), "erase@0 1/0 1G;");
+    vm_orders_restart(world.orders, world.now_ms);
+    fixture_expire(&world.core, 0);
+    assert_string_equal(told_after(LATER_MS), "erase@1 1/0 1G;");
+    assert_string_equal(told_after(LATER_MS), "erase@1 1/0 1G;");
+    (void)report(1, EVENT(DISK_ERASED), (struct disk_state){0});
+    assert_string_equal(told_after(LATER_MS), "");
+}
+
+TEST(folder_and_space_of_a_node_enter_the_state_but_no_name_that_is_none)
+{
+    const struct host_resources *host = &fixture_node(&world.core, 1)->host;
+    Tccp__HostReport message = TCCP__HOST_REPORT__INIT;
+
+    message.storage = protobuf_string("../nas");
+    vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
+    assert_string_equal(host->storage, "");
+    message.storage = protobuf_string("san");
+    vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
+    assert_string_equal(host->storage, "san");
+    message.disk_space = 77;
+    vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
+    assert_int_equal(host->disk_space, 77);
+}
