@@ -2,9 +2,16 @@
  * in which it comes; after its end come zeroes, for one long write. */
 #include "nodeagent/disk/nbd_session.h"
 
-#include <string.h>
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* A sanitizer sees whether it is there. */
+static void ends_touch(struct view view)
+{
+    if (view.size > 0) {
+        (void)*(const volatile uint8_t *)view.data;
+        (void)*(const volatile uint8_t *)(view.data + view.size - 1);
+    }
+}
 
 static enum status range_check(uint64_t offset, size_t size)
 {
@@ -15,13 +22,13 @@ static enum status range_check(uint64_t offset, size_t size)
 
 static enum status on_read(UNUSED void *argument, uint64_t offset, void *ret_data, size_t size)
 {
-    memset(ret_data, 1, size);
+    ends_touch((struct view){ret_data, size});
     return range_check(offset, size);
 }
 
 static enum status on_write(UNUSED void *argument, uint64_t offset, struct view data)
 {
-    (void)view_is_zero(data);
+    ends_touch(data);
     return range_check(offset, data.size);
 }
 
@@ -43,7 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         uint8_t *room;
         size_t count;
 
-        (void)view_is_zero(output);
+        ends_touch(output);
         nbd_session_sent(session, output.size);
         room = nbd_session_room(session, &count);
         ASSERT(count > 0);

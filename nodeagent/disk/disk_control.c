@@ -72,6 +72,14 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     return STATUS_OK;
 }
 
+uint64_t disk_request_tag(struct view message)
+{
+    struct reader reader = reader_of(message);
+
+    (void)reader_u8(&reader);
+    return reader_u64(&reader);
+}
+
 enum status disk_request_encode(const struct disk_request *request, struct secret *ret_message)
 {
     OWN(writer) struct writer writer = writer_new(DISK_CONTROL_SIZE_MAX);

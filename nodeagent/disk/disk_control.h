@@ -1,6 +1,9 @@
 /*
  * What agent and tccp-disk say to each other over the control socket (SOCK_SEQPACKET): one message
  * a datagram, integers big-endian. disk_client.h says what the requests do. PURE.
+ *
+ * A store runs as long as its VM, so either side may be of another release: these messages stay,
+ * and a request that a store does not understand is answered with STATUS_MALFORMED.
  */
 #ifndef TCCP_NODEAGENT_DISK_CONTROL_H
 #define TCCP_NODEAGENT_DISK_CONTROL_H
@@ -43,6 +46,8 @@ struct disk_reply {
 
 /* STATUS_MALFORMED. The key points into `message`. */
 WARN_UNUSED enum status disk_request_parse(struct view message, struct disk_request *ret_request);
+/* Also of one that is malformed. */
+uint64_t disk_request_tag(struct view message);
 /* The key is copied to no other place than *ret_message. */
 WARN_UNUSED enum status disk_request_encode(const struct disk_request *request,
                                             struct secret *ret_message);

@@ -146,12 +146,14 @@ static enum status request_do(struct disk_server *server, const struct disk_requ
 
 static enum status request_answer(struct disk_server *server)
 {
+    const struct view message = {server->message.data, server->message.size};
+    struct disk_reply reply = {.tag = disk_request_tag(message)};
     struct disk_request request;
-    struct disk_reply reply = {0};
 
-    TRY(disk_request_parse((struct view){server->message.data, server->message.size}, &request));
-    reply.tag = request.tag;
-    reply.status = request_do(server, &request, &reply);
+    reply.status = disk_request_parse(message, &request);
+    if (reply.status == STATUS_OK) {
+        reply.status = request_do(server, &request, &reply);
+    }
     if (server->layer) {
         (void)snprintf(reply.problem, sizeof reply.problem, "%s",
                        disk_layer_tell_problem(server->layer));
@@ -173,7 +175,7 @@ static enum status control_serve(struct disk_server *server)
         if (status == STATUS_OK) {
             status = request_answer(server);
         }
-        /* All that a key can be in, also of a message that was dropped. */
+        /* A setup has left the key there. */
         secret_wipe(message->data, DISK_CONTROL_SIZE_MAX);
         channel_message_close_fds(message);
         TRY(status);

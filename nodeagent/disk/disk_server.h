@@ -6,7 +6,7 @@
 
 /*
  * Serves until the control socket has no other end: STATUS_OK. STATUS_IO: the store is broken.
- * STATUS_MALFORMED: the agent talks nonsense. vm: what the log calls it.
+ * STATUS_MALFORMED: a message, or its descriptors, did not fit. vm: what the log calls it.
  */
 WARN_UNUSED enum status disk_server_run(int control_fd, const char *vm);
 

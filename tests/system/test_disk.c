@@ -127,6 +127,7 @@ TEST(nothing_is_written_before_the_run_or_after_the_release)
     assert_status(test_store_note(store), STATUS_NOT_READY);
     assert_status(test_store_release(store), STATUS_NOT_READY);
     assert_status(test_store_run(store, untaken, 0, SIZE), STATUS_MALFORMED);
+    assert_status(test_store_run(store, untaken, 1, SIZE + 1), STATUS_MALFORMED);
     assert_int_equal(test_store_ask(store, NBD_READ, 0, shown, BLOCK), 0);
     assert_memory_equal(shown, "QFI\xfb", 4);
     for (enum store_file file = 0; (int)file < STORE_FILE_COUNT; file++) {

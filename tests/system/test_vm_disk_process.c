@@ -28,6 +28,10 @@ static int each_open(void **state)
 
 static int each_close(void **state)
 {
+    struct world *world = *state;
+
+    /* The launcher's end would wait for a guest that has a grant to shut down. */
+    (void)node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id);
     (void)test_store_end(&store);
     disk_folder_remove(folder);
     return world_close(state);
