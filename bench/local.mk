@@ -37,6 +37,11 @@ bench_vm_list_LDADD = tests/support/libcorefixture.a $(LINK_TCD) $(LINK_MEMBERTE
 check_PROGRAMS += bench/cards
 bench_cards_LDADD = $(LINK_PORT_WORLD)
 
+# bench/disk: see its head
+check_PROGRAMS += bench/disk
+bench_disk_SOURCES = %D%/disk.c %D%/virtio_disk.c %D%/virtio_disk.h
+bench_disk_LDADD = $(LINK_DISK_WORLD)
+
 # bench/console_echo: see its head
 check_PROGRAMS += bench/console_echo
 

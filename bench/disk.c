@@ -1,0 +1,232 @@
+/*
+ * What a disk that lasts costs: a qcow2 in tccp-disk, a plain one, and one with LUKS inside, in
+ * turns, all three with O_DIRECT. Each is served by QEMU's storage daemon, which has QEMU's block
+ * layer, and this program is the guest's driver of virtio-blk. In the build folder:
+ *
+ *     TOP_BUILDDIR=. [TMPDIR=FOLDER] [BENCH_MIB=128] [BENCH_ROUNDS=3] bench/disk
+ *
+ * Each round begins with empty disks and goes through the rows; one that writes ends with a flush.
+ * It prints the medians, and the store's figure as a multiple of each other's. The store copies
+ * from its log to its data later, so up to 32 MiB of a row's writes are paid for by the next row
+ * that writes: take BENCH_MIB=2048 for figures to publish. No image lies below the disks.
+ */
+#include "bench/virtio_disk.h"
+#include "tests/support/disk_world.h"
+
+#include "lib/crypto/entropy.h"
+#include "lib/image/qcow2.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/virtio_blk.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { KIB = 1024, MIB = 1024 * KIB, ROUND_COUNT_MAX = 99, SMALL_COUNT_PER_MIB = 4 };
+enum { KIND_PLAIN, KIND_LUKS, KIND_STORE, KIND_COUNT };
+
+#define PASSPHRASE "bench"
+
+/* Large requests cover the disk in order, and are counted in MiB/s. Small ones land anywhere, and
+ * are counted in microseconds a request. */
+static const struct row {
+    const char *name;
+    uint32_t type, size;
+    unsigned depth;
+    bool flushes_each;
+} rows[] = {
+    {"first write, 1 MiB", VIRTIO_BLK_T_OUT, MIB, 8, false},
+    {"write, 1 MiB", VIRTIO_BLK_T_OUT, MIB, 8, false},
+    {"write, 64 KiB", VIRTIO_BLK_T_OUT, 64 * KIB, 8, false},
+    {"read, 1 MiB", VIRTIO_BLK_T_IN, MIB, 8, false},
+    {"read, 64 KiB", VIRTIO_BLK_T_IN, 64 * KIB, 8, false},
+    {"read, 4 KiB", VIRTIO_BLK_T_IN, 4 * KIB, 1, false},
+    {"read, 4 KiB, 16 at once", VIRTIO_BLK_T_IN, 4 * KIB, 16, false},
+    {"write, 4 KiB, 16 at once", VIRTIO_BLK_T_OUT, 4 * KIB, 16, false},
+    {"write and flush, 4 KiB", VIRTIO_BLK_T_OUT, 4 * KIB, 1, true},
+};
+
+struct bench {
+    uv_loop_t loop;
+    char folder[DISK_FOLDER_SIZE];
+    unsigned mib;
+    struct test_store store;
+    pid_t daemons[KIND_COUNT];
+    struct virtio_disk *disks[KIND_COUNT];
+};
+
+static unsigned setting(const char *name, unsigned usual, unsigned most)
+{
+    const char *text = getenv(name);
+    const unsigned long number = text ? strtoul(text, NULL, 10) : usual;
+
+    assert_in_range(number, 1, most);
+    return (unsigned)number;
+}
+
+static bool is_large(const struct row *row)
+{
+    return row->size > STORE_BLOCK_SIZE;
+}
+
+static void flush(struct virtio_disk *disk)
+{
+    virtio_disk_submit(disk, 0, VIRTIO_BLK_T_FLUSH, 0, 0);
+    (void)virtio_disk_wait(disk);
+}
+
+/* image: the rest of the options of its qcow2, which may name the descriptor `kept_fd`. */
+static void daemon_start(struct bench *bench, unsigned kind, const char *image, int kept_fd)
+{
+    const int listener = socket(AF_UNIX, SOCK_STREAM, 0);
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    char line[PATH_MAX];
+
+    assert_true((size_t)snprintf(address.sun_path, sizeof address.sun_path, "%s/socket-%u",
+                                 bench->folder, kind) < sizeof address.sun_path);
+    assert_int_equal(bind(listener, (const struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    assert_int_equal(connect(fd, (const struct sockaddr *)&address, sizeof address), 0);
+    (void)snprintf(
+        line, sizeof line,
+        "cd '%s' && exec qemu-storage-daemon --object secret,id=key,data=" PASSPHRASE
+        " --blockdev driver=qcow2,node-name=disk,%s --export type=vhost-user-blk,id=disk,"
+        "node-name=disk,writable=on,addr.type=fd,addr.str=%d",
+        bench->folder, image, listener);
+    bench->daemons[kind] = fork();
+    assert_true(bench->daemons[kind] >= 0);
+    if (bench->daemons[kind] == 0) {
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        (void)fcntl(kept_fd, F_SETFD, 0);
+        (void)execl("/bin/sh", "sh", "-c", line, NULL);
+        _exit(127);
+    }
+    (void)close(listener);
+    bench->disks[kind] = virtio_disk_open(fd);
+    /* It is answered when the daemon is up. */
+    flush(bench->disks[kind]);
+}
+
+static void image_make(const struct bench *bench, const char *name, bool has_luks)
+{
+    const uint64_t disk_size = (uint64_t)bench->mib * MIB;
+    OWN(bytes) struct bytes head = {0};
+    struct luks1_entropy entropy;
+    char path[PATH_MAX];
+    uint64_t size;
+    int fd;
+
+    entropy_fill(&entropy, sizeof entropy);
+    assert_ok(has_luks ? qcow2_format(disk_size, view_string(PASSPHRASE), &entropy, &head, &size)
+                       : qcow2_lay_out(disk_size, (struct view){0}, &head, &size));
+    (void)snprintf(path, sizeof path, "%s/%s", bench->folder, name);
+    fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    assert_int_equal(write(fd, head.data, head.size), head.size);
+    assert_true(ftruncate(fd, (off_t)size) == 0 && fsync(fd) == 0 && close(fd) == 0);
+}
+
+static void disks_open(struct bench *bench)
+{
+    const uint64_t size = (uint64_t)bench->mib * MIB;
+    struct test_store *store = &bench->store;
+    char text[PATH_MAX];
+
+    disk_folder_make(bench->folder);
+    image_make(bench, "plain", false);
+    image_make(bench, "luks", true);
+    test_store_start(store, &bench->loop);
+    assert_ok(test_store_setup(store, bench->folder, size, &(struct disk_state){0}));
+    assert_ok(test_store_run(store, store->state, 1, size));
+    daemon_start(bench, KIND_PLAIN, "cache.direct=on,file.driver=file,file.filename=plain", -1);
+    daemon_start(bench, KIND_LUKS,
+                 "cache.direct=on,file.driver=file,file.filename=luks,encrypt.format=luks,"
+                 "encrypt.key-secret=key",
+                 -1);
+    (void)snprintf(text, sizeof text, "file.driver=nbd,file.server.type=fd,file.server.str=%d",
+                   store->nbd_fd);
+    daemon_start(bench, KIND_STORE, text, store->nbd_fd);
+}
+
+static void disks_close(struct bench *bench)
+{
+    for (unsigned kind = 0; kind < KIND_COUNT; kind++) {
+        assert_int_equal(kill(bench->daemons[kind], SIGKILL), 0);
+        assert_int_equal(waitpid(bench->daemons[kind], NULL, 0), bench->daemons[kind]);
+        virtio_disk_close(bench->disks[kind]);
+    }
+    assert_int_equal(test_store_end(&bench->store), 0);
+    disk_folder_remove(bench->folder);
+}
+
+static double row_run(const struct bench *bench, const struct row *row, struct virtio_disk *disk)
+{
+    const unsigned place_count = bench->mib * (MIB / row->size);
+    const unsigned count = is_large(row) ? place_count : bench->mib * SMALL_COUNT_PER_MIB;
+    const uint64_t start_ns = uv_hrtime();
+    unsigned seed = (unsigned)(row - rows);
+    double seconds;
+
+    for (unsigned i = 0; i < count + row->depth; i++) {
+        const unsigned slot = i < row->depth ? i : virtio_disk_wait(disk);
+        const uint64_t place = is_large(row) ? i : (unsigned)rand_r(&seed) % place_count;
+
+        if (row->flushes_each) {
+            flush(disk);
+        }
+        if (i < count) {
+            virtio_disk_submit(disk, slot, row->type, place * row->size, row->size);
+        }
+    }
+    flush(disk);
+    seconds = (double)(uv_hrtime() - start_ns) / 1e9;
+    return is_large(row) ? bench->mib / seconds : seconds * 1e6 / count;
+}
+
+static int figure_compare(const void *left, const void *right)
+{
+    const double one = *(const double *)left, other = *(const double *)right;
+
+    return (one > other) - (one < other);
+}
+
+TEST(a_disk_that_lasts_beside_plain_qcow2_and_luks)
+{
+    static double figures[ARRAY_SIZE(rows)][KIND_COUNT][ROUND_COUNT_MAX];
+    const unsigned round_count = setting("BENCH_ROUNDS", 3, ROUND_COUNT_MAX);
+    struct bench bench = {.mib = setting("BENCH_MIB", 128, 1 << 20)};
+
+    assert_true(bench.mib >= VIRTIO_DISK_DEPTH_MAX);
+    assert_int_equal(uv_loop_init(&bench.loop), 0);
+    for (unsigned round = 0; round < round_count; round++) {
+        disks_open(&bench);
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+            for (unsigned turn = 0; turn < KIND_COUNT; turn++) {
+                const unsigned kind = (round + turn) % KIND_COUNT;
+
+                figures[i][kind][round] = row_run(&bench, &rows[i], bench.disks[kind]);
+            }
+        }
+        disks_close(&bench);
+    }
+    (void)printf("%-32s %8s %8s %8s %8s %8s\n", "", "plain", "LUKS", "store", "/plain", "/LUKS");
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        double medians[KIND_COUNT];
+
+        for (unsigned kind = 0; kind < KIND_COUNT; kind++) {
+            qsort(figures[i][kind], round_count, sizeof(double), figure_compare);
+            medians[kind] = figures[i][kind][round_count / 2];
+        }
+        (void)printf("%-26s %5s %8.1f %8.1f %8.1f %8.2f %8.2f\n", rows[i].name,
+                     is_large(&rows[i]) ? "MiB/s" : "us", medians[KIND_PLAIN], medians[KIND_LUKS],
+                     medians[KIND_STORE], medians[KIND_STORE] / medians[KIND_PLAIN],
+                     medians[KIND_STORE] / medians[KIND_LUKS]);
+    }
+    assert_int_equal(uv_loop_close(&bench.loop), 0);
+}
