@@ -75,6 +75,7 @@ LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a
 sbin_PROGRAMS += nodeagent/launcher/tccp-disk
 nodeagent_launcher_tccp_disk_SOURCES = %D%/disk/main.c
 nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON)
+dist_man_MANS += docs/man/tccp-disk.8
 
 # Serial lines, their logs, and the owners' channels.
 noinst_LIBRARIES += nodeagent/libconsole.a
