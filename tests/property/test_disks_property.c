@@ -82,7 +82,7 @@ static const enum command_kind kinds[] = {
     COMMAND_OWNERSHIP_REVERTED, COMMAND_DISK_ACCEPTED,      COMMAND_DISK_RESIZED,
 };
 
-/* Half of the time one that may bring the VM further. */
+/* Mostly one that may bring the VM further. */
 static enum command_kind any_kind(struct run *run)
 {
     static const enum command_kind next[VM_STATE_COUNT][4] = {
@@ -105,14 +105,20 @@ static enum command_kind any_kind(struct run *run)
     const struct vm *vm = vm_of(run);
     const struct node *owner = registry_node(run->fixture.registry, vm->owner.node);
 
-    if (draw(run, 2) == 0 && (kind != COMMAND_RECOVERED || draw(run, 4) == 0)) {
+    if (draw(run, 3) == 0 && (kind != COMMAND_RECOVERED || draw(run, 4) == 0)) {
         return kind;
     }
     if (!owner->registration.live && draw(run, 2) == 0) {
         return COMMAND_NODE_REGISTERED;
     }
+    if (vm->state == VM_RUNNING && vm->granted_generation != vm->generation) {
+        return COMMAND_GRANT_ISSUED;
+    }
     if (owner->standing != NODE_GOOD && vm->state == VM_RUNNING) {
         return COMMAND_GRANT_WITHDRAWN;
+    }
+    if (vm->peer_complete && draw(run, 2) == 0) {
+        return vm->state == VM_LOST ? COMMAND_OWNERSHIP_REVERTED : COMMAND_VM_STOPPED;
     }
     return recovery_doubts(run->fixture.registry, vm) ? COMMAND_VM_LOCATED
                                                       : next[vm->state][draw(run, 4)];
@@ -162,11 +168,13 @@ static struct command any_command(struct run *run, struct disk_note *note)
         command.disks_noted.items = note;
         return command;
     case COMMAND_MIGRATION_AUTHORIZED:
-        return fixture_migration(fixture, VM, draw(run, NODES));
+        return fixture_migration(fixture, VM, draw(run, 4) == 0 ? LOCAL_NODE : node == 0);
     case COMMAND_MIGRATION_REPORTED:
     case COMMAND_MIGRATION_DONE:
     case COMMAND_MIGRATION_ABORTED:
-        command = fixture_migration_command(fixture, kind, VM, draw(run, SIDE_COUNT));
+        command = fixture_migration_command(
+            fixture, kind, VM,
+            vm_of(run)->reported[SIDE_SOURCE] ? SIDE_DESTINATION : draw(run, SIDE_COUNT));
         command.migration.disk = any_state(run, true);
         return command;
     default:

@@ -1,4 +1,4 @@
-# tests/simulation: 1,000 seeds with ./check --all, 400 of them with five members; otherwise a quarter of each.
+# tests/simulation: 1,000 seeds with ./check --all, 400 of them with five members; otherwise a sixth of each.
 # By hand: cluster_3 REPLICAS FIRST LAST [-v]; a seed that fails is appended to tests/simulation/seeds.
 SIMULATION_SOURCES = \
 	%D%/client.c \

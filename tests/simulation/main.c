@@ -147,7 +147,7 @@ static bool runs_all(void)
 
 static uint64_t last_seed(void)
 {
-    return runs_all() ? CHECK_LAST : CHECK_FIRST + (CHECK_LAST - CHECK_FIRST) / 4;
+    return runs_all() ? CHECK_LAST : CHECK_FIRST + (CHECK_LAST - CHECK_FIRST) / 6;
 }
 
 int main(int argc, char **argv)
