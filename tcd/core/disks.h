@@ -24,7 +24,7 @@ const struct node *disk_eraser(const struct registry *registry, const struct vm 
 bool disk_awaits_erasure(const struct registry *registry, const struct vm *vm);
 
 /* What a stopped or lost VM whose disk lasts waits for, and who can do what about it: a sentence
- * for people. "" for any other VM. Customers know no nodes. Looks at all nodes. */
+ * for people. "" for any other VM. Customers know no nodes. May look at all nodes. */
 struct disk_wait {
     char text[2 * CORE_DETAIL_LENGTH_MAX + 2];
 };

@@ -203,10 +203,12 @@ bool pending_seeks_place(const struct registry *registry, const struct vm *vm)
 {
     const struct node *owner = registry_node(registry, vm->owner.node);
 
+    if (vm_disk_is_local(vm)) {
+        return false;
+    }
     return (vm->state == VM_RUNNING && vm->policy.on_quarantine == ON_QUARANTINE_MIGRATE && owner &&
             owner->standing == NODE_QUARANTINED) ||
-           (owner && pending_is_to_restart(registry, vm)) ||
-           (vm->disk.is_to_erase && !vm_disk_is_local(vm));
+           (owner && pending_is_to_restart(registry, vm)) || vm->disk.is_to_erase;
 }
 
 static void of_lost(const struct registry *registry, const struct node *owner,

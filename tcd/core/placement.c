@@ -157,12 +157,17 @@ bool placement_shares_disk(const struct node *node, const struct launch_policy *
     return policy->may_migrate && node->host.storage[0] != '\0';
 }
 
+static bool is_bound(const struct registry *registry, const struct placement_demand *demand)
+{
+    return registry_time_s(registry) < demand->disk_node_until_s;
+}
+
 enum objection placement_objection(const struct registry *registry, const struct node *node,
                                    const struct placement_demand *demand)
 {
     enum objection objection;
 
-    if (node->id != demand->disk_node && registry_time_s(registry) < demand->disk_node_until_s) {
+    if (is_bound(registry, demand) && node->id != demand->disk_node) {
         return OBJECTION_DISK_ELSEWHERE;
     }
     if (registry_node_admits(registry, node) != REFUSAL_NONE) {
@@ -212,6 +217,13 @@ const struct node *placement_pick(const struct registry *registry,
     const struct node *node, *best = NULL;
     size_t cursor = 0;
 
+    if (is_bound(registry, demand)) {
+        node = registry_node(registry, demand->disk_node);
+        return node && node->id != besides &&
+                       placement_objection(registry, node, demand) == OBJECTION_NONE
+                   ? node
+                   : NULL;
+    }
     while ((node = registry_node_next(registry, &cursor))) {
         if (node->id != besides && (!best || is_better(node, best, demand)) &&
             placement_objection(registry, node, demand) == OBJECTION_NONE) {

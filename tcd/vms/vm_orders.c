@@ -597,7 +597,7 @@ static void restart_next(struct vm_orders *orders)
     const struct vm *vm;
 
     while (orders->restarted_ms == 0 && (vm = registry_vm_next(registry, &cursor))) {
-        if (vm->state == VM_LOST && pending_seeks_place(registry, vm)) {
+        if (vm->state == VM_LOST && pending_is_to_restart(registry, vm)) {
             look_at(orders, vm);
         }
     }

@@ -557,6 +557,7 @@ TEST(after_a_power_cut_it_waits_for_the_node_of_its_disk)
     run_on(ALONE);
     fence(ALONE);
     assert_string_equal(pending_names(), "");
+    assert_false(pending_seeks_place(fixture.registry, vm()));
     assert_says(waits_for(true), "on node node-2 that is away; then it starts again by itself");
     assert_null(strstr(waits_for(false), "node-2"));
     assert_string_equal(start_on(SHARING), "no-placement");
