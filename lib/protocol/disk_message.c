@@ -34,7 +34,24 @@ Tccp__DiskOrder *disk_order_to_message(const struct disk_order *order,
     room->message.state = disk_state_to_message(&order->state, &room->state);
     room->message.size = order->size;
     room->message.storage = message_string(order->storage);
+    memcpy(room->snapshots, order->snapshots, sizeof room->snapshots);
+    room->message.snapshots = room->snapshots;
+    room->message.n_snapshots = order->snapshot_count;
+    room->message.restore = order->restore;
     return &room->message;
+}
+
+static bool snapshots_read(const Tccp__DiskOrder *message, struct disk_order *order)
+{
+    for (size_t i = 0; i < message->n_snapshots; i++) {
+        if (i == DISK_SNAPSHOT_COUNT_MAX ||
+            message->snapshots[i] <= (i > 0 ? message->snapshots[i - 1] : 0)) {
+            return false;
+        }
+        order->snapshots[order->snapshot_count++] = message->snapshots[i];
+    }
+    order->restore = message->restore;
+    return order->restore == 0 || disk_order_has_snapshot(order, order->restore);
 }
 
 bool disk_order_of_message(const Tccp__DiskOrder *message, struct disk_order *ret_order)
@@ -42,7 +59,7 @@ bool disk_order_of_message(const Tccp__DiskOrder *message, struct disk_order *re
     struct disk_order order = {0};
 
     if (!message || !disk_state_of_message(message->state, &order.state) ||
-        !disk_size_is_good(message->size) ||
+        !disk_size_is_good(message->size) || !snapshots_read(message, &order) ||
         (message->storage[0] && !typed_is_valid(TYPED_NAME, message->storage, NULL))) {
         return false;
     }

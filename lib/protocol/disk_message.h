@@ -14,6 +14,7 @@ bool disk_state_of_message(const Tccp__DiskState *message, struct disk_state *re
 struct disk_order_message {
     Tccp__DiskOrder message;
     Tccp__DiskState state;
+    uint64_t snapshots[DISK_SNAPSHOT_COUNT_MAX];
 };
 /* Likewise. */
 Tccp__DiskOrder *disk_order_to_message(const struct disk_order *order,

@@ -10,7 +10,8 @@
 
 enum {
     DISK_SECTOR_SIZE = 512,
-    DISK_NOTE_COUNT_MAX = 1024, /* in one DiskNotes */
+    DISK_SNAPSHOT_COUNT_MAX = 16, /* of one disk */
+    DISK_NOTE_COUNT_MAX = 1024,   /* in one DiskNotes */
 };
 #define DISK_SIZE_MAX (UINT64_C(16) << 40) /* bytes */
 
@@ -26,7 +27,22 @@ struct disk_order {
     struct disk_state state;
     uint64_t size;                     /* bytes, as the guest sees it */
     char storage[NAME_LENGTH_MAX + 1]; /* the shared folder's name; "": it lies on its node */
+    unsigned snapshot_count;
+    uint64_t
+        snapshots[DISK_SNAPSHOT_COUNT_MAX]; /* numbers of those that are ready: rising, not 0 */
+    uint64_t
+        restore; /* one of them: its files take the disk's place before it is opened; 0: none */
 };
+
+static inline bool disk_order_has_snapshot(const struct disk_order *order, uint64_t number)
+{
+    for (unsigned i = 0; i < order->snapshot_count; i++) {
+        if (order->snapshots[i] == number) {
+            return true;
+        }
+    }
+    return false;
+}
 
 static inline bool disk_size_is_good(uint64_t size)
 {

@@ -11,7 +11,20 @@
 struct disk_client;
 struct uv_loop_s;
 
+enum disk_copy_state {
+    DISK_COPY_NONE,
+    DISK_COPY_UNDER_WAY,
+    DISK_COPY_IN_STEP, /* it has caught up, and is kept so: ending it takes a moment */
+    DISK_COPY_FAILED,  /* until the next is begun, or it is cancelled */
+};
+struct disk_copy {
+    enum disk_copy_state state;
+    enum status failure;        /* with DISK_COPY_FAILED; STATUS_FULL: no room for it */
+    uint64_t copied_size, size; /* bytes; both may rise */
+};
+
 struct disk_answer {
+    struct disk_copy copy;         /* in every answer */
     enum status status;            /* STATUS_CLOSED: tccp-disk has ended */
     const struct refusal *refusal; /* with STATUS_REFUSED */
     struct disk_state state;       /* with STATUS_OK; with a refusal what was found, or zeroes */
@@ -54,5 +67,19 @@ void disk_client_note(struct disk_client *client, disk_on_answer on_answer, void
 /* Flushes, refuses writes from now on, and answers with the closed state; also after QEMU's end,
  * and again. STATUS_NOT_READY: it has not begun to write. */
 void disk_client_release(struct disk_client *client, disk_on_answer on_answer, void *argument);
+
+/*
+ * Begins to copy the store's files to these, which are empty and stay the caller's, while QEMU goes
+ * on. One copy at a time (STATUS_BUSY). A copy that fails costs the guest nothing.
+ */
+void disk_client_copy(struct disk_client *client, const int files[STORE_FILE_COUNT],
+                      disk_on_answer on_answer, void *argument);
+/* Only answers; flushes nothing. */
+void disk_client_look(struct disk_client *client, disk_on_answer on_answer, void *argument);
+/* Ends a copy that is in step (else STATUS_NOT_READY): it is durable, and opens in the closed state
+ * of the answer. The store itself goes on. */
+void disk_client_cut(struct disk_client *client, disk_on_answer on_answer, void *argument);
+/* Gives up whatever copy there is. on_answer may be NULL. */
+void disk_client_cancel(struct disk_client *client, disk_on_answer on_answer, void *argument);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -27,14 +28,14 @@ static void disk_folders_close(struct disk_folders *folders)
 DEFINE_OWN_VALUE(disk_folders, disk_folders_close)
 
 struct file_name {
-    char text[16];
+    char text[40];
 };
 
-static struct file_name name_of(enum store_file file)
+static struct file_name name_of(uint64_t number, enum store_file file)
 {
     struct file_name name;
 
-    (void)snprintf(name.text, sizeof name.text, "0.%s", store_file_name(file));
+    (void)snprintf(name.text, sizeof name.text, "%" PRIu64 ".%s", number, store_file_name(file));
     return name;
 }
 
@@ -60,13 +61,16 @@ static bool own_open(struct disk_folders *folders)
 }
 
 /* A pipe of that name must not hold us up. */
-static enum status file_open(int folder, enum store_file file, bool is_new, int *ret_fd,
-                             struct refusal *ret_refusal)
+static enum status file_open(int folder, struct file_name name, enum disk_opening opening,
+                             int *ret_fd, struct refusal *ret_refusal)
 {
-    const struct file_name name = name_of(file);
-    const int fd = openat(
-        folder, name.text,
-        O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | (is_new ? O_CREAT : 0), 0600);
+    static const int flags[] = {[DISK_FILES_EXISTING] = 0,
+                                [DISK_FILES_ANY] = O_CREAT,
+                                [DISK_FILES_EMPTY] = O_CREAT | O_TRUNC,
+                                [DISK_FILES_NEW] = O_CREAT | O_EXCL};
+    const int fd =
+        openat(folder, name.text,
+               O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | flags[opening], 0600);
     struct stat info;
 
     if (fd < 0) {
@@ -80,10 +84,12 @@ static enum status file_open(int folder, enum store_file file, bool is_new, int 
     return STATUS_OK;
 }
 
-enum status disk_folder_open(const struct disk_place *place, bool is_new,
-                             int ret_files[STORE_FILE_COUNT], struct refusal *ret_refusal)
+enum status disk_folder_open(const struct disk_place *place, uint64_t number,
+                             enum disk_opening opening, int ret_files[STORE_FILE_COUNT],
+                             struct refusal *ret_refusal)
 {
     OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
+    const bool is_new = opening != DISK_FILES_EXISTING;
     enum status status = STATUS_OK;
     int files[STORE_FILE_COUNT];
     unsigned count = 0;
@@ -94,7 +100,8 @@ enum status disk_folder_open(const struct disk_place *place, bool is_new,
         return missing("the disk's folder", ret_refusal);
     }
     while (status == STATUS_OK && count < STORE_FILE_COUNT) {
-        status = file_open(folders.own, (enum store_file)count, is_new, &files[count], ret_refusal);
+        status = file_open(folders.own, name_of(number, (enum store_file)count), opening,
+                           &files[count], ret_refusal);
         count += status == STATUS_OK;
     }
     if (status == STATUS_OK && is_new && (fsync(folders.own) != 0 || fsync(folders.all) != 0)) {
@@ -120,7 +127,7 @@ enum status disk_folder_erase(const struct disk_place *place, struct refusal *re
                                                    : missing("the disk's folder", ret_refusal);
     }
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        const struct file_name name = name_of((enum store_file)i);
+        const struct file_name name = name_of(0, (enum store_file)i);
 
         if (unlinkat(folders.own, name.text, 0) != 0 && errno != ENOENT && errno != EISDIR) {
             return missing(name.text, ret_refusal);

@@ -97,9 +97,11 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     uint64_t disk_size;
 
     TRY(order_check(order, ret_refusal));
-    TRY(order->disk_folder ? disk_folder_open(&(struct disk_place){order->disk_folder, order->vm},
-                                              order->disk_is_new, set->store, ret_refusal)
-                           : image_overlay_check(&overlay, ret_refusal));
+    TRY(order->disk_folder
+            ? disk_folder_open(&(struct disk_place){order->disk_folder, order->vm}, 0,
+                               order->disk_is_new ? DISK_FILES_ANY : DISK_FILES_EXISTING,
+                               set->store, ret_refusal)
+            : image_overlay_check(&overlay, ret_refusal));
     if (manifest->kernel.size > 0) {
         TRY(blob_load(order, "kernel", &manifest->kernel, &set->kernel, ret_refusal));
         TRY(blob_load(order, "initrd", &manifest->initrd, &set->initrd, ret_refusal));
