@@ -155,7 +155,9 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
 	%D%/vm/vm_record.c %D%/vm/vm_record.h \
+	%D%/vm/vm_snapshot.c \
 	%D%/vm/vms.c %D%/vm/vms.h \
+	%D%/vm/vms_disk_tasks.c \
 	%D%/vm/vms_disks.c \
 	%D%/vm/vms_internal.h \
 	%D%/vm/vms_orders.c \

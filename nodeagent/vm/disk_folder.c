@@ -2,13 +2,20 @@
 
 #include "lib/base/text.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+/* Behind the name of a snapshot's tree, until all its files are whole. */
+#define UNFINISHED ".new"
+
+enum { PIECE_SIZE = 16 << 20 }; /* bytes */
 
 /* The folder of all disks, and that of one VM in it; -1: not open. */
 struct disk_folders {
@@ -31,11 +38,12 @@ struct file_name {
     char text[40];
 };
 
-static struct file_name name_of(uint64_t number, enum store_file file)
+static struct file_name name_of(uint64_t number, enum store_file file, const char *suffix)
 {
     struct file_name name;
 
-    (void)snprintf(name.text, sizeof name.text, "%" PRIu64 ".%s", number, store_file_name(file));
+    (void)snprintf(name.text, sizeof name.text, "%" PRIu64 ".%s%s", number, store_file_name(file),
+                   suffix);
     return name;
 }
 
@@ -84,40 +92,115 @@ static enum status file_open(int folder, struct file_name name, enum disk_openin
     return STATUS_OK;
 }
 
+struct file_set {
+    int fds[STORE_FILE_COUNT];
+    unsigned count; /* that are open */
+};
+
+static void file_set_close(struct file_set *set)
+{
+    while (set->count > 0) {
+        (void)close(set->fds[--set->count]);
+    }
+}
+DEFINE_OWN_VALUE(file_set, file_set_close)
+
+/* tree_suffix: behind the name of the tree. */
+static enum status file_set_open(const struct disk_folders *folders, uint64_t number,
+                                 enum disk_opening opening, const char *tree_suffix,
+                                 struct file_set *set, struct refusal *ret_refusal)
+{
+    for (; set->count < STORE_FILE_COUNT; set->count++) {
+        const enum store_file file = (enum store_file)set->count;
+
+        TRY(file_open(folders->own,
+                      name_of(number, file, file == STORE_FILE_TREE ? tree_suffix : ""), opening,
+                      &set->fds[file], ret_refusal));
+    }
+    return STATUS_OK;
+}
+
+static enum status folders_open(const struct disk_place *place, bool may_make,
+                                struct disk_folders *folders, struct refusal *ret_refusal)
+{
+    TRY(all_open(place, folders, ret_refusal));
+    if ((may_make && mkdirat(folders->all, folders->name, 0700) != 0 && errno != EEXIST) ||
+        !own_open(folders)) {
+        return missing("the disk's folder", ret_refusal);
+    }
+    return STATUS_OK;
+}
+
+static enum status names_sync(const struct disk_folders *folders, struct refusal *ret_refusal)
+{
+    return fsync(folders->own) == 0 && fsync(folders->all) == 0
+               ? STATUS_OK
+               : missing("the disk's folder", ret_refusal);
+}
+
 enum status disk_folder_open(const struct disk_place *place, uint64_t number,
                              enum disk_opening opening, int ret_files[STORE_FILE_COUNT],
                              struct refusal *ret_refusal)
 {
     OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
-    const bool is_new = opening != DISK_FILES_EXISTING;
-    enum status status = STATUS_OK;
-    int files[STORE_FILE_COUNT];
-    unsigned count = 0;
+    OWN(file_set) struct file_set set = {.count = 0};
 
-    TRY(all_open(place, &folders, ret_refusal));
-    if ((is_new && mkdirat(folders.all, folders.name, 0700) != 0 && errno != EEXIST) ||
-        !own_open(&folders)) {
-        return missing("the disk's folder", ret_refusal);
+    TRY(folders_open(place, opening != DISK_FILES_EXISTING, &folders, ret_refusal));
+    TRY(file_set_open(&folders, number, opening, "", &set, ret_refusal));
+    if (opening != DISK_FILES_EXISTING) {
+        TRY(names_sync(&folders, ret_refusal));
     }
-    while (status == STATUS_OK && count < STORE_FILE_COUNT) {
-        status = file_open(folders.own, name_of(number, (enum store_file)count), opening,
-                           &files[count], ret_refusal);
-        count += status == STATUS_OK;
-    }
-    if (status == STATUS_OK && is_new && (fsync(folders.own) != 0 || fsync(folders.all) != 0)) {
-        status = missing("the disk's folder", ret_refusal);
-    }
-    if (status != STATUS_OK) {
-        while (count > 0) {
-            (void)close(files[--count]);
-        }
-        return status;
-    }
-    memcpy(ret_files, files, sizeof files);
+    memcpy(ret_files, set.fds, sizeof set.fds);
+    set.count = 0;
     return STATUS_OK;
 }
 
-enum status disk_folder_erase(const struct disk_place *place, struct refusal *ret_refusal)
+/* --- removing --- */
+
+/* Only what would be written just so is ours. */
+static bool number_of_name(const char *name, uint64_t *ret_number)
+{
+    *ret_number = strtoull(name, NULL, 10);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        if (strcmp(name, name_of(*ret_number, (enum store_file)i, "").text) == 0) {
+            return true;
+        }
+    }
+    return strcmp(name, name_of(*ret_number, STORE_FILE_TREE, UNFINISHED).text) == 0;
+}
+
+/* Those numbered from `first` to `last`, but for the snapshots of `kept`, which may be NULL. */
+static enum status files_remove(const struct disk_folders *folders, uint64_t first, uint64_t last,
+                                const struct disk_order *kept, struct refusal *ret_refusal)
+{
+    const int fd = openat(folders->own, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *files = fd >= 0 ? fdopendir(fd) : NULL;
+    enum status status = STATUS_OK;
+    const struct dirent *file;
+    uint64_t number;
+
+    if (!files) {
+        status = missing("the disk's folder", ret_refusal);
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+        return status;
+    }
+    while (status == STATUS_OK && (file = readdir(files))) {
+        if (number_of_name(file->d_name, &number) && number >= first && number <= last &&
+            !(kept && disk_order_has_snapshot(kept, number)) &&
+            unlinkat(folders->own, file->d_name, 0) != 0 && errno != ENOENT && errno != EISDIR) {
+            status = missing(file->d_name, ret_refusal);
+        }
+    }
+    (void)closedir(files);
+    TRY(status);
+    /* The coordinator forgets them at our word: no power cut may bring them back. */
+    return names_sync(folders, ret_refusal);
+}
+
+static enum status remove_if_there(const struct disk_place *place, uint64_t first, uint64_t last,
+                                   const struct disk_order *kept, struct refusal *ret_refusal)
 {
     OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
 
@@ -126,17 +209,123 @@ enum status disk_folder_erase(const struct disk_place *place, struct refusal *re
         return errno == ENOENT || errno == ENOTDIR ? STATUS_OK
                                                    : missing("the disk's folder", ret_refusal);
     }
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        const struct file_name name = name_of(0, (enum store_file)i);
+    TRY(files_remove(&folders, first, last, kept, ret_refusal));
+    if (first == 0) {
+        (void)unlinkat(folders.all, folders.name, AT_REMOVEDIR);
+    }
+    return STATUS_OK;
+}
 
-        if (unlinkat(folders.own, name.text, 0) != 0 && errno != ENOENT && errno != EISDIR) {
-            return missing(name.text, ret_refusal);
+enum status disk_folder_erase(const struct disk_place *place, struct refusal *ret_refusal)
+{
+    return remove_if_there(place, 0, UINT64_MAX, NULL, ret_refusal);
+}
+
+enum status disk_folder_tidy(const struct disk_place *place, uint64_t bound,
+                             const struct disk_order *kept, struct refusal *ret_refusal)
+{
+    return bound <= 1 ? STATUS_OK : remove_if_there(place, 1, bound - 1, kept, ret_refusal);
+}
+
+/* --- copying --- */
+
+static enum status copy_failed(void)
+{
+    return errno == ENOSPC || errno == EDQUOT ? STATUS_FULL : STATUS_IO;
+}
+
+/* A piece at a time is synced, so that nobody else's sync waits behind all of it. */
+static enum status range_copy(int from, int to, off_t offset, off_t end,
+                              struct disk_copying *copying)
+{
+    while (offset < end) {
+        off_t to_offset = offset;
+        const size_t size = end - offset < PIECE_SIZE ? (size_t)(end - offset) : PIECE_SIZE;
+        ssize_t count;
+
+        if (atomic_load(copying->is_cancelled)) {
+            return STATUS_CLOSED;
+        }
+        count = copy_file_range(from, &offset, to, &to_offset, size, 0);
+        if (count == 0) {
+            return STATUS_IO;
+        }
+        if (count < 0 ? errno != EINTR : count == PIECE_SIZE && fdatasync(to) != 0) {
+            return copy_failed();
+        }
+        atomic_fetch_add(&copying->copied_size, count > 0 ? (uint64_t)count : 0);
+    }
+    return STATUS_OK;
+}
+
+/* Holes stay holes. */
+static enum status file_copy(int from, int to, struct disk_copying *copying)
+{
+    off_t offset = 0;
+
+    while ((offset = lseek(from, offset, SEEK_DATA)) >= 0) {
+        const off_t end = lseek(from, offset, SEEK_HOLE);
+
+        if (end <= offset) {
+            return STATUS_IO;
+        }
+        TRY(range_copy(from, to, offset, end, copying));
+        offset = end;
+    }
+    return errno == ENXIO && fdatasync(to) == 0 ? STATUS_OK : copy_failed();
+}
+
+/* Into new files: whoever still has the old ones open writes to nothing that counts. */
+static enum status set_copy(const struct disk_folders *folders, uint64_t from_number,
+                            uint64_t to_number, const char *tree_suffix,
+                            struct disk_copying *copying, struct refusal *ret_refusal)
+{
+    OWN(file_set) struct file_set from = {.count = 0};
+    OWN(file_set) struct file_set to = {.count = 0};
+    struct stat info;
+
+    TRY(file_set_open(folders, from_number, DISK_FILES_EXISTING, "", &from, ret_refusal));
+    if (atomic_load(copying->is_cancelled)) {
+        return STATUS_CLOSED;
+    }
+    TRY(files_remove(folders, to_number, to_number, NULL, ret_refusal));
+    TRY(file_set_open(folders, to_number, DISK_FILES_NEW, tree_suffix, &to, ret_refusal));
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        if (fstat(from.fds[i], &info) == 0) {
+            atomic_fetch_add(&copying->size, (uint64_t)info.st_blocks * S_BLKSIZE);
         }
     }
-    /* The coordinator forgets the disk at our word: no power cut may bring it back. */
-    if (fsync(folders.own) != 0) {
-        return missing("the disk's folder", ret_refusal);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        TRY(file_copy(from.fds[i], to.fds[i], copying));
     }
-    (void)unlinkat(folders.all, folders.name, AT_REMOVEDIR);
     return STATUS_OK;
+}
+
+enum status disk_folder_snapshot(const struct disk_place *place, uint64_t number,
+                                 struct disk_copying *copying, struct refusal *ret_refusal)
+{
+    OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
+    const struct file_name tree = name_of(number, STORE_FILE_TREE, "");
+
+    ASSERT(number != 0);
+    TRY(folders_open(place, false, &folders, ret_refusal));
+    if (faccessat(folders.own, tree.text, F_OK, AT_SYMLINK_NOFOLLOW) != 0) {
+        TRY(set_copy(&folders, 0, number, UNFINISHED, copying, ret_refusal));
+        if (renameat(folders.own, name_of(number, STORE_FILE_TREE, UNFINISHED).text, folders.own,
+                     tree.text) != 0) {
+            return missing(tree.text, ret_refusal);
+        }
+    }
+    return names_sync(&folders, ret_refusal);
+}
+
+enum status disk_folder_restore(const struct disk_place *place, uint64_t number,
+                                struct disk_copying *copying, struct refusal *ret_refusal)
+{
+    OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
+
+    ASSERT(number != 0);
+    TRY(folders_open(place, false, &folders, ret_refusal));
+    TRY(set_copy(&folders, number, 0, "", copying, ret_refusal));
+    return names_sync(&folders, ret_refusal);
 }

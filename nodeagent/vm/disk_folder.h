@@ -9,6 +9,8 @@
 
 #include "lib/disk/store.h"
 
+#include <stdatomic.h>
+
 struct disk_place {
     const char *folder;
     struct digest vm;
@@ -31,5 +33,28 @@ WARN_UNUSED enum status disk_folder_open(const struct disk_place *place, uint64_
  * Refusals: DISK_MISSING. */
 WARN_UNUSED enum status disk_folder_erase(const struct disk_place *place,
                                           struct refusal *ret_refusal);
+/* Likewise, of the snapshots below `bound` that are not those of `kept`. */
+WARN_UNUSED enum status disk_folder_tidy(const struct disk_place *place, uint64_t bound,
+                                         const struct disk_order *kept,
+                                         struct refusal *ret_refusal);
+
+/* Between the thread that copies and another. */
+struct disk_copying {
+    const atomic_bool *is_cancelled;
+    atomic_uint_least64_t copied_size, size; /* bytes; zero at first */
+};
+
+/*
+ * Copies the files of a disk that nobody writes to, durably. A snapshot that is whole already is
+ * left as it is: the disk may have gone on since. STATUS_CLOSED: cancelled; STATUS_FULL, STATUS_IO.
+ * Refusals: DISK_MISSING.
+ */
+WARN_UNUSED enum status disk_folder_snapshot(const struct disk_place *place, uint64_t number,
+                                             struct disk_copying *copying,
+                                             struct refusal *ret_refusal);
+/* The same, the other way and in any case. The disk's files stay if the snapshot's are missing. */
+WARN_UNUSED enum status disk_folder_restore(const struct disk_place *place, uint64_t number,
+                                            struct disk_copying *copying,
+                                            struct refusal *ret_refusal);
 
 #endif

@@ -83,6 +83,27 @@ static enum status order_check(const struct image_order *order, struct refusal *
     return STATUS_OK;
 }
 
+static enum status disk_get(const struct image_order *order, struct image_set *set,
+                            struct refusal *ret_refusal)
+{
+    static const atomic_bool never;
+    const struct disk_place place = {order->disk_folder, order->vm};
+    struct disk_copying copying = {.is_cancelled =
+                                       order->is_cancelled ? order->is_cancelled : &never};
+
+    if (order->restore != 0) {
+        const enum status status =
+            disk_folder_restore(&place, order->restore, &copying, ret_refusal);
+
+        if (status == STATUS_FULL || status == STATUS_IO) {
+            return refuse(ret_refusal, REFUSAL_DISK_MISSING, "the snapshot cannot be copied: %s",
+                          status_text(status));
+        }
+        TRY(status);
+    }
+    return disk_folder_open(&place, 0, order->disk_opening, set->store, ret_refusal);
+}
+
 static enum status fetch(const struct image_order *order, struct image_set *set,
                          struct refusal *ret_refusal)
 {
@@ -97,11 +118,8 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     uint64_t disk_size;
 
     TRY(order_check(order, ret_refusal));
-    TRY(order->disk_folder
-            ? disk_folder_open(&(struct disk_place){order->disk_folder, order->vm}, 0,
-                               order->disk_is_new ? DISK_FILES_ANY : DISK_FILES_EXISTING,
-                               set->store, ret_refusal)
-            : image_overlay_check(&overlay, ret_refusal));
+    TRY(order->disk_folder ? disk_get(order, set, ret_refusal)
+                           : image_overlay_check(&overlay, ret_refusal));
     if (manifest->kernel.size > 0) {
         TRY(blob_load(order, "kernel", &manifest->kernel, &set->kernel, ret_refusal));
         TRY(blob_load(order, "initrd", &manifest->initrd, &set->initrd, ret_refusal));

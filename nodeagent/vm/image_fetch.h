@@ -35,7 +35,8 @@ struct image_order {
     uint64_t start_generation; /* in the name of a shared overlay */
     struct view overlay_key;   /* text; not for one that exists */
     const char *disk_folder;   /* of a disk that lasts; NULL: it has an overlay */
-    bool disk_is_new;          /* nothing is known to have been written to it */
+    enum disk_opening disk_opening;
+    uint64_t restore; /* the snapshot whose files take the disk's place first; 0: none */
 };
 
 /*

@@ -129,6 +129,23 @@ enum status entry_disk_ordered(struct vm_entry *entry, const struct launch_order
     return vm_disk_key(key, &entry->record.vm, &disk->key);
 }
 
+void entry_disk_fetch(const struct vm_entry *entry, struct image_order *order)
+{
+    const struct entry_disk *disk = entry->disk;
+
+    if (!disk) {
+        return;
+    }
+    order->disk_folder = disk->folder;
+    if (entry->migration != 0) {
+        order->disk_opening = disk->is_shared ? DISK_FILES_EXISTING : DISK_FILES_EMPTY;
+    } else {
+        order->disk_opening =
+            disk->order.state.sequence == 0 ? DISK_FILES_ANY : DISK_FILES_EXISTING;
+        order->restore = disk->order.restore;
+    }
+}
+
 static void on_store_gone(void *argument)
 {
     struct vm_entry *entry = argument;
@@ -341,6 +358,7 @@ bool entry_disk_close(struct vm_entry *entry)
         return true;
     }
     secret_free(&disk->key);
+    entry_snapshot_free(entry);
     if (disk->timer) {
         timer_free(TAKE(disk->timer));
     }

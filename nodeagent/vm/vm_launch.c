@@ -551,7 +551,7 @@ static void done_fetch(void *argument, struct image_result *result)
 
 static enum status fetch_start(struct vm_entry *entry)
 {
-    const struct image_order order = {
+    struct image_order order = {
         .manifest = &entry->manifest,
         .location = entry->location,
         .image_key = secret_view(&entry->image_key),
@@ -563,11 +563,9 @@ static enum status fetch_start(struct vm_entry *entry)
             entry->overlay_mode == OVERLAY_PRIVATE ? NULL : entry->vms->config.shared_folder,
         .start_generation = entry->start_generation,
         .overlay_key = secret_view(&entry->overlay_key),
-        .disk_folder = entry->disk ? entry->disk->folder : NULL,
-        .disk_is_new =
-            entry->disk && entry->migration == 0 && entry->disk->order.state.sequence == 0,
     };
 
+    entry_disk_fetch(entry, &order);
     TRY(image_job_start(entry->vms->image_jobs, &order, done_fetch, entry, &entry->fetch));
     entry->calls++;
     return STATUS_OK;

@@ -455,6 +455,7 @@ static void take_first(struct vm_entry *entry, const struct migration_ticket *ti
                                 entry_is_rebooting(entry))) {
         return;
     }
+    entry_snapshot_drop(entry, UINT64_MAX);
     entry_move_free(entry);
     move = calloc(1, sizeof *move);
     ASSERT(move);

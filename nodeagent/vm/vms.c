@@ -186,6 +186,8 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
         break;
     case TCCP__VM_ACTION__VM_ACTION_DISK:
     case TCCP__VM_ACTION__VM_ACTION_ERASE:
+    case TCCP__VM_ACTION__VM_ACTION_SNAPSHOT:
+    case TCCP__VM_ACTION__VM_ACTION_TIDY:
         vms_take_disk_command(vms, vm, command);
         break;
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
@@ -531,7 +533,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
     }
     vms->config = *config;
     TABLE_INIT(&vms->table, struct vm_entry, record.vm);
-    vms_disks_init(vms);
+    vms_disk_tasks_init(vms);
     vms->folder = strdup(config->folder);
     if (vms->folder) {
         status = worker_open(config->loop, REMOVAL_THREADS, REMOVAL_QUEUE_MAX, &vms->worker);
@@ -572,6 +574,7 @@ void vms_close(struct vms *vms)
     }
     vms->is_closing = true;
     image_jobs_close(vms->image_jobs);
+    (void)vms_cancel_disk_task(vms, NULL);
     if (vms->worker) {
         worker_close(vms->worker);
     }
@@ -587,7 +590,7 @@ void vms_close(struct vms *vms)
     if (vms->notes_timer) {
         timer_free(vms->notes_timer);
     }
-    table_free(&vms->erasures);
+    table_free(&vms->disk_jobs);
     table_free(&vms->table);
     free(vms->folder);
     free(vms);

@@ -1,5 +1,5 @@
-/* What concerns all of a node's lasting disks: where they lie, how far they have come, and the
- * erasing of those whose VM was deleted. */
+/* What concerns all of a node's lasting disks: where they lie, how far they have come, and what the
+ * coordinator wants done with them. */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -104,81 +104,41 @@ void vms_note_disk(struct vm_entry *entry, bool is_new_connection)
     }
 }
 
-/* --- erasing --- */
-
-struct erasure {
-    struct vms *vms;
-    struct disk_place place; /* key: its vm */
-    uint64_t generation;
-    enum status status;
-    struct refusal refusal;
-};
-
-static void work_erase(void *argument)
-{
-    struct erasure *erasure = argument;
-
-    erasure->status = disk_folder_erase(&erasure->place, &erasure->refusal);
-}
-
-static void done_erase(void *argument)
-{
-    struct erasure *erasure = argument;
-    const struct digest *vm = &erasure->place.vm;
-
-    (void)table_remove(&erasure->vms->erasures, vm);
-    if (erasure->status != STATUS_OK) {
-        vms_log_refusal("disk-not-erased", vm, erasure->status, &erasure->refusal);
-    } else if (!erasure->vms->is_closing) {
-        log_event(LOG_NOTICE, "disk-erased", "vm=%s", hex_short(digest_view(vm)).text);
-        vms_tell_erased(erasure->vms, vm, erasure->generation);
-    }
-    free(erasure);
-}
-
-void vms_disks_init(struct vms *vms)
-{
-    TABLE_INIT(&vms->erasures, struct erasure, place.vm);
-}
-
-/* What cannot be done now is asked for again. */
-static void erase(struct vms *vms, const struct digest *vm, uint64_t generation,
-                  const char *storage)
-{
-    struct vm_entry *entry = table_find(&vms->table, vm);
-    const char *folder = vms_disk_folder(vms, storage);
-    struct erasure *erasure;
-
-    if (entry && entry->record.generation > generation) {
-        return;
-    }
-    if (entry && entry->record.state != RECORD_OVER) {
-        entry_end(entry, RECORD_NO_OUTCOME, "it was deleted");
-        return;
-    }
-    if (!folder || table_find(&vms->erasures, vm)) {
-        return;
-    }
-    erasure = malloc(sizeof *erasure);
-    ASSERT(erasure);
-    *erasure = (struct erasure){vms, {folder, *vm}, generation, STATUS_CLOSED, {0}};
-    if (worker_submit(vms->worker, work_erase, done_erase, erasure) == STATUS_OK) {
-        table_insert(&vms->erasures, erasure);
-    } else {
-        free(erasure);
-    }
-}
+/* --- commands --- */
 
 void vms_take_disk_command(struct vms *vms, const struct digest *vm, const Tccp__VmCommand *command)
 {
     struct vm_entry *entry = table_find(&vms->table, vm);
-    struct disk_order order;
+    const bool is_here = entry && entry->record.state != RECORD_OVER;
+    struct disk_task task = {
+        .place.vm = *vm, .generation = command->generation, .number = command->number};
 
-    if (!disk_order_of_message(command->disk, &order)) {
+    if (!disk_order_of_message(command->disk, &task.order)) {
         log_event(LOG_WARNING, "command-malformed", "vm=%s", hex_short(digest_view(vm)).text);
+        return;
+    }
+    if (entry && entry->record.generation > command->generation) {
+        return;
+    }
+    task.place.folder = vms_disk_folder(vms, task.order.storage);
+    if (command->action == TCCP__VM_ACTION__VM_ACTION_DISK) {
+        if (is_here && entry->record.state != RECORD_ENDING) {
+            entry_disk_command(entry, command->generation, &task.order);
+        }
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_TIDY) {
+        if (is_here) {
+            entry_snapshot_drop(entry, task.number);
+        }
+        vms_do_disk_task(vms, DISK_TASK_TIDY, &task);
     } else if (command->action == TCCP__VM_ACTION__VM_ACTION_ERASE) {
-        erase(vms, vm, command->generation, order.storage);
-    } else if (entry && record_take_command(&entry->record, command->generation) == COMMAND_END) {
-        entry_disk_command(entry, command->generation, &order);
+        if (is_here) {
+            entry_end(entry, RECORD_NO_OUTCOME, "its files are to be erased");
+        } else {
+            vms_do_disk_task(vms, DISK_TASK_ERASE, &task);
+        }
+    } else if (task.number != 0 && is_here) {
+        entry_snapshot_take(entry, &task);
+    } else if (task.number != 0) {
+        vms_do_disk_task(vms, DISK_TASK_SNAPSHOT, &task);
     }
 }

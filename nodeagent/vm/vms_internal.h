@@ -1,7 +1,7 @@
 /* Shared by vms.c (messages of the coordinator and the launcher), vm_launch.c (one VM's way from
  * its order to its end), vm_pause.c (its grants are withdrawn), vm_guest.c and vm_power.c (what
- * guest version 2 has), vm_disk.c and vms_disks.c (disks that last) and vm_migration.c (its part in
- * a migration). */
+ * guest version 2 has), vm_disk.c, vm_snapshot.c, vms_disks.c and vms_disk_tasks.c (disks that
+ * last) and vm_migration.c (its part in a migration). */
 #ifndef TCCP_NODEAGENT_VMS_INTERNAL_H
 #define TCCP_NODEAGENT_VMS_INTERNAL_H
 
@@ -23,12 +23,12 @@ struct vms {
     char *folder;
     struct launcher_client *launcher; /* NULL: there is none */
     struct image_jobs *image_jobs;    /* with a launcher */
-    struct worker *worker;            /* removes shared overlays, erases disks */
+    struct worker *worker;            /* removes shared overlays, does tasks of disks */
     struct migration_port *port;      /* NULL: this node takes no migrations */
     struct port_client *cards;        /* NULL: this node has no networks */
     struct consoles *consoles;
-    struct table table;    /* struct vm_entry */
-    struct table erasures; /* that are under way */
+    struct table table;     /* struct vm_entry */
+    struct table disk_jobs; /* vms_disk_tasks.c */
     struct timer *notes_timer;
     bool gathers_notes;
     uint64_t ended_count; /* VMs, since the agent started */
@@ -80,6 +80,15 @@ struct entry_guest {
     bool is_stopping;
 };
 
+/* What the coordinator wants done with a disk's files. */
+struct disk_task {
+    struct disk_place place; /* without a folder where this node does not reach them */
+    uint64_t generation, number;
+    struct disk_order order;
+};
+
+struct entry_snapshot;
+
 /* What a VM has whose disk lasts. */
 struct entry_disk {
     /* Of its order. */
@@ -96,6 +105,7 @@ struct entry_disk {
     unsigned runs_asked;     /* and not answered */
     uint64_t run_generation; /* of the last of them */
     bool asks_state, asks_why;
+    struct entry_snapshot *snapshot; /* vm_snapshot.c; NULL: none was asked for */
 
     /* For the coordinator; zeroes: there is none. */
     struct disk_state opened, noted, told;
@@ -186,7 +196,13 @@ void vms_tell_paused(struct vm_entry *entry);
 void vms_tell_running(struct vm_entry *entry);
 /* The state in which its disk was opened, where the coordinator may be waiting for that. */
 void vms_tell_opened(struct vm_entry *entry);
-void vms_tell_erased(struct vms *vms, const struct digest *vm, uint64_t generation);
+/* Of a task: `report` has its event and what belongs to that. */
+void vms_tell_task(struct vms *vms, const struct disk_task *task, Tccp__VmReport *report);
+void vms_tell_copying(struct vms *vms, const struct disk_task *task, uint64_t copied_size,
+                      uint64_t size);
+/* refusal: with STATUS_REFUSED. */
+void vms_tell_no_snapshot(struct vms *vms, const struct disk_task *task, enum status status,
+                          const struct refusal *refusal);
 /* A GuestStatus, where the VM has one. */
 void vms_tell_guest(struct vm_entry *entry);
 void vms_send_inventory(struct vms *vms);
@@ -259,6 +275,8 @@ bool entry_is_rebooting(const struct vm_entry *entry);
 
 WARN_UNUSED enum status entry_disk_ordered(struct vm_entry *entry, const struct launch_order *order,
                                            struct view key, struct refusal *refusal);
+/* Says which files are to be opened for it. */
+void entry_disk_fetch(const struct vm_entry *entry, struct image_order *order);
 /* Its store was started, for this agent or another; takes the descriptor, which may be -1. */
 WARN_UNUSED enum status entry_disk_started(struct vm_entry *entry, int store_fd);
 /* The store gets key and files, and images.overlay becomes QEMU's socket to it. */
@@ -278,9 +296,34 @@ void entry_disk_event(struct vm_entry *entry, const char *name);
 bool entry_disk_close(struct vm_entry *entry);
 void entry_disk_free(struct vm_entry *entry);
 
+/* --- vm_snapshot.c: of a VM that runs; likewise --- */
+
+/* VM_ACTION_SNAPSHOT. */
+void entry_snapshot_take(struct vm_entry *entry, const struct disk_task *task);
+/* DISK_TASK_MAKE_FILES is done. files: with STATUS_OK; they stay the caller's. */
+void entry_snapshot_begin(struct vm_entry *entry, uint64_t number, enum status status,
+                          const struct refusal *refusal, const int files[STORE_FILE_COUNT]);
+/* One that is being taken, with a number below this, is given up. */
+void entry_snapshot_drop(struct vm_entry *entry, uint64_t bound);
+void entry_snapshot_free(struct vm_entry *entry);
+
+/* --- vms_disk_tasks.c --- */
+
+enum disk_task_kind {
+    DISK_TASK_ERASE,
+    DISK_TASK_TIDY,
+    DISK_TASK_SNAPSHOT,   /* of a VM that does not run */
+    DISK_TASK_MAKE_FILES, /* for that of one that does */
+};
+
+void vms_disk_tasks_init(struct vms *vms);
+/* On a thread, one at a time for each VM. False: not now; the coordinator asks again. */
+bool vms_do_disk_task(struct vms *vms, enum disk_task_kind kind, const struct disk_task *task);
+/* Has the VM's task, or with NULL every one, end soon. False: there is none. */
+bool vms_cancel_disk_task(struct vms *vms, const struct digest *vm);
+
 /* --- vms_disks.c --- */
 
-void vms_disks_init(struct vms *vms);
 /* storage: of a disk_order. NULL: this node does not have it. */
 const char *vms_disk_folder(const struct vms *vms, const char *storage);
 /* After a renewal: how far its disk has come goes to the coordinator, with others, if it is news.
@@ -288,7 +331,7 @@ const char *vms_disk_folder(const struct vms *vms, const char *storage);
 void vms_note_disk(struct vm_entry *entry, bool is_new_connection);
 /* Of notes_timer. */
 void vms_send_notes(void *argument);
-/* VM_ACTION_DISK and VM_ACTION_ERASE. */
+/* One that has a DiskOrder. */
 void vms_take_disk_command(struct vms *vms, const struct digest *vm,
                            const Tccp__VmCommand *command);
 

@@ -184,6 +184,10 @@ static void carry_out(struct vms *vms, const struct launch_order *order,
     enum order_answer answer =
         record_take_order(entry ? &entry->record : NULL, header->purpose, header->generation);
 
+    /* What is still being done with its files has to end first; the order comes again. */
+    if (answer == ORDER_BEGIN && vms_cancel_disk_task(vms, &header->vm)) {
+        answer = ORDER_WAIT;
+    }
     switch (answer) {
     case ORDER_BEGIN:
     case ORDER_TAKE:

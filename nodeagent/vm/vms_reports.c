@@ -1,10 +1,12 @@
 /* What the coordinator is told of this node's VMs. */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
+#include "lib/base/text.h"
 #include "lib/protocol/disk_message.h"
 #include "nodeagent/vm/resources.h"
 #include "nodeagent/vm/vms_internal.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum {
@@ -23,7 +25,8 @@ void vms_send(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
 }
 
 /* The states of its disk that belong to the event. */
-static void disk_add(const struct vm_entry *entry, Tccp__VmReport *message, Tccp__DiskState room[2])
+static void disk_add(const struct vm_entry *entry, uint64_t generation, Tccp__VmReport *message,
+                     Tccp__DiskState room[2])
 {
     const struct entry_disk *disk = entry->disk;
     const bool has_failed = message->event == TCCP__VM_EVENT__VM_EVENT_FAILED;
@@ -34,8 +37,20 @@ static void disk_add(const struct vm_entry *entry, Tccp__VmReport *message, Tccp
     if (disk->last.closed && (has_failed || message->event == TCCP__VM_EVENT__VM_EVENT_ENDED)) {
         message->disk = disk_state_to_message(&disk->last, &room[0]);
     }
-    if (disk->found.closed && has_failed && message->generation == entry->record.generation) {
+    if (disk->found.closed && has_failed && generation == entry->record.generation) {
         message->found = disk_state_to_message(&disk->found, &room[1]);
+    }
+}
+
+static void send_report(struct vms *vms, const struct digest *vm, uint64_t generation,
+                        Tccp__VmReport *report)
+{
+    OWN(bytes) struct bytes bytes = {0};
+
+    report->vm = protobuf_data(digest_view(vm));
+    report->generation = generation;
+    if (protobuf_pack(&report->base, REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
+        vms_send(vms, TCCP__NODE_MESSAGE_KIND__VM_REPORT, bytes_view(&bytes));
     }
 }
 
@@ -44,22 +59,17 @@ static void send_event(struct vms *vms, const struct digest *vm, uint64_t genera
 {
     const struct vm_entry *entry = table_find(&vms->table, vm);
     Tccp__VmReport message = TCCP__VM_REPORT__INIT;
-    OWN(bytes) struct bytes bytes = {0};
     Tccp__DiskState states[2];
 
-    message.vm = protobuf_data(digest_view(vm));
-    message.generation = generation;
     message.event = event;
     message.detail = protobuf_string(detail);
     if (entry && entry->guest) {
         message.last_words = protobuf_data(bytes_view(&entry->guest->last_words));
     }
     if (entry && entry->disk) {
-        disk_add(entry, &message, states);
+        disk_add(entry, generation, &message, states);
     }
-    if (protobuf_pack(&message.base, REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
-        vms_send(vms, TCCP__NODE_MESSAGE_KIND__VM_REPORT, bytes_view(&bytes));
-    }
+    send_report(vms, vm, generation, &message);
 }
 
 void vms_report(struct vms *vms, const struct digest *vm, uint64_t generation,
@@ -93,9 +103,36 @@ void vms_tell_opened(struct vm_entry *entry)
     }
 }
 
-void vms_tell_erased(struct vms *vms, const struct digest *vm, uint64_t generation)
+void vms_tell_task(struct vms *vms, const struct disk_task *task, Tccp__VmReport *report)
 {
-    send_event(vms, vm, generation, TCCP__VM_EVENT__VM_EVENT_DISK_ERASED, "");
+    report->number = task->number;
+    send_report(vms, &task->place.vm, task->generation, report);
+}
+
+void vms_tell_copying(struct vms *vms, const struct disk_task *task, uint64_t copied_size,
+                      uint64_t size)
+{
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+
+    report.event = TCCP__VM_EVENT__VM_EVENT_DISK_COPYING;
+    report.copied_size = copied_size;
+    report.copy_size = size;
+    vms_tell_task(vms, task, &report);
+}
+
+void vms_tell_no_snapshot(struct vms *vms, const struct disk_task *task, enum status status,
+                          const struct refusal *refusal)
+{
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+    char detail[RECORD_DETAIL_SIZE];
+
+    (void)snprintf(detail, sizeof detail, "the disk cannot be copied: %.128s",
+                   status == STATUS_REFUSED ? refusal->detail : status_text(status));
+    log_event(LOG_WARNING, "snapshot-failed", "vm=%s detail=\"%s\"",
+              hex_short(digest_view(&task->place.vm)).text, detail);
+    report.event = TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_FAILED;
+    report.detail = detail;
+    vms_tell_task(vms, task, &report);
 }
 
 void vms_tell_guest(struct vm_entry *entry)

@@ -1,0 +1,172 @@
+/* The files of lasting disks and their snapshots: what is opened, copied and removed, and what
+ * never is. */
+#include "tests/support/test.h"
+
+#include "lib/base/text.h"
+#include "nodeagent/vm/disk_folder.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+struct fixture {
+    char folder[32], id[HEX_SIZE(SHA256_SIZE)];
+    struct disk_place place;
+    struct refusal refusal;
+    atomic_bool is_cancelled;
+    struct disk_copying copying;
+};
+
+/* Does this succeed in the folder of all disks, with $vm the VM's own? */
+static bool holds(const struct fixture *fixture, const char *command)
+{
+    char line[1024];
+
+    (void)snprintf(line, sizeof line, "cd %s && vm=%s && %s", fixture->folder, fixture->id,
+                   command);
+    return system(line) == 0;
+}
+
+static enum status try_open(struct fixture *fixture, uint64_t number, enum disk_opening opening)
+{
+    int files[STORE_FILE_COUNT];
+
+    TRY(disk_folder_open(&fixture->place, number, opening, files, &fixture->refusal));
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        assert_int_equal(close(files[i]), 0);
+    }
+    return STATUS_OK;
+}
+
+static void assert_missing(const struct fixture *fixture, enum status status)
+{
+    assert_int_equal(status, STATUS_REFUSED);
+    assert_int_equal(fixture->refusal.code, REFUSAL_DISK_MISSING);
+    assert_null(strstr(fixture->refusal.detail, fixture->folder));
+}
+
+static enum status snapshot(struct fixture *fixture, uint64_t number)
+{
+    return disk_folder_snapshot(&fixture->place, number, &fixture->copying, &fixture->refusal);
+}
+
+static enum status restore(struct fixture *fixture, uint64_t number)
+{
+    return disk_folder_restore(&fixture->place, number, &fixture->copying, &fixture->refusal);
+}
+
+/* With a disk whose data has a hole of a gigabyte. */
+static int set_up(void **state)
+{
+    struct fixture *fixture = calloc(1, sizeof *fixture);
+
+    assert_non_null(fixture);
+    strcpy(fixture->folder, "/tmp/tccp-disks-XXXXXX");
+    assert_non_null(mkdtemp(fixture->folder));
+    fixture->place = (struct disk_place){fixture->folder, sha256(view_string("a VM"))};
+    fixture->copying.is_cancelled = &fixture->is_cancelled;
+    hex_encode(digest_view(&fixture->place.vm), fixture->id);
+    assert_ok(try_open(fixture, 0, DISK_FILES_ANY));
+    assert_true(holds(fixture, "echo first | tee $vm/0.tree $vm/0.log >$vm/0.data && "
+                               "truncate -s 1G $vm/0.data && echo last >>$vm/0.data"));
+    *state = fixture;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_true(holds(fixture, "rm -r \"$PWD\""));
+    free(fixture);
+    return 0;
+}
+
+TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
+
+TEST(files_that_are_missing_are_made_only_for_a_new_disk)
+{
+    struct fixture *fixture = *state;
+
+    assert_true(holds(fixture, "rm $vm/0.leaves"));
+    assert_missing(fixture, try_open(fixture, 0, DISK_FILES_EXISTING));
+    assert_missing(fixture, try_open(fixture, 0, DISK_FILES_NEW));
+    assert_ok(try_open(fixture, 0, DISK_FILES_ANY));
+    assert_true(holds(fixture, "grep -q first $vm/0.tree"));
+    assert_ok(try_open(fixture, 0, DISK_FILES_EMPTY));
+    assert_true(holds(fixture, "test ! -s $vm/0.tree"));
+}
+
+TEST(no_link_is_followed_and_no_pipe_is_waited_for)
+{
+    struct fixture *fixture = *state;
+
+    assert_true(holds(fixture, "echo kept >other && ln -sf ../other $vm/0.log"));
+    assert_missing(fixture, try_open(fixture, 0, DISK_FILES_EMPTY));
+    assert_true(holds(fixture, "grep -q kept other && rm $vm/0.log && mkfifo $vm/0.log"));
+    assert_missing(fixture, try_open(fixture, 0, DISK_FILES_EXISTING));
+    assert_true(holds(fixture, "rm $vm/0.log && mv $vm elsewhere && ln -s elsewhere $vm"));
+    assert_missing(fixture, try_open(fixture, 0, DISK_FILES_ANY));
+    assert_ok(disk_folder_erase(&fixture->place, &fixture->refusal));
+    assert_true(holds(fixture, "test -s elsewhere/0.data"));
+}
+
+TEST(a_snapshot_is_sparse_and_is_not_taken_again_from_a_disk_that_has_gone_on)
+{
+    struct fixture *fixture = *state;
+
+    assert_ok(snapshot(fixture, 7));
+    assert_true(holds(fixture,
+                      "tail -c 5 $vm/7.data | grep -q last && cmp $vm/0.tree $vm/7.tree && "
+                      "test $(du -k $vm/7.data | cut -f1) -lt 8192"));
+    assert_true(holds(fixture, "echo second | tee $vm/0.tree >$vm/0.log"));
+    assert_ok(snapshot(fixture, 7));
+    assert_ok(restore(fixture, 7));
+    assert_true(holds(fixture, "grep -q first $vm/0.tree && grep -q first $vm/0.log"));
+}
+
+TEST(a_snapshot_that_was_cut_short_is_taken_anew)
+{
+    struct fixture *fixture = *state;
+
+    assert_true(holds(fixture, "echo half | tee $vm/7.log >$vm/7.tree.new"));
+    fixture->is_cancelled = true;
+    assert_int_equal(snapshot(fixture, 7), STATUS_CLOSED);
+    fixture->is_cancelled = false;
+    assert_ok(snapshot(fixture, 7));
+    assert_true(holds(fixture, "cmp $vm/0.log $vm/7.log && test ! -e $vm/7.tree.new"));
+}
+
+TEST(the_disk_stays_if_the_snapshot_to_restore_is_not_all_there)
+{
+    struct fixture *fixture = *state;
+
+    assert_ok(snapshot(fixture, 7));
+    assert_true(holds(fixture, "rm $vm/7.log"));
+    assert_missing(fixture, restore(fixture, 7));
+    assert_true(holds(fixture, "grep -q first $vm/0.log"));
+}
+
+TEST(tidying_leaves_the_disk_what_is_ready_and_what_is_being_taken)
+{
+    struct fixture *fixture = *state;
+    const struct disk_order kept = {.snapshot_count = 1, .snapshots = {2}};
+
+    assert_true(holds(fixture, "cd $vm && touch 1.log 2.log 3.tree.new 4.log 01.log notes"));
+    assert_ok(disk_folder_tidy(&fixture->place, 4, &kept, &fixture->refusal));
+    assert_true(holds(fixture, "test \"$(LC_ALL=C ls $vm | xargs)\" = "
+                               "'0.data 0.leaves 0.log 0.tree 01.log 2.log 4.log notes'"));
+}
+
+TEST(erasing_leaves_nothing_of_ours_and_is_not_claimed_without_the_folder)
+{
+    struct fixture *fixture = *state;
+
+    assert_ok(snapshot(fixture, UINT64_MAX));
+    assert_ok(disk_folder_erase(&fixture->place, &fixture->refusal));
+    assert_true(holds(fixture, "test ! -e $vm"));
+    assert_ok(disk_folder_erase(&fixture->place, &fixture->refusal));
+    fixture->place.folder = "/nonexistent";
+    assert_missing(fixture, disk_folder_erase(&fixture->place, &fixture->refusal));
+}
