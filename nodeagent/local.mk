@@ -64,9 +64,11 @@ nodeagent_disk_libdiskclient_a_SOURCES = \
 	%D%/disk/disk_client.c %D%/disk/disk_client.h \
 	%D%/disk/disk_control.c %D%/disk/disk_control.h
 nodeagent_disk_libdiskserver_a_SOURCES = \
+	%D%/disk/disk_copier.c %D%/disk/disk_copier.h \
 	%D%/disk/disk_files.c %D%/disk/disk_files.h \
 	%D%/disk/disk_filter.c %D%/disk/disk_filter.h \
 	%D%/disk/disk_layer.c %D%/disk/disk_layer.h \
+	%D%/disk/disk_mirror.c %D%/disk/disk_mirror.h \
 	%D%/disk/disk_server.c %D%/disk/disk_server.h \
 	%D%/disk/nbd_session.c %D%/disk/nbd_session.h
 LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \

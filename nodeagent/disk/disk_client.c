@@ -1,7 +1,6 @@
 #include "nodeagent/disk/disk_client.h"
 
 #include "lib/crypto/entropy.h"
-#include "nodeagent/disk/disk_control.h"
 #include "nodeagent/launcher/channel.h"
 
 #include <stdlib.h>
@@ -71,7 +70,7 @@ void disk_client_close(struct disk_client *client)
 static void first_answer(struct disk_client *client, const struct disk_reply *reply)
 {
     const struct waiting waiting = waiting_take(client);
-    const struct disk_answer answer = {reply->status, &reply->refusal, reply->state,
+    const struct disk_answer answer = {reply->copy, reply->status, &reply->refusal, reply->state,
                                        reply->problem};
 
     if (waiting.on_answer) {
@@ -181,7 +180,8 @@ static enum status request_send(struct disk_client *client, const struct disk_re
         return STATUS_CLOSED;
     }
     TRY(disk_request_encode(request, &message));
-    return channel_send(client->fd, secret_view(&message), fds, fds ? DISK_SETUP_FD_COUNT : 0);
+    return channel_send(client->fd, secret_view(&message), fds,
+                        disk_request_fd_count(request->kind));
 }
 
 static void ask(struct disk_client *client, struct disk_request request, const int *fds,
@@ -235,4 +235,25 @@ void disk_client_note(struct disk_client *client, disk_on_answer on_answer, void
 void disk_client_release(struct disk_client *client, disk_on_answer on_answer, void *argument)
 {
     ask(client, (struct disk_request){.kind = DISK_REQUEST_RELEASE}, NULL, on_answer, argument);
+}
+
+void disk_client_copy(struct disk_client *client, const int files[STORE_FILE_COUNT],
+                      disk_on_answer on_answer, void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_COPY}, files, on_answer, argument);
+}
+
+void disk_client_look(struct disk_client *client, disk_on_answer on_answer, void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_LOOK}, NULL, on_answer, argument);
+}
+
+void disk_client_cut(struct disk_client *client, disk_on_answer on_answer, void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_CUT}, NULL, on_answer, argument);
+}
+
+void disk_client_cancel(struct disk_client *client, disk_on_answer on_answer, void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_CANCEL}, NULL, on_answer, argument);
 }

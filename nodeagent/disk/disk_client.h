@@ -6,22 +6,10 @@
 #ifndef TCCP_NODEAGENT_DISK_CLIENT_H
 #define TCCP_NODEAGENT_DISK_CLIENT_H
 
-#include "lib/disk/store.h"
+#include "nodeagent/disk/disk_control.h"
 
 struct disk_client;
 struct uv_loop_s;
-
-enum disk_copy_state {
-    DISK_COPY_NONE,
-    DISK_COPY_UNDER_WAY,
-    DISK_COPY_IN_STEP, /* it has caught up, and is kept so: ending it takes a moment */
-    DISK_COPY_FAILED,  /* until the next is begun, or it is cancelled */
-};
-struct disk_copy {
-    enum disk_copy_state state;
-    enum status failure;        /* with DISK_COPY_FAILED; STATUS_FULL: no room for it */
-    uint64_t copied_size, size; /* bytes; both may rise */
-};
 
 struct disk_answer {
     struct disk_copy copy;         /* in every answer */
@@ -55,7 +43,8 @@ void disk_client_setup(struct disk_client *client, const struct disk_setup *setu
 /*
  * Before each `cont` under a grant, with what the coordinator has committed; QEMU may write after
  * it. Doing it twice does no harm.
- * - A store that writes, or has written, as that writer or a later one goes on.
+ * - A store that writes, or has written, as that writer or a later one goes on; after a release
+ *   only if the files are as it left them.
  * - One that was opened has to be at just that sequence and chain, and begins as that writer.
  * - Any other opens the files anew, at just that sequence and chain, and begins as that writer.
  * `size` is the guest's, and raises the store's limit.
@@ -71,6 +60,7 @@ void disk_client_release(struct disk_client *client, disk_on_answer on_answer, v
 /*
  * Begins to copy the store's files to these, which are empty and stay the caller's, while QEMU goes
  * on. One copy at a time (STATUS_BUSY). A copy that fails costs the guest nothing.
+ * STATUS_NOT_READY: it has not begun to write. STATUS_EXISTS: they are not empty.
  */
 void disk_client_copy(struct disk_client *client, const int files[STORE_FILE_COUNT],
                       disk_on_answer on_answer, void *argument);

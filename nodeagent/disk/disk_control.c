@@ -41,6 +41,42 @@ static void text_read(struct reader *reader, char *ret_text, size_t size)
     ret_text[text.size] = '\0';
 }
 
+static enum status status_read(struct reader *reader)
+{
+    const uint8_t status = reader_u8(reader);
+
+    reader_require(reader, status < STATUS_COUNT);
+    return (enum status)status;
+}
+
+static struct disk_copy copy_read(struct reader *reader)
+{
+    const uint8_t state = reader_u8(reader);
+    struct disk_copy copy = {.state = (enum disk_copy_state)state};
+
+    reader_require(reader, state <= DISK_COPY_FAILED);
+    copy.failure = status_read(reader);
+    copy.copied_size = reader_u64(reader);
+    copy.size = reader_u64(reader);
+    return copy;
+}
+
+static void copy_write(struct writer *writer, const struct disk_copy *copy)
+{
+    writer_u8(writer, (uint8_t)copy->state);
+    writer_u8(writer, (uint8_t)copy->failure);
+    writer_u64(writer, copy->copied_size);
+    writer_u64(writer, copy->size);
+}
+
+unsigned disk_request_fd_count(enum disk_request_kind kind)
+{
+    if (kind == DISK_REQUEST_SETUP) {
+        return DISK_SETUP_FD_COUNT;
+    }
+    return kind == DISK_REQUEST_COPY ? STORE_FILE_COUNT : 0;
+}
+
 static bool kind_has_state(enum disk_request_kind kind)
 {
     return kind == DISK_REQUEST_SETUP || kind == DISK_REQUEST_RUN;
@@ -52,7 +88,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     const uint8_t kind = reader_u8(&reader);
     struct disk_request request = {.tag = reader_u64(&reader)};
 
-    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_RELEASE) {
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_CANCEL) {
         return STATUS_MALFORMED;
     }
     request.kind = (enum disk_request_kind)kind;
@@ -110,13 +146,13 @@ enum status disk_reply_parse(struct view message, struct disk_reply *ret_reply)
 {
     struct reader reader = reader_of(message);
     struct disk_reply reply = {.tag = reader_u64(&reader)};
-    const uint8_t status = reader_u8(&reader);
     char name[REFUSAL_NAME_SIZE];
 
-    reader_require(&reader, status < STATUS_COUNT);
+    reply.status = status_read(&reader);
     reply.state = state_read(&reader);
+    reply.copy = copy_read(&reader);
     text_read(&reader, reply.problem, sizeof reply.problem);
-    if (status == STATUS_REFUSED) {
+    if (reply.status == STATUS_REFUSED) {
         text_read(&reader, name, sizeof name);
         text_read(&reader, reply.refusal.detail, sizeof reply.refusal.detail);
         reply.refusal.code = refusal_of_name(name);
@@ -125,7 +161,6 @@ enum status disk_reply_parse(struct view message, struct disk_reply *ret_reply)
     if (!reader_done(&reader)) {
         return STATUS_MALFORMED;
     }
-    reply.status = (enum status)status;
     *ret_reply = reply;
     return STATUS_OK;
 }
@@ -137,6 +172,7 @@ enum status disk_reply_encode(const struct disk_reply *reply, struct bytes *ret_
     writer_u64(&writer, reply->tag);
     writer_u8(&writer, (uint8_t)reply->status);
     state_write(&writer, &reply->state);
+    copy_write(&writer, &reply->copy);
     writer_sized16(&writer, view_string(reply->problem));
     if (reply->status == STATUS_REFUSED) {
         writer_sized16(&writer, view_string(refusal_name(reply->refusal.code)));

@@ -15,7 +15,7 @@ enum {
     DISK_CONTROL_SIZE_MAX = 1024, /* bytes, of a message */
     DISK_KEY_SIZE = 32,           /* bytes */
     DISK_PROBLEM_SIZE = 128,      /* characters, with the NUL */
-    /* Beside a SETUP, and no other message: the files in their order, then the socket to QEMU. */
+    /* Beside a SETUP: the files in their order, then the socket to QEMU. */
     DISK_SETUP_FD_NBD = STORE_FILE_COUNT,
     DISK_SETUP_FD_COUNT,
 };
@@ -25,7 +25,13 @@ enum disk_request_kind {
     DISK_REQUEST_RUN,
     DISK_REQUEST_NOTE,
     DISK_REQUEST_RELEASE,
+    DISK_REQUEST_COPY,
+    DISK_REQUEST_LOOK,
+    DISK_REQUEST_CUT,
+    DISK_REQUEST_CANCEL,
 };
+/* How many descriptors come beside it. */
+unsigned disk_request_fd_count(enum disk_request_kind kind);
 
 struct disk_request {
     enum disk_request_kind kind;
@@ -36,11 +42,24 @@ struct disk_request {
     struct view key;         /* SETUP: DISK_KEY_SIZE bytes */
 };
 
+enum disk_copy_state {
+    DISK_COPY_NONE,
+    DISK_COPY_UNDER_WAY,
+    DISK_COPY_IN_STEP, /* it has caught up, and is kept so: ending it takes a moment */
+    DISK_COPY_FAILED,  /* until the next is begun, or it is cancelled */
+};
+struct disk_copy {
+    enum disk_copy_state state;
+    enum status failure;        /* with DISK_COPY_FAILED; STATUS_FULL: no room for it */
+    uint64_t copied_size, size; /* bytes; both may rise */
+};
+
 struct disk_reply {
     uint64_t tag;
     enum status status;
     struct refusal refusal; /* with STATUS_REFUSED */
     struct disk_state state;
+    struct disk_copy copy;
     char problem[DISK_PROBLEM_SIZE];
 };
 

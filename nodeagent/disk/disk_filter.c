@@ -18,6 +18,7 @@ static const int allowed_calls[] = {
     SCMP_SYS(sendmsg),
     /* its files */
     SCMP_SYS(pread64), SCMP_SYS(pwrite64), SCMP_SYS(fdatasync), SCMP_SYS(close),
+    SCMP_SYS(lseek), SCMP_SYS(fstat),
 };
 /* clang-format on */
 

@@ -238,14 +238,27 @@ static enum status empty_image_write(struct disk_layer *layer)
     return STATUS_OK;
 }
 
+/* After a recovery of the cluster another node may have taken the files since the release. */
+static enum status released_go_on(struct disk_layer *layer, struct disk_reply *reply)
+{
+    const struct store_config config = {.files = layer->files,
+                                        .key = secret_view(&layer->key),
+                                        .remembered = store_state(layer->store)};
+    OWN(store) struct store *as_left = NULL;
+
+    TRY(store_open(&config, &as_left, &reply->state, &reply->refusal));
+    store_go_on(layer->store);
+    layer->is_closed = false;
+    return STATUS_OK;
+}
+
 static enum status run_do(struct disk_layer *layer, const struct disk_state *committed,
                           const uint8_t salt[STORE_SALT_SIZE], struct disk_reply *reply)
 {
     if (layer->writer < committed->writer) {
         TRY(writer_begin(layer, committed, salt, reply));
     } else if (layer->is_closed) {
-        store_go_on(layer->store);
-        layer->is_closed = false;
+        TRY(released_go_on(layer, reply));
     }
     return empty_image_write(layer);
 }
@@ -299,5 +312,22 @@ enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *repl
         layer->is_closed = true;
     }
     reply->state = store_state(layer->store);
+    return STATUS_OK;
+}
+
+bool disk_layer_has_begun(const struct disk_layer *layer)
+{
+    return layer->writer != 0;
+}
+
+enum status disk_layer_cut(struct disk_layer *layer, struct disk_state *ret_state)
+{
+    if (!layer->is_closed) {
+        TRY(outcome_keep(layer, ACCESS_FLUSH, 0, store_close(layer->store)));
+    }
+    *ret_state = store_state(layer->store);
+    if (!layer->is_closed) {
+        store_go_on(layer->store);
+    }
     return STATUS_OK;
 }

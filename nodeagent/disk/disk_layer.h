@@ -21,6 +21,11 @@ WARN_UNUSED enum status disk_layer_run(struct disk_layer *layer, const struct di
 WARN_UNUSED enum status disk_layer_note(struct disk_layer *layer, struct disk_reply *reply);
 WARN_UNUSED enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *reply);
 
+/* The store has begun to write, whether or not it was released since. */
+bool disk_layer_has_begun(const struct disk_layer *layer);
+/* Of one that has. Until the next write, the files open in just this closed state. */
+WARN_UNUSED enum status disk_layer_cut(struct disk_layer *layer, struct disk_state *ret_state);
+
 /* Writes nothing. NULL is fine. */
 void disk_layer_free(struct disk_layer *layer);
 DEFINE_OWN_POINTER(disk_layer, disk_layer_free)

@@ -2,7 +2,7 @@
 
 #include "lib/base/log.h"
 #include "lib/crypto/entropy.h"
-#include "nodeagent/disk/disk_files.h"
+#include "nodeagent/disk/disk_copier.h"
 #include "nodeagent/disk/disk_layer.h"
 #include "nodeagent/launcher/channel.h"
 
@@ -24,6 +24,8 @@ struct disk_server {
     struct bytes reply; /* for which the control socket had no room */
     /* From a setup on: */
     struct disk_files files;
+    struct disk_copier copier;
+    enum disk_copy_state logged_copy;
     struct disk_layer *layer;
     struct nbd_session *session; /* NULL once QEMU is gone */
     int nbd_fd;
@@ -108,7 +110,8 @@ static enum status setup_do(struct disk_server *server, const struct disk_reques
     if (server->layer) {
         return STATUS_CONFLICT;
     }
-    files = disk_files_take(&server->files, message->fds);
+    (void)disk_files_take(&server->files, message->fds);
+    files = disk_copier_init(&server->copier, &server->files);
     /* After a failure they are closed with the message. */
     TRY(layer_open(server, request, &files, reply));
     server->nbd_fd = message->fds[DISK_SETUP_FD_NBD];
@@ -118,13 +121,35 @@ static enum status setup_do(struct disk_server *server, const struct disk_reques
     return STATUS_OK;
 }
 
+static enum status copy_do(struct disk_server *server)
+{
+    if (!disk_layer_has_begun(server->layer)) {
+        return STATUS_NOT_READY;
+    }
+    TRY(disk_copier_copy(&server->copier, server->message.fds));
+    server->message.fd_count = 0;
+    return STATUS_OK;
+}
+
+static enum status cut_do(struct disk_server *server, struct disk_reply *reply)
+{
+    struct disk_state state;
+
+    if (!disk_copier_may_cut(&server->copier)) {
+        return STATUS_NOT_READY;
+    }
+    TRY(disk_layer_cut(server->layer, &state));
+    TRY(disk_copier_cut(&server->copier));
+    reply->state = state;
+    return STATUS_OK;
+}
+
 static enum status request_do(struct disk_server *server, const struct disk_request *request,
                               struct disk_reply *reply)
 {
     uint8_t salt[STORE_SALT_SIZE];
 
-    if (server->message.fd_count !=
-        (request->kind == DISK_REQUEST_SETUP ? DISK_SETUP_FD_COUNT : 0)) {
+    if (server->message.fd_count != disk_request_fd_count(request->kind)) {
         return STATUS_MALFORMED;
     }
     if (request->kind != DISK_REQUEST_SETUP && !server->layer) {
@@ -140,6 +165,15 @@ static enum status request_do(struct disk_server *server, const struct disk_requ
         return disk_layer_note(server->layer, reply);
     case DISK_REQUEST_RELEASE:
         return disk_layer_release(server->layer, reply);
+    case DISK_REQUEST_COPY:
+        return copy_do(server);
+    case DISK_REQUEST_LOOK:
+        return STATUS_OK;
+    case DISK_REQUEST_CUT:
+        return cut_do(server, reply);
+    case DISK_REQUEST_CANCEL:
+        disk_copier_cancel(&server->copier);
+        return STATUS_OK;
     }
     return STATUS_MALFORMED;
 }
@@ -154,6 +188,7 @@ static enum status request_answer(struct disk_server *server)
     if (reply.status == STATUS_OK) {
         reply.status = request_do(server, &request, &reply);
     }
+    reply.copy = server->copier.copy;
     if (server->layer) {
         (void)snprintf(reply.problem, sizeof reply.problem, "%s",
                        disk_layer_tell_problem(server->layer));
@@ -195,6 +230,17 @@ static void file_error_log(struct disk_server *server)
     }
 }
 
+static void copy_failure_log(struct disk_server *server)
+{
+    const struct disk_copy *copy = &server->copier.copy;
+
+    if (copy->state == DISK_COPY_FAILED && server->logged_copy != DISK_COPY_FAILED) {
+        log_event(LOG_WARNING, "disk-copy-failed", "vm=%s error=\"%s\"", server->vm,
+                  status_text(copy->failure));
+    }
+    server->logged_copy = copy->state;
+}
+
 static enum status turn(struct disk_server *server)
 {
     const bool has_output = server->session && nbd_session_output(server->session).size > 0;
@@ -204,7 +250,7 @@ static enum status turn(struct disk_server *server)
     };
     enum status status = STATUS_OK;
 
-    if (poll(ends, ARRAY_SIZE(ends), -1) < 0) {
+    if (poll(ends, ARRAY_SIZE(ends), disk_copier_has_work(&server->copier) ? 0 : -1) < 0) {
         return errno == EINTR ? STATUS_OK : STATUS_IO;
     }
     if (ends[0].revents) {
@@ -213,6 +259,8 @@ static enum status turn(struct disk_server *server)
     if (ends[1].revents) {
         nbd_serve(server);
     }
+    disk_copier_step(&server->copier);
+    copy_failure_log(server);
     file_error_log(server);
     if (is_broken(server)) {
         return STATUS_IO;
@@ -229,6 +277,7 @@ enum status disk_server_run(int control_fd, const char *vm)
         status = turn(&server);
     }
     nbd_end(&server);
+    disk_copier_cancel(&server.copier);
     if (server.layer) {
         const struct nbd_export export = disk_layer_export(server.layer);
 

@@ -115,6 +115,7 @@ void test_store_on_answer(void *argument, const struct disk_answer *answer)
     store->status = answer->status;
     store->refusal = *answer->refusal;
     store->state = answer->state;
+    store->copy = answer->copy;
     (void)snprintf(store->problem, sizeof store->problem, "%s", answer->problem);
 }
 

@@ -29,6 +29,7 @@ struct test_store {
     enum status status;
     struct refusal refusal;
     struct disk_state state;
+    struct disk_copy copy;
     char problem[DISK_PROBLEM_SIZE];
 };
 

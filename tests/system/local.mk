@@ -48,10 +48,11 @@ check_LIBRARIES += tests/support/libdiskworld.a
 tests_support_libdiskworld_a_SOURCES = tests/support/disk_world.c tests/support/disk_world.h
 LINK_DISK_WORLD = tests/support/libdiskworld.a tests/support/libnodeworld.a $(LINK_DISK_SERVER) $(LINK_VM) \
 	$(LINK_PROTOCOL) $(LINK_TEST)
-SYSTEM_DISK = tests/system/test_disk tests/system/test_vm_disk_process
+SYSTEM_DISK = tests/system/test_disk tests/system/test_disk_copy tests/system/test_vm_disk_process
 check_PROGRAMS += $(SYSTEM_DISK)
 TESTS += $(SYSTEM_DISK)
 tests_system_test_disk_LDADD = $(LINK_DISK_WORLD)
+tests_system_test_disk_copy_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_vm_disk_process_LDADD = $(LINK_DISK_WORLD)
 
 # tccpctl with a member.
