@@ -290,11 +290,11 @@ static enum exit_code drain_answer(const struct drain *drain)
         return exit_code;
     }
     names_of(drain, sizeof names, names);
-    (void)snprintf(
-        hint, sizeof hint,
-        "have their customers stop them, or `tccpctl vm stop NAME`, which ends them; then "
-        "`tccpctl node drain %s` again. `tccpctl node uncordon %s` gives it VMs again",
-        drain->node, drain->node);
+    (void)snprintf(hint, sizeof hint,
+                   "have their customers stop them, or `tccpctl vm stop NAME`, which only a "
+                   "lasting disk survives; then "
+                   "`tccpctl node drain %s` again. `tccpctl node uncordon %s` gives it VMs again",
+                   drain->node, drain->node);
     return report(drain->cli, EXIT_FAILED, hint, "%s is not empty: %s", drain->node, names);
 }
 

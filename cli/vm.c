@@ -165,6 +165,20 @@ static enum exit_code last_lines_print(const struct cli *cli, const struct value
     return output_end(cli);
 }
 
+/* The coordinator's own account takes the place of the advice that a list has room for; but it has
+ * none for files that cannot be accepted. */
+static void next_set(struct value *object, const Tccp__VmStatus *vm)
+{
+    struct refusal refusal;
+    const bool has_next =
+        vm->disk && *vm->disk->next && (vm->disk->found || !vm_disk_refusal(vm, &refusal));
+
+    if (has_next) {
+        value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
+    }
+    value_set_string(object, "next", has_next ? vm->disk->next : NULL);
+}
+
 enum exit_code vm_get(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
@@ -183,7 +197,7 @@ enum exit_code vm_get(struct cli *cli)
     }
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     object = vm_shown(&plan, vm);
-    value_set_string(object, "next", vm->disk && *vm->disk->next ? vm->disk->next : NULL);
+    next_set(object, vm);
     value_set(object, "last_lines", last_lines_of(session, vm));
     lines = value_get(object, "last_lines");
     exit_code = output_object(cli, object, columns);
@@ -208,7 +222,7 @@ OPTIONS(vm_launch_options) = {
     {"user-data", 0, "FILE", "for cloud-init: #cloud-config or a script, up to 16K; may be gzip"},
     {"hostname", 0, "HOST", "what the guest calls itself (its name)"},
     {"second-key", 0, "FILE", "the public key of a user who can do with it all that you can"},
-    {"disk-size", 0, "SIZE", "of its disk, as in 20G; no less than the image's (that)"},
+    {"disk-size", 0, "SIZE", "of its disk, as in 20G; no less than the image's (the image's)"},
     {"ephemeral", 0, NULL, "its disk does not last: each start begins from the image"},
     {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
     {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"},
@@ -219,7 +233,7 @@ OPTIONS(vm_launch_options) = {
     {"after", 0, "DURATION", "so long after it lost it, up to 7d (5m)"},
     {"may-migrate", 0, NULL, "the VM may be moved to another node"},
     {"may-restart", 0, NULL,
-     "it is started by itself when it is lost with its node (so it is where its disk lasts)"},
+     "it is started by itself when it is lost with its node (on, where its disk lasts)"},
     {"no-restart", 0, NULL, "when it is lost it stays down until its owner starts it"},
     {"may-revert", 0, NULL,
      "a migration that got lost may go back to the copy that was left, above a disk that may be "

@@ -200,10 +200,9 @@ static enum exit_code accept_confirm(const struct cli *cli, const char *what,
     /* Nobody is asked without being told what about. */
     telling.quiet &= cli->assume_yes;
     note(&telling, "remembered: %s\nfound:      %s\n%s", disk_state_show(&remembered).text,
-         disk_state_show(&found).text, disk_accept_price(&remembered, &found).text);
-    (void)snprintf(question, sizeof question,
-                   "Have %s go on from the found state? That cannot be taken back; go on",
-                   vm->name);
+         disk_state_show(&found).text,
+         disk_accept_price(&remembered, &found, refusal_of_name(vm->disk_condition)).text);
+    (void)snprintf(question, sizeof question, "Have %s go on from the found state", vm->name);
     return confirm(cli, question);
 }
 

@@ -111,20 +111,27 @@ struct disk_text disk_state_show(const struct disk_state *state)
 }
 
 struct disk_text disk_accept_price(const struct disk_state *remembered,
-                                   const struct disk_state *found)
+                                   const struct disk_state *found, enum refusal_code refused_as)
 {
     if (found->sequence < remembered->sequence) {
         return text_make("These files lack the last writes (%s%" PRIu64 "). All that the guest "
-                         "saved in them is lost: changed passwords and spent tokens too.",
+                         "saved in them is lost, changed passwords too.",
                          remembered->closed ? "" : "at least ",
                          remembered->sequence - found->sequence);
     }
-    if (found->sequence > remembered->sequence) {
-        return text_make("These files have writes that the coordinator does not remember (%" PRIu64
-                         "). That is to be expected only after it was recovered, and nobody can "
-                         "tell whether still later ones are lost.",
-                         found->sequence - remembered->sequence);
+    if (found->sequence == remembered->sequence &&
+        digest_equal(&found->chain, &remembered->chain)) {
+        return text_make(
+            "These files have the remembered writes. A start that the coordinator does "
+            "not remember has taken them since.");
     }
-    return text_make("These files have another history of as many writes. What the guest saved "
-                     "since the two parted is lost.");
+    /* More writes are no sign of the later disk: a history that was given up may be the longer. */
+    if (found->sequence == remembered->sequence || refused_as != REFUSAL_DISK_NEWER) {
+        return text_make("These files have another history. All that the guest saved since the "
+                         "two parted is lost, changed passwords too.");
+    }
+    return text_make("These files have writes that the coordinator does not remember (%" PRIu64
+                     "). That is to be expected only after it was recovered, and nobody can tell "
+                     "whether others are lost.",
+                     found->sequence - remembered->sequence);
 }

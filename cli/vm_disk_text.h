@@ -20,8 +20,9 @@ bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark);
 
 /* "write 17 of generation 3, closed, chain 0123abcd" */
 struct disk_text disk_state_show(const struct disk_state *state);
-/* What an owner gives up, or has to believe, who goes on from the found state. Sentences. */
+/* What an owner gives up, or has to believe, who goes on from the found state. Sentences.
+ * refused_as: how its node refused the files. */
 struct disk_text disk_accept_price(const struct disk_state *remembered,
-                                   const struct disk_state *found);
+                                   const struct disk_state *found, enum refusal_code refused_as);
 
 #endif

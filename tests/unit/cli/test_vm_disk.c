@@ -178,14 +178,27 @@ TEST(an_acceptance_names_the_state_that_was_shown)
 
 TEST(the_price_of_an_acceptance_is_told_for_each_way_in_which_states_differ)
 {
-    const struct disk_state older = state_at(40), newer = state_at(57);
+    const struct {
+        struct disk_state found;
+        enum refusal_code refused_as;
+        const char *text;
+    } cases[] = {
+        {state_at(40), REFUSAL_DISK_OLDER, "last writes (10)"},
+        {state_at(57), REFUSAL_DISK_OLDER, "another history"},
+        {{4, 50, {{1}}, true}, REFUSAL_DISK_NEWER, "another history"},
+        {state_at(50), REFUSAL_DISK_NEWER, "have the remembered writes"},
+        {state_at(57), REFUSAL_DISK_NEWER, "not remember (7)"},
+    };
     struct disk_state remembered = state_at(50);
 
-    assert_non_null(strstr(disk_accept_price(&remembered, &older).text, "last writes (10)"));
-    assert_non_null(strstr(disk_accept_price(&remembered, &newer).text, "not remember (7)"));
-    assert_non_null(strstr(disk_accept_price(&remembered, &remembered).text, "another history"));
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        assert_non_null(
+            strstr(disk_accept_price(&remembered, &cases[i].found, cases[i].refused_as).text,
+                   cases[i].text));
+    }
     remembered.closed = false;
-    assert_non_null(strstr(disk_accept_price(&remembered, &older).text, "(at least 10)"));
+    assert_non_null(strstr(disk_accept_price(&remembered, &cases[0].found, REFUSAL_DISK_OLDER).text,
+                           "(at least 10)"));
 }
 
 TEST(a_start_whose_disk_is_refused_ends_with_that_refusal)
