@@ -165,7 +165,7 @@ source_has_vm() {
     eventually 30 n2 -- node_is n2 live
     if [ -f "$perimeter/vm" ]; then
         # Whatever took the VM along, its disk is one that the next store takes.
-        eventually 30 n1 n2 -- perimeter_ctl vm start "$vm" --node n1 --wait --timeout 60s
+        eventually 30 n1 n2 -- customer vm start "$vm" --node n1 --wait --timeout 60s
     else
         vm=web
         customer vm launch "$perimeter/image" --name "$vm" --node n1 --may-migrate --no-restart --wait --timeout 60s
