@@ -368,6 +368,7 @@ TEST(a_disk_is_handed_over_and_back_while_nobody_else_has_written)
     handed = source->state;
     assert_refused(test_store_run(destination, early, 2, SIZE), destination->refusal,
                    REFUSAL_DISK_NEWER);
+    assert_same_writes(&destination->state, &handed);
     assert_block(destination, AT, 0);
     assert_int_equal(fill(destination, AT, BLOCK, 2), EPERM);
 
