@@ -111,7 +111,10 @@ changes_are_made() {
 @test "a customer's VM runs on a node of the last release" {
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
     customer_make
-    customer vm launch "$perimeter/image" --name web --node n1 --may-migrate --wait --timeout 60s
+    # Who counts on a disk that lasts does not get another in silence.
+    run -1 customer vm launch "$perimeter/image" --name large --disk-size 1G
+    run -0 customer vm launch "$perimeter/image" --name web --node n1 --may-migrate --wait --timeout 60s
+    [[ $output == *"does NOT last"* ]]
     long_after_is_refused
 }
 
