@@ -528,9 +528,11 @@ TEST(a_bad_note_costs_no_other)
 TEST(an_end_closes_the_disk_only_at_its_last_note_or_later)
 {
     run_on(ALONE);
-    for (unsigned i = 0; i < 3; i++) {
-        const struct disk_state wrong[] = {closed_at(WRITTEN - 1), forked(closed_at(WRITTEN)),
-                                           at(WRITTEN + 1)};
+    for (unsigned i = 0; i < 4; i++) {
+        const struct disk_state wrong[] = {closed_at(WRITTEN - 1),
+                                           forked(closed_at(WRITTEN)),
+                                           at(WRITTEN + 1),
+                                           {vm()->disk.state.writer, WRITTEN + 1, .closed = true}};
 
         assert_done(end_of(STOP_ENDED, wrong[i]));
         assert_remembered(at(WRITTEN));
@@ -739,6 +741,17 @@ TEST(files_that_are_gone_can_be_accepted_as_an_empty_disk)
     assert_verdict_as(FIXTURE_ALICE, acceptance(empty), "none");
     assert_string_equal(start_on(ALONE), "none");
     assert_done(opened(empty));
+}
+
+TEST(only_a_failure_offers_a_state)
+{
+    struct command ended;
+
+    run_on(ALONE);
+    ended = refused(closed_at(3));
+    ended.vm.cause = STOP_ENDED;
+    assert_done(ended);
+    assert_false(vm()->disk.found.closed);
 }
 
 TEST(no_state_is_offered_that_a_bad_node_found_or_a_writer_to_come_wrote)
@@ -990,6 +1003,7 @@ TEST(a_vm_that_runs_elsewhere_under_a_writer_that_the_state_has_lost_is_noted_ag
     recover_on(ALSO_SHARING);
     assert_string_equal(note(by(vm()->generation, at(WRITTEN + 1))), "stale-version");
     assert_string_equal(note(by(9, at(2))), "none");
+    assert_string_equal(note(by(8, at(3))), "stale-version");
     assert_done(end_of(STOP_ENDED, closed_at(4)));
     assert_remembered(by(9, closed_at(4)));
 }
