@@ -6,7 +6,7 @@
 #
 #   ca/           the TPMs' manufacturer            tpm/NAME/     their state
 #   ete/          root, keys (without passphrases)  manifest      its text; manifest.signed
-#   shared/       disks of VMs that may migrate
+#   shared/       disks of VMs that may migrate, unless $perimeter_unshared is set
 #   NAME/         a host's configuration and state  bundle        root and signed manifest: what hosts are given
 #   NAME/policy   a policy for this node alone, as text of the manifest; without it, one that accepts any
 #   operator.key  the first operator's key          stranger/     a host that no manifest names (perimeter_stranger)
@@ -179,8 +179,11 @@ log-level = "${perimeter_log_level:-info}"
 END
     # One that a test adds to the hosts by hand takes no migrations.
     port=$(perimeter_port "$name" 3)
-    [ -z "$port" ] || printf 'shared-directory = "%s/shared"\nmigration-address = "127.0.0.1:%s"\n' "$perimeter" "$port" \
-        >>"$perimeter/$name/nodeagent.conf"
+    [ -n "$port" ] || return 0
+    {
+        printf 'migration-address = "127.0.0.1:%s"\n' "$port"
+        [ -n "${perimeter_unshared:-}" ] || printf 'shared-directory = "%s/shared"\n' "$perimeter"
+    } >>"$perimeter/$name/nodeagent.conf"
 }
 
 perimeter_make()

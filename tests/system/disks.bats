@@ -45,7 +45,7 @@ END
 setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
-    cluster_with_launchers 781000
+    perimeter_unshared=yes cluster_with_launchers 781000
     cd "$perimeter" || return
     mount -t tmpfs -o size=1G,mode=700 disks shared
     customer_user_make
@@ -147,8 +147,17 @@ comes_back() {
     boots_with "$1" "$row"
 }
 
+# files [NODE]: the folder of web's disk.
 files() {
-    printf '%s' "n1/state/disks/$(vm_id web)"
+    printf '%s' "${1:-n1}/state/disks/$(vm_id web)"
+}
+
+file_sets_are() {
+    [ "$(find "$(files "$1")" -name '*.tree' | wc -l)" = "$2" ]
+}
+
+snapshots_are() {
+    [ "$(customer vm snapshot list web -o json | jq -r '[.[] | .name + " " + .state] | join(", ")')" = "$1" ]
 }
 
 put_back() {
@@ -168,10 +177,37 @@ refused_as() {
     [ "$(grep -c vm-granted "$run/n1.log")" = "$granted" ]
 }
 
+# survives NAME: half of a hundred faults.
+survives() {
+    local round row seed=${TCCP_SEED:-$RANDOM}
+
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
+    echo "TCCP_SEED=$seed"
+    RANDOM=$seed
+    goes_on "$1"
+    for ((round = 1; round <= 50; round++)); do
+        sleep "0.$RANDOM" # The moment is the fault's.
+        row=$(committed "$1")
+        case $((RANDOM % 4)) in
+        0) customer vm stop "$1" --wait ;;
+        1) customer vm stop "$1" --force --wait ;;
+        2) comes_back "$1" ;;
+        3) eventually 60 n1 n2 -- customer vm migrate "$1" --wait ;;
+        esac
+        if vm_is "$1" stopped; then
+            customer vm start "$1" --wait
+            boots_with "$1" "$row"
+        fi
+        goes_on "$1"
+        echo "round $round: row $(committed "$1") on $(node_of "$1")"
+    done
+    comes_back "$1"
+}
+
 # --- on its node ---
 
 @test "what a guest writes is noted by the coordinator, and is in no file in the clear" {
-    launch web --disk-size 128M
+    launch web --disk-size 128M --may-migrate
     log_has web 'of 262144 sectors'
     eventually 60 n1 -- disk_has web '.sequence > 1 and (.closed | not) and .place == "local"'
     [ -d "$(files)" ]
@@ -230,6 +266,9 @@ refused_as() {
     refused_as 1 disk-missing
     put_back latest
     customer vm start web --wait
+    # A start waits for a stop that is under way.
+    customer vm stop web --force
+    customer vm start web --wait
     customer vm stop web --force --wait
 }
 
@@ -238,27 +277,82 @@ refused_as() {
     refused_as 3 disk-older
     run -5 perimeter_ctl vm disk accept web --yes
     customer vm disk accept web --yes
+    customer vm snapshot create web cold
     customer vm start web --wait
     boots_with web 0
     [ "$rows" = "$(cat first-stop.rows)" ]
     log_has web 'of 524288 sectors'
 }
 
-@test "a VM that is deleted while its node is away is erased when that is back" {
-    local folder
+@test "a snapshot is taken while it writes, for its owner alone" {
+    run -5 perimeter_ctl vm snapshot create web before-upgrade
+    committed web >snapshot.has
+    customer vm snapshot create web before-upgrade
+    # Rows that are said from now on may have been begun before.
+    goes_on web
+    goes_on web
+    committed web >snapshot.lacks
+    snapshots_are "cold ready, before-upgrade ready"
+    file_sets_are n1 3
+}
 
-    folder=$(files)
+@test "a local disk moves with its snapshots while the guest writes, and is erased where it was" {
+    local left
+
+    left=$(files n1)
+    customer vm migrate web --wait
+    [ "$(node_of web)" = n2 ]
+    goes_on web
+    file_sets_are n2 3
+    eventually 30 n1 tc1 tc2 tc3 -- [ ! -e "$left" ]
+}
+
+@test "a restore brings back what the snapshot had, and no later row" {
+    run -5 perimeter_ctl vm snapshot restore web before-upgrade --yes
+    customer vm snapshot restore web before-upgrade --yes --wait
+    boots_with web "$(cat snapshot.has)"
+    [ "$rows" -lt "$(cat snapshot.lacks)" ]
+}
+
+@test "files of another snapshot are not taken for the one that is restored, and a deleted one's are removed" {
+    local numbers name
+
     customer vm stop web --force --wait
-    power_cut n1
+    mapfile -t numbers < <(find "$(files n2)" -name '*.tree' -printf '%f\n' | cut -d. -f1 | sort -n)
+    for name in data leaves tree log; do
+        cp "$(files n2)/${numbers[1]}.$name" "$(files n2)/${numbers[2]}.$name"
+    done
+    customer vm snapshot restore web before-upgrade --yes
+    run -3 customer vm start web --wait
+    [[ $output == *disk-older* ]]
+    customer vm snapshot restore web cold --yes
+    customer vm start web --wait
+    customer vm snapshot delete web before-upgrade --yes
+    snapshots_are "cold ready"
+    eventually 30 n2 tc1 tc2 tc3 -- file_sets_are n2 2
+}
+
+@test "the database survives stops, power cuts and migrations of a local disk at random moments" {
+    survives web
+}
+
+@test "a VM that is deleted while its node is away is erased when that is back" {
+    local node folder
+
+    node=$(node_of web)
+    folder=$(files "$node")
+    customer vm stop web --force --wait
+    power_cut "$node"
     customer vm delete web --yes
     [ -d "$folder" ]
-    power_on n1
-    eventually 30 n1 tc1 tc2 tc3 -- [ ! -e "$folder" ]
+    power_on "$node"
+    eventually 30 "$node" tc1 tc2 tc3 -- [ ! -e "$folder" ]
 }
 
 # --- in the shared folder ---
 
 @test "a shared disk moves with its VM while that writes" {
+    nodes_share yes
     launch db --may-migrate --after 1s
     disk_has db '.place == "shared"'
     customer vm migrate db --wait
@@ -288,29 +382,8 @@ refused_as() {
     power_on n2
 }
 
-@test "the database survives a hundred stops, power cuts and migrations at random moments" {
-    local round row seed=${TCCP_SEED:-$RANDOM}
-
-    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
-    echo "TCCP_SEED=$seed"
-    RANDOM=$seed
-    for ((round = 1; round <= 100; round++)); do
-        sleep "0.$RANDOM" # The moment is the fault's.
-        row=$(committed db)
-        case $((RANDOM % 4)) in
-        0) customer vm stop db --wait ;;
-        1) customer vm stop db --force --wait ;;
-        2) comes_back db ;;
-        3) eventually 60 n1 n2 -- customer vm migrate db --wait ;;
-        esac
-        if vm_is db stopped; then
-            customer vm start db --wait
-            boots_with db "$row"
-        fi
-        goes_on db
-        echo "round $round: row $(committed db) on $(node_of db)"
-    done
-    comes_back db
+@test "the database survives stops, power cuts and migrations of a shared disk at random moments" {
+    survives db
 }
 
 @test "deleting it leaves nothing in the shared folder" {

@@ -198,6 +198,26 @@ cluster_with_launchers()
         eventually 20 n2 tc1 -- perimeter_node_serves n2
 }
 
+# nodes_share yes|no: whether they have a shared folder from now on. Their VMs run on.
+nodes_share()
+{
+    local name unshared=yes storage=null
+
+    [ "$1" = no ] || unshared='' storage='"shared"'
+    for name in n1 n2; do
+        perimeter_unshared=$unshared perimeter_configure_node $name
+        process_signal $name -HUP
+    done
+    for name in n1 n2; do
+        eventually 30 $name tc1 tc2 tc3 -- node_has $name ".state == \"live\" and .storage == $storage" || return 1
+    done
+}
+
+node_has()
+{
+    [ "$(perimeter_json "$2" node get "$1")" = true ]
+}
+
 customer_user_make()
 {
     perimeter_step perimeter_tool user new carol --no-passphrase --out "$perimeter/carol.key" &&
