@@ -125,6 +125,42 @@ TEST(a_node_makes_no_cards_but_those_that_the_customer_asked_for)
     assert_refused(order_pass(vm, &guest, &refusal), refusal, REFUSAL_ORDER);
 }
 
+TEST(a_node_takes_a_lasting_disk_only_where_the_customer_asked_for_one_and_then_only_that)
+{
+    static const struct disk_order wrong[] = {
+        {.size = 1000},
+        {.size = 512, .storage = "no name"},
+        {.size = 512, .state = {.writer = 1, .sequence = 1}},
+        {.size = 512, .state = {.sequence = 1, .chain = {{1}}}},
+        {.size = 512, .snapshot_count = 1, .snapshots = {0}},
+        {.size = 512, .snapshot_count = 2, .snapshots = {4, 4}},
+        {.size = 512, .snapshot_count = 1, .snapshots = {4}, .restore = 5},
+    };
+    const struct disk_order good = {
+        .size = 512, .snapshot_count = 1, .snapshots = {4}, .restore = 4};
+    const struct vm_fixture *vm = *state;
+    OWN(guest_setup) struct guest_setup *setup = setup_of(vm, vm->cust_public);
+    OWN(bytes) struct bytes ephemeral = {0}, lasting = {0};
+    struct guest_order guest;
+    struct refusal refusal;
+
+    assert_ok(request_make(vm, setup, &vm->by_customer, &ephemeral));
+    guest = guest_of(&ephemeral);
+    guest.disk = &good;
+    assert_refused(order_pass(vm, &guest, &refusal), refusal, REFUSAL_ORDER);
+    setup->disk_lasts = true;
+    setup->disk_size = 512;
+    assert_ok(request_make(vm, setup, &vm->by_customer, &lasting));
+    guest = guest_of(&lasting);
+    assert_refused(order_pass(vm, &guest, &refusal), refusal, REFUSAL_ORDER);
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        guest.disk = &wrong[i];
+        assert_refused(order_pass(vm, &guest, &refusal), refusal, REFUSAL_MALFORMED);
+    }
+    guest.disk = &good;
+    assert_ok(order_pass(vm, &guest, &refusal));
+}
+
 TEST(a_request_whose_first_owner_is_not_the_customer_is_refused)
 {
     const struct vm_fixture *vm = *state;

@@ -402,6 +402,26 @@ TEST(a_report_without_a_session_is_refused)
                    refusal, REFUSAL_MALFORMED);
 }
 
+TEST(only_a_source_reports_the_state_of_a_disk)
+{
+    struct vm_fixture *vm = *state;
+    struct migration_report report = report_of(vm), seen;
+    struct migration_report_expectation expectation = report_expectation_of(vm);
+    OWN(bytes) struct bytes of_source = {0}, of_destination = {0};
+    struct refusal refusal;
+
+    report.disk = (struct disk_state){UINT64_MAX, UINT64_MAX, {{1}}, true};
+    report.side = expectation.side = SIDE_SOURCE;
+    assert_ok(migration_report_make(&report, &vm->scope, &vm->by_node, &of_source));
+    assert_ok(migration_report_check(bytes_view(&of_source), &expectation, &seen, &refusal));
+    assert_true(seen.disk.closed && seen.disk.sequence == UINT64_MAX);
+    report.side = expectation.side = SIDE_DESTINATION;
+    assert_ok(migration_report_make(&report, &vm->scope, &vm->by_node, &of_destination));
+    assert_refused(
+        migration_report_check(bytes_view(&of_destination), &expectation, &seen, &refusal), refusal,
+        REFUSAL_MALFORMED);
+}
+
 /* ---- decisions ---- */
 
 static struct migration_decision done_of(const struct vm_fixture *vm)
