@@ -1,5 +1,5 @@
 /* A disk that lasts, from the order to the VM's end: its store, and what QEMU is told about it
- * (docs/PROTOCOL.md, "Disks that last"). */
+ * (docs/PROTOCOL.md, section 13). */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/net/timer.h"

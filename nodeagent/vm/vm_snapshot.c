@@ -1,5 +1,5 @@
 /* A snapshot of a VM that runs: its store copies the files while the guest writes, and cuts the
- * copy off at a flush (docs/PROTOCOL.md, "Snapshots"). */
+ * copy off at a flush (docs/PROTOCOL.md, section 13). */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/net/timer.h"
