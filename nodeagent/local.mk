@@ -64,11 +64,16 @@ nodeagent_disk_libdiskclient_a_SOURCES = \
 	%D%/disk/disk_client.c %D%/disk/disk_client.h \
 	%D%/disk/disk_control.c %D%/disk/disk_control.h
 nodeagent_disk_libdiskserver_a_SOURCES = \
+	%D%/disk/disk_cargo.h \
+	%D%/disk/disk_channel.c %D%/disk/disk_channel.h \
 	%D%/disk/disk_copier.c %D%/disk/disk_copier.h \
 	%D%/disk/disk_files.c %D%/disk/disk_files.h \
 	%D%/disk/disk_filter.c %D%/disk/disk_filter.h \
+	%D%/disk/disk_frame.c %D%/disk/disk_frame.h \
 	%D%/disk/disk_layer.c %D%/disk/disk_layer.h \
 	%D%/disk/disk_mirror.c %D%/disk/disk_mirror.h \
+	%D%/disk/disk_receiver.c %D%/disk/disk_receiver.h \
+	%D%/disk/disk_sender.c %D%/disk/disk_sender.h \
 	%D%/disk/disk_server.c %D%/disk/disk_server.h \
 	%D%/disk/nbd_session.c %D%/disk/nbd_session.h
 LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
@@ -151,6 +156,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/image_source.c %D%/vm/image_source.h \
 	%D%/vm/resources.c %D%/vm/resources.h \
 	%D%/vm/vm_disk.c \
+	%D%/vm/vm_disk_move.c %D%/vm/vm_disk_move.h \
 	%D%/vm/vm_guest.c \
 	%D%/vm/vm_launch.c \
 	%D%/vm/vm_migration.c \

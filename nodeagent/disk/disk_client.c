@@ -257,3 +257,33 @@ void disk_client_cancel(struct disk_client *client, disk_on_answer on_answer, vo
 {
     ask(client, (struct disk_request){.kind = DISK_REQUEST_CANCEL}, NULL, on_answer, argument);
 }
+
+void disk_client_add(struct disk_client *client, uint64_t number, const int files[STORE_FILE_COUNT],
+                     disk_on_answer on_answer, void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_ADD, .number = number}, files, on_answer,
+        argument);
+}
+
+void disk_client_send(struct disk_client *client, int fd, struct view key, disk_on_answer on_answer,
+                      void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_SEND, .key = key}, &fd, on_answer,
+        argument);
+}
+
+void disk_client_receive(struct disk_client *client, int fd, struct view key,
+                         disk_on_answer on_answer, void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_RECEIVE, .key = key}, &fd, on_answer,
+        argument);
+}
+
+void disk_client_forget(struct disk_client *client, const void *argument)
+{
+    for (struct waiting *waiting = client->first; waiting; waiting = waiting->next) {
+        if (waiting->argument == argument) {
+            waiting->on_answer = NULL;
+        }
+    }
+}

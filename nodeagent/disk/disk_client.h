@@ -72,4 +72,23 @@ void disk_client_cut(struct disk_client *client, disk_on_answer on_answer, void 
 /* Gives up whatever copy there is. on_answer may be NULL. */
 void disk_client_cancel(struct disk_client *client, disk_on_answer on_answer, void *argument);
 
+/*
+ * A disk that moves, as a copy like the above. At either end: the files of each snapshot that goes
+ * along, by rising numbers; then the stream socket to the other end, and a key of DISK_KEY_SIZE
+ * bytes that serves once. Descriptors stay the caller's. A cancel forgets what was added.
+ *
+ * At the source disk_client_release() ends it, and answers when it has failed, or with
+ * DISK_COPY_ARRIVED. The destination's store was set up for a migration, all its files are empty,
+ * and it refuses to run (DISK_CHANGED) unless they have arrived.
+ */
+void disk_client_add(struct disk_client *client, uint64_t number, const int files[STORE_FILE_COUNT],
+                     disk_on_answer on_answer, void *argument);
+void disk_client_send(struct disk_client *client, int fd, struct view key, disk_on_answer on_answer,
+                      void *argument);
+void disk_client_receive(struct disk_client *client, int fd, struct view key,
+                         disk_on_answer on_answer, void *argument);
+
+/* No answer with this argument comes any more. */
+void disk_client_forget(struct disk_client *client, const void *argument);
+
 #endif

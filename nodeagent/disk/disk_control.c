@@ -54,7 +54,7 @@ static struct disk_copy copy_read(struct reader *reader)
     const uint8_t state = reader_u8(reader);
     struct disk_copy copy = {.state = (enum disk_copy_state)state};
 
-    reader_require(reader, state <= DISK_COPY_FAILED);
+    reader_require(reader, state <= DISK_COPY_ARRIVED);
     copy.failure = status_read(reader);
     copy.copied_size = reader_u64(reader);
     copy.size = reader_u64(reader);
@@ -74,7 +74,15 @@ unsigned disk_request_fd_count(enum disk_request_kind kind)
     if (kind == DISK_REQUEST_SETUP) {
         return DISK_SETUP_FD_COUNT;
     }
-    return kind == DISK_REQUEST_COPY ? STORE_FILE_COUNT : 0;
+    if (kind == DISK_REQUEST_COPY || kind == DISK_REQUEST_ADD) {
+        return STORE_FILE_COUNT;
+    }
+    return kind == DISK_REQUEST_SEND || kind == DISK_REQUEST_RECEIVE ? 1 : 0;
+}
+
+static bool kind_has_key(enum disk_request_kind kind)
+{
+    return kind == DISK_REQUEST_SETUP || kind == DISK_REQUEST_SEND || kind == DISK_REQUEST_RECEIVE;
 }
 
 static bool kind_has_state(enum disk_request_kind kind)
@@ -88,7 +96,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     const uint8_t kind = reader_u8(&reader);
     struct disk_request request = {.tag = reader_u64(&reader)};
 
-    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_CANCEL) {
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_RECEIVE) {
         return STATUS_MALFORMED;
     }
     request.kind = (enum disk_request_kind)kind;
@@ -99,6 +107,11 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     }
     if (request.kind == DISK_REQUEST_SETUP) {
         request.is_incoming = bool_read(&reader);
+    }
+    if (request.kind == DISK_REQUEST_ADD) {
+        request.number = reader_u64(&reader);
+    }
+    if (kind_has_key(request.kind)) {
         request.key = reader_view(&reader, DISK_KEY_SIZE);
     }
     if (!reader_done(&reader)) {
@@ -120,23 +133,26 @@ enum status disk_request_encode(const struct disk_request *request, struct secre
 {
     OWN(writer) struct writer writer = writer_new(DISK_CONTROL_SIZE_MAX);
     OWN(bytes) struct bytes head = {0};
-    const bool is_setup = request->kind == DISK_REQUEST_SETUP;
+    const bool has_key = kind_has_key(request->kind);
 
-    ASSERT(request->key.size == (is_setup ? DISK_KEY_SIZE : 0));
+    ASSERT(request->key.size == (has_key ? DISK_KEY_SIZE : 0));
     writer_u8(&writer, (uint8_t)request->kind);
     writer_u64(&writer, request->tag);
     if (kind_has_state(request->kind)) {
         writer_u64(&writer, request->size);
         state_write(&writer, &request->state);
     }
-    if (is_setup) {
+    if (request->kind == DISK_REQUEST_SETUP) {
         writer_u8(&writer, request->is_incoming);
+    }
+    if (request->kind == DISK_REQUEST_ADD) {
+        writer_u64(&writer, request->number);
     }
     TRY(writer_take(&writer, &head));
     /* A writer would leave copies of the key behind as it grows. */
     TRY(secret_new(head.size + request->key.size, ret_message));
     memcpy(ret_message->data, head.data, head.size);
-    if (is_setup) {
+    if (has_key) {
         memcpy(ret_message->data + head.size, request->key.data, request->key.size);
     }
     return STATUS_OK;

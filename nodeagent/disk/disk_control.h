@@ -29,6 +29,9 @@ enum disk_request_kind {
     DISK_REQUEST_LOOK,
     DISK_REQUEST_CUT,
     DISK_REQUEST_CANCEL,
+    DISK_REQUEST_ADD,
+    DISK_REQUEST_SEND,
+    DISK_REQUEST_RECEIVE,
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);
@@ -39,7 +42,8 @@ struct disk_request {
     uint64_t size;           /* SETUP, RUN */
     struct disk_state state; /* SETUP, RUN */
     bool is_incoming;        /* SETUP: nothing is remembered, and `state` is zeroes */
-    struct view key;         /* SETUP: DISK_KEY_SIZE bytes */
+    struct view key;         /* SETUP, SEND, RECEIVE: DISK_KEY_SIZE bytes */
+    uint64_t number;         /* ADD */
 };
 
 enum disk_copy_state {
@@ -47,6 +51,7 @@ enum disk_copy_state {
     DISK_COPY_UNDER_WAY,
     DISK_COPY_IN_STEP, /* it has caught up, and is kept so: ending it takes a moment */
     DISK_COPY_FAILED,  /* until the next is begun, or it is cancelled */
+    DISK_COPY_ARRIVED, /* a disk that moves is whole and durable there; until the next write */
 };
 struct disk_copy {
     enum disk_copy_state state;

@@ -315,6 +315,16 @@ enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *repl
     return STATUS_OK;
 }
 
+bool disk_layer_is_incoming(const struct disk_layer *layer)
+{
+    return !layer->store;
+}
+
+uint64_t disk_layer_present_limit(const struct disk_layer *layer)
+{
+    return layer->limit;
+}
+
 bool disk_layer_has_begun(const struct disk_layer *layer)
 {
     return layer->writer != 0;

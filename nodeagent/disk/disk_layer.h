@@ -21,6 +21,10 @@ WARN_UNUSED enum status disk_layer_run(struct disk_layer *layer, const struct di
 WARN_UNUSED enum status disk_layer_note(struct disk_layer *layer, struct disk_reply *reply);
 WARN_UNUSED enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *reply);
 
+/* It was set up for a migration, and has not opened the files. */
+bool disk_layer_is_incoming(const struct disk_layer *layer);
+/* disk_layer_limit() of the largest size that it was told. */
+uint64_t disk_layer_present_limit(const struct disk_layer *layer);
 /* The store has begun to write, whether or not it was released since. */
 bool disk_layer_has_begun(const struct disk_layer *layer);
 /* Of one that has. Until the next write, the files open in just this closed state. */

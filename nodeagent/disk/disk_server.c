@@ -21,7 +21,9 @@ struct disk_server {
     const char *vm;
     int control_fd;
     struct channel_message message;
-    struct bytes reply; /* for which the control socket had no room */
+    struct disk_reply answer; /* to the last request */
+    bool holds_answer;        /* that is a release's, and waits for the disk to arrive */
+    struct bytes reply;       /* for which the control socket had no room */
     /* From a setup on: */
     struct disk_files files;
     struct disk_copier copier;
@@ -71,11 +73,19 @@ static enum status nbd_step(struct disk_server *server)
     return nbd_session_received(server->session, (size_t)count);
 }
 
+/* What QEMU is owed goes out in any case. */
+static bool nbd_is_served(const struct disk_server *server)
+{
+    return server->session && !is_broken(server) &&
+           (nbd_session_output(server->session).size > 0 ||
+            !disk_copier_is_behind(&server->copier));
+}
+
 static void nbd_serve(struct disk_server *server)
 {
     enum status status = STATUS_OK;
 
-    for (unsigned i = 0; i < NBD_STEPS_MAX && status == STATUS_OK && !is_broken(server); i++) {
+    for (unsigned i = 0; i < NBD_STEPS_MAX && status == STATUS_OK && nbd_is_served(server); i++) {
         status = nbd_step(server);
     }
     if (status == STATUS_MALFORMED) {
@@ -121,14 +131,38 @@ static enum status setup_do(struct disk_server *server, const struct disk_reques
     return STATUS_OK;
 }
 
-static enum status copy_do(struct disk_server *server)
+static enum status run_do(struct disk_server *server, const struct disk_request *request,
+                          struct disk_reply *reply)
 {
+    uint8_t salt[STORE_SALT_SIZE];
+
+    /* An opening reads too little of the files to see that some of their data is missing. */
+    if (server->copier.is_partial) {
+        return refuse(&reply->refusal, REFUSAL_DISK_CHANGED, "only a part of it has arrived");
+    }
+    entropy_fill(salt, sizeof salt);
+    return disk_layer_run(server->layer, request, salt, reply);
+}
+
+static enum status copy_begin(struct disk_server *server, const struct disk_request *request)
+{
+    struct disk_copier *copier = &server->copier;
+    const int *fds = server->message.fds;
+
+    if (request->kind == DISK_REQUEST_ADD) {
+        return disk_copier_add(copier, request->number, fds);
+    }
+    if (request->kind == DISK_REQUEST_RECEIVE) {
+        return disk_layer_is_incoming(server->layer)
+                   ? disk_copier_receive(copier, fds[0], request->key,
+                                         disk_layer_present_limit(server->layer))
+                   : STATUS_CONFLICT;
+    }
     if (!disk_layer_has_begun(server->layer)) {
         return STATUS_NOT_READY;
     }
-    TRY(disk_copier_copy(&server->copier, server->message.fds));
-    server->message.fd_count = 0;
-    return STATUS_OK;
+    return request->kind == DISK_REQUEST_SEND ? disk_copier_send(copier, fds[0], request->key)
+                                              : disk_copier_copy(copier, fds);
 }
 
 static enum status cut_do(struct disk_server *server, struct disk_reply *reply)
@@ -147,8 +181,6 @@ static enum status cut_do(struct disk_server *server, struct disk_reply *reply)
 static enum status request_do(struct disk_server *server, const struct disk_request *request,
                               struct disk_reply *reply)
 {
-    uint8_t salt[STORE_SALT_SIZE];
-
     if (server->message.fd_count != disk_request_fd_count(request->kind)) {
         return STATUS_MALFORMED;
     }
@@ -159,14 +191,20 @@ static enum status request_do(struct disk_server *server, const struct disk_requ
     case DISK_REQUEST_SETUP:
         return setup_do(server, request, reply);
     case DISK_REQUEST_RUN:
-        entropy_fill(salt, sizeof salt);
-        return disk_layer_run(server->layer, request, salt, reply);
+        return run_do(server, request, reply);
     case DISK_REQUEST_NOTE:
         return disk_layer_note(server->layer, reply);
     case DISK_REQUEST_RELEASE:
-        return disk_layer_release(server->layer, reply);
+        TRY(disk_layer_release(server->layer, reply));
+        disk_copier_release(&server->copier);
+        return STATUS_OK;
     case DISK_REQUEST_COPY:
-        return copy_do(server);
+    case DISK_REQUEST_ADD:
+    case DISK_REQUEST_SEND:
+    case DISK_REQUEST_RECEIVE:
+        TRY(copy_begin(server, request));
+        server->message.fd_count = 0;
+        return STATUS_OK;
     case DISK_REQUEST_LOOK:
         return STATUS_OK;
     case DISK_REQUEST_CUT:
@@ -178,42 +216,55 @@ static enum status request_do(struct disk_server *server, const struct disk_requ
     return STATUS_MALFORMED;
 }
 
-static enum status request_answer(struct disk_server *server)
+static enum status request_take(struct disk_server *server)
 {
-    const struct view message = {server->message.data, server->message.size};
-    struct disk_reply reply = {.tag = disk_request_tag(message)};
+    struct channel_message *message = &server->message;
+    struct disk_reply *answer = &server->answer;
+    const enum status status = channel_receive(server->control_fd, message);
+    const struct view bytes = {message->data, message->size};
     struct disk_request request;
 
-    reply.status = disk_request_parse(message, &request);
-    if (reply.status == STATUS_OK) {
-        reply.status = request_do(server, &request, &reply);
+    if (status == STATUS_OK) {
+        *answer = (struct disk_reply){.tag = disk_request_tag(bytes)};
+        answer->status = disk_request_parse(bytes, &request);
+        if (answer->status == STATUS_OK) {
+            answer->status = request_do(server, &request, answer);
+        }
+        server->holds_answer = true;
     }
-    reply.copy = server->copier.copy;
+    /* It may have had a key. */
+    secret_wipe(message->data, DISK_CONTROL_SIZE_MAX);
+    channel_message_close_fds(message);
+    return status;
+}
+
+static enum status reply_make(struct disk_server *server)
+{
+    struct disk_reply *answer = &server->answer;
+
+    server->holds_answer = false;
+    answer->copy = server->copier.copy;
     if (server->layer) {
-        (void)snprintf(reply.problem, sizeof reply.problem, "%s",
+        (void)snprintf(answer->problem, sizeof answer->problem, "%s",
                        disk_layer_tell_problem(server->layer));
     }
-    if (reply.status == STATUS_REFUSED) {
+    if (answer->status == STATUS_REFUSED) {
         log_event(LOG_WARNING, "disk-refused", "vm=%s reason=%s detail=\"%s\"", server->vm,
-                  refusal_name(reply.refusal.code), reply.refusal.detail);
+                  refusal_name(answer->refusal.code), answer->refusal.detail);
     }
-    return disk_reply_encode(&reply, &server->reply);
+    return disk_reply_encode(answer, &server->reply);
 }
 
 static enum status control_serve(struct disk_server *server)
 {
-    struct channel_message *message = &server->message;
-
-    if (!server->reply.data) {
-        enum status status = channel_receive(server->control_fd, message);
-
-        if (status == STATUS_OK) {
-            status = request_answer(server);
-        }
-        /* A setup has left the key there. */
-        secret_wipe(message->data, DISK_CONTROL_SIZE_MAX);
-        channel_message_close_fds(message);
-        TRY(status);
+    if (!server->holds_answer && !server->reply.data) {
+        TRY(request_take(server));
+    }
+    if (disk_copier_is_releasing(&server->copier)) {
+        return STATUS_OK;
+    }
+    if (server->holds_answer) {
+        TRY(reply_make(server));
     }
     TRY(channel_send(server->control_fd, bytes_view(&server->reply), NULL, 0));
     bytes_free(&server->reply);
@@ -244,13 +295,16 @@ static void copy_failure_log(struct disk_server *server)
 static enum status turn(struct disk_server *server)
 {
     const bool has_output = server->session && nbd_session_output(server->session).size > 0;
-    struct pollfd ends[] = {
-        {.fd = server->control_fd, .events = server->reply.data ? POLLOUT : POLLIN},
-        {.fd = server->nbd_fd, .events = has_output ? POLLOUT : POLLIN},
+    struct pollfd ends[3] = {
+        {.fd = disk_copier_is_releasing(&server->copier) ? -1 : server->control_fd,
+         .events = server->holds_answer || server->reply.data ? POLLOUT : POLLIN},
+        {.fd = nbd_is_served(server) ? server->nbd_fd : -1,
+         .events = has_output ? POLLOUT : POLLIN},
     };
+    const int timeout_ms = disk_copier_watch(&server->copier, &ends[2]);
     enum status status = STATUS_OK;
 
-    if (poll(ends, ARRAY_SIZE(ends), disk_copier_has_work(&server->copier) ? 0 : -1) < 0) {
+    if (poll(ends, ARRAY_SIZE(ends), timeout_ms) < 0) {
         return errno == EINTR ? STATUS_OK : STATUS_IO;
     }
     if (ends[0].revents) {

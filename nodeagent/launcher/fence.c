@@ -59,6 +59,15 @@ enum status fence_settle(struct fence *fence)
     return STATUS_OK;
 }
 
+enum status fence_prolong(struct fence *fence, uint64_t prepare_until_ms)
+{
+    if (fence->state != GUEST_PREPARING) {
+        return STATUS_CONFLICT;
+    }
+    fence->prepare_until_ms = prepare_until_ms;
+    return STATUS_OK;
+}
+
 enum status fence_freeze(struct fence *fence, enum fence_signal *ret_signal)
 {
     *ret_signal = FENCE_NO_SIGNAL;

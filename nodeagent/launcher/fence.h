@@ -28,6 +28,9 @@ enum fence_signal { FENCE_NO_SIGNAL, FENCE_STOP, FENCE_CONTINUE, FENCE_KILL };
 void fence_start(struct fence *fence, const struct digest *vm, uint64_t generation,
                  uint64_t prepare_until_ms, uint64_t fence_ms);
 
+/* STATUS_CONFLICT but in GUEST_PREPARING: no other deadline moves without the coordinator. */
+WARN_UNUSED enum status fence_prolong(struct fence *fence, uint64_t prepare_until_ms);
+
 /* A grant that grant_check() accepted. */
 enum fence_signal fence_grant(struct fence *fence, const struct run_grant *grant,
                               const struct lease_mark *lease, uint64_t now_ms);

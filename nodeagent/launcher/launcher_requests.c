@@ -185,6 +185,16 @@ void launcher_collect_disk(struct launcher *launcher, int fd)
 
 /* --- requests --- */
 
+static enum status check_prepare(const struct launcher_settings *settings,
+                                 const struct launcher_request *request, struct refusal *refusal)
+{
+    if (request->prepare_ms > settings->prepare_max_ms) {
+        return refuse(refusal, REFUSAL_LIMIT, "%u ms without a grant; at most %" PRIu64,
+                      request->prepare_ms, settings->prepare_max_ms);
+    }
+    return STATUS_OK;
+}
+
 static enum status check_start(struct launcher *launcher, const struct launcher_request *request,
                                struct refusal *refusal)
 {
@@ -201,11 +211,7 @@ static enum status check_start(struct launcher *launcher, const struct launcher_
         return refuse(refusal, REFUSAL_LIMIT, "%" PRIu64 " MiB of %" PRIu64 " are in use",
                       launcher->memory_mib, settings->memory_mib_max);
     }
-    if (request->prepare_ms > settings->prepare_max_ms) {
-        return refuse(refusal, REFUSAL_LIMIT, "%u ms without a grant; at most %" PRIu64,
-                      request->prepare_ms, settings->prepare_max_ms);
-    }
-    return STATUS_OK;
+    return check_prepare(settings, request, refusal);
 }
 
 static enum status do_start(struct launcher *launcher, const struct launcher_request *request,
@@ -298,6 +304,22 @@ static enum status do_vm(struct launcher *launcher, const struct launcher_reques
     return STATUS_OK;
 }
 
+static enum status do_prolong(struct launcher *launcher, const struct launcher_request *request,
+                              struct refusal *refusal)
+{
+    struct guest *guest = guest_find(launcher, &request->vm);
+
+    TRY(check_prepare(launcher->settings, request, refusal));
+    if (!guest) {
+        return refuse(refusal, REFUSAL_NOT_FOUND, "no such VM here");
+    }
+    if (fence_prolong(&guest->fence, launcher_now_ms() + request->prepare_ms) != STATUS_OK) {
+        return refuse(refusal, REFUSAL_WRONG_STATE, "the VM is %s",
+                      guest_state_name(guest->fence.state));
+    }
+    return STATUS_OK;
+}
+
 static void do_list(struct launcher *launcher, const struct launcher_request *request)
 {
     for (const struct guest *guest = launcher->guests; guest; guest = guest->next) {
@@ -380,6 +402,8 @@ static enum status request_do(struct launcher *launcher, const struct launcher_r
     case LAUNCHER_FREEZE:
     case LAUNCHER_DESTROY:
         return do_vm(launcher, request, refusal);
+    case LAUNCHER_PROLONG:
+        return do_prolong(launcher, request, refusal);
     case LAUNCHER_LIST:
         do_list(launcher, request);
         return STATUS_OK;

@@ -104,7 +104,7 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     uint8_t kind = reader_u8(&reader);
 
     reader_require(&reader, message.size <= LAUNCHER_MESSAGE_SIZE_MAX);
-    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_LIST);
+    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_PROLONG);
     request.tag = reader_u32(&reader);
     if (reader.bad) {
         return STATUS_MALFORMED;
@@ -128,6 +128,10 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     case LAUNCHER_FREEZE:
     case LAUNCHER_DESTROY:
         request.vm = read_digest(&reader);
+        break;
+    case LAUNCHER_PROLONG:
+        request.vm = read_digest(&reader);
+        request.prepare_ms = reader_u32(&reader);
         break;
     case LAUNCHER_LIST:
         request.knows_setup = !reader_done(&reader);
@@ -177,6 +181,10 @@ enum status launcher_request_encode(const struct launcher_request *request,
     case LAUNCHER_FREEZE:
     case LAUNCHER_DESTROY:
         writer_view(&writer, digest_view(&request->vm));
+        break;
+    case LAUNCHER_PROLONG:
+        writer_view(&writer, digest_view(&request->vm));
+        writer_u32(&writer, request->prepare_ms);
         break;
     case LAUNCHER_LIST:
         if (request->knows_setup) {

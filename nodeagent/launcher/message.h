@@ -46,17 +46,19 @@ enum launcher_request_kind {
     LAUNCHER_DESTROY,
     /* All VMs, with their descriptors: for an agent that has just been started. */
     LAUNCHER_LIST,
+    /* A QEMU that still waits for its first grant has prepare_ms from now. Of guest version 2. */
+    LAUNCHER_PROLONG,
 };
 
 struct launcher_request {
     enum launcher_request_kind kind;
     uint32_t tag;          /* returned with the answer */
-    struct digest vm;      /* START, SETTLE, FREEZE, DESTROY */
+    struct digest vm;      /* START, SETTLE, FREEZE, DESTROY, PROLONG */
     uint64_t generation;   /* START */
     uint64_t registration; /* LEASE */
     uint64_t renewed_ms;   /* LEASE: CLOCK_BOOTTIME at which the end of the evidence was sent on
                               which renewal or registration was accepted */
-    uint32_t prepare_ms;   /* START: until when it must have a grant or be frozen */
+    uint32_t prepare_ms;   /* START, PROLONG: until when it must have a grant or be frozen */
     bool is_incoming;      /* START: waits for a migration instead of booting */
     bool has_disk;         /* START, of guest version 2: with a tccp-disk */
     bool knows_setup;      /* LIST: the agent takes the descriptors of guest version 2 */

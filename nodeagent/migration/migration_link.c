@@ -20,6 +20,7 @@ enum {
     HANDSHAKE_TIMEOUT_MS = 5000,
     ANSWER_TIMEOUT_MS = 5000,
     CHANNEL_TIMEOUT_MS = 5000,
+    KEEP_ALIVE_S = 60,
     /* The lifetime runs on CLOCK_BOOTTIME, timers do not: they stop while the machine sleeps. */
     LIFETIME_TICK_MS = 1000,
     REASON_SIZE = 320,
@@ -64,6 +65,8 @@ struct migration_link {
     struct digest session;
     char reason[REASON_SIZE]; /* why the last attempt failed, or the link */
     struct console *console;
+    bool has_disk_channel;
+    int memory_fd, disk_fd; /* channels that are there and not handed on; else -1 */
 
     /* source */
     char address[ADDRESS_TEXT_SIZE];
@@ -76,6 +79,7 @@ struct migration_link {
 };
 
 static void attempt(struct migration_link *link);
+static void dial_channel(struct migration_link *link);
 
 /* --- the console's log --- */
 
@@ -133,11 +137,28 @@ static void expect_nothing(struct migration_link *link)
     }
 }
 
+static int fd_take(int *fd)
+{
+    const int taken = *fd;
+
+    *fd = -1;
+    return taken;
+}
+
+static void fd_close(int *fd)
+{
+    if (*fd >= 0) {
+        (void)close(fd_take(fd));
+    }
+}
+
 static void session_drop(struct migration_link *link, const char *reason)
 {
     struct connection *connection = TAKE(link->connection);
 
     channel_give_up(link);
+    fd_close(&link->memory_fd);
+    fd_close(&link->disk_fd);
     migration_log_free(TAKE(link->log));
     if (migration_link_awaits_log(link)) {
         console_give_up(link->console);
@@ -146,7 +167,8 @@ static void session_drop(struct migration_link *link, const char *reason)
         connection_disown(connection);
         connection_abort(connection, STATUS_REFUSED, reason);
     }
-    link->expected.has_session = link->expected.has_token = false;
+    link->expected.has_session = link->expected.has_token = link->expected.has_disk_token = false;
+    secret_wipe(&link->expected.disk_token, sizeof link->expected.disk_token);
     secret_wipe(&link->expected.token, sizeof link->expected.token);
     /* The owner may use what it was given until it closes the link. */
     if (link->phase != LINK_READY) {
@@ -225,18 +247,45 @@ static void ready(struct migration_link *link, int fd)
     link->callbacks.on_ready(link->argument, fd, secret_view(&secret), &session);
 }
 
+int migration_link_take_disk_channel(struct migration_link *link)
+{
+    return fd_take(&link->disk_fd);
+}
+
+static bool lacks_disk_channel(const struct migration_link *link)
+{
+    return link->has_disk_channel && link->disk_fd < 0;
+}
+
+static void channel_has_come(struct migration_link *link)
+{
+    ASSERT(link->phase == LINK_ANSWERED);
+    if (link->memory_fd >= 0 && !lacks_disk_channel(link)) {
+        ready(link, fd_take(&link->memory_fd));
+    }
+}
+
 static void on_channel(void *argument, int fd)
 {
     struct migration_link *link = argument;
 
-    ASSERT(link->phase == LINK_ANSWERED);
-    ready(link, fd);
+    link->memory_fd = fd;
+    channel_has_come(link);
 }
 
-static void token_of(const struct migration_link *link, struct digest *ret_token)
+static void on_disk_channel(void *argument, int fd)
 {
-    migration_channel_token(&link->scope, secret_view(&link->secret), CHANNEL_MEMORY,
-                            SIDE_DESTINATION, ret_token);
+    struct migration_link *link = argument;
+
+    link->disk_fd = fd;
+    channel_has_come(link);
+}
+
+static void token_of(const struct migration_link *link, enum migration_channel channel,
+                     struct digest *ret_token)
+{
+    migration_channel_token(&link->scope, secret_view(&link->secret), channel, SIDE_DESTINATION,
+                            ret_token);
 }
 
 /* The socket's queue is empty: it takes the greeting whole. */
@@ -245,7 +294,7 @@ static enum status say_greeting(const struct migration_link *link, int fd)
     uint8_t greeting[MIGRATION_CHANNEL_GREETING_SIZE] = MIGRATION_CHANNEL_MAGIC;
     struct digest token;
 
-    token_of(link, &token);
+    token_of(link, lacks_disk_channel(link) ? CHANNEL_DISK : CHANNEL_MEMORY, &token);
     memcpy(greeting + MIGRATION_CHANNEL_MAGIC_SIZE, token.bytes, sizeof token.bytes);
     return send(fd, greeting, sizeof greeting, MSG_NOSIGNAL) == sizeof greeting ? STATUS_OK
                                                                                 : STATUS_IO;
@@ -274,9 +323,12 @@ static void on_channel_connected(uv_connect_t *request, int error)
             (void)close(fd);
         }
         attempt_over(link, "the channel cannot be used");
-        return;
+    } else if (lacks_disk_channel(link)) {
+        link->disk_fd = fd;
+        dial_channel(link);
+    } else {
+        ready(link, fd);
     }
-    ready(link, fd);
 }
 
 /* To where the session leads, not to what a name may mean by now. */
@@ -307,6 +359,10 @@ static void dial_channel(struct migration_link *link)
                        on_channel_connected) != 0) {
         attempt_over(link, "the channel cannot be connected");
         return;
+    }
+    /* The memory's channel is silent while a disk is copied, and no firewall is to forget it. */
+    if (link->has_disk_channel) {
+        (void)uv_tcp_keepalive(&channel->socket.tcp, 1, KEEP_ALIVE_S);
     }
     link->phase = LINK_DIALING_CHANNEL;
     timer_start(link->timer, CHANNEL_TIMEOUT_MS);
@@ -461,8 +517,10 @@ static void on_session(void *argument, struct connection *connection,
         return;
     }
     /* Expected before it is asked for: the channel may come as soon as the answer is out. */
-    token_of(link, &link->expected.token);
+    token_of(link, CHANNEL_MEMORY, &link->expected.token);
+    token_of(link, CHANNEL_DISK, &link->expected.disk_token);
     link->expected.has_token = true;
+    link->expected.has_disk_token = link->has_disk_channel;
     status = say_hello(link);
     if (status != STATUS_OK) {
         attempt_over(link, "the session cannot begin: %s", status_text(status));
@@ -551,6 +609,8 @@ static enum status link_new(const struct migration_link_config *config, enum mig
     if (!link) {
         return STATUS_NO_MEMORY;
     }
+    link->memory_fd = link->disk_fd = -1;
+    link->has_disk_channel = config->has_disk_channel;
     link->loop = config->loop;
     link->ticket = *config->ticket;
     link->side = side;
@@ -585,6 +645,7 @@ enum status migration_link_expect(struct migration_port *port,
                                                  .verify = verify_source,
                                                  .on_session = on_session,
                                                  .on_channel = on_channel,
+                                                 .on_disk_channel = on_disk_channel,
                                                  .on_dropped = on_dropped,
                                                  .argument = link};
     TRY(migration_port_expect(port, &link->expected));

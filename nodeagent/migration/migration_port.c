@@ -122,6 +122,7 @@ static void take_channel(struct stranger *stranger)
 {
     const struct view token = {stranger->greeting + MIGRATION_CHANNEL_MAGIC_SIZE, SHA256_SIZE};
     struct migration_expected *found = NULL;
+    bool is_disk = false;
     int fd;
 
     /* Against all of them, so that the time taken says nothing about any. */
@@ -129,6 +130,10 @@ static void take_channel(struct stranger *stranger)
          expected = expected->next) {
         if (expected->has_token && secret_equal(token, digest_view(&expected->token))) {
             found = expected;
+        }
+        if (expected->has_disk_token && secret_equal(token, digest_view(&expected->disk_token))) {
+            found = expected;
+            is_disk = true;
         }
     }
     if (!found) {
@@ -143,11 +148,16 @@ static void take_channel(struct stranger *stranger)
     fd = stranger->fd;
     stranger->fd = -1;
     stranger_end(stranger);
-    found->has_token = false;
-    found->on_channel(found->argument, fd);
+    if (is_disk) {
+        found->has_disk_token = false;
+        found->on_disk_channel(found->argument, fd);
+    } else {
+        found->has_token = false;
+        found->on_channel(found->argument, fd);
+    }
 }
 
-/* No byte beyond the greeting is read: those are QEMU's. */
+/* No byte beyond the greeting is read: those are QEMU's, or tccp-disk's. */
 static void read_greeting(struct stranger *stranger)
 {
     ssize_t count = recv(stranger->fd, stranger->greeting + stranger->size,

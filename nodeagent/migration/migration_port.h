@@ -60,6 +60,10 @@ struct migration_expected {
     bool has_session; /* no second one is taken; set by the port, cleared by the owner */
     bool has_token;   /* set by the owner, cleared by the port: a token serves once */
     struct digest token;
+    /* The same for the channel of a disk that goes along; the two come in either order. */
+    void (*on_disk_channel)(void *argument, int fd);
+    bool has_disk_token;
+    struct digest disk_token;
     struct migration_expected *next; /* of the port */
 };
 

@@ -462,6 +462,10 @@ void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_
         log_entry(entry, LOG_WARNING, "console-not-open", "");
     }
     migration_forget_key(entry->secrets_fd);
+    /* A copy that the earlier agent had under way would slow the guest for nothing. */
+    if (entry->disk && entry->disk->store) {
+        disk_client_cancel(entry->disk->store, NULL, NULL);
+    }
     log_entry(entry, LOG_NOTICE, "vm-found", guest_state_name(state));
     /* A QEMU that is stopped would not answer before its grant. */
     if (state == GUEST_RUNNING) {
@@ -498,19 +502,33 @@ static void on_started(void *argument, const struct launcher_reply *reply)
     }
 }
 
+static uint32_t prepare_ms(const struct vm_entry *entry)
+{
+    const struct guest_machine machine = entry_machine(entry, &entry->manifest);
+
+    return PREPARE_MS + (entry->migration != 0 ? machine.memory_mib * PREPARE_MS_PER_MIB : 0);
+}
+
+void entry_prolong(struct vm_entry *entry)
+{
+    struct launcher_request request = {
+        .kind = LAUNCHER_PROLONG, .vm = entry->record.vm, .prepare_ms = prepare_ms(entry)};
+
+    launcher_client_request(entry->vms->launcher, &request, NULL, NULL, NULL);
+}
+
 void entry_try_start(struct vm_entry *entry)
 {
     const struct guest_machine machine = entry_machine(entry, &entry->manifest);
     const struct entry_guest *guest = entry->guest;
-    const bool is_incoming = entry->migration != 0;
     int fds[LAUNCHER_FDS_MAX] = {entry->images.kernel, entry->images.initrd};
     unsigned count = machine.has_kernel ? 2 : 0;
     struct launcher_request request = {
         .kind = LAUNCHER_START,
         .vm = entry->record.vm,
         .generation = entry->record.generation,
-        .prepare_ms = PREPARE_MS + (is_incoming ? machine.memory_mib * PREPARE_MS_PER_MIB : 0),
-        .is_incoming = is_incoming,
+        .prepare_ms = prepare_ms(entry),
+        .is_incoming = entry->migration != 0,
         .has_disk = entry->disk != NULL,
         .machine = machine,
     };

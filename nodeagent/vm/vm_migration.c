@@ -8,7 +8,7 @@
 #include "lib/protocol/migration_session.h"
 #include "nodeagent/migration/migration.h"
 #include "nodeagent/migration/migration_link.h"
-#include "nodeagent/vm/vms_internal.h"
+#include "nodeagent/vm/vm_disk_move.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -27,12 +27,22 @@ struct vm_move {
     uint64_t until_ms;           /* when the ticket's lifetime is over, unless it comes again */
     struct migration_link *link; /* to the other agent */
     struct migration *migration; /* QEMU to QEMU */
-    struct digest session;       /* zeroes: there is none yet */
-    struct disk_state disk;      /* of a source whose disk lasts, once its store has let go */
-    bool is_complete;            /* this side is frozen, with all of the state */
-    bool is_over;                /* nothing more is done for it */
+    struct disk_move *disk_move; /* store to store */
+    /* The memory's channel and key, from the link until QEMU has them; else -1 and empty. */
+    int memory_fd;
+    struct secret memory_key;
+    struct digest session;  /* zeroes: there is none yet */
+    struct disk_state disk; /* of a source whose disk lasts, once its store has let go */
+    bool is_complete;       /* this side is frozen, with all of the state */
+    bool is_over;           /* nothing more is done for it */
     char failure[MIGRATION_REASON_SIZE]; /* why nothing comes of it; "" */
 };
+
+/* Its disk goes along. */
+static bool has_local_disk(const struct vm_entry *entry)
+{
+    return entry->disk && !entry->disk->is_shared;
+}
 
 static void log_move(const struct vm_entry *entry, enum log_level level, const char *event,
                      const char *detail)
@@ -82,8 +92,19 @@ static void move_tell(struct vm_entry *entry)
 
 /* --- its end --- */
 
+static void memory_channel_close(struct vm_move *move)
+{
+    if (move->memory_fd >= 0) {
+        (void)close(move->memory_fd);
+    }
+    move->memory_fd = -1;
+    secret_free(&move->memory_key);
+}
+
 static void move_close(struct vm_move *move)
 {
+    memory_channel_close(move);
+    disk_move_end(TAKE(move->disk_move));
     migration_free(TAKE(move->migration));
     migration_link_close(TAKE(move->link));
 }
@@ -187,11 +208,17 @@ static void on_released(void *argument, const struct disk_answer *answer)
         move_fail(entry, "the source's disk could not be handed over");
         return;
     }
+    if (has_local_disk(entry) && answer->copy.state != DISK_COPY_ARRIVED) {
+        move_fail(entry, disk_move_failure_text(SIDE_SOURCE, answer->copy.failure));
+        return;
+    }
+    disk_move_end(TAKE(move->disk_move));
     move->disk = answer->state;
     move_completed(entry);
 }
 
-/* The destination takes a lasting disk in just the state in which the source has left it. */
+/* The destination takes a lasting disk in just the state in which the source has left it. Of a
+ * local one the release also waits until the destination has all of it, durably. */
 static void source_completed(struct vm_entry *entry)
 {
     migration_link_finish_log(entry->move->link);
@@ -255,49 +282,113 @@ static void on_finished(void *argument, const struct migration_result *result)
     }
 }
 
-static enum status transfer_start(struct vm_entry *entry, int channel_fd, struct view secret)
+static enum status transfer_start(struct vm_entry *entry)
 {
     struct vm_move *move = entry->move;
     const uint64_t now_ms = time_boot_ms();
-    OWN(secret) struct secret key = {0};
-    struct migration_request request = {
+    const struct migration_request request = {
         .side = move->side,
         .vm = entry->vm,
         .launcher = entry->vms->launcher,
         .vm_id = entry->record.vm,
-        .socket_fd = channel_fd,
+        .socket_fd = move->memory_fd,
+        .key = secret_view(&move->memory_key),
         .secrets_fd = entry->secrets_fd,
         .lifetime_ms = move->until_ms > now_ms ? move->until_ms - now_ms : 0,
     };
 
-    TRY(migration_channel_key(&move->scope, secret, CHANNEL_MEMORY, SIDE_DESTINATION, &key));
-    request.key = secret_view(&key);
     return migration_start(entry->vms->config.loop, &request, on_finished, entry, &move->migration);
 }
 
-/* --- the other agent --- */
-
-static void on_link_ready(void *argument, int channel_fd, struct view secret,
-                          const struct digest *session)
+static void memory_begin(struct vm_entry *entry)
 {
-    struct vm_entry *entry = argument;
     struct vm_move *move = entry->move;
     enum status status = STATUS_CONFLICT;
 
-    move->session = *session;
     if (move->side == SIDE_DESTINATION ? entry->record.state == RECORD_INCOMING
                                        : record_move(&entry->record, RECORD_LEAVES)) {
-        status = transfer_start(entry, channel_fd, secret);
+        status = transfer_start(entry);
         if (status != STATUS_OK && move->side == SIDE_SOURCE) {
             (void)record_move(&entry->record, RECORD_KEPT);
         }
     }
-    (void)close(channel_fd);
+    memory_channel_close(move);
     if (status != STATUS_OK) {
         move_fail(entry, status_text(status));
         return;
     }
     log_move(entry, LOG_NOTICE, "migration-begins", "");
+}
+
+/* --- a local disk --- */
+
+/* Until here the guest was left alone, and it may be in the middle of something. */
+static void on_disk_in_step(struct vm_entry *entry)
+{
+    if (entry->move->memory_fd >= 0 && entry->record.state == RECORD_RUNNING &&
+        !entry_is_rebooting(entry)) {
+        memory_begin(entry);
+    }
+}
+
+static void on_disk_failed(struct vm_entry *entry, const char *reason)
+{
+    struct vm_move *move = entry->move;
+
+    disk_move_end(TAKE(move->disk_move));
+    if (move->migration) {
+        migration_stop(move->migration, reason);
+    } else if (!move->is_complete) {
+        move_fail(entry, reason);
+    }
+    /* A destination that has reported leaves it to the source, whose release fails too. */
+}
+
+static enum status disk_begin(struct vm_entry *entry, struct view secret)
+{
+    struct vm_move *move = entry->move;
+    OWN(secret) struct secret key = {0};
+    struct disk_move_config config = {.entry = entry,
+                                      .side = move->side,
+                                      .generation = move->ticket.generation,
+                                      .on_in_step = on_disk_in_step,
+                                      .on_failed = on_disk_failed};
+    enum status status;
+
+    TRY(migration_channel_key(&move->scope, secret, CHANNEL_DISK, SIDE_DESTINATION, &key));
+    config.key = secret_view(&key);
+    config.channel_fd = migration_link_take_disk_channel(move->link);
+    status = disk_move_start(&config, &move->disk_move);
+    if (status != STATUS_OK) {
+        (void)close(config.channel_fd);
+        return status;
+    }
+    log_move(entry, LOG_NOTICE, "migration-copies-disk", "");
+    return STATUS_OK;
+}
+
+/* --- the other agent --- */
+
+/* A source with a local disk sends its memory when that is in step; the destination's QEMU waits
+ * from the beginning. */
+static void on_link_ready(void *argument, int channel_fd, struct view secret,
+                          const struct digest *session)
+{
+    struct vm_entry *entry = argument;
+    struct vm_move *move = entry->move;
+    enum status status = migration_channel_key(&move->scope, secret, CHANNEL_MEMORY,
+                                               SIDE_DESTINATION, &move->memory_key);
+
+    move->session = *session;
+    move->memory_fd = channel_fd;
+    if (status == STATUS_OK && has_local_disk(entry)) {
+        status = disk_begin(entry, secret);
+    }
+    if (status != STATUS_OK) {
+        move_fail(entry, status_text(status));
+    } else if (!move->disk_move || move->side == SIDE_DESTINATION) {
+        memory_begin(entry);
+    }
 }
 
 static void on_link_failed(void *argument, const char *reason)
@@ -327,6 +418,7 @@ static struct migration_link_config link_config(struct vm_entry *entry,
         .certificate = identity->certificate,
         .tk_sign = identity->tk_sign,
         .console = entry->guest ? entry->guest->console : NULL,
+        .has_disk_channel = has_local_disk(entry),
         .callbacks = {on_link_ready, on_link_failed},
         .argument = entry,
     };
@@ -436,6 +528,10 @@ static void take_again(struct vm_entry *entry, const struct migration_ticket *ti
         return;
     }
     move->until_ms = time_boot_ms() + ticket->lifetime_ms;
+    /* A disk takes as long as it takes: the coordinator sees whether there is progress. */
+    if (move->disk_move && entry->record.state == RECORD_INCOMING) {
+        entry_prolong(entry);
+    }
     if (move->migration) {
         migration_extend(move->migration, ticket->lifetime_ms);
     } else if (move->side == SIDE_DESTINATION && !move->is_complete) {
@@ -462,14 +558,17 @@ static void take_first(struct vm_entry *entry, const struct migration_ticket *ti
     entry->move = move;
     move->ticket = *ticket;
     move->side = side;
+    move->memory_fd = -1;
     move->scope = identity->scope;
     move->until_ms = time_boot_ms() + ticket->lifetime_ms;
     entry->record.generation = ticket->generation;
     log_move(entry, LOG_NOTICE, "migration-ticket", "");
     if (side == SIDE_DESTINATION) {
         move_expect(entry, identity);
-    } else if (!entry_is_shared(entry)) {
+    } else if (!entry_can_move(entry)) {
         move_fail(entry, "its disk is not in a folder that other nodes share (shared-directory)");
+    } else if (has_local_disk(entry) && !entry->disk->folder) {
+        move_fail(entry, "the source has not been told where the disk lies");
     }
 }
 
@@ -547,6 +646,7 @@ static void take_done(struct vm_entry *entry)
     if (migration_link_awaits_log(entry->move->link)) {
         /* The decision has overtaken the end of the log: the source closes the link. */
         migration_free(TAKE(entry->move->migration));
+        disk_move_end(TAKE(entry->move->disk_move));
         entry->move->is_over = true;
     } else {
         move_end(entry);

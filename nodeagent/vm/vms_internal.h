@@ -168,10 +168,10 @@ struct vm_entry {
     bool is_adopted; /* it ran under an earlier registration: the coordinator waits for RESUMED */
 };
 
-/* Other nodes reach what it writes. */
-static inline bool entry_is_shared(const struct vm_entry *entry)
+/* Other nodes reach what it writes, or its disk can go along. */
+static inline bool entry_can_move(const struct vm_entry *entry)
 {
-    return entry->disk ? entry->disk->is_shared : entry->overlay_mode != OVERLAY_PRIVATE;
+    return entry->disk || entry->overlay_mode != OVERLAY_PRIVATE;
 }
 
 /* --- vms.c --- */
@@ -213,6 +213,8 @@ void vms_send_inventory(struct vms *vms);
 void entry_begin(struct vm_entry *entry);
 /* Has QEMU started, if both its image and its cards are there. */
 void entry_try_start(struct vm_entry *entry);
+/* QEMU, which waits for a migration, has its time at the launcher anew. */
+void entry_prolong(struct vm_entry *entry);
 /* Gives QEMU its disk, if both the monitor and the disk are ready. */
 void entry_try_attach(struct vm_entry *entry);
 /* From the launcher's inventory; takes the descriptors. */

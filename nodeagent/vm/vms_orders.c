@@ -53,7 +53,7 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
 static enum status take_keys(struct vm_entry *entry, const struct launch_order *order,
                              const struct vm_secret *secret, const struct launch_policy *policy)
 {
-    entry->keeps_keys = policy->may_migrate && entry_is_shared(entry);
+    entry->keeps_keys = policy->may_migrate && entry_can_move(entry);
     if (entry->image_key.size > 0) {
         return STATUS_OK; /* They never change. */
     }
@@ -143,7 +143,7 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
         (void)record_move(&entry->record, RECORD_DECIDED);
         entry->is_adopted = true;
     }
-    if ((entry_is_shared(entry) || entry->needs_keys) &&
+    if (((policy->may_migrate && entry_can_move(entry)) || entry->needs_keys) &&
         take_keys(entry, order, secret, policy) == STATUS_OK) {
         entry_keyed(entry);
     }

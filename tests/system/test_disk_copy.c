@@ -1,12 +1,15 @@
 /* Copies of a disk by real tccp-disk processes: to files, and to another such process. */
 #include "tests/support/disk_world.h"
 
+#include "nodeagent/disk/disk_channel.h"
+#include "nodeagent/disk/disk_layer.h"
+
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -313,4 +316,340 @@ TEST(a_released_store_does_not_go_on_in_files_that_a_later_writer_has_marked)
     assert_int_equal(test_store_run(source, closed, 1, SIZE), STATUS_REFUSED);
     assert_int_equal(source->refusal.code, REFUSAL_DISK_NEWER);
     assert_int_equal(test_store_ask(source, NBD_WRITE, AREA_AT, block, BLOCK), EPERM);
+}
+
+/* --- to another tccp-disk --- */
+
+#define CHANNEL_KEY view_string("a key of this one disk's channel")
+enum { SNAPSHOT_NUMBER = 7 };
+
+static void pair_make(int ret_ends[2])
+{
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ret_ends), 0);
+}
+
+static enum status snapshot_add(struct fixture *fixture, struct test_store *store, unsigned folder,
+                                uint64_t number)
+{
+    int files[STORE_FILE_COUNT];
+
+    files_open(fixture, folder, files);
+    disk_client_add(store->client, number, files, test_store_on_answer, store);
+    files_close(files);
+    return test_store_wait(store);
+}
+
+static void destination_start(struct fixture *fixture)
+{
+    test_store_start(&fixture->destination, &fixture->loop);
+    assert_ok(test_store_setup(&fixture->destination, fixture->folders[COPY_FOLDER], SIZE, NULL));
+}
+
+/* These two take the descriptor. */
+static enum status receive_begin(struct test_store *store, int fd)
+{
+    disk_client_receive(store->client, fd, CHANNEL_KEY, test_store_on_answer, store);
+    (void)close(fd);
+    return test_store_wait(store);
+}
+
+static void send_begin(struct test_store *store, int fd)
+{
+    disk_client_send(store->client, fd, CHANNEL_KEY, test_store_on_answer, store);
+    (void)close(fd);
+    assert_ok(test_store_wait(store));
+}
+
+static void move_begin(struct fixture *fixture)
+{
+    int ends[2];
+
+    pair_make(ends);
+    assert_ok(receive_begin(&fixture->destination, ends[0]));
+    send_begin(&fixture->source, ends[1]);
+}
+
+static void move_until_in_step(struct fixture *fixture)
+{
+    destination_start(fixture);
+    move_begin(fixture);
+    assert_int_equal(outlast(&fixture->source, DISK_COPY_UNDER_WAY), DISK_COPY_IN_STEP);
+}
+
+static void assert_fails(struct test_store *store, enum status failure)
+{
+    (void)outlast(store, DISK_COPY_UNDER_WAY);
+    assert_int_equal(outlast(store, DISK_COPY_IN_STEP), DISK_COPY_FAILED);
+    assert_int_equal(store->copy.failure, failure);
+}
+
+static void kill_and_collect(struct test_store *store)
+{
+    assert_int_equal(kill(store->pid, SIGKILL), 0);
+    assert_true(WIFSIGNALED(test_store_end(store)));
+}
+
+TEST(a_disk_and_its_snapshot_move_under_writes)
+{
+    struct fixture *fixture = *state;
+    struct test_store *source = &fixture->source, *destination = &fixture->destination;
+    struct disk_state snapshot;
+    struct contents at_snapshot;
+    uint8_t last[BLOCK] = {1};
+
+    guest_fill(fixture, 6);
+    snapshot = snapshot_take(fixture, SNAPSHOT_FOLDER);
+    at_snapshot = fixture->contents;
+    /* So that every file reaches as far as it can. */
+    assert_int_equal(test_store_ask(source, NBD_WRITE, disk_layer_limit(SIZE) - BLOCK, last, BLOCK),
+                     0);
+    guest_fill(fixture, 24);
+    destination_start(fixture);
+    assert_ok(snapshot_add(fixture, source, SNAPSHOT_FOLDER, SNAPSHOT_NUMBER));
+    assert_ok(snapshot_add(fixture, destination, SNAPSHOT_COPY_FOLDER, SNAPSHOT_NUMBER));
+    move_begin(fixture);
+    scribble_until_in_step(fixture);
+    assert_int_equal(ask(source, disk_client_cut), STATUS_NOT_READY);
+
+    assert_ok(test_store_release(source));
+    assert_int_equal(source->copy.state, DISK_COPY_ARRIVED);
+    test_store_greet(destination);
+    assert_ok(test_store_run(destination, source->state, 2, SIZE));
+    assert_contents(destination, &fixture->contents);
+    assert_opens(fixture, SNAPSHOT_COPY_FOLDER, snapshot, &at_snapshot);
+    assert_true(used_size(fixture, COPY_FOLDER) <= used_size(fixture, OWN_FOLDER) + MIB);
+
+    /* As after an abort. */
+    assert_ok(test_store_run(source, source->state, 1, SIZE));
+    guest_scribble(fixture, 1);
+    assert_ok(test_store_release(source));
+    assert_int_equal(source->copy.state, DISK_COPY_NONE);
+}
+
+TEST(a_full_destination_says_so)
+{
+    struct fixture *fixture = *state;
+    struct test_store *source = &fixture->source, *destination = &fixture->destination;
+
+    folder_make_small(fixture, COPY_FOLDER);
+    guest_fill(fixture, 4);
+    destination_start(fixture);
+    move_begin(fixture);
+    assert_fails(destination, STATUS_FULL);
+    assert_fails(source, STATUS_FULL);
+    guest_scribble(fixture, 2);
+    assert_ok(test_store_release(source));
+    assert_int_equal(source->copy.state, DISK_COPY_FAILED);
+}
+
+TEST(the_guest_goes_on_when_the_receiver_is_killed)
+{
+    struct fixture *fixture = *state;
+
+    move_until_in_step(fixture);
+    kill_and_collect(&fixture->destination);
+    guest_scribble(fixture, 10);
+    assert_fails(&fixture->source, STATUS_CLOSED);
+    assert_contents(&fixture->source, &fixture->contents);
+}
+
+TEST(files_whose_sender_was_killed_are_not_run)
+{
+    struct fixture *fixture = *state;
+    struct test_store *destination = &fixture->destination;
+    struct disk_state last;
+
+    guest_scribble(fixture, 4);
+    move_until_in_step(fixture);
+    assert_ok(test_store_note(&fixture->source));
+    last = fixture->source.state;
+    kill_and_collect(&fixture->source);
+    assert_fails(destination, STATUS_CLOSED);
+    assert_ok(ask(destination, disk_client_cancel));
+    assert_int_equal(test_store_run(destination, last, 2, SIZE), STATUS_REFUSED);
+    assert_int_equal(destination->refusal.code, REFUSAL_DISK_CHANGED);
+}
+
+/* Both at once, since each takes the whole of the sender's patience. */
+TEST(a_stalled_destination_holds_up_neither_guest_nor_release_for_long)
+{
+    struct fixture *fixture = *state;
+    struct test_store *other = &fixture->reader;
+    int ends[2];
+
+    move_until_in_step(fixture);
+    assert_int_equal(kill(fixture->destination.pid, SIGSTOP), 0);
+    disk_client_release(fixture->source.client, test_store_on_answer, &fixture->source);
+
+    test_store_start(other, &fixture->loop);
+    assert_ok(test_store_setup(other, fixture->folders[SNAPSHOT_FOLDER], SIZE, &untaken));
+    test_store_greet(other);
+    assert_ok(test_store_run(other, untaken, 1, SIZE));
+    pair_make(ends);
+    send_begin(other, ends[0]);
+    for (unsigned i = 0; look(other) != DISK_COPY_FAILED; i++) {
+        static uint8_t data[MIB];
+
+        assert_true(i < 8);
+        assert_int_equal(test_store_ask(other, NBD_WRITE, AREA_AT, data, MIB), 0);
+    }
+    assert_int_equal(other->copy.failure, STATUS_TIMEOUT);
+    (void)close(ends[1]);
+
+    assert_ok(test_store_wait(&fixture->source));
+    assert_true(fixture->source.state.closed);
+    assert_int_equal(fixture->source.copy.state, DISK_COPY_FAILED);
+    assert_int_equal(fixture->source.copy.failure, STATUS_TIMEOUT);
+}
+
+TEST(a_release_before_the_copy_is_in_step_fails_the_copy)
+{
+    struct fixture *fixture = *state;
+    int ends[2];
+
+    pair_make(ends);
+    send_begin(&fixture->source, ends[0]);
+    assert_ok(test_store_release(&fixture->source));
+    assert_int_equal(fixture->source.copy.state, DISK_COPY_FAILED);
+    assert_int_equal(fixture->source.copy.failure, STATUS_NOT_READY);
+    (void)close(ends[1]);
+}
+
+TEST(only_empty_files_of_a_store_that_waits_for_a_migration_are_received_into)
+{
+    struct fixture *fixture = *state;
+    struct test_store *destination = &fixture->destination;
+    int ends[2];
+
+    pair_make(ends);
+    assert_int_equal(receive_begin(&fixture->source, ends[0]), STATUS_CONFLICT);
+    destination_start(fixture);
+    assert_int_equal(snapshot_add(fixture, destination, OWN_FOLDER, 0), STATUS_MALFORMED);
+    for (uint64_t number = 1; number <= DISK_SNAPSHOT_COUNT_MAX; number++) {
+        assert_ok(snapshot_add(fixture, destination, OWN_FOLDER, number));
+    }
+    assert_int_equal(snapshot_add(fixture, destination, OWN_FOLDER, 99), STATUS_MALFORMED);
+    assert_int_equal(receive_begin(destination, ends[1]), STATUS_EXISTS);
+}
+
+/* --- the test as the other end --- */
+
+struct sealed {
+    uint8_t bytes[2 * BLOCK];
+    size_t size;
+};
+
+/* Frames of at most one block, as that side would send them one after the other. */
+static void frames_seal(enum migration_side side, const struct disk_frame *frames, size_t count,
+                        struct sealed *ret_sealed)
+{
+    static const uint8_t data[BLOCK];
+    struct disk_channel *channel;
+    int ends[2];
+
+    pair_make(ends);
+    assert_ok(disk_channel_new(ends[0], CHANNEL_KEY, side, &channel));
+    for (size_t i = 0; i < count; i++) {
+        assert_ok(disk_channel_put(channel, &frames[i], data));
+        ret_sealed[i].size = disk_channel_queued_size(channel);
+        assert_ok(disk_channel_flush(channel));
+        assert_int_equal(recv(ends[1], ret_sealed[i].bytes, sizeof ret_sealed[i].bytes, 0),
+                         ret_sealed[i].size);
+    }
+    disk_channel_free(channel);
+    (void)close(ends[1]);
+}
+
+/* What a new destination makes of these frames, in the order that the digits give. */
+static enum status destination_hears(struct fixture *fixture, const struct sealed *frames,
+                                     const char *order)
+{
+    struct test_store *destination = &fixture->destination;
+    int files[STORE_FILE_COUNT], ends[2];
+
+    assert_int_equal(test_store_end(destination), 0);
+    files_open(fixture, COPY_FOLDER, files);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        assert_int_equal(ftruncate(files[i], 0), 0);
+    }
+    files_close(files);
+    destination_start(fixture);
+    pair_make(ends);
+    for (; *order; order++) {
+        const struct sealed *frame = &frames[*order - '0'];
+
+        assert_int_equal(send(ends[0], frame->bytes, frame->size, 0), frame->size);
+    }
+    assert_ok(receive_begin(destination, ends[1]));
+    (void)outlast(destination, DISK_COPY_UNDER_WAY);
+    (void)close(ends[0]);
+    return destination->copy.failure;
+}
+
+TEST(frames_that_are_changed_repeated_reordered_or_left_out_fail_the_copy)
+{
+    static const struct disk_frame frames[] = {
+        {.kind = DISK_FRAME_DATA, .size = BLOCK},
+        {.kind = DISK_FRAME_DATA, .size = BLOCK, .offset = BLOCK},
+        {.kind = DISK_FRAME_WHOLE},
+    };
+    struct fixture *fixture = *state;
+    struct sealed sealed[ARRAY_SIZE(frames)];
+
+    frames_seal(SIDE_DESTINATION, frames, ARRAY_SIZE(frames), sealed);
+    assert_int_equal(destination_hears(fixture, sealed, "012"), STATUS_UNTRUSTED);
+    frames_seal(SIDE_SOURCE, frames, ARRAY_SIZE(frames), sealed);
+    assert_ok(destination_hears(fixture, sealed, "012"));
+    assert_int_equal(destination_hears(fixture, sealed, "0012"), STATUS_UNTRUSTED);
+    assert_int_equal(destination_hears(fixture, sealed, "102"), STATUS_UNTRUSTED);
+    assert_int_equal(destination_hears(fixture, sealed, "02"), STATUS_UNTRUSTED);
+    /* In the head, and in the data. */
+    for (size_t at = 4; at < BLOCK; at += BLOCK / 2) {
+        sealed[1].bytes[at] ^= 1;
+        assert_int_equal(destination_hears(fixture, sealed, "012"), STATUS_UNTRUSTED);
+        sealed[1].bytes[at] ^= 1;
+    }
+}
+
+TEST(a_source_writes_neither_beyond_the_limit_nor_to_other_files)
+{
+    const struct {
+        struct disk_frame frame;
+        enum status failure;
+    } cases[] = {
+        {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, 0, disk_layer_limit(SIZE)}, STATUS_TOO_LARGE},
+        {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, 0, -(uint64_t)BLOCK}, STATUS_TOO_LARGE},
+        {{DISK_FRAME_DATA, STORE_FILE_LEAVES, BLOCK, 0, SIZE / 32}, STATUS_TOO_LARGE},
+        {{DISK_FRAME_DATA, STORE_FILE_TREE, BLOCK, 0, SIZE / 4096}, STATUS_TOO_LARGE},
+        {{DISK_FRAME_DATA, STORE_FILE_LOG, BLOCK, 0, 64 * MIB}, STATUS_TOO_LARGE},
+        {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, SNAPSHOT_NUMBER, 0}, STATUS_CONFLICT},
+        {{.kind = DISK_FRAME_WHOLE, .number = SNAPSHOT_NUMBER}, STATUS_CONFLICT},
+        {{.kind = DISK_FRAME_ARRIVED}, STATUS_MALFORMED},
+    };
+    struct sealed sealed;
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        frames_seal(SIDE_SOURCE, &cases[i].frame, 1, &sealed);
+        assert_int_equal(destination_hears(*state, &sealed, "0"), cases[i].failure);
+        assert_int_equal(used_size(*state, COPY_FOLDER), 0);
+    }
+}
+
+TEST(a_destination_confirms_nothing_that_it_was_not_asked)
+{
+    static const struct disk_frame frames[] = {{.kind = DISK_FRAME_ARRIVED},
+                                               {.kind = DISK_FRAME_SYNCED, .offset = SIZE}};
+    struct fixture *fixture = *state;
+
+    for (size_t i = 0; i < ARRAY_SIZE(frames); i++) {
+        struct sealed sealed;
+        int ends[2];
+
+        frames_seal(SIDE_DESTINATION, &frames[i], 1, &sealed);
+        pair_make(ends);
+        assert_int_equal(send(ends[0], sealed.bytes, sealed.size, 0), sealed.size);
+        send_begin(&fixture->source, ends[1]);
+        assert_fails(&fixture->source, STATUS_MALFORMED);
+        (void)close(ends[0]);
+    }
 }

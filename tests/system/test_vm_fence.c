@@ -154,6 +154,21 @@ static void world_start_bare(struct world *world)
     world->has_vm = true;
 }
 
+TEST(the_time_to_prepare_is_set_anew_within_the_launcher_s_limit)
+{
+    struct world *world = *state;
+    struct launcher_request request = {
+        .kind = LAUNCHER_PROLONG, .vm = world->vm_id, .prepare_ms = 1};
+
+    assert_int_equal(node_request(&world->node, &request, NULL), STATUS_REFUSED);
+    world_start_bare(world);
+    request.prepare_ms = UINT32_MAX;
+    assert_int_equal(node_request(&world->node, &request, NULL), STATUS_REFUSED);
+    request.prepare_ms = 1;
+    assert_ok(node_request(&world->node, &request, NULL));
+    node_expect_gone(&world->node);
+}
+
 TEST(no_vm_runs_on_while_the_end_of_another_is_logged)
 {
     static const struct digest other = {{1}};

@@ -44,6 +44,16 @@ TEST(a_vm_without_a_grant_is_killed_when_its_time_to_prepare_is_over)
     assert_int_equal(fence.state, GUEST_KILLED);
 }
 
+TEST(only_the_time_to_prepare_can_be_prolonged)
+{
+    struct fence fence = fence_new();
+
+    assert_ok(fence_prolong(&fence, NOW + 2 * PREPARE));
+    assert_int_equal(fence_tick(&fence, NOW + 2 * PREPARE - 1), FENCE_NO_SIGNAL);
+    assert_int_equal(fence_tick(&fence, NOW + 2 * PREPARE), FENCE_KILL);
+    assert_int_equal(fence_prolong(&fence, NOW + 3 * PREPARE), STATUS_CONFLICT);
+}
+
 TEST(a_guest_that_runs_without_a_grant_is_stopped)
 {
     struct fence fence = fence_new();

@@ -12,6 +12,57 @@
 
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 
+/* --- a disk that goes along --- */
+
+static void link_with_disk(struct fixture *fixture, bool at_source, bool at_destination)
+{
+    struct migration_link_config config = config_of(fixture, &fixture->destination);
+
+    config.has_disk_channel = at_destination;
+    assert_ok(migration_link_expect(fixture->port, &config, &fixture->destination.link));
+    config = config_of(fixture, &fixture->source);
+    config.has_disk_channel = at_source;
+    assert_ok(migration_link_dial(&config, fixture->address, &fixture->source.link));
+    turn_until(fixture, &fixture->source.is_ready);
+}
+
+static void assert_carries(int from, int to, char sent)
+{
+    char received = 0;
+
+    assert_int_equal(send(from, &sent, 1, 0), 1);
+    assert_int_equal(recv(to, &received, 1, 0), 1);
+    assert_int_equal(received, sent);
+}
+
+TEST(a_disk_has_a_channel_of_its_own)
+{
+    struct fixture *fixture = fixture_new(state);
+    int from, to;
+
+    link_with_disk(fixture, true, true);
+    turn_until(fixture, &fixture->destination.is_ready);
+    from = migration_link_take_disk_channel(fixture->source.link);
+    to = migration_link_take_disk_channel(fixture->destination.link);
+    assert_int_equal(migration_link_take_disk_channel(fixture->source.link), -1);
+    assert_carries(from, to, 'd');
+    assert_carries(fixture->source.fd, fixture->destination.fd, 'm');
+    (void)close(from);
+    (void)close(to);
+    fixture_free(fixture);
+}
+
+TEST(a_destination_that_expects_no_disk_takes_no_channel_for_one)
+{
+    struct fixture *fixture = fixture_new(state);
+
+    link_with_disk(fixture, true, false);
+    turn_until(fixture, &fixture->destination.is_ready);
+    assert_int_equal(migration_link_take_disk_channel(fixture->destination.link), -1);
+    assert_carries(fixture->source.fd, fixture->destination.fd, 'm');
+    fixture_free(fixture);
+}
+
 /* --- waiting --- */
 
 TEST(a_destination_that_does_not_answer_is_dialed_again)
