@@ -42,6 +42,10 @@ check_PROGRAMS += bench/disk
 bench_disk_SOURCES = %D%/disk.c %D%/virtio_disk.c %D%/virtio_disk.h
 bench_disk_LDADD = $(LINK_DISK_WORLD)
 
+# bench/disk_copy: see its head
+check_PROGRAMS += bench/disk_copy
+bench_disk_copy_LDADD = $(LINK_DISK_WORLD)
+
 # bench/console_echo: see its head
 check_PROGRAMS += bench/console_echo
 

@@ -87,7 +87,8 @@ bool store_is_broken(const struct store *store);
 /* Flushes, and takes no more writes: its state is closed. Quick, for a guest may wait for it. Only
  * this, not a flush, makes sure that a write which failed does not turn up after that state. */
 WARN_UNUSED enum status store_close(struct store *store);
-/* Nobody else has taken the disk since store_close(): the same writer goes on. */
+/* The same writer goes on. The files are not looked at: where another may have taken them since
+ * store_close(), a store_open() with the closed state has to succeed first. */
 void store_go_on(struct store *store);
 
 #endif
