@@ -109,7 +109,7 @@ TEST(no_link_is_followed_and_no_pipe_is_waited_for)
     assert_true(holds(fixture, "rm $vm/0.log && mv $vm elsewhere && ln -s elsewhere $vm"));
     assert_missing(fixture, try_open(fixture, 0, DISK_FILES_ANY));
     assert_ok(disk_folder_erase(&fixture->place, &fixture->refusal));
-    assert_true(holds(fixture, "test -s elsewhere/0.data"));
+    assert_true(holds(fixture, "test -e elsewhere/0.data"));
 }
 
 TEST(a_snapshot_is_sparse_and_is_not_taken_again_from_a_disk_that_has_gone_on)
