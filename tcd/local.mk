@@ -82,6 +82,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/vms/vm_release.c \
 	%D%/vms/vm_reports.c \
 	%D%/vms/vm_search.c \
+	%D%/vms/vm_snapshots.c \
 	%D%/vms/vm_unknown.c
 tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 

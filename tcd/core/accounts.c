@@ -1,5 +1,6 @@
 #include "tcd/core/accounts.h"
 
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/state.h"
 
 #include <stdlib.h>
@@ -12,7 +13,7 @@ static uint64_t excess_of(size_t request_size)
 static struct account share_of(const struct vm *vm)
 {
     struct account share = {
-        .used = {[BOUND_VMS] = 1, [BOUND_DISK] = vm->guest.traits.disk_size},
+        .used = {[BOUND_VMS] = 1, [BOUND_DISK] = disk_footprint(vm)},
         .request_excess_size = excess_of(vm->request.size),
         .last_words_size = vm->guest.last_words.size,
     };
@@ -54,6 +55,7 @@ void account_add(struct registry *registry, const struct vm *vm)
     account->last_words_size += share.last_words_size;
     registry->request_excess_size += share.request_excess_size;
     registry->last_words_size += share.last_words_size;
+    registry->disk_snapshot_count += vm->snapshots.count;
 }
 
 void account_remove(struct registry *registry, const struct vm *vm)
@@ -71,6 +73,7 @@ void account_remove(struct registry *registry, const struct vm *vm)
     account->last_words_size -= share.last_words_size;
     registry->request_excess_size -= share.request_excess_size;
     registry->last_words_size -= share.last_words_size;
+    registry->disk_snapshot_count -= vm->snapshots.count;
     if (account->used[BOUND_VMS] == 0) {
         free(table_remove(&registry->accounts, &vm->customer));
     }

@@ -83,7 +83,15 @@
     X(DISKS_NOTED, "disks-noted", 0, 0)                                                            \
     X(DISK_ACCEPTED, "disk-accepted", RESTS_GENERATION, BY_CUSTOMER)                               \
     X(DISK_RESIZED, "disk-resized", RESTS_GENERATION, BY_CUSTOMER)                                 \
-    X(DISK_ERASED, "disk-erased", RESTS_REGISTRATION | RESTS_GENERATION, 0)
+    X(DISK_ERASED, "disk-erased", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
+    X(SNAPSHOT_REQUESTED, "snapshot-requested", RESTS_GENERATION, BY_CUSTOMER)                     \
+    X(SNAPSHOT_ASSIGNED, "snapshot-assigned", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
+    X(SNAPSHOT_TAKEN, "snapshot-taken", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
+    X(SNAPSHOT_FAILED, "snapshot-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
+    X(SNAPSHOT_DELETED, "snapshot-deleted", RESTS_GENERATION, BY_CUSTOMER)                         \
+    X(SNAPSHOT_RESTORED, "snapshot-restored", RESTS_GENERATION, BY_CUSTOMER)                       \
+    X(RESTORE_CANCELLED, "restore-cancelled", RESTS_GENERATION, BY_CUSTOMER)                       \
+    X(DISK_TIDIED, "disk-tidied", RESTS_REGISTRATION | RESTS_GENERATION, 0)
 
 enum command_kind {
 #define X(kind, name, rests, roles) COMMAND_##kind,
@@ -370,7 +378,7 @@ struct command {
             bool destination;                        /* KEY_REISSUED */
             struct digest measurement, proof;        /* LAUNCHED */
             enum stop_cause cause;                   /* VM_STOPPED */
-            char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* VM_STOPPED, MIGRATION_AUTHORIZED */
+            char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* STOPPED, MIGRATION, SNAPSHOT_FAILED */
             struct digest source_nonce, destination_nonce; /* MIGRATION_AUTHORIZED */
             uint64_t lifetime_ms;
             uint64_t node, start_generation; /* VM_LOCATED */
@@ -378,9 +386,11 @@ struct command {
             uint64_t reboot_number;          /* VM_REBOOTED */
             struct view last_words;          /* VM_STOPPED */
             struct firewall_text allow;      /* VM_ALLOWED */
-            struct disk_state disk;          /* DISKS_OPENED; VM_STOPPED, where it is closed */
-            struct disk_state found;         /* DISK_ACCEPTED; VM_STOPPED, likewise */
+            struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */
+            struct disk_state found;         /* DISK_ACCEPTED; closed: VM_STOPPED */
             uint64_t disk_size;              /* DISK_RESIZED; bytes */
+            struct core_name snapshot;       /* SNAPSHOT_REQUESTED, _DELETED, _RESTORED */
+            uint64_t snapshot_number;        /* SNAPSHOT_ASSIGNED, _TAKEN, _FAILED; DISK_TIDIED */
         } vm;
         struct {
             uint64_t migration;

@@ -1,6 +1,7 @@
 /* What a VM whose disk lasts waits for, in words. Nothing here decides anything. See disks.h. */
 #include "tcd/core/disks.h"
 
+#include "tcd/core/disk_moves.h"
 #include "tcd/core/pending.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/recovery.h"
@@ -58,6 +59,15 @@ static struct disk_wait of_local_disk(const struct registry *registry, const str
                placement_reasons(registry, demand, node, 0, names_nodes).text, next_step(vm).text);
 }
 
+static struct disk_wait of_moved_disk(const struct vm *vm)
+{
+    return say(
+        "it was not heard to run where its disk has moved to: `vm start %s` starts it there "
+        "once that node can; `vm disk accept %s` by its owner goes back to the copy that was "
+        "left behind, and gives up whatever was written since",
+        vm->name.text, vm->name.text);
+}
+
 struct disk_wait disk_waits_for(const struct registry *registry, const struct vm *vm,
                                 bool names_nodes)
 {
@@ -69,7 +79,10 @@ struct disk_wait disk_waits_for(const struct registry *registry, const struct vm
     if (recovery_doubts(registry, vm)) {
         return say("the coordinator was recovered, and waits for all nodes to say where it is");
     }
-    if (vm->disk.found.closed) {
+    if (vm->disk.found.closed && disk_spare_is_in_reach(registry, vm)) {
+        return of_moved_disk(vm);
+    }
+    if (vm->disk.found.closed && vm->disk.spare == 0) {
         return of_refused_disk(vm);
     }
     if (!placement_pick(registry, &demand, 0)) {

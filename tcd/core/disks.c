@@ -3,6 +3,8 @@
 #include "lib/perimeter/era.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/fields.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/quotas.h"
@@ -28,12 +30,18 @@ struct disk_order disk_order_of(const struct vm *vm)
     struct disk_order order = {.state = vm->disk.state, .size = vm->guest.traits.disk_size};
 
     memcpy(order.storage, vm->disk.storage, sizeof order.storage);
+    for (unsigned i = 0; i < vm->snapshots.count; i++) {
+        if (vm->snapshots.items[i].status == SNAPSHOT_READY) {
+            order.snapshots[order.snapshot_count++] = vm->snapshots.items[i].number;
+        }
+    }
+    order.restore = vm->snapshots.restore;
     return order;
 }
 
 /* --- states --- */
 
-static bool state_is_possible(const struct disk_state *state)
+bool disk_state_is_possible(const struct disk_state *state)
 {
     return (state->sequence == 0) == digest_is_zero(&state->chain) &&
            (state->sequence == 0 || state->writer != 0);
@@ -48,18 +56,16 @@ bool disk_may_open_as(const struct vm *vm, const struct disk_state *opened)
 {
     const struct disk_state *remembered = &vm->disk.state;
 
-    return state_is_possible(opened) &&
+    return disk_state_is_possible(opened) &&
            (same_writes(opened, remembered) || (!remembered->closed && remembered->writer != 0 &&
                                                 opened->sequence > remembered->sequence));
 }
 
 /* The state knows every writer of its own era. One that a recovery made it forget may have begun at
  * any sequence: its owner may have accepted an older disk. */
-static bool is_later(const struct registry *registry, const struct vm *vm,
-                     const struct disk_state *said)
+static bool is_later(const struct registry *registry, const struct disk_state *said,
+                     const struct disk_state *remembered)
 {
-    const struct disk_state *remembered = &vm->disk.state;
-
     return said->writer == remembered->writer ? said->sequence > remembered->sequence
                                               : said->writer > remembered->writer &&
                                                     era_of(said->writer) < registry->perimeter.era;
@@ -70,22 +76,31 @@ static bool is_being_written(const struct vm *vm)
     return vm_disk_lasts(vm) && !vm->disk.is_opening && !vm->disk.state.closed;
 }
 
+bool disk_state_ends(const struct registry *registry, const struct disk_state *said,
+                     const struct disk_state *earlier)
+{
+    return said->closed && disk_state_is_possible(said) &&
+           (is_later(registry, said, earlier) ||
+            (said->writer == earlier->writer && same_writes(said, earlier)));
+}
+
 /* Could the writer have closed the disk so? */
 static bool is_last_state(const struct registry *registry, const struct vm *vm,
                           const struct disk_state *said)
 {
-    return is_being_written(vm) && said->closed && state_is_possible(said) &&
-           (is_later(registry, vm, said) ||
-            (said->writer == vm->disk.state.writer && same_writes(said, &vm->disk.state)));
+    return is_being_written(vm) && disk_state_ends(registry, said, &vm->disk.state);
+}
+
+void disk_audit_state(struct registry *registry, const struct disk_state *state)
+{
+    audit_number(registry, "disk-writer", state->writer);
+    audit_number(registry, "disk-sequence", state->sequence);
+    audit_digest(registry, "disk-chain", &state->chain);
 }
 
 void disk_audit(struct registry *registry, const struct vm *vm)
 {
-    const struct disk_state *state = &vm->disk.state;
-
-    audit_number(registry, "disk-writer", state->writer);
-    audit_number(registry, "disk-sequence", state->sequence);
-    audit_digest(registry, "disk-chain", &state->chain);
+    disk_audit_state(registry, &vm->disk.state);
 }
 
 static enum refusal_code refuse_ephemeral(struct registry *registry)
@@ -133,6 +148,8 @@ enum refusal_code disk_opened(struct registry *registry, const struct command *c
     vm->disk.state = (struct disk_state){
         .writer = vm->generation, .sequence = opened->sequence, .chain = opened->chain};
     vm->disk.is_opening = false;
+    restore_end(vm);
+    disk_move_settle(vm);
     vm_note_aside(registry, vm);
     disk_audit(registry, vm);
     return REFUSAL_NONE;
@@ -169,10 +186,10 @@ enum refusal_code disk_check_note(const struct registry *registry, const struct 
     if (!is_being_written(vm) || vm_has_ended(vm)) {
         return REFUSAL_WRONG_STATE;
     }
-    if (!state_is_possible(&note->state)) {
+    if (!disk_state_is_possible(&note->state)) {
         return REFUSAL_MALFORMED;
     }
-    return is_later(registry, vm, &note->state) ? REFUSAL_NONE : REFUSAL_STALE_VERSION;
+    return is_later(registry, &note->state, &vm->disk.state) ? REFUSAL_NONE : REFUSAL_STALE_VERSION;
 }
 
 enum refusal_code disks_noted(struct registry *registry, const struct command *command)
@@ -193,6 +210,7 @@ enum refusal_code disks_noted(struct registry *registry, const struct command *c
             vm->disk.state = note->state;
             vm->disk.state.closed = false;
             vm->peer_complete = false;
+            disk_move_settle(vm);
             digest_touch_vm(registry, vm);
         }
     }
@@ -208,11 +226,12 @@ bool disk_stopped(const struct registry *registry, struct vm *vm, const struct n
     if (has_closed) {
         vm->peer_complete &= same_writes(last, &vm->disk.state);
         vm->disk.state = *last;
+        disk_move_settle(vm);
     }
     /* An owner is not asked to believe a node that nobody else does. A writer to come would keep
      * the next ones from the files. */
     if (vm_disk_lasts(vm) && command->vm.cause == STOP_FAILED && node->standing == NODE_GOOD &&
-        found->closed && state_is_possible(found) && found->writer <= vm->generation) {
+        found->closed && disk_state_is_possible(found) && found->writer <= vm->generation) {
         vm->disk.found = *found;
     }
     /* This registration has shown its inventory: the next start need not wait for another. */
@@ -224,6 +243,9 @@ bool disk_stopped(const struct registry *registry, struct vm *vm, const struct n
 
 void disk_locate(struct vm *vm)
 {
+    if (vm_disk_is_local(vm)) {
+        vm->disk.node = vm->owner.node;
+    }
     vm->disk.is_opening = false;
     vm->disk.state.closed = false;
 }
@@ -232,6 +254,9 @@ void disk_follow_state(struct vm *vm)
 {
     if (vm->state != VM_STOPPED && vm->state != VM_LOST) {
         vm->disk.found = (struct disk_state){0};
+    }
+    if (vm->state == VM_RUNNING || vm->state == VM_DELETED) {
+        disk_move_settle(vm);
     }
     if (vm->state == VM_STOPPED || vm->state == VM_DELETED) {
         vm->disk.is_opening = false;
@@ -276,8 +301,8 @@ void disk_migration_aborted(struct vm *vm)
 
 /* --- what owners ask for --- */
 
-static enum refusal_code check_owners_word(struct registry *registry, const struct vm *vm,
-                                           const struct command *command)
+enum refusal_code disk_check_owners_word(struct registry *registry, const struct vm *vm,
+                                         const struct command *command)
 {
     if (!vm_is_owned_by(vm, &command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "only its owners decide on its disk");
@@ -290,7 +315,7 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
     struct vm *vm = vm_of_command(registry, command);
     const struct disk_state *found = &vm->disk.found, *named = &command->vm.found;
     const uint64_t former_sequence = vm->disk.state.sequence;
-    enum refusal_code verdict = check_owners_word(registry, vm, command);
+    enum refusal_code verdict = disk_check_owners_word(registry, vm, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
@@ -303,7 +328,11 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its last start found another state of its disk than that one");
     }
+    if (vm->disk.spare != 0) {
+        return disk_accept_spare(registry, vm);
+    }
     vm->disk.state = TAKE(vm->disk.found);
+    snapshot_begin_anew(registry, vm);
     vm->peer_complete = false;
     state_text(vm->detail, sizeof vm->detail, "its disk was accepted as it was found");
     vm_note_aside(registry, vm);
@@ -312,10 +341,27 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
     return REFUSAL_NONE;
 }
 
+enum refusal_code disk_check_space(struct registry *registry, const struct vm *vm, uint64_t more)
+{
+    struct refusal refusal;
+
+    if (quota_check_growth(registry, vm, more, &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
+    }
+    if (vm_disk_is_local(vm)) {
+        const uint64_t left = placement_disk_space_left(node_find(registry, vm->disk.node));
+
+        if (more > left) {
+            return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                                "its node has space for %" PRIu64 " MiB more", left >> 20);
+        }
+    }
+    return REFUSAL_NONE;
+}
+
 static enum refusal_code check_resize(struct registry *registry, const struct vm *vm, uint64_t size)
 {
     const uint64_t former = vm->guest.traits.disk_size;
-    struct refusal refusal;
 
     if (!disk_size_is_good(size)) {
         return state_refuse(registry, REFUSAL_MALFORMED,
@@ -326,25 +372,17 @@ static enum refusal_code check_resize(struct registry *registry, const struct vm
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk has %" PRIu64 " bytes, and never becomes smaller", former);
     }
-    if (quota_check_growth(registry, vm, size - former, &refusal) != STATUS_OK) {
-        return state_refuse_as(registry, &refusal);
+    /* It counts for the size that the disk had when it was asked for. */
+    if (snapshot_wanted(vm)) {
+        return snapshot_refuse_meanwhile(registry, vm);
     }
-    if (vm_disk_is_local(vm)) {
-        const uint64_t left = placement_disk_space_left(node_find(registry, vm->disk.node));
-
-        if (size - former > left) {
-            return state_refuse(registry, REFUSAL_NO_PLACEMENT,
-                                "its node has space for %" PRIu64 " MiB more", left >> 20);
-        }
-    }
-    return REFUSAL_NONE;
+    return disk_check_space(registry, vm, size - former);
 }
 
 enum refusal_code disk_resize(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
-    const struct vm_place owner = vm->owner;
-    enum refusal_code verdict = check_owners_word(registry, vm, command);
+    enum refusal_code verdict = disk_check_owners_word(registry, vm, command);
 
     if (verdict == REFUSAL_NONE) {
         verdict = check_resize(registry, vm, command->vm.disk_size);
@@ -352,10 +390,9 @@ enum refusal_code disk_resize(struct registry *registry, const struct command *c
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    /* So that its node and its customer count it anew. */
-    vm_set_owner(registry, vm, (struct vm_place){0});
+    vm_uncount(registry, vm);
     vm->guest.traits.disk_size = command->vm.disk_size;
-    vm_set_owner(registry, vm, owner);
+    vm_count(registry, vm);
     vm_note_aside(registry, vm);
     audit_number(registry, "disk-size", vm->guest.traits.disk_size);
     return REFUSAL_NONE;
@@ -371,48 +408,47 @@ void disk_delete(struct vm *vm)
     }
 }
 
-static bool may_ever_erase(const struct vm *vm, const struct node *node)
+static bool may_ever_reach(const struct vm *vm, const struct node *node)
 {
     return node->in_manifest && node->standing != NODE_REVOKED &&
            (vm_disk_is_local(vm) ? node->id == vm->disk.node
                                  : strcmp(node->host.storage, vm->disk.storage) == 0);
 }
 
-static bool may_erase_now(const struct vm *vm, const struct node *node)
+bool disk_is_in_reach(const struct vm *vm, const struct node *node)
 {
-    return may_ever_erase(vm, node) && node->standing == NODE_GOOD && node->registration.live;
+    return may_ever_reach(vm, node) && node->standing == NODE_GOOD && node->registration.live;
 }
 
-/* The node that had the VM last, before any other. */
-static const struct node *find_eraser(const struct registry *registry, const struct vm *vm,
-                                      bool (*may_erase)(const struct vm *, const struct node *))
+const struct node *disk_find_node(const struct registry *registry, const struct vm *vm,
+                                  uint64_t preferred,
+                                  bool (*fits)(const struct vm *, const struct node *))
 {
-    const struct node *node;
+    const struct node *node = node_find(registry, preferred);
     size_t cursor = 0;
 
-    if (!vm->disk.is_to_erase) {
-        return NULL;
-    }
-    node = node_find(registry, vm->disk.node);
-    if (node && may_erase(vm, node)) {
+    if (node && fits(vm, node)) {
         return node;
     }
     while (!vm_disk_is_local(vm) && (node = registry_node_next(registry, &cursor))) {
-        if (may_erase(vm, node)) {
+        if (fits(vm, node)) {
             return node;
         }
     }
     return NULL;
 }
 
+/* The node that had the VM last, before any other. */
 const struct node *disk_eraser(const struct registry *registry, const struct vm *vm)
 {
-    return find_eraser(registry, vm, may_erase_now);
+    return vm->disk.is_to_erase ? disk_find_node(registry, vm, vm->disk.node, disk_is_in_reach)
+                                : NULL;
 }
 
 bool disk_awaits_erasure(const struct registry *registry, const struct vm *vm)
 {
-    return find_eraser(registry, vm, may_ever_erase) != NULL;
+    return (vm->disk.is_to_erase && disk_find_node(registry, vm, vm->disk.node, may_ever_reach)) ||
+           leftovers_await_erasure(registry, vm);
 }
 
 enum refusal_code disk_erased(struct registry *registry, const struct command *command)
@@ -420,10 +456,13 @@ enum refusal_code disk_erased(struct registry *registry, const struct command *c
     struct vm *vm = vm_of_command(registry, command);
     const struct node *node = node_find_registration(registry, command->rests.registration);
 
-    if (!vm->disk.is_to_erase) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE, "no files are left of it");
+    if (leftover_on(&vm->disk, node->id)) {
+        return leftover_erased(registry, vm, node);
     }
-    if (!may_erase_now(vm, node)) {
+    if (!vm->disk.is_to_erase) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "no files of it are to be erased there");
+    }
+    if (!disk_is_in_reach(vm, node)) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "node %s is not to erase them",
                             node->name.text);
     }
@@ -432,7 +471,7 @@ enum refusal_code disk_erased(struct registry *registry, const struct command *c
     return REFUSAL_NONE;
 }
 
-/* --- snapshots --- */
+/* --- records --- */
 
 static bool place_is_consistent(const struct registry *registry, const struct vm *vm,
                                 uint64_t owner)
@@ -445,9 +484,7 @@ static bool place_is_consistent(const struct registry *registry, const struct vm
     if (vm->state == VM_DELETED) {
         return disk->node != 0 && disk->node < registry->next_node;
     }
-    return !disk->is_to_erase &&
-           (vm_disk_is_local(vm) ? disk->node == owner && vm->state != VM_MIGRATING
-                                 : disk->node == 0);
+    return !disk->is_to_erase && disk->node == (vm_disk_is_local(vm) ? owner : 0);
 }
 
 bool disk_is_consistent(const struct registry *registry, const struct vm *vm, uint64_t owner)
@@ -458,8 +495,8 @@ bool disk_is_consistent(const struct registry *registry, const struct vm *vm, ui
                                (vm->state == VM_MIGRATING && vm->reported[SIDE_SOURCE]);
 
     return disk_size_is_good(vm->guest.traits.disk_size) &&
-           place_is_consistent(registry, vm, owner) && state_is_possible(&disk->state) &&
-           state_is_possible(&disk->found) && disk->state.writer <= vm->generation &&
+           place_is_consistent(registry, vm, owner) && disk_state_is_possible(&disk->state) &&
+           disk_state_is_possible(&disk->found) && disk->state.writer <= vm->generation &&
            disk->found.writer <= vm->generation && (!disk->state.closed || may_be_closed) &&
            (!disk->is_opening || vm->state == VM_LAUNCHING || vm->state == VM_LOST ||
             is_in_doubt) &&

@@ -3,8 +3,8 @@
  * The files are in anybody's hands; what is remembered here decides which of them are the disk.
  *
  * It moves only forward, by what the node that holds the VM says; back only by an owner's
- * DISK_ACCEPTED. For a VM whose disk does not last the commands are refused, and the other
- * functions do nothing.
+ * DISK_ACCEPTED or SNAPSHOT_RESTORED. For a VM whose disk does not last the commands are refused,
+ * and the other functions do nothing.
  */
 #ifndef TCCP_CORE_DISKS_H
 #define TCCP_CORE_DISKS_H
@@ -62,9 +62,27 @@ enum refusal_code disk_release(struct registry *registry, struct vm *vm,
 void disk_hand_over(struct registry *registry, struct vm *vm);
 void disk_migration_aborted(struct vm *vm);
 
-/* The remembered state, into the leaf that is open. */
+/* Is it a state at all? */
+bool disk_state_is_possible(const struct disk_state *state);
+/* Could a store that was at `earlier` have closed its files so, then or later? */
+bool disk_state_ends(const struct registry *registry, const struct disk_state *said,
+                     const struct disk_state *earlier);
+/* The command is from one of the VM's owners, and its disk lasts. */
+enum refusal_code disk_check_owners_word(struct registry *registry, const struct vm *vm,
+                                         const struct command *command);
+/* Its customer's quota, and the node of a local one, leave room for so many bytes more. */
+enum refusal_code disk_check_space(struct registry *registry, const struct vm *vm, uint64_t more);
+/* The node is live and good, and has the disk's files or the folder in which they lie. */
+bool disk_is_in_reach(const struct vm *vm, const struct node *node);
+/* The preferred node if it fits; else, for a shared disk, any that does. NULL: none. */
+const struct node *disk_find_node(const struct registry *registry, const struct vm *vm,
+                                  uint64_t preferred,
+                                  bool (*fits)(const struct vm *, const struct node *));
+
+/* A state, and the remembered one, into the leaf that is open. */
+void disk_audit_state(struct registry *registry, const struct disk_state *state);
 void disk_audit(struct registry *registry, const struct vm *vm);
-/* Of a record from a snapshot, whose owner is that node. */
+/* Of a record that is being restored, whose owner is that node. */
 bool disk_is_consistent(const struct registry *registry, const struct vm *vm, uint64_t owner);
 
 #endif

@@ -52,6 +52,15 @@ static const struct {
     {&tccp__log__vm_stopped__descriptor, 6 /* found */, 4},
     {&tccp__log__migration_reported__descriptor, 5 /* disk */, 4},
     {&tccp__log__vm_record__descriptor, 44 /* disk */, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_REQUESTED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_ASSIGNED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_TAKEN, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_FAILED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_DELETED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_RESTORED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_RESTORE_CANCELLED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_TIDIED, 4},
+    {&tccp__log__vm_record__descriptor, 45 /* snapshots */, 4},
 };
 
 uint32_t level_of(const void *descriptor, uint32_t number)

@@ -25,6 +25,8 @@ enum {
     REFERENCE_TOTAL_SIZE_MAX = 64 * 1024 * 1024, /* of all, counted as large as they will be */
     RENEWAL_COUNT_MAX = CORE_NODE_COUNT_MAX,     /* in one batch of renewals */
     CORE_DISK_NOTE_COUNT_MAX = 4096,             /* in one batch of notes */
+    CORE_DISK_SNAPSHOT_COUNT_MAX = 200000,       /* of all VMs */
+    DISK_LEFTOVER_COUNT_MAX = 4,                 /* of one disk */
     CORE_NETWORK_COUNT_MAX = 4096,
     CORE_QUOTA_COUNT_MAX = CORE_USER_COUNT_MAX,
     /* What requests have beyond their ordinary size: of all VMs, of those of one customer. */
@@ -65,7 +67,7 @@ enum {
     SNAPSHOT_RECORD_SIZE_MAX = 2 * CORE_DOCUMENT_SIZE_MAX + 1024 * 1024,
 };
 
-/* Bytes; the disks of all VMs together still fit into 64 bits. */
+/* Bytes; the disks of all VMs, and their snapshots, together still fit into 64 bits. */
 #define CORE_DISK_SIZE_MAX (1ULL << 47)
 
 #endif

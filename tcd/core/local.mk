@@ -8,6 +8,8 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/command_weight.c \
 	%D%/command_wire.c \
 	%D%/digest.c %D%/digest.h \
+	%D%/disk_moves.c %D%/disk_moves.h \
+	%D%/disk_snapshots.c %D%/disk_snapshots.h \
 	%D%/disk_waits.c \
 	%D%/disks.c %D%/disks.h \
 	%D%/documents.c %D%/documents.h \

@@ -2,6 +2,8 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/responses.h"
@@ -51,9 +53,8 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
     if (!vm->policy.may_migrate) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "its policy forbids migration");
     }
-    if (vm_disk_is_local(vm)) {
-        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
-                            "its disk lies on its node, and only one in a shared folder moves");
+    if (snapshot_wanted(vm) && !digest_is_zero(&command->actor)) {
+        return snapshot_refuse_meanwhile(registry, vm);
     }
     if (vm->stop_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is to be stopped");
@@ -80,7 +81,8 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
         return state_refuse(registry, REFUSAL_MALFORMED, "the ticket would outlive the lease");
     }
     demand = placement_demand_of(vm, node_find(registry, vm->owner.node));
-    return vm_check_placement(registry, destination, &demand);
+    verdict = vm_check_placement(registry, destination, &demand);
+    return verdict == REFUSAL_NONE ? disk_move_check(registry, vm) : verdict;
 }
 
 enum refusal_code migration_authorize(struct registry *registry, const struct command *command)
@@ -93,6 +95,8 @@ enum refusal_code migration_authorize(struct registry *registry, const struct co
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
+    snapshot_give_up(registry, vm, "the VM had to leave its node");
+    disk_move_begin(registry, vm, destination);
     vm_set_peer(registry, vm, (struct vm_place){destination->id, destination->registration.id});
     vm->peer_complete = false;
     memcpy(vm->peer_pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
@@ -189,6 +193,7 @@ static void swap_places(struct registry *registry, struct vm *vm)
 
     vm_set_owner(registry, vm, peer);
     vm_set_peer(registry, vm, owner);
+    disk_move_to_owner(registry, vm);
     memcpy(pseudonym, vm->pseudonym, PSEUDONYM_SIZE);
     memcpy(vm->pseudonym, vm->peer_pseudonym, PSEUDONYM_SIZE);
     memcpy(vm->peer_pseudonym, pseudonym, PSEUDONYM_SIZE);

@@ -1,5 +1,7 @@
 #include "tcd/core/pending.h"
 
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/recovery.h"
@@ -25,6 +27,9 @@ const char *pending_kind_name(enum pending_kind kind)
         [PENDING_PAUSE] = "pause",
         [PENDING_RESTART] = "restart",
         [PENDING_ERASE] = "erase",
+        [PENDING_SNAPSHOT] = "snapshot",
+        [PENDING_ASSIGN] = "assign",
+        [PENDING_TIDY] = "tidy",
     };
 
     ASSERT(kind < PENDING_KIND_COUNT);
@@ -208,7 +213,8 @@ bool pending_seeks_place(const struct registry *registry, const struct vm *vm)
     }
     return (vm->state == VM_RUNNING && vm->policy.on_quarantine == ON_QUARANTINE_MIGRATE && owner &&
             owner->standing == NODE_QUARANTINED) ||
-           (owner && pending_is_to_restart(registry, vm)) || vm->disk.is_to_erase;
+           (owner && pending_is_to_restart(registry, vm)) || vm->disk.is_to_erase ||
+           (vm_has_ended(vm) && (snapshot_wanted(vm) || snapshots_are_untidy(vm)));
 }
 
 static void of_lost(const struct registry *registry, const struct node *owner,
@@ -230,12 +236,25 @@ static void of_lost(const struct registry *registry, const struct node *owner,
     }
 }
 
-static void of_deleted(const struct registry *registry, struct list *list)
+/* What makes room comes first. */
+static void of_files(const struct registry *registry, struct list *list)
 {
-    const struct node *node = disk_eraser(registry, list->vm);
+    const struct vm *vm = list->vm;
+    const struct node *node;
 
-    if (node) {
+    if ((node = disk_eraser(registry, vm))) {
         add(list, PENDING_ERASE, node);
+    }
+    for (unsigned i = 0; i < vm->disk.leftover_count; i++) {
+        if ((node = leftover_eraser(registry, vm, &vm->disk.leftovers[i]))) {
+            add(list, PENDING_ERASE, node);
+        }
+    }
+    if ((node = snapshots_tidier(registry, vm))) {
+        add(list, PENDING_TIDY, node);
+    }
+    if ((node = snapshot_taker(registry, vm))) {
+        add(list, node->id == snapshot_wanted(vm)->taker ? PENDING_SNAPSHOT : PENDING_ASSIGN, node);
     }
 }
 
@@ -253,8 +272,12 @@ size_t pending_of_vm(const struct registry *registry, const struct vm *vm,
     const struct node *owner = registry_node(registry, vm->owner.node);
     const struct node *peer = registry_node(registry, vm->peer.node);
 
-    if (recovery_seeks(registry, vm)) {
+    if (recovery_doubts(registry, vm)) {
         return 0;
+    }
+    if (recovery_seeks(registry, vm)) {
+        of_files(registry, &list);
+        return list.count;
     }
     switch (vm->state) {
     case VM_LAUNCHING:
@@ -270,8 +293,6 @@ size_t pending_of_vm(const struct registry *registry, const struct vm *vm,
         of_lost(registry, owner, peer, &list);
         break;
     case VM_DELETED:
-        of_deleted(registry, &list);
-        break;
     case VM_STOPPED:
     case VM_STATE_COUNT:
         break;
@@ -279,6 +300,7 @@ size_t pending_of_vm(const struct registry *registry, const struct vm *vm,
     if (peer && peer_is_worthless(registry, vm) && peer->registration.live) {
         add(&list, PENDING_DESTROY, peer);
     }
+    of_files(registry, &list);
     return list.count;
 }
 

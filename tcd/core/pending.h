@@ -29,7 +29,11 @@ enum pending_kind {
     PENDING_PAUSE,    /* have `node` freeze it: its grant was withdrawn */
     PENDING_RESTART,  /* it was lost with its node, and its policy has it started anew: propose
                          RESTART_AUTHORIZED to `node` */
-    PENDING_ERASE,    /* it is deleted: have `node` erase its disk's files, then DISK_ERASED */
+    PENDING_ERASE,    /* it is deleted, or `node` has a leftover: have it erase the files, then
+                         DISK_ERASED */
+    PENDING_SNAPSHOT, /* have `node` take the wanted one, then SNAPSHOT_TAKEN or SNAPSHOT_FAILED */
+    PENDING_ASSIGN,   /* the node that was to take it cannot: propose SNAPSHOT_ASSIGNED to `node` */
+    PENDING_TIDY,     /* have `node` remove the files that no snapshot needs, then DISK_TIDIED */
     PENDING_KIND_COUNT
 };
 const char *pending_kind_name(enum pending_kind kind);
@@ -43,7 +47,7 @@ struct pending {
     uint64_t migration; /* 0: none */
 };
 
-enum { PENDING_COUNT_MAX = 4 }; /* for one VM */
+enum { PENDING_COUNT_MAX = 6 + DISK_LEFTOVER_COUNT_MAX }; /* for one VM */
 
 /* Is it to be started anew, by itself? Not while another copy is within reach, which
  * may take its place or is to be destroyed, and never after a start that failed. */
@@ -53,7 +57,7 @@ bool pending_is_to_restart(const struct registry *registry, const struct vm *vm)
  * not run. */
 uint64_t pending_stop_grace_ms(const struct vm *vm, const struct node *owner);
 
-/* Is a new place sought for it, or a node to erase its files? Then pending_of_vm() looks at all
+/* Is a new place sought for it, or a node that reaches its files? Then pending_of_vm() looks at all
  * nodes. */
 bool pending_seeks_place(const struct registry *registry, const struct vm *vm);
 

@@ -1,6 +1,8 @@
 #include "tcd/core/placement.h"
 
 #include "lib/base/text.h"
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,7 +21,10 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = vm->guest.cards[i].network.text;
     }
-    if (vm_disk_is_local(vm)) {
+    if (vm_disk_is_local(vm) && runs_on) {
+        demand.moving_disk = &vm->disk;
+        demand.moving_size = disk_footprint(vm);
+    } else if (vm_disk_is_local(vm)) {
         demand.disk_node = vm->disk.node;
         demand.disk_node_until_s = UINT64_MAX;
     } else if (vm_disk_lasts(vm)) {
@@ -157,6 +162,15 @@ bool placement_shares_disk(const struct node *node, const struct launch_policy *
     return policy->may_migrate && node->host.storage[0] != '\0';
 }
 
+/* A local disk stays one wherever it goes. */
+static uint64_t space_needed(const struct node *node, const struct placement_demand *demand)
+{
+    if (demand->moving_disk) {
+        return demand->moving_size;
+    }
+    return placement_shares_disk(node, demand->policy) ? 0 : demand->new_disk_size;
+}
+
 static bool is_bound(const struct registry *registry, const struct placement_demand *demand)
 {
     return registry_time_s(registry) < demand->disk_node_until_s;
@@ -188,8 +202,10 @@ enum objection placement_objection(const struct registry *registry, const struct
     if (demand->storage && strcmp(node->host.storage, demand->storage) != 0) {
         return OBJECTION_STORAGE;
     }
-    if (!placement_shares_disk(node, demand->policy) &&
-        placement_disk_space_left(node) < demand->new_disk_size) {
+    if (demand->moving_disk && leftover_on(demand->moving_disk, node->id)) {
+        return OBJECTION_LEFTOVER;
+    }
+    if (placement_disk_space_left(node) < space_needed(node, demand)) {
         return OBJECTION_DISK_SPACE;
     }
     if (demand->runs_on && cpu_differs(demand->platform.cpu, &demand->runs_on->host, &node->host)) {
@@ -292,6 +308,7 @@ static void write_objectors(struct writer *writer, const struct placement_demand
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_STORAGE] = "without the shared folder",
+        [OBJECTION_LEFTOVER] = "still to erase an earlier copy of its disk",
         [OBJECTION_DISK_SPACE] = "too little space left for disks",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
         [OBJECTION_MEMORY] = "too little memory left",

@@ -19,6 +19,9 @@ struct placement_demand {
     const char *storage;    /* the shared folder that it lies in */
     /* No node but this one before that time: the disk lies there, or may still be written there. */
     uint64_t disk_node, disk_node_until_s;
+    /* A local one that moves along, and its bytes with those of its snapshots. */
+    const struct vm_disk *moving_disk;
+    uint64_t moving_size;
 };
 /* Both point into what they are made of. */
 struct placement_demand placement_demand_of_launch(const struct command *launch);
@@ -41,7 +44,8 @@ enum objection {
     OBJECTION_CPU_LEVEL,
     OBJECTION_NETWORK,    /* it lacks one of them */
     OBJECTION_STORAGE,    /* it lacks the shared folder */
-    OBJECTION_DISK_SPACE, /* less is left than a new local disk needs */
+    OBJECTION_LEFTOVER,   /* it has yet to erase what it has of the disk */
+    OBJECTION_DISK_SPACE, /* less is left than a local disk needs */
     OBJECTION_CPU,        /* a guest that saw the one CPU does not survive on the other */
     OBJECTION_MEMORY,     /* less is left than it needs */
     OBJECTION_COUNT

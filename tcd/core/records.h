@@ -134,7 +134,7 @@ struct node {
     struct host_resources host;
     unsigned vm_count;     /* owned, or a copy of which lies there */
     uint64_t memory_taken; /* bytes, by VMs and copies that have not ended */
-    uint64_t disk_taken;   /* bytes, by the local disks that last of VMs that are not deleted */
+    uint64_t disk_taken;   /* bytes, by local disks, snapshots and leftovers of VMs not deleted */
 };
 enum node_state node_state(const struct node *node);
 
@@ -171,6 +171,12 @@ struct vm_guest {
     struct bytes last_words; /* sealed under K_VM; from its end to its next start */
 };
 
+/* Files of a local disk on another node than its own (disk_moves.h). */
+struct disk_leftover {
+    uint64_t node; /* id */
+    uint64_t size; /* bytes that it counts for there */
+};
+
 /* Of a disk that lasts (disks.h); else all zeroes. Its size is among the guest's traits. */
 struct vm_disk {
     char storage[NAME_LENGTH_MAX + 1]; /* the shared folder's name; "": it is local */
@@ -179,6 +185,38 @@ struct vm_disk {
     bool is_opening;         /* the last start has no DISKS_OPENED yet, and so no grant */
     struct disk_state found; /* where it is closed: the last start was refused this one */
     bool is_to_erase;        /* the VM is deleted, and no node has said that its files are gone */
+    unsigned leftover_count;
+    struct disk_leftover leftovers[DISK_LEFTOVER_COUNT_MAX];
+    /* The node of the leftover that was the disk until it moved, for as long as no store has opened
+     * it on its new node; 0: none. It is kept, and `found` offers it to the VM's owners. */
+    uint64_t spare;
+};
+
+enum snapshot_status { SNAPSHOT_WANTED, SNAPSHOT_READY, SNAPSHOT_FAILED, SNAPSHOT_STATUS_COUNT };
+const char *snapshot_status_name(enum snapshot_status status); /* "wanted", "ready", "failed" */
+
+struct vm_snapshot {
+    struct core_name name;
+    enum snapshot_status status;
+    uint64_t number; /* of its files; a wanted one gets another with each attempt */
+    uint64_t taker;  /* id of the node whose attempt that is; 0 unless it is wanted */
+    struct disk_state
+        state;       /* in which its files open; while it is wanted, the least that may be */
+    uint64_t size;   /* bytes: the disk's, when it was asked for */
+    uint64_t time_s; /* since when it has its status */
+    char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it failed */
+};
+
+/* Of a VM's disk (disk_snapshots.h); all zeroes until the first is asked for. */
+struct vm_snapshots {
+    unsigned count;
+    struct vm_snapshot *items; /* by rising number */
+    uint64_t last_number;      /* that was given, or left out */
+    /* Files that nobody needs may lie below the one number, and were removed below the other. */
+    uint64_t untidy_below, tidy_below;
+    uint64_t
+        restore; /* number of the one that the disk is to become, until it is opened; 0: none */
+    struct disk_state before_restore; /* what was remembered until then */
 };
 
 enum vm_state {
@@ -240,6 +278,7 @@ struct vm {
     uint32_t guest_version; /* GUEST_VERSION_FIRST or GUEST_VERSION_SETUP */
     struct vm_guest guest;
     struct vm_disk disk;
+    struct vm_snapshots snapshots;
 };
 
 /* Is this the key of its customer, or its second key? */

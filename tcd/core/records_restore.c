@@ -1,6 +1,8 @@
 /* Records from snapshots. Strict: a registry that was restored is one that could have been. */
 #include "tcd/core/snapshot.h"
 
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/documents.h"
 #include "tcd/core/fields.h"
@@ -353,6 +355,8 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
         vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, vm, owner.node)) ||
+        !leftovers_are_consistent(registry, vm, peer.node) ||
+        (message->snapshots && !snapshots_are_consistent(registry, vm)) ||
         !cards_restore(registry, &vm->guest)) {
         return STATUS_MALFORMED;
     }

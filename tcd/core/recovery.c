@@ -2,6 +2,8 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
 #include "tcd/core/nodes.h"
@@ -30,6 +32,11 @@ static uint64_t known_generation(const struct vm *vm)
 
 /* --- which copy --- */
 
+static bool is_bound_elsewhere(const struct vm *vm, uint64_t node)
+{
+    return vm_disk_is_local(vm) && !vm->policy.may_migrate && node != vm->disk.node;
+}
+
 /* Both ends of a migration hear of its generations, but only one is granted each. */
 static uint64_t claim_of(const struct sighting *sighting)
 {
@@ -41,7 +48,7 @@ static uint64_t rank_of(const struct vm *vm, const struct sighting *sighting)
 {
     const uint64_t claim = claim_of(sighting);
 
-    if (vm_disk_is_local(vm) && sighting->node != vm->disk.node) {
+    if (is_bound_elsewhere(vm, sighting->node)) {
         return 0;
     }
     if (claim > known_generation(vm) && era_of(claim) <= ERA_MAX) {
@@ -118,6 +125,8 @@ static void vm_doubt(struct registry *registry, struct vm *vm)
 {
     operations_forget(registry, vm);
     guest_doubt(registry, vm);
+    snapshots_doubt(registry, vm);
+    leftovers_forget(registry, vm);
     vm->lost_with_node = false;
     if (vm->state != VM_STOPPED && vm->state != VM_LOST) {
         vm_set_state(registry, vm, VM_RESUMING);
@@ -209,7 +218,7 @@ enum refusal_code recovery_locate(struct registry *registry, const struct comman
     if (is_found && !node_find(registry, command->vm.node)) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such node");
     }
-    if (is_found && vm_disk_is_local(vm) && command->vm.node != vm->disk.node) {
+    if (is_found && is_bound_elsewhere(vm, command->vm.node)) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "its disk lies on another node");
     }
     state = is_found ? vm_find(registry, vm, command) : vm_miss(vm);

@@ -3,6 +3,7 @@
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
 #include "tcd/core/manifest.h"
@@ -256,6 +257,14 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_DISK_ACCEPTED] = disk_accept,
     [COMMAND_DISK_RESIZED] = disk_resize,
     [COMMAND_DISK_ERASED] = disk_erased,
+    [COMMAND_SNAPSHOT_REQUESTED] = snapshot_request,
+    [COMMAND_SNAPSHOT_ASSIGNED] = snapshot_assign,
+    [COMMAND_SNAPSHOT_TAKEN] = snapshot_taken,
+    [COMMAND_SNAPSHOT_FAILED] = snapshot_failed,
+    [COMMAND_SNAPSHOT_DELETED] = snapshot_delete,
+    [COMMAND_SNAPSHOT_RESTORED] = snapshot_restore,
+    [COMMAND_RESTORE_CANCELLED] = restore_cancel,
+    [COMMAND_DISK_TIDIED] = snapshots_tidied,
 };
 
 static enum refusal_code check_level(struct registry *registry, const struct command *command)

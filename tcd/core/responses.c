@@ -33,6 +33,10 @@ static const struct node *refuge(const struct registry *registry, const struct v
     const struct node *former = registry_node(registry, vm->peer.node);
     struct placement_demand demand;
 
+    /* To copy a disk takes longer than a quarantined node's lease lasts. */
+    if (vm_disk_is_local(vm)) {
+        return NULL;
+    }
     if (owner->standing != NODE_QUARANTINED || vm->state != VM_RUNNING ||
         vm->granted_generation != vm->generation || (former && former->registration.live)) {
         return NULL;

@@ -48,6 +48,11 @@ static const uint32_t vm_states[] = {
     [VM_LOST] = TCCP__LOG__VM_STATE__VM_STATE_LOST,
     [VM_DELETED] = TCCP__LOG__VM_STATE__VM_STATE_DELETED,
 };
+static const uint32_t snapshot_statuses[] = {
+    [SNAPSHOT_WANTED] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_WANTED,
+    [SNAPSHOT_READY] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_READY,
+    [SNAPSHOT_FAILED] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_FAILED,
+};
 
 static bool finding_is_empty(const void *finding)
 {
@@ -97,6 +102,11 @@ static bool disk_is_empty(const void *part)
     const struct vm_disk *disk = part;
 
     return !disk->storage[0] && !disk->node;
+}
+
+static bool snapshots_are_empty(const void *snapshots)
+{
+    return ((const struct vm_snapshots *)snapshots)->last_number == 0;
 }
 
 static bool place_is_empty(const void *place)
@@ -413,6 +423,32 @@ BODY(DISK_RESIZED, disk_resized,
 BODY(DISK_ERASED, disk_erased,
     DIGEST(vm, vm.vm));
 
+BODY(SNAPSHOT_REQUESTED, snapshot_named,
+    DIGEST(vm, vm.vm),
+    NAME(name, vm.snapshot));
+BODY(SNAPSHOT_ASSIGNED, snapshot_numbered,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.snapshot_number));
+BODY(SNAPSHOT_TAKEN, snapshot_taken,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.snapshot_number),
+    OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty));
+BODY(SNAPSHOT_FAILED, snapshot_failed,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.snapshot_number),
+    TEXT(detail, vm.detail));
+BODY(SNAPSHOT_DELETED, snapshot_named,
+    DIGEST(vm, vm.vm),
+    NAME(name, vm.snapshot));
+BODY(SNAPSHOT_RESTORED, snapshot_named,
+    DIGEST(vm, vm.vm),
+    NAME(name, vm.snapshot));
+BODY(RESTORE_CANCELLED, restore_cancelled,
+    DIGEST(vm, vm.vm));
+BODY(DISK_TIDIED, snapshot_numbered,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.snapshot_number));
+
 const struct command_body command_bodies[COMMAND_KIND_COUNT] = {
 #define X(kind, name, rests, roles) {TCCP__LOG__COMMAND__KIND_##kind, kind##_layout},
     COMMAND_LIST(X)
@@ -545,13 +581,37 @@ static LAYOUT(guest_record, struct vm_guest,
     VALUE(rebooted_at_s, rebooted_at_s),
     BYTES(last_words, last_words, 0, CORE_LAST_WORDS_SIZE_MAX));
 
+static LAYOUT(disk_leftover, struct disk_leftover,
+    VALUE_IN(node, node, 1, UINT64_MAX),
+    VALUE_IN(size, size, 1, (DISK_SNAPSHOT_COUNT_MAX + 1) * DISK_SIZE_MAX));
+
 static LAYOUT(disk_record, struct vm_disk,
     TEXT(storage, storage),
     VALUE(node, node),
     OPTIONAL_PART(state, state, disk_state, disk_state_is_empty),
     VALUE(opening, is_opening),
     OPTIONAL_PART(found, found, disk_state, disk_state_is_empty),
-    VALUE(to_erase, is_to_erase));
+    VALUE(to_erase, is_to_erase),
+    PART_LIST(leftovers, leftovers, leftover_count, disk_leftover, 0, DISK_LEFTOVER_COUNT_MAX),
+    VALUE(spare, spare));
+
+static LAYOUT(disk_snapshot, struct vm_snapshot,
+    NAME(name, name),
+    ENUM(status, status, snapshot_statuses),
+    VALUE_IN(number, number, 1, UINT64_MAX),
+    VALUE(taker, taker),
+    OPTIONAL_PART(state, state, disk_state, disk_state_is_empty),
+    VALUE(size, size),
+    VALUE(time_s, time_s),
+    TEXT(detail, detail));
+
+static LAYOUT(disk_snapshots, struct vm_snapshots,
+    PART_LIST(items, items, count, disk_snapshot, 0, DISK_SNAPSHOT_COUNT_MAX),
+    VALUE(last_number, last_number),
+    VALUE(untidy_below, untidy_below),
+    VALUE(tidy_below, tidy_below),
+    VALUE(restore, restore),
+    OPTIONAL_PART(before_restore, before_restore, disk_state, disk_state_is_empty));
 
 LAYOUT(vm_record, struct vm,
     DIGEST(id, id),
@@ -590,7 +650,8 @@ LAYOUT(vm_record, struct vm,
     VALUE(last_migration, last_migration),
     VALUE(last_migration_done, last_migration_done),
     OPTIONAL_PART(guest, guest, guest_record, guest_is_empty),
-    OPTIONAL_PART(disk, disk, disk_record, disk_is_empty));
+    OPTIONAL_PART(disk, disk, disk_record, disk_is_empty),
+    OPTIONAL_PART(snapshots, snapshots, disk_snapshots, snapshots_are_empty));
 
 LAYOUT(network_record, struct network,
     PART(settings, settings, network_settings),

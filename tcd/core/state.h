@@ -39,7 +39,7 @@ struct registry {
     /* Follows from the VMs. */
     struct table cards_by_mac, cards_by_address[FAMILY_COUNT];
     struct table accounts, vm_names;
-    uint64_t request_excess_size, last_words_size;
+    uint64_t request_excess_size, last_words_size, disk_snapshot_count;
 
     /* Of a snapshot that is being restored: the set whose data are to come. */
     struct {

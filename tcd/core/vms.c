@@ -3,6 +3,8 @@
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
 #include "tcd/core/networks.h"
@@ -49,7 +51,15 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_DISKS_OPENED] = IN(VM_LAUNCHING),
     [COMMAND_DISK_ACCEPTED] = IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_DISK_RESIZED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
-    [COMMAND_DISK_ERASED] = IN(VM_DELETED),
+    [COMMAND_DISK_ERASED] = ~0U,
+    [COMMAND_SNAPSHOT_REQUESTED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
+    [COMMAND_SNAPSHOT_ASSIGNED] = IN(VM_STOPPED) | IN(VM_LOST),
+    [COMMAND_SNAPSHOT_TAKEN] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
+    [COMMAND_SNAPSHOT_FAILED] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
+    [COMMAND_SNAPSHOT_DELETED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
+    [COMMAND_SNAPSHOT_RESTORED] = IN(VM_STOPPED) | IN(VM_LOST),
+    [COMMAND_RESTORE_CANCELLED] = IN(VM_STOPPED) | IN(VM_LOST),
+    [COMMAND_DISK_TIDIED] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
 };
 
 /* ... and from level 2 on (tcd/core/level.h). */
@@ -166,6 +176,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "node %s", node->name.text);
     case OBJECTION_DISK_ELSEWHERE:
     case OBJECTION_STORAGE:
+    case OBJECTION_LEFTOVER:
     case OBJECTION_RELEASE:
     case OBJECTION_FIRMWARE:
     case OBJECTION_CPU_LEVEL:
@@ -202,7 +213,7 @@ bool vm_was_cut_off(const struct vm *vm)
 enum change { ADDED, REMOVED };
 
 static void count_on(const struct registry *registry, uint64_t node_id, enum change change,
-                     uint64_t memory_size, uint64_t disk_size)
+                     uint64_t memory_size)
 {
     struct node *node = node_id != 0 ? node_find(registry, node_id) : NULL;
 
@@ -213,24 +224,48 @@ static void count_on(const struct registry *registry, uint64_t node_id, enum cha
     if (change == ADDED) {
         node->vm_count++;
         node->memory_taken += memory_size;
-        node->disk_taken += disk_size;
     } else {
-        ASSERT(node->vm_count > 0 && node->memory_taken >= memory_size &&
-               node->disk_taken >= disk_size);
+        ASSERT(node->vm_count > 0 && node->memory_taken >= memory_size);
         node->vm_count--;
         node->memory_taken -= memory_size;
-        node->disk_taken -= disk_size;
+    }
+}
+
+/* A node that has nothing but a leftover may have been forgotten. */
+static void count_files(const struct registry *registry, uint64_t node_id, enum change change,
+                        uint64_t size)
+{
+    struct node *node = node_find(registry, node_id);
+
+    if (node) {
+        node->disk_taken = change == ADDED ? node->disk_taken + size : node->disk_taken - size;
     }
 }
 
 /* A VM has an owner from its launch to its deletion: so long it counts for its customer, too. */
 static void count_owner(struct registry *registry, const struct vm *vm, enum change change)
 {
-    count_on(registry, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size,
-             vm_disk_is_local(vm) ? vm->guest.traits.disk_size : 0);
-    if (vm->owner.node != 0) {
-        (change == ADDED ? account_add : account_remove)(registry, vm);
+    if (vm->owner.node == 0) {
+        return;
     }
+    count_on(registry, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size);
+    if (vm_disk_is_local(vm)) {
+        count_files(registry, vm->owner.node, change, disk_footprint(vm));
+    }
+    for (unsigned i = 0; i < vm->disk.leftover_count; i++) {
+        count_files(registry, vm->disk.leftovers[i].node, change, vm->disk.leftovers[i].size);
+    }
+    (change == ADDED ? account_add : account_remove)(registry, vm);
+}
+
+void vm_uncount(struct registry *registry, const struct vm *vm)
+{
+    count_owner(registry, vm, REMOVED);
+}
+
+void vm_count(struct registry *registry, const struct vm *vm)
+{
+    count_owner(registry, vm, ADDED);
 }
 
 void vm_set_owner(struct registry *registry, struct vm *vm, struct vm_place place)
@@ -242,9 +277,9 @@ void vm_set_owner(struct registry *registry, struct vm *vm, struct vm_place plac
 
 void vm_set_peer(struct registry *registry, struct vm *vm, struct vm_place place)
 {
-    count_on(registry, vm->peer.node, REMOVED, vm->memory_size, 0);
+    count_on(registry, vm->peer.node, REMOVED, vm->memory_size);
     vm->peer = place;
-    count_on(registry, vm->peer.node, ADDED, vm->memory_size, 0);
+    count_on(registry, vm->peer.node, ADDED, vm->memory_size);
 }
 
 void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
@@ -289,6 +324,7 @@ void vm_decide(struct registry *registry, struct vm *vm, enum vm_state state)
     const uint64_t floor = era_floor(registry->perimeter.era);
 
     vm->generation = (vm->generation > floor ? vm->generation : floor) + 1;
+    snapshot_begin_anew(registry, vm);
     vm_note(registry, vm, state);
 }
 
@@ -520,8 +556,7 @@ enum refusal_code vm_launched(struct registry *registry, const struct command *c
     return REFUSAL_NONE;
 }
 
-/* No copy of it goes on, wherever one may turn up, and it does not start by itself. */
-static void decide_stopped(struct registry *registry, struct vm *vm)
+void vm_decide_stopped(struct registry *registry, struct vm *vm)
 {
     vm->peer_complete = false;
     vm->lost_with_node = false;
@@ -533,7 +568,7 @@ enum refusal_code vm_request_stop(struct registry *registry, const struct comman
     struct vm *vm = checked_vm(registry, command);
 
     if (vm->state == VM_LOST) {
-        decide_stopped(registry, vm);
+        vm_decide_stopped(registry, vm);
     } else {
         guest_request_stop(vm, command->vm.grace_ms);
         vm->stop_requested = true;
@@ -562,10 +597,11 @@ static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause
     vm->lost_with_node = cause == STOP_LOST && goes_with_node(registry, vm);
     vm->stop_requested = false;
     if (is_stopped) {
-        decide_stopped(registry, vm);
+        vm_decide_stopped(registry, vm);
     } else {
         vm_decide(registry, vm, VM_LOST);
     }
+    disk_offer_spare(vm);
 }
 
 /* Its node was away for so long that the VM was lost, and is back without it: nothing of it will be
@@ -642,6 +678,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     disk_delete(vm);
     vm_set_owner(registry, vm, (struct vm_place){0});
     vm_set_peer(registry, vm, (struct vm_place){0});
+    snapshots_forget(vm);
     vm->peer_complete = false;
     vm->lost_with_node = false;
     bytes_free(&vm->request);
@@ -709,6 +746,7 @@ enum refusal_code vm_grant(struct registry *registry, const struct command *comm
         return state_refuse(registry, REFUSAL_WRONG_STATE, "its disk is not opened yet");
     }
     disk_grant(vm);
+    snapshot_grant(vm);
     vm->granted_generation = vm->generation;
     vm_note(registry, vm, vm->state);
     digest_touch_vm(registry, vm);
@@ -766,6 +804,7 @@ void vm_free(struct vm *vm)
     bytes_free(&vm->guest.last_words);
     free(vm->guest.cards);
     free(vm->guest.allow);
+    free(vm->snapshots.items);
     free(vm);
 }
 

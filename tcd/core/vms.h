@@ -47,12 +47,18 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
 /* Changes who owns it or who is the other; keeps the nodes' counts. node 0: nobody. */
 void vm_set_owner(struct registry *registry, struct vm *vm, struct vm_place place);
 void vm_set_peer(struct registry *registry, struct vm *vm, struct vm_place place);
+/* Around any other change of what its nodes and its customer count. */
+void vm_uncount(struct registry *registry, const struct vm *vm);
+void vm_count(struct registry *registry, const struct vm *vm);
 /* Changes the state alone; keeps the nodes' counts. */
 void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state);
 /* The move of the command, a new generation (rule a), the leaf with what is common to all, and the
  * digest. */
 void vm_decide(struct registry *registry, struct vm *vm, enum vm_state state);
-/* The same without a new generation: a report of what had been decided. */
+/* ... to VM_STOPPED: no copy of it goes on, wherever one may turn up, and it does not start by
+ * itself. */
+void vm_decide_stopped(struct registry *registry, struct vm *vm);
+/* vm_decide() without a new generation: a report of what had been decided. */
 void vm_note(struct registry *registry, struct vm *vm, enum vm_state state);
 /* A leaf and the digest, once the record is changed; the VM is in its state since when it was. */
 void vm_note_aside(struct registry *registry, const struct vm *vm);

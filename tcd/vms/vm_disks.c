@@ -6,6 +6,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/protocol/disk_message.h"
+#include "tcd/core/disk_moves.h"
 #include "tcd/core/disks.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/state/proposals.h"
@@ -22,7 +23,7 @@ enum {
 /* --- to the node --- */
 
 enum status vm_disks_tell(struct vm_orders *orders, const struct vm *vm, const struct node *node,
-                          Tccp__VmAction action)
+                          Tccp__VmAction action, uint64_t number)
 {
     const struct disk_order order = disk_order_of(vm);
     Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
@@ -30,17 +31,26 @@ enum status vm_disks_tell(struct vm_orders *orders, const struct vm *vm, const s
 
     message.generation = vm->generation;
     message.action = action;
+    message.number = number;
     message.disk = disk_order_to_message(&order, &room);
     return vm_orders_send_command(orders, &vm->id, node, &message);
 }
 
+static struct erasure_news *erasure_of(struct vm_orders *orders, const struct vm *vm,
+                                       const struct node *node)
+{
+    const struct disk_leftover *leftover = leftover_on(&vm->disk, node->id);
+
+    return &vm_orders_state(orders, &vm->id)
+                ->disk.erasures[leftover ? leftover - vm->disk.leftovers : DISK_LEFTOVER_COUNT_MAX];
+}
+
 void vm_disks_erase(struct vm_orders *orders, const struct vm *vm, const struct node *node)
 {
-    struct disk_news *news = &vm_orders_state(orders, &vm->id)->disk;
-
     if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
-        vm_orders_is_due(orders, &news->told_erase_ms, ERASE_AGAIN_MS)) {
-        (void)vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_ERASE);
+        vm_orders_is_due_for(orders, vm, &erasure_of(orders, vm, node)->told, node->id,
+                             ERASE_AGAIN_MS)) {
+        (void)vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_ERASE, 0);
     }
 }
 
@@ -72,9 +82,9 @@ void vm_disks_opened(struct vm_orders *orders, const struct vm *vm, const struct
 
 void vm_disks_erased(struct vm_orders *orders, const struct vm *vm, const struct node *node)
 {
-    if (vm->disk.is_to_erase &&
-        vm_orders_is_due(orders, &vm_orders_state(orders, &vm->id)->disk.erased_ms,
-                         PROPOSE_AGAIN_MS)) {
+    if ((vm->disk.is_to_erase || leftover_on(&vm->disk, node->id)) &&
+        vm_orders_is_due_for(orders, vm, &erasure_of(orders, vm, node)->decided, node->id,
+                             PROPOSE_AGAIN_MS)) {
         vm_orders_propose(orders, vm, node, &(struct command){.kind = COMMAND_DISK_ERASED});
     }
 }

@@ -57,15 +57,11 @@ struct guest_condition vm_orders_guest(const struct vm_orders *orders, const str
 
 /* --- to the node --- */
 
-/* At once where the number or the generation is another than the last time. */
 static void tell(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                  struct told_number *told, uint64_t number, Tccp__VmCommand *message)
 {
-    if (told->number != number || told->generation != vm->generation) {
-        *told = (struct told_number){.number = number, .generation = vm->generation};
-    }
     if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
-        vm_orders_is_due(orders, &told->at_ms, REPEAT_MS)) {
+        vm_orders_is_due_for(orders, vm, told, number, REPEAT_MS)) {
         message->generation = vm->generation;
         (void)vm_orders_send_command(orders, &vm->id, node, message);
     }

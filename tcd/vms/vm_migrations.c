@@ -26,6 +26,7 @@ enum {
     PREPARE_MAX_MS = 900000,
     OPEN_MAX_MS = 60000,
     OPEN_MAX_MS_PER_MIB = 40, /* of the guest's memory */
+    STALL_MAX_MS = 60000,     /* for which the source may say that its disk comes no further */
     READY_SIZE_MAX = 512,     /* bytes of a MigrationReady */
     /* Of the lease of a quarantined source, which gets no other: enough to abort the migration and
      * to have the VM paused before nobody can be told any more. */
@@ -115,11 +116,20 @@ static const char *abort_reason(const struct registry *registry, const struct vm
     return "source or destination may not have it any more";
 }
 
-/* Counted from when this leader saw it first. */
+static bool disk_is_stalled(const struct vm_orders *orders, const struct vm *vm)
+{
+    const struct copy_news *copy = vm_snapshots_copy_news(orders, vm);
+
+    return copy && copy->progress.copied_size < copy->progress.size &&
+           copy->heard_ms - copy->advanced_ms > STALL_MAX_MS;
+}
+
+/* Counted from when this leader saw it first, or from the last progress of its disk. */
 static bool takes_too_long(const struct vm_orders *orders, struct order_state *state,
                            const struct vm *vm)
 {
-    uint64_t memory_mib = vm->memory_size / (1024 * 1024);
+    uint64_t memory_mib = vm->memory_size / (1024 * 1024), since_ms;
+    const struct copy_news *copy = vm_snapshots_copy_news(orders, vm);
 
     if (state->migration != vm->migration) {
         state->migration = vm->migration;
@@ -127,10 +137,14 @@ static bool takes_too_long(const struct vm_orders *orders, struct order_state *s
         state->ready_since_ms = state->failed_ms = 0;
         memset(state->reported_ms, 0, sizeof state->reported_ms);
     }
-    if (state->ready_since_ms == 0) {
+    since_ms = state->ready_since_ms;
+    if (copy && copy->progress.copied_size > 0 && copy->advanced_ms > since_ms) {
+        since_ms = copy->advanced_ms;
+    }
+    if (since_ms == 0) {
         return orders->now_ms - state->migration_since_ms > PREPARE_MAX_MS;
     }
-    return orders->now_ms - state->ready_since_ms > OPEN_MAX_MS + memory_mib * OPEN_MAX_MS_PER_MIB;
+    return orders->now_ms - since_ms > OPEN_MAX_MS + memory_mib * OPEN_MAX_MS_PER_MIB;
 }
 
 /* A migration away from a quarantined node ends while that can still be told what to do instead. */
@@ -186,7 +200,16 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
             if (vm_orders_is_due(orders, &state->proposed_ms, DECIDE_AGAIN_MS)) {
                 propose_end(orders, vm, COMMAND_MIGRATION_ABORTED, "it takes too long");
             }
+        } else if (disk_is_stalled(orders, vm)) {
+            if (vm_orders_is_due(orders, &state->proposed_ms, DECIDE_AGAIN_MS)) {
+                propose_end(orders, vm, COMMAND_MIGRATION_ABORTED,
+                            "the copy of its disk comes no further");
+            }
         } else if (vm_orders_is_due(orders, &state->told_ms, TICKET_REPEAT_MS)) {
+            /* Which snapshots go along. */
+            if (vm_disk_is_local(vm)) {
+                (void)vm_disks_tell(orders, vm, pending->node, TCCP__VM_ACTION__VM_ACTION_DISK, 0);
+            }
             send_ticket(orders, vm, pending->node);
         }
         break;
@@ -229,6 +252,9 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
     case PENDING_PAUSE:
     case PENDING_RESTART:
     case PENDING_ERASE:
+    case PENDING_SNAPSHOT:
+    case PENDING_ASSIGN:
+    case PENDING_TIDY:
     case PENDING_KIND_COUNT:
         ASSERT(!"a step of a migration");
     }

@@ -257,7 +257,7 @@ static void send_grant(struct vm_orders *orders, const struct vm *vm, const stru
 
     /* No guest runs before its store knows as which writer. */
     if (status == STATUS_OK && vm_disk_lasts(vm)) {
-        status = vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_DISK);
+        status = vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_DISK, 0);
     }
     if (status == STATUS_OK) {
         status = node_server_send(tcd->node_server, node->registration.id,
@@ -327,6 +327,15 @@ bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_
     }
     *last_ms = orders->now_ms;
     return true;
+}
+
+bool vm_orders_is_due_for(const struct vm_orders *orders, const struct vm *vm,
+                          struct told_number *told, uint64_t number, uint64_t interval_ms)
+{
+    if (told->number != number || told->generation != vm->generation) {
+        *told = (struct told_number){.number = number, .generation = vm->generation};
+    }
+    return vm_orders_is_due(orders, &told->at_ms, interval_ms);
 }
 
 /* When this leader first saw the VM at its present generation. */
@@ -499,6 +508,15 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
     case PENDING_ERASE:
         vm_disks_erase(orders, vm, node);
         break;
+    case PENDING_SNAPSHOT:
+        vm_snapshots_take(orders, vm, node);
+        break;
+    case PENDING_ASSIGN:
+        vm_snapshots_assign(orders, vm, node);
+        break;
+    case PENDING_TIDY:
+        vm_snapshots_tidy(orders, vm, node);
+        break;
     case PENDING_READOPT: /* by the node's inventory */
     case PENDING_KIND_COUNT:
         break;
@@ -521,7 +539,8 @@ static void forget_deleted(struct vm_orders *orders)
     while ((state = table_next(&orders->table, &cursor))) {
         const struct vm *vm = registry_vm(registry, &state->vm);
 
-        if (!vm || (vm->state == VM_DELETED && !vm->disk.is_to_erase)) {
+        if (!vm ||
+            (vm->state == VM_DELETED && !vm->disk.is_to_erase && vm->disk.leftover_count == 0)) {
             state_free(table_remove(&orders->table, &state->vm));
         }
     }

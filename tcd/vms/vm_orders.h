@@ -71,6 +71,13 @@ struct guest_condition {
 };
 struct guest_condition vm_orders_guest(const struct vm_orders *orders, const struct vm *vm);
 
+/* How far the copy has come that is being made of a VM's disk: for its wanted snapshot, or for the
+ * migration of a local one. Zeroes until its node has told this leader. orders may be NULL. */
+struct copy_progress {
+    uint64_t copied_size, size; /* bytes; both may rise, and the first is never the greater */
+};
+struct copy_progress vm_orders_copy_progress(const struct vm_orders *orders, const struct vm *vm);
+
 /* Is the state about to learn what a node runs? Then `done` is called at the next tick, or with a
  * failure when the leadership ends before. */
 typedef void (*hosts_awaited)(void *argument, enum status status);

@@ -1,6 +1,7 @@
 /* Inside vm_orders: what its files share. vm_orders.c carries out what is pending; vm_release.c
  * seals keys; vm_migrations.c leads migrations; vm_reports.c takes what nodes say;
- * vm_hosts.c what they have; vm_guests.c how their guests are; vm_disks.c of their disks. */
+ * vm_hosts.c what they have; vm_guests.c how their guests are; vm_disks.c of their disks,
+ * vm_snapshots.c of copies of those. */
 #ifndef TCCP_TCD_VM_ORDERS_INTERNAL_H
 #define TCCP_TCD_VM_ORDERS_INTERNAL_H
 
@@ -17,6 +18,11 @@
 
 enum { GUEST_PROBLEM_LENGTH_MAX = 200 };
 
+/* What was sent or proposed last, and when. */
+struct told_number {
+    uint64_t number, generation, at_ms;
+};
+
 /* What the owner's node said last of a guest, and what it was told. */
 struct guest_news {
     uint64_t start_generation, generation; /* that it is about */
@@ -25,16 +31,25 @@ struct guest_news {
     char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
     uint64_t disk_size;
     char disk_problem[GUEST_PROBLEM_LENGTH_MAX + 1];
-    struct told_number {
-        uint64_t number, generation, at_ms;
-    } told_allow, told_reboot, told_stop, told_size;
+    struct told_number told_allow, told_reboot, told_stop, told_size;
     uint64_t rebooted_ms; /* when that was proposed last */
 };
 
+struct copy_news {
+    uint64_t generation, number; /* that it is about; number 0: a migration */
+    struct copy_progress progress;
+    uint64_t heard_ms, advanced_ms; /* when its node spoke last, and when of more than before */
+};
+
 struct disk_news {
-    struct disk_note note;        /* that the state has yet to take; all zeroes: none */
-    uint64_t noted_ms, erased_ms; /* when that was proposed last */
-    uint64_t told_erase_ms;
+    struct disk_note note; /* that the state has yet to take; all zeroes: none */
+    uint64_t noted_ms;     /* when that was proposed last */
+    /* By the node's id: for each leftover, and at last for the disk itself. */
+    struct erasure_news {
+        struct told_number told, decided;
+    } erasures[DISK_LEFTOVER_COUNT_MAX + 1];
+    struct told_number told_snapshot, decided_snapshot, told_tidy, decided_tidy;
+    struct copy_news copy;
 };
 
 /* What this leader knows of a VM beside the state. */
@@ -96,6 +111,9 @@ void vm_orders_log_failure(const char *event, const struct digest *vm, enum stat
                            const struct refusal *refusal);
 /* Now, or not again before the interval is over. */
 bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_t interval_ms);
+/* The same; but at once where the number or the VM's generation is another than the last time. */
+bool vm_orders_is_due_for(const struct vm_orders *orders, const struct vm *vm,
+                          struct told_number *told, uint64_t number, uint64_t interval_ms);
 /* After so long without a renewal no grant lets the VM run: the lease, D, the drift of a clock, and
  * the time to kill. */
 uint64_t vm_orders_fence_ms(const struct vm *vm, uint64_t lease_s);
@@ -169,9 +187,9 @@ void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct 
 
 /* --- vm_disks.c --- */
 
-/* VM_ACTION_DISK or VM_ACTION_ERASE, with what the state remembers of the disk. */
+/* VM_ACTION_DISK, _ERASE, _SNAPSHOT or _TIDY, with what the state remembers of the disk. */
 enum status vm_disks_tell(struct vm_orders *orders, const struct vm *vm, const struct node *node,
-                          Tccp__VmAction action);
+                          Tccp__VmAction action, uint64_t number);
 /* PENDING_ERASE. */
 void vm_disks_erase(struct vm_orders *orders, const struct vm *vm, const struct node *node);
 /* DISK_OPENED and DISK_ERASED, of the VM's present generation. */
@@ -182,6 +200,23 @@ void vm_disks_erased(struct vm_orders *orders, const struct vm *vm, const struct
 void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command);
 /* Proposes the notes that the state does not have yet. */
 void vm_disks_tick(struct vm_orders *orders);
+
+/* --- vm_snapshots.c --- */
+
+/* PENDING_SNAPSHOT, PENDING_ASSIGN, PENDING_TIDY. */
+void vm_snapshots_take(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+void vm_snapshots_assign(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+void vm_snapshots_tidy(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+/* Of the VM's present generation: SNAPSHOT_TAKEN or SNAPSHOT_FAILED, with its detail as the state
+ * takes it; DISK_TIDIED; DISK_COPYING. */
+void vm_snapshots_ended(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                        const Tccp__VmReport *report, const char *detail);
+void vm_snapshots_tidied(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                         const Tccp__VmReport *report);
+void vm_snapshots_copying(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                          const Tccp__VmReport *report);
+/* Of the copy that is being made; NULL: nothing was heard of one. */
+const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders, const struct vm *vm);
 
 /* --- vm_migrations.c --- */
 

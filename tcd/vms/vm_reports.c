@@ -156,35 +156,6 @@ void vm_orders_launched(struct vm_orders *orders, const struct node *node, struc
     }
 }
 
-/* Which command an event of a node becomes. */
-static bool command_of_event(Tccp__VmEvent event, struct command *command)
-{
-    switch (event) {
-    case TCCP__VM_EVENT__VM_EVENT_RESUMED:
-        command->kind = COMMAND_RESUMED;
-        return true;
-    case TCCP__VM_EVENT__VM_EVENT_ENDED:
-        command->kind = COMMAND_VM_STOPPED;
-        command->vm.cause = STOP_ENDED;
-        return true;
-    case TCCP__VM_EVENT__VM_EVENT_FAILED:
-        command->kind = COMMAND_VM_STOPPED;
-        command->vm.cause = STOP_FAILED;
-        return true;
-    case TCCP__VM_EVENT__VM_EVENT_DESTROYED:
-        command->kind = COMMAND_COPY_DESTROYED;
-        return true;
-    case TCCP__VM_EVENT__VM_EVENT_PAUSED:           /* was decided before */
-    case TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED: /* no command about the copy */
-    case TCCP__VM_EVENT__VM_EVENT_DISK_OPENED:
-    case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED:
-    case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
-    case _TCCP__VM_EVENT_IS_INT_SIZE:
-        break;
-    }
-    return false;
-}
-
 /* For people, and from outside: what the state does not take is not to cost the report. */
 static void take_detail(const char *source, char *detail, size_t size)
 {
@@ -196,11 +167,82 @@ static void take_detail(const char *source, char *detail, size_t size)
     }
 }
 
+static void take_paused(struct vm_orders *orders, const struct vm *vm, const struct node *node)
+{
+    if (vm->owner.registration == node->registration.id && vm->state == VM_PAUSED) {
+        vm_orders_state(orders, &vm->id)->paused_generation = vm->generation;
+        log_event(LOG_NOTICE, "vm-paused", "vm=%s node=%s", hex_short(digest_view(&vm->id)).text,
+                  node->name.text);
+    }
+}
+
+static void take_end(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                     const Tccp__VmReport *report)
+{
+    struct command command = {.kind = COMMAND_VM_STOPPED};
+
+    command.vm.cause = report->event == TCCP__VM_EVENT__VM_EVENT_ENDED ? STOP_ENDED : STOP_FAILED;
+    take_detail(report->detail, command.vm.detail, sizeof command.vm.detail);
+    if (vm->guest_version >= GUEST_VERSION_SETUP &&
+        report->last_words.len <= CORE_LAST_WORDS_SIZE_MAX) {
+        command.vm.last_words = protobuf_view(report->last_words);
+    }
+    vm_disks_take_end(vm, report, &command);
+    vm_orders_propose(orders, vm, node, &command);
+}
+
+/* Of the VM's present generation; the state machine decides whether this registration may say so.
+ * False: there is no such event. */
+static bool take_event(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                       const Tccp__VmReport *report)
+{
+    char detail[CORE_DETAIL_LENGTH_MAX + 1];
+
+    take_detail(report->detail, detail, sizeof detail);
+    switch (report->event) {
+    case TCCP__VM_EVENT__VM_EVENT_RESUMED:
+        vm_orders_propose(orders, vm, node, &(struct command){.kind = COMMAND_RESUMED});
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_ENDED:
+    case TCCP__VM_EVENT__VM_EVENT_FAILED:
+        take_end(orders, vm, node, report);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DESTROYED:
+        vm_orders_propose(orders, vm, node, &(struct command){.kind = COMMAND_COPY_DESTROYED});
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_PAUSED:
+        take_paused(orders, vm, node);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED:
+        vm_migrations_failed(orders, node, vm, detail);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DISK_OPENED:
+        vm_disks_opened(orders, vm, node, report);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED:
+        vm_disks_erased(orders, vm, node);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DISK_COPYING:
+        vm_snapshots_copying(orders, vm, node, report);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_TAKEN:
+    case TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_FAILED:
+        vm_snapshots_ended(orders, vm, node, report, detail);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_DISK_TIDIED:
+        vm_snapshots_tidied(orders, vm, node, report);
+        return true;
+    case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
+    case _TCCP__VM_EVENT_IS_INT_SIZE:
+        break;
+    }
+    return false;
+}
+
 void vm_orders_report(struct vm_orders *orders, const struct node *node, struct view message)
 {
     Tccp__VmReport *report = (Tccp__VmReport *)protobuf_unpack(&tccp__vm_report__descriptor,
                                                                message, VM_REPORT_SIZE_MAX);
-    struct command command = {0};
     const struct vm *vm = NULL;
     struct digest id = {{0}};
 
@@ -213,34 +255,7 @@ void vm_orders_report(struct vm_orders *orders, const struct node *node, struct 
          report->event == TCCP__VM_EVENT__VM_EVENT_FAILED)) {
         vm_unknown_gone(orders, &id, node);
     }
-    /* The state machine decides whether this registration may say so of this generation. */
-    if (vm && report->generation == vm->generation &&
-        report->event == TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED) {
-        take_detail(report->detail, command.vm.detail, sizeof command.vm.detail);
-        vm_migrations_failed(orders, node, vm, command.vm.detail);
-    } else if (vm && report->generation == vm->generation &&
-               report->event == TCCP__VM_EVENT__VM_EVENT_PAUSED) {
-        if (vm->owner.registration == node->registration.id && vm->state == VM_PAUSED) {
-            vm_orders_state(orders, &id)->paused_generation = vm->generation;
-            log_event(LOG_NOTICE, "vm-paused", "vm=%s node=%s", hex_short(digest_view(&id)).text,
-                      node->name.text);
-        }
-    } else if (vm && report->generation == vm->generation &&
-               report->event == TCCP__VM_EVENT__VM_EVENT_DISK_OPENED) {
-        vm_disks_opened(orders, vm, node, report);
-    } else if (vm && report->generation == vm->generation &&
-               report->event == TCCP__VM_EVENT__VM_EVENT_DISK_ERASED) {
-        vm_disks_erased(orders, vm, node);
-    } else if (vm && report->generation == vm->generation &&
-               command_of_event(report->event, &command)) {
-        take_detail(report->detail, command.vm.detail, sizeof command.vm.detail);
-        if (vm->guest_version >= GUEST_VERSION_SETUP &&
-            report->last_words.len <= CORE_LAST_WORDS_SIZE_MAX) {
-            command.vm.last_words = protobuf_view(report->last_words);
-        }
-        vm_disks_take_end(vm, report, &command);
-        vm_orders_propose(orders, vm, node, &command);
-    } else {
+    if (!vm || report->generation != vm->generation || !take_event(orders, vm, node, report)) {
         log_event(LOG_NOTICE, "vm-report-ignored", "node=%s", node->name.text);
     }
     if (report) {

@@ -1,0 +1,69 @@
+/*
+ * Snapshots of disks that last (docs/PROTOCOL.md, "Snapshots"): each is a whole copy of the disk's
+ * files under a number, and the state in which that copy opens.
+ *
+ * A number stands for one attempt of one node at one generation, and is never given again. So
+ * whoever is late writes to files that never count, and files below the number that is being taken
+ * are either a ready snapshot's or will never be one's.
+ */
+#ifndef TCCP_CORE_DISK_SNAPSHOTS_H
+#define TCCP_CORE_DISK_SNAPSHOTS_H
+
+#include "tcd/core/registry.h"
+
+/* NULL: it has no such one. */
+const struct vm_snapshot *snapshot_by_name(const struct vm *vm, const char *name);
+const struct vm_snapshot *snapshot_wanted(const struct vm *vm);
+/* The one whose files take the disk's place at the next start. */
+const struct vm_snapshot *snapshot_to_restore(const struct vm *vm);
+
+/* Bytes that the disk and its snapshots count for, against a quota and a node's space. */
+uint64_t disk_footprint(const struct vm *vm);
+
+/* The node that can take the wanted snapshot now; NULL: it has to wait. One that is not its `taker`
+ * needs SNAPSHOT_ASSIGNED first. May look at all nodes. */
+const struct node *snapshot_taker(const struct registry *registry, const struct vm *vm);
+/* Could the store of the VM, which runs, have cut the wanted snapshot off in this state? */
+bool snapshot_may_be_cut_at(const struct registry *registry, const struct vm *vm,
+                            const struct disk_state *cut);
+
+/* Files below this number are a ready snapshot's, or never will be. */
+uint64_t snapshots_bound(const struct vm *vm);
+/* Are there files below it that nobody needs? */
+bool snapshots_are_untidy(const struct vm *vm);
+/* The node that is to remove them now; NULL: none can, or there are none. May look at all nodes. */
+const struct node *snapshots_tidier(const struct registry *registry, const struct vm *vm);
+
+/* --- internal to the core --- */
+
+enum refusal_code snapshot_request(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_assign(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_taken(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_failed(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_delete(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_restore(struct registry *registry, const struct command *command);
+enum refusal_code restore_cancel(struct registry *registry, const struct command *command);
+enum refusal_code snapshots_tidied(struct registry *registry, const struct command *command);
+/* For what has to wait for the wanted one. */
+enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct vm *vm);
+
+/* Each is the part of another command, and does nothing where there is nothing to do. The VM's
+ * generation, or the remembered state, has become another: */
+void snapshot_begin_anew(const struct registry *registry, struct vm *vm);
+/* Its owner is granted the VM: what it takes is not older than what is remembered now. */
+void snapshot_grant(struct vm *vm);
+/* The wanted one fails. */
+void snapshot_give_up(struct registry *registry, struct vm *vm, const char *detail);
+/* The folder may hold files that nobody needs, whatever was tidied before. */
+void snapshots_litter(struct vm *vm);
+/* The disk was opened, and is what it is. */
+void restore_end(struct vm *vm);
+/* A recovery. */
+void snapshots_doubt(struct registry *registry, struct vm *vm);
+/* Of a VM that has no owner any more. */
+void snapshots_forget(struct vm *vm);
+
+/* Of a record that is being restored. */
+bool snapshots_are_consistent(const struct registry *registry, const struct vm *vm);
+
+#endif
