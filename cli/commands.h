@@ -108,6 +108,7 @@ enum exit_code vm_reboot(struct cli *cli);
 enum exit_code vm_stop(struct cli *cli);
 enum exit_code vm_start(struct cli *cli);
 enum exit_code vm_delete_run(struct cli *cli);
+enum exit_code vm_snapshot_restore(struct cli *cli);
 
 /* The program itself. */
 enum exit_code help_run(struct cli *cli);

@@ -58,6 +58,7 @@ cli_libcli_a_SOURCES = \
 	%D%/policy_review.c %D%/policy_review.h \
 	%D%/policy_try.c \
 	%D%/policy_store.c %D%/policy_store.h \
+	%D%/progress.c %D%/progress.h \
 	%D%/quota.c \
 	%D%/recover.c \
 	%D%/remember.c %D%/remember.h \
@@ -84,6 +85,8 @@ cli_libcli_a_SOURCES = \
 	%D%/vm_disk_text.c %D%/vm_disk_text.h \
 	%D%/vm_find.c \
 	%D%/vm_owner.c %D%/vm_owner.h \
+	%D%/vm_snapshot.c %D%/vm_snapshot.h \
+	%D%/vm_snapshot_restore.c \
 	%D%/vm_ssh.c %D%/vm_ssh.h \
 	%D%/vm_launch.c \
 	%D%/vm_migrate.c \

@@ -386,11 +386,10 @@ const struct cli_command node_commands[] = {
     {"node", "cordon", "NAME", 1, 1, "give the node no more VMs", NULL, NULL, node_cordon},
     {"node", "uncordon", "NAME", 1, 1, "give the node VMs again", NULL, NULL, node_uncordon},
     {"node", "drain", "NAME", 1, 1, "move all VMs of a node away, before it is worked on",
-     "Cordons it, and asks for migrations, a few at a time, until the node itself reports no VM, "
-     "or\n"
-     "for an hour, or --timeout. Ends with 1 where VMs are left that cannot be moved, and names\n"
-     "them; with 6 when the time is over. Run again, it goes on where it was. `node uncordon`\n"
-     "gives the node VMs again.",
+     "Cordons it, and asks for migrations, a few at a time, until the node itself reports no VM.\n"
+     "Ends with 1 where VMs are left that cannot be moved, and names them; with 6 after\n"
+     "--timeout (an hour after the last progress of a local disk). Run again, it goes on where\n"
+     "it was. `node uncordon` gives the node VMs again.",
      NULL, node_drain},
     {"node", "revoke", "NAME", 1, 1, "take a node out of the perimeter, now",
      "No key goes to it any more; its VMs are paused, moved or stopped by their policies.",

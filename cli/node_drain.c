@@ -9,6 +9,7 @@
 #include "cli/commands.h"
 #include "cli/node.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
@@ -21,7 +22,7 @@
 enum {
     MOVING_MAX = 4, /* at once */
     PAUSE_NS = 300 * 1000 * 1000,
-    TIMEOUT_S = 60 * 60, /* without --timeout */
+    TIMEOUT_S = 60 * 60, /* without --timeout, after the last progress of a disk */
     NAMES_SIZE = 512,
 };
 
@@ -31,7 +32,8 @@ struct drain {
     const char *node;
     struct drain_vm *vms;
     size_t count, told;
-    uint64_t held; /* VMs and copies that the node has not reported as gone */
+    uint64_t held;            /* VMs and copies that the node has not reported as gone */
+    struct progress progress; /* of the local disks that are on their way */
     char waiting[NAMES_SIZE + 128];
 };
 
@@ -44,6 +46,7 @@ static bool is_state(const Tccp__VmStatus *status, const char *state)
 
 void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char *node)
 {
+    vm->copied_size = vm->copy_size = 0;
     if (!status || is_state(status, "stopped") || is_state(status, "lost") ||
         is_state(status, "deleted")) {
         vm->state = DRAIN_ENDED;
@@ -53,6 +56,8 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
         vm->state = DRAIN_MOVED;
         return;
     }
+    vm->copied_size = status->copied_size;
+    vm->copy_size = status->copy_size;
     if (status->migration != 0) {
         vm->state = DRAIN_MOVES;
         return;
@@ -205,6 +210,17 @@ static enum exit_code look(struct drain *drain)
     return exit_code == EXIT_DONE ? node_look(drain) : exit_code;
 }
 
+static void progress_tell(struct drain *drain)
+{
+    uint64_t copied_size = 0, size = 0;
+
+    for (size_t i = 0; i < drain->count; i++) {
+        copied_size += drain->vms[i].copied_size;
+        size += drain->vms[i].copy_size;
+    }
+    progress_update(&drain->progress, drain->cli, drain->session, copied_size, size);
+}
+
 static void tell(struct drain *drain, bool is_first)
 {
     const size_t gone = count_of(drain, DRAIN_MOVED) + count_of(drain, DRAIN_ENDED);
@@ -213,8 +229,10 @@ static void tell(struct drain *drain, bool is_first)
     if (is_first) {
         note(drain->cli, "%s gets no more VMs; %zu to be moved", drain->node, drain->count);
     } else if (gone != drain->told) {
+        progress_hide(&drain->progress);
         note(drain->cli, "%zu of %zu moved", gone, drain->count);
     }
+    progress_tell(drain);
     drain->told = gone;
     names_of(drain, sizeof names, names);
     (void)snprintf(drain->waiting, sizeof drain->waiting, "%s still has %s after %u s", drain->node,
@@ -300,6 +318,8 @@ static enum exit_code drain_answer(const struct drain *drain)
 
 enum exit_code node_drain(struct cli *cli)
 {
+    static const char hint[] =
+        "what was begun goes on: the same command again waits for it, and moves the others";
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *cordoned = NULL;
     struct drain drain = {.cli = cli, .node = argument_at(cli, 0)};
@@ -316,11 +336,11 @@ enum exit_code node_drain(struct cli *cli)
         return exit_code;
     }
     drain.session = session;
-    session_set_waiting(
-        session, drain.waiting,
-        "what was begun goes on: the same command again waits for it, and moves the "
-        "others");
+    session_set_waiting(session, drain.waiting, hint);
+    progress_tell_interrupt(cli, hint);
     exit_code = drain_run(&drain);
+    progress_hide(&drain.progress);
+    progress_tell_interrupt(cli, NULL);
     session_set_waiting(session, NULL, NULL);
     if (exit_code == EXIT_DONE) {
         exit_code = drain_answer(&drain);

@@ -17,6 +17,8 @@ struct drain_vm {
     enum drain_state state;
     uint64_t migration; /* that was begun for it; 0: none */
     unsigned failures;  /* of migrations */
+    uint64_t copied_size,
+        copy_size; /* bytes of its disk that moves, or of a snapshot before that */
     char reason[256];
 };
 

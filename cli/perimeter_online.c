@@ -140,7 +140,6 @@ static const struct answer_rule done_rules[] = {
     {"leaf_index", .key = "audit_leaf"},
     {"name", .show = SHOW_IF_SET},
     {"id", .show = SHOW_NEVER},
-    {"warning", .show = SHOW_NEVER},
     {0},
 };
 

@@ -25,6 +25,7 @@ static const struct column columns[] = {
     {"SINCE", "changed_at", 0},
     {"DETAIL", "detail", 0},
     {"NEXT", "next", COLUMN_ALONE},
+    {"RESTORE", "restore", COLUMN_ALONE},
     {"NODE", "node", COLUMN_WIDE},
     {"PSEUDONYM", "pseudonym", COLUMN_WIDE},
     {"CUSTOMER", "customer", COLUMN_WIDE},
@@ -62,6 +63,8 @@ static const struct answer_rule vm_rules[] = {
     {"disk_condition", .show = SHOW_OR_NULL},
     {"disk_problem", .show = SHOW_NEVER},
     {"disk", .show = SHOW_NEVER},
+    {"copied_size", .show = SHOW_IF_SET, .set_with = "copy_size"},
+    {"copy_size", .show = SHOW_IF_SET},
     {"request", .show = SHOW_NEVER},
     {"last_words", .show = SHOW_NEVER},
     {0},
@@ -104,8 +107,10 @@ static struct value *vm_shown(const struct answer_plan *plan, const Tccp__VmStat
 {
     struct value *object = vm_value(plan, vm);
     struct disk_text remark;
+    /* A failed snapshot may stay for long, and must not hide what happens now. */
+    const bool yields = strcmp(vm->disk_condition, "snapshot-failed") == 0 && remark_on(vm);
 
-    if (vm_disk_remark(vm, &remark)) {
+    if (!yields && vm_disk_remark(vm, &remark)) {
         value_set_string(object, "detail", remark.text);
     } else if (!*vm->detail && remark_on(vm)) {
         value_set_string(object, "detail", remark_on(vm));
@@ -198,6 +203,7 @@ enum exit_code vm_get(struct cli *cli)
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     object = vm_shown(&plan, vm);
     next_set(object, vm);
+    value_set_string(object, "restore", vm->disk && *vm->disk->restore ? vm->disk->restore : NULL);
     value_set(object, "last_lines", last_lines_of(session, vm));
     lines = value_get(object, "last_lines");
     exit_code = output_object(cli, object, columns);
@@ -303,8 +309,10 @@ const struct cli_command vm_commands[] = {
      "--wait until it was reset.",
      vm_power_options, vm_reboot},
     {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
-     "Its policy must allow it; its owner and operators may ask. With --wait until it runs there;\n"
-     "ends with 1 where it was not moved, with 6 where that is not decided within --timeout.",
+     "Its policy must allow it; its owner and operators may ask. A local disk and its snapshots\n"
+     "are copied while the guest goes on. With --wait until it runs there; ends with 1 where it\n"
+     "was not moved, with 6 where that is not decided within --timeout (10m after the last\n"
+     "progress).",
      vm_migrate_options, vm_migrate},
     {"vm", "stop", "NAME|ID", 1, 1, "stop a VM; a disk that lasts keeps what it wrote",
      "Presses its power button, and ends it when the grace is over. A VM whose disk does not last\n"
@@ -313,14 +321,14 @@ const struct cli_command vm_commands[] = {
      "--yes. With --wait until it has ended.",
      vm_power_options, vm_stop},
     {"vm", "start", "NAME|ID", 1, 1, "start a VM that is stopped or lost",
-     "From its disk where that lasts, else anew from its image. Its owner may always ask, "
-     "operators\n"
-     "too, but for a VM that was lost only where its policy has may-restart. With --wait until it\n"
-     "runs; ends with 3 where its disk is refused as older, newer or changed.",
+     "From its disk where that lasts, else anew from its image. Its owner may always ask,\n"
+     "operators too, but for a VM that was lost only where its policy has may-restart. With\n"
+     "--wait until it runs; ends with 3 where its disk is refused as older, newer or changed. A\n"
+     "stop that is under way is waited for first.",
      vm_start_options, vm_start},
     {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, and its disk, for good",
-     "Says what is lost and asks, unless --yes. Operators may also have a VM destroyed that the\n"
-     "coordinator does not know (`unknown`).",
+     "Its snapshots go with it. Says what is lost and asks, unless --yes. Operators may also\n"
+     "have a VM destroyed that the coordinator does not know (`unknown`).",
      NULL, vm_delete_run},
     {0},
 };

@@ -48,12 +48,20 @@ enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, co
 enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
                                const Tccp__VmStatus **ret_vm);
 
+/* Reports a VM whose disk does not last. Members of earlier releases list none that does, so they
+ * are never asked what they do not know. */
+enum exit_code vm_lasting_check(const struct cli *cli, const char *what, const Tccp__VmStatus *vm);
+
 /* Which VM it is about, for the coordinator and for people. */
 struct vm_subject {
     struct digest vm;
     char name[REQUEST_NAME_LENGTH_MAX + 1];
     bool disk_lasts;
 };
+
+/* Reports a VM without an id. */
+enum exit_code vm_subject_of(const struct cli *cli, const char *what, const Tccp__VmStatus *vm,
+                             struct vm_subject *ret_subject);
 
 /* Changes the VM that the first argument names. `request` is whole but for the VM's id, which goes
  * to `id`, a field of it. The response is Done. */
@@ -71,7 +79,7 @@ enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *sessi
 struct vm_wait {
     const struct vm_subject *subject;
     const char *until; /* "runs" */
-    const char *hint;  /* when the time is up: how to go on waiting */
+    const char *hint;  /* when the time is up, or at an interrupt: how to go on waiting */
     /* Whether it has come to what is waited for. `vm` is gone afterwards. May ask more itself;
      * whatever is not EXIT_DONE ends the waiting. */
     enum exit_code (*look)(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over);
@@ -79,7 +87,8 @@ struct vm_wait {
     bool takes_end; /* a VM that has ended is looked at like any other */
 };
 
-/* For what was begun, and may take minutes: without --timeout there are ten from now on. */
+/* For what was begun, and may take minutes: without --timeout there are ten from now on,
+ * and ten again whenever more of the VM's disk was copied. */
 void vm_wait_patiently(struct cli *cli, struct cli_session *session);
 
 /*
@@ -90,6 +99,13 @@ void vm_wait_patiently(struct cli *cli, struct cli_session *session);
  */
 enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
                        const struct vm_wait *wait);
+
+/* Patiently, until a stop that was asked for is over. hint: as in struct vm_wait. */
+enum exit_code vm_wait_for_stop(struct cli *cli, struct cli_session *session,
+                                const struct vm_subject *subject, const char *hint);
+/* Likewise until a start is. */
+enum exit_code vm_wait_for_start(struct cli *cli, struct cli_session *session,
+                                 const struct vm_subject *subject, const char *hint);
 
 /* --- proofs --- */
 

@@ -4,6 +4,7 @@
 #include "cli/perimeter.h"
 #include "cli/size_text.h"
 #include "cli/vm.h"
+#include "cli/vm_snapshot.h"
 #include "cli/vm_ssh.h"
 
 #include "lib/base/protobuf.h"
@@ -12,18 +13,28 @@
 
 enum { GRACE_DEFAULT_S = 60, GRACE_MAX_S = 3600 };
 
+static const char goes_on[] = "it goes on: `tccpctl vm get` shows what becomes of it";
+
+enum exit_code vm_subject_of(const struct cli *cli, const char *what, const Tccp__VmStatus *vm,
+                             struct vm_subject *ret_subject)
+{
+    (void)snprintf(ret_subject->name, sizeof ret_subject->name, "%s", vm->name);
+    ret_subject->disk_lasts = vm->disk_lasts;
+    return digest_of_view(protobuf_view(vm->vm), &ret_subject->vm) == STATUS_OK
+               ? EXIT_DONE
+               : report(cli, EXIT_FAILED, "", "cannot %s: the coordinator gives it no id", what);
+}
+
 enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *session,
                                 const char *what, const Tccp__VmStatus *vm,
                                 Tccp__AdminRequest *request, ProtobufCBinaryData *id,
                                 struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
 {
-    enum exit_code exit_code;
+    enum exit_code exit_code = vm_subject_of(cli, what, vm, ret_subject);
 
-    if (digest_of_view(protobuf_view(vm->vm), &ret_subject->vm) != STATUS_OK) {
-        return report(cli, EXIT_FAILED, "", "cannot %s: the coordinator gives it no id", what);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
     }
-    (void)snprintf(ret_subject->name, sizeof ret_subject->name, "%s", vm->name);
-    ret_subject->disk_lasts = vm->disk_lasts;
     *id = protobuf_data(digest_view(&ret_subject->vm));
     exit_code = session_ask(session, SESSION_CHANGE, what, request, ret_response);
     if (exit_code == EXIT_DONE && (*ret_response)->kind_case != TCCP__ADMIN_RESPONSE__KIND_DONE) {
@@ -62,7 +73,7 @@ static enum exit_code change(struct cli *cli, const char *what, Tccp__AdminReque
         struct vm_wait about = *wait;
 
         about.subject = ret_subject;
-        about.hint = "it goes on: `tccpctl vm get` shows what becomes of it";
+        about.hint = goes_on;
         vm_wait_patiently(cli, session);
         exit_code = vm_wait(cli, session, &about);
     }
@@ -146,29 +157,71 @@ enum exit_code vm_stop(struct cli *cli)
     return exit_code;
 }
 
-static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+/* A start that follows a stop at once means: after it. */
+static enum exit_code start_await_stop(struct cli *cli, struct cli_session *session,
+                                       const char *what, const Tccp__VmStatus *vm)
 {
-    (void)argument;
-    *ret_is_over = !vm_is_in(vm, "launching");
-    return EXIT_DONE;
+    struct vm_subject subject;
+    enum exit_code exit_code;
+
+    if (!vm->stop_pending || vm_has_ended(vm)) {
+        return EXIT_DONE;
+    }
+    exit_code = vm_subject_of(cli, what, vm, &subject);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli, "%s is being stopped, and is started after that", vm->name);
+    return vm_wait_for_stop(cli, session, &subject,
+                            "the stop goes on, and no start was asked for: `tccpctl vm start` "
+                            "again; `tccpctl vm stop --force` ends it at once");
+}
+
+static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)
+{
+    const char *word = argument_at(cli, 0), *restore = vm->disk ? vm->disk->restore : "";
+
+    note(cli, "%s starts %s%s: `tccpctl vm get %s` shows what becomes of it", word,
+         *restore         ? "from the snapshot "
+         : vm->disk_lasts ? "from its disk"
+                          : "anew from its image",
+         restore, word);
 }
 
 enum exit_code vm_start(struct cli *cli)
 {
-    static const struct vm_wait wait = {.until = "runs", .look = look_for_run};
+    static const char what[] = "start the VM";
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStart start = TCCP__VM_START__INIT;
     const char *node = option_value(cli, "node");
     struct vm_subject subject;
-    enum exit_code exit_code;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     start.node = protobuf_string(node ? node : "");
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_START;
     request.vm_start = &start;
-    exit_code = change(cli, "start the VM", &request, &start.vm, &wait, &subject);
     if (exit_code == EXIT_DONE) {
-        note(cli, "%s starts %s: `tccpctl vm get %s` shows what becomes of it", argument_at(cli, 0),
-             subject.disk_lasts ? "from its disk" : "anew from its image", argument_at(cli, 0));
+        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = start_await_stop(cli, session, what, vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            vm_change_listed(cli, session, what, vm, &request, &start.vm, &subject, &response);
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "wait")) {
+        exit_code = vm_wait_for_start(cli, session, &subject, goes_on);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = done_show(cli, response->done);
+    }
+    if (exit_code == EXIT_DONE) {
+        start_tell(cli, vm);
     }
     return exit_code;
 }
@@ -237,7 +290,8 @@ static enum exit_code delete_confirm(const struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm = NULL;
-    char loss[96] = "", question[REQUEST_NAME_LENGTH_MAX + 192];
+    char loss[sizeof(struct snapshot_names) + 128] = "";
+    char question[sizeof loss + REQUEST_NAME_LENGTH_MAX + 96];
     const enum exit_code exit_code =
         can_ask(cli) ? vm_look_up_once(cli, &response, &vm) : EXIT_DONE;
 
@@ -248,8 +302,10 @@ static enum exit_code delete_confirm(const struct cli *cli)
         (void)snprintf(loss, sizeof loss, ", and all that it wrote is lost");
     } else if (vm->disk_lasts) {
         (void)snprintf(loss, sizeof loss,
-                       ", and its disk of %s is erased with all that it ever wrote",
-                       size_show(vm->disk_size).text);
+                       ", and its disk of %s is erased with all that it ever wrote%s%s",
+                       size_show(vm->disk_size).text,
+                       vm->disk && vm->disk->n_snapshots ? ", and with its snapshots: " : "",
+                       snapshot_names_of(vm).text);
     }
     (void)snprintf(question, sizeof question, "Delete %s? It can never be started again%s; go on",
                    argument_at(cli, 0), loss);
@@ -258,22 +314,39 @@ static enum exit_code delete_confirm(const struct cli *cli)
 
 enum exit_code vm_delete_run(struct cli *cli)
 {
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDelete delete_request = TCCP__VM_DELETE__INIT;
     struct vm_subject subject;
+    const Tccp__VmStatus *vm;
     enum exit_code exit_code = delete_confirm(cli);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DELETE;
     request.vm_delete = &delete_request;
-    exit_code = change(cli, "delete the VM", &request, &delete_request.vm, NULL, &subject);
-    if (exit_code == EXIT_DONE && subject.disk_lasts) {
-        note(cli,
-             "the disk of %s is erased as soon as a node reaches its files: `tccpctl vm list "
-             "--all` says so until then",
-             subject.name);
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
     }
-    return exit_code;
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_change_listed(cli, session, "delete the VM", vm, &request,
+                                     &delete_request.vm, &subject, &response);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = done_show(cli, response->done);
+    }
+    if (exit_code != EXIT_DONE || !vm->disk_lasts) {
+        return exit_code;
+    }
+    note(cli,
+         "the disk of %s is erased as soon as a node reaches its files: `tccpctl vm list --all` "
+         "says so until then",
+         vm->name);
+    if (vm->disk && vm->disk->n_snapshots) {
+        note(cli, "its snapshots go with it: %s", snapshot_names_of(vm).text);
+    }
+    return EXIT_DONE;
 }

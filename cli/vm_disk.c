@@ -12,10 +12,7 @@
 
 #include <stdio.h>
 
-/* Members of earlier releases list no lasting disk, so they are never asked what they do not know.
- */
-static enum exit_code lasting_check(const struct cli *cli, const char *what,
-                                    const Tccp__VmStatus *vm)
+enum exit_code vm_lasting_check(const struct cli *cli, const char *what, const Tccp__VmStatus *vm)
 {
     struct refusal refusal;
 
@@ -74,6 +71,8 @@ static struct value *disk_value(const Tccp__VmStatus *vm)
     value_set_string(object, "node", *disk->node ? disk->node : NULL);
     state_set(object, "", disk->state);
     state_set(object, "found_", disk->found);
+    value_set_number(object, "snapshot_count", disk->n_snapshots);
+    value_set_string(object, "restore", *disk->restore ? disk->restore : NULL);
     value_set_string(object, "condition", *vm->disk_condition ? vm->disk_condition : NULL);
     value_set_string(object, "detail", vm_disk_remark(vm, &remark) ? remark.text : NULL);
     return object;
@@ -89,6 +88,7 @@ static enum exit_code vm_disk_list(struct cli *cli)
         {"WRITES", "sequence", 0},
         {"CLOSED", "closed", 0},
         {"FOUND", "found_sequence", 0},
+        {"SNAPSHOTS", "snapshot_count", 0},
         {"DETAIL", "detail", 0},
         {"GUEST SEES", "guest_size", COLUMN_WIDE | COLUMN_BYTES},
         {"STORAGE", "storage", COLUMN_WIDE},
@@ -143,7 +143,7 @@ static enum exit_code vm_disk_resize(struct cli *cli)
         exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = lasting_check(cli, what, vm);
+        exit_code = vm_lasting_check(cli, what, vm);
     }
     if (exit_code == EXIT_DONE && resize.size < vm->disk_size) {
         exit_code = report(cli, EXIT_FAILED, "SIZE is the whole new size, not what is added",
@@ -182,6 +182,9 @@ static enum exit_code vm_disk_resize(struct cli *cli)
 static enum exit_code accept_confirm(const struct cli *cli, const char *what,
                                      const Tccp__VmStatus *vm)
 {
+    static const char left_behind[] = "This is the copy that its last migration left behind. If "
+                                      "the guest has run on the new node "
+                                      "unheard, all that it wrote there is lost.";
     struct disk_state remembered, found;
     struct refusal refusal;
     char question[REQUEST_NAME_LENGTH_MAX + 128];
@@ -201,7 +204,9 @@ static enum exit_code accept_confirm(const struct cli *cli, const char *what,
     telling.quiet &= cli->assume_yes;
     note(&telling, "remembered: %s\nfound:      %s\n%s", disk_state_show(&remembered).text,
          disk_state_show(&found).text,
-         disk_accept_price(&remembered, &found, refusal_of_name(vm->disk_condition)).text);
+         vm->disk->found_left_behind
+             ? left_behind
+             : disk_accept_price(&remembered, &found, refusal_of_name(vm->disk_condition)).text);
     (void)snprintf(question, sizeof question, "Have %s go on from the found state", vm->name);
     return confirm(cli, question);
 }
@@ -217,7 +222,7 @@ static enum exit_code vm_disk_accept(struct cli *cli)
     enum exit_code exit_code = vm_look_up_once(cli, &vms, &vm);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = lasting_check(cli, what, vm);
+        exit_code = vm_lasting_check(cli, what, vm);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = accept_confirm(cli, what, vm);

@@ -63,6 +63,29 @@ bool vm_disk_refusal(const Tccp__VmStatus *vm, struct refusal *ret_refusal)
     return true;
 }
 
+struct disk_text disk_copying_show(uint64_t copied_size, uint64_t size)
+{
+    return text_make("%s of %s", size_show_rounded(copied_size).text,
+                     size_show_rounded(size > copied_size ? size : copied_size).text);
+}
+
+/* "`what`: 1G of 3G", where its node has said that. */
+static struct disk_text copying_remark(const Tccp__VmStatus *vm, const char *what)
+{
+    return vm->copy_size
+               ? text_make("%s: %s", what, disk_copying_show(vm->copied_size, vm->copy_size).text)
+               : text_make("%s", what);
+}
+
+/* Only who asks for one VM is told which snapshot it is. */
+static struct disk_text restore_remark(const Tccp__VmStatus *vm)
+{
+    const char *name = vm->disk ? vm->disk->restore : "";
+
+    return text_make("its disk goes back to %s%s%s", *name ? "the snapshot " : "a snapshot", name,
+                     strcmp(vm->state, "launching") == 0 ? "" : " at its next start");
+}
+
 bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark)
 {
     const char *behind = *vm->detail ? "; " : "";
@@ -92,6 +115,19 @@ bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark)
                                 size_show(vm->disk_size).text);
     } else if (is_in(vm, "erasing")) {
         *ret_remark = text_make("its disk's files are erased as soon as a node reaches them");
+    } else if (is_in(vm, "moving")) {
+        *ret_remark = copying_remark(vm, "its disk is being copied");
+    } else if (is_in(vm, "taking-snapshot")) {
+        *ret_remark = text_make("%s%s%s", vm->detail, behind,
+                                copying_remark(vm, "a snapshot is being taken").text);
+    } else if (is_in(vm, "restoring")) {
+        /* Only of a start that failed does the detail say more than that. */
+        *ret_remark = strcmp(vm->state, "lost") == 0
+                          ? text_make("%s%s%s", vm->detail, behind, restore_remark(vm).text)
+                          : restore_remark(vm);
+    } else if (is_in(vm, "snapshot-failed")) {
+        *ret_remark = text_make("%s%sa snapshot has failed: see `tccpctl vm snapshot list`",
+                                vm->detail, behind);
     } else if (vm_disk_refusal(vm, &refusal)) {
         *ret_remark = text_make("%s%s%s", vm->detail, behind, next_after(refusal.code));
     } else {

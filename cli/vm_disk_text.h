@@ -24,5 +24,7 @@ struct disk_text disk_state_show(const struct disk_state *state);
  * refused_as: how its node refused the files. */
 struct disk_text disk_accept_price(const struct disk_state *remembered,
                                    const struct disk_state *found, enum refusal_code refused_as);
+/* "1.5G of 3G". */
+struct disk_text disk_copying_show(uint64_t copied_size, uint64_t size);
 
 #endif

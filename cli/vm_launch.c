@@ -473,9 +473,6 @@ enum exit_code vm_launch_run(struct cli *cli)
         return exit_code;
     }
     disk_warn(cli, &launch);
-    if (*response->done->warning) {
-        note(cli, "warning: %s: %s", launch.record.name, response->done->warning);
-    }
     if (!option_is_set(cli, "wait")) {
         return launched_show(cli, &launch, response->done);
     }

@@ -1,6 +1,7 @@
 /* Waiting for what becomes of a VM. */
 #include "cli/vm.h"
 
+#include "cli/progress.h"
 #include "cli/vm_disk_text.h"
 
 #include "lib/base/protobuf.h"
@@ -32,6 +33,7 @@ enum {
 struct sight {
     char state[STATE_SIZE];
     char detail[DETAIL_SIZE]; /* ": why", or "" */
+    struct progress progress;
 };
 
 static const Tccp__VmStatus *vm_in(const Tccp__VmsReply *vms, const struct digest *id)
@@ -54,6 +56,7 @@ static void sight_update(const struct cli *cli, const struct vm_wait *wait,
     (void)snprintf(sight->state, sizeof sight->state, "%s", vm->state);
     (void)snprintf(sight->detail, sizeof sight->detail, "%s%s", *detail ? ": " : "", detail);
     if (is_new && isatty(STDERR_FILENO)) {
+        progress_hide(&sight->progress);
         note(cli, "%s is %s%s", wait->subject->name, sight->state, sight->detail);
     }
 }
@@ -68,6 +71,13 @@ static enum exit_code end_report(const struct cli *cli, const char *name, const 
         return report(cli, EXIT_FAILED, "", "%s is %s%s", name, sight->state, sight->detail);
     }
     (void)snprintf(what, sizeof what, "run %s", name);
+    if (vm->disk && *vm->disk->restore) {
+        return report_refusal_with(
+            cli, what, &refusal,
+            "those are a snapshot's files: have them brought back and "
+            "`tccpctl vm start` it, restore another snapshot, or `tccpctl vm "
+            "snapshot cancel-restore`");
+    }
     return report_refusal(cli, what, &refusal);
 }
 
@@ -88,6 +98,7 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
         return report(cli, EXIT_NOT_FOUND, "", "there is no VM %s any more", name);
     }
     sight_update(cli, wait, vm, sight);
+    progress_update(&sight->progress, cli, session, vm->copied_size, vm->copy_size);
     if (vm_has_ended(vm) && !wait->takes_end) {
         return end_report(cli, name, vm, sight);
     }
@@ -130,6 +141,7 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
     (void)snprintf(message, sizeof message, "nobody said in %u s what became of %s", cli->timeout_s,
                    wait->subject->name);
     session_set_waiting(session, message, wait->hint);
+    progress_tell_interrupt(cli, wait->hint);
     for (;;) {
         const uint64_t asked_ms = time_boot_ms();
         uint64_t now_ms;
@@ -143,6 +155,46 @@ enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
         now_ms = time_boot_ms();
         rest(now_ms - begun_ms, now_ms - asked_ms);
     }
+    progress_hide(&sight.progress);
+    progress_tell_interrupt(cli, NULL);
     session_set_waiting(session, NULL, NULL);
     return exit_code;
+}
+
+/* Somebody else may have started it between two looks. */
+static enum exit_code look_for_stop(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    (void)argument;
+    *ret_is_over = vm_has_ended(vm) || !vm->stop_pending;
+    return EXIT_DONE;
+}
+
+enum exit_code vm_wait_for_stop(struct cli *cli, struct cli_session *session,
+                                const struct vm_subject *subject, const char *hint)
+{
+    vm_wait_patiently(cli, session);
+    return vm_wait(cli, session,
+                   &(struct vm_wait){
+                       .subject = subject,
+                       .until = "has ended",
+                       .hint = hint,
+                       .look = look_for_stop,
+                       .takes_end = true,
+                   });
+}
+
+static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    (void)argument;
+    *ret_is_over = !vm_is_in(vm, "launching");
+    return EXIT_DONE;
+}
+
+enum exit_code vm_wait_for_start(struct cli *cli, struct cli_session *session,
+                                 const struct vm_subject *subject, const char *hint)
+{
+    vm_wait_patiently(cli, session);
+    return vm_wait(
+        cli, session,
+        &(struct vm_wait){.subject = subject, .until = "runs", .hint = hint, .look = look_for_run});
 }

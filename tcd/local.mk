@@ -39,6 +39,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_references.c \
 	%D%/admin/admin_requests.h \
 	%D%/admin/admin_server.c %D%/admin/admin_server.h \
+	%D%/admin/admin_snapshots.c \
 	%D%/admin/admin_vm_list.c \
 	%D%/admin/admin_vms.c %D%/admin/admin_vms.h \
 	%D%/admin/authorize.c %D%/admin/authorize.h \

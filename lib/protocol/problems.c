@@ -255,6 +255,13 @@ static void look_at_disks(const struct finder *finder)
              "revoke NAME` one that is gone for good",
              "the disks of deleted VMs cannot be erased yet (%u)", status->vms_not_erased);
     }
+    if (status->snapshots_failed) {
+        tell(
+            finder, "snapshots-failed", "",
+            "`tccpctl vm list` names the VMs, and `tccpctl vm snapshot list NAME` says why; create "
+            "them again, or delete them",
+            "snapshots have failed (%u)", status->snapshots_failed);
+    }
 }
 
 static void look_at_networks(const struct finder *finder)

@@ -3,6 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk_message.h"
 #include "tcd/admin/admin_vms.h"
+#include "tcd/core/disk_snapshots.h"
 
 #include <string.h>
 
@@ -16,6 +17,10 @@ enum disk_condition {
     CONDITION_WAITS_FOR_DISK,
     CONDITION_GROWING,
     CONDITION_ERASING,
+    CONDITION_MOVING,
+    CONDITION_RESTORING,
+    CONDITION_TAKING_SNAPSHOT,
+    CONDITION_SNAPSHOT_FAILED,
 };
 
 /* By the words with which a node ends a start: "its disk: disk-older: ...". For people only: what
@@ -80,6 +85,31 @@ static bool is_gone_with_node(const struct registry *registry, const struct vm *
     return !node || !node->in_manifest || node_state(node) == NODE_OUT;
 }
 
+static unsigned failed_snapshot_count(const struct vm *vm)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < vm->snapshots.count; i++) {
+        count += vm->snapshots.items[i].status == SNAPSHOT_FAILED;
+    }
+    return count;
+}
+
+/* Of a disk with which nothing is wrong. */
+static enum disk_condition condition_of_copies(const struct vm *vm)
+{
+    if (vm->state == VM_MIGRATING && vm_disk_is_local(vm)) {
+        return CONDITION_MOVING;
+    }
+    if (snapshot_to_restore(vm)) {
+        return CONDITION_RESTORING;
+    }
+    if (snapshot_wanted(vm)) {
+        return CONDITION_TAKING_SNAPSHOT;
+    }
+    return failed_snapshot_count(vm) > 0 ? CONDITION_SNAPSHOT_FAILED : CONDITION_NONE;
+}
+
 static enum disk_condition condition_of(struct disk_survey *survey, const struct vm *vm,
                                         const struct guest_condition *guest)
 {
@@ -92,7 +122,7 @@ static enum disk_condition condition_of(struct disk_survey *survey, const struct
         }
         return guest->disk_size != 0 && guest->disk_size < vm->guest.traits.disk_size
                    ? CONDITION_GROWING
-                   : CONDITION_NONE;
+                   : condition_of_copies(vm);
     }
     if (vm->state == VM_DELETED && !vm->disk.is_to_erase) {
         return CONDITION_NONE;
@@ -107,7 +137,7 @@ static enum disk_condition condition_of(struct disk_survey *survey, const struct
         return CONDITION_REFUSED;
     }
     return vm->state == VM_LOST && !is_reached(survey, vm) ? CONDITION_WAITS_FOR_NODE
-                                                           : CONDITION_NONE;
+                                                           : condition_of_copies(vm);
 }
 
 /* --- answers --- */
@@ -122,6 +152,10 @@ void admin_disk_fill(struct disk_survey *survey, const struct vm *vm,
         [CONDITION_WAITS_FOR_DISK] = "waits-for-disk",
         [CONDITION_GROWING] = "growing",
         [CONDITION_ERASING] = "erasing",
+        [CONDITION_MOVING] = "moving",
+        [CONDITION_RESTORING] = "restoring",
+        [CONDITION_TAKING_SNAPSHOT] = "taking-snapshot",
+        [CONDITION_SNAPSHOT_FAILED] = "snapshot-failed",
     };
     const enum disk_condition condition = condition_of(survey, vm, guest);
 
@@ -143,6 +177,36 @@ void admin_disk_count(struct disk_survey *survey, const struct admin_session *se
     reply->vms_waiting_for_node += condition == CONDITION_WAITS_FOR_NODE;
     reply->vms_not_erased += condition == CONDITION_ERASING && session->caller != CALLER_CUSTOMER &&
                              !is_reached(survey, vm);
+    if (session->caller == CALLER_CUSTOMER) {
+        reply->snapshots_failed += failed_snapshot_count(vm);
+    }
+}
+
+static void snapshot_describe(const struct vm_snapshot *snapshot, Tccp__SnapshotStatus *item)
+{
+    tccp__snapshot_status__init(item);
+    item->name = protobuf_string(snapshot->name.text);
+    item->state = protobuf_string(
+        snapshot->status == SNAPSHOT_WANTED ? "taking" : snapshot_status_name(snapshot->status));
+    item->created_at_s = snapshot->time_s;
+    item->size = snapshot->size;
+    item->sequence = snapshot->status == SNAPSHOT_READY ? snapshot->state.sequence : 0;
+    item->detail = protobuf_string(snapshot->detail);
+    item->number = snapshot->number;
+}
+
+static void snapshots_describe(const struct vm *vm, struct disk_item *room)
+{
+    const struct vm_snapshot *restored = snapshot_to_restore(vm);
+
+    ASSERT(vm->snapshots.count <= ARRAY_SIZE(room->snapshots));
+    for (unsigned i = 0; i < vm->snapshots.count; i++) {
+        snapshot_describe(&vm->snapshots.items[i], &room->snapshots[i]);
+        room->snapshot_pointers[i] = &room->snapshots[i];
+    }
+    room->message.snapshots = room->snapshot_pointers;
+    room->message.n_snapshots = vm->snapshots.count;
+    room->message.restore = protobuf_string(restored ? restored->name.text : "");
 }
 
 Tccp__LastingDisk *admin_disk_describe(const struct admin_session *session, const struct vm *vm,
@@ -162,10 +226,12 @@ Tccp__LastingDisk *admin_disk_describe(const struct admin_session *session, cons
     disk->state = disk_state_to_message(&vm->disk.state, &room->state);
     if (vm->disk.found.closed) {
         disk->found = disk_state_to_message(&vm->disk.found, &room->found);
+        disk->found_left_behind = vm->disk.spare != 0;
     }
     disk->guest_size = vm_orders_guest(session->tcd->vm_orders, vm).disk_size;
     room->wait = disk_waits_for(registry, vm, names_places);
     disk->next = room->wait.text;
+    snapshots_describe(vm, room);
     return disk;
 }
 

@@ -32,6 +32,8 @@ struct disk_item {
     Tccp__LastingDisk message;
     Tccp__DiskState state, found;
     struct disk_wait wait;
+    Tccp__SnapshotStatus snapshots[DISK_SNAPSHOT_COUNT_MAX];
+    Tccp__SnapshotStatus *snapshot_pointers[DISK_SNAPSHOT_COUNT_MAX];
 };
 /* All of a disk that lasts, as the caller may see it; the message lies in `room`. Looks at all
  * nodes. */

@@ -108,14 +108,6 @@ static enum status launch_place(struct launch *launch, struct refusal *ret_refus
     return STATUS_OK;
 }
 
-/* Where its disk lies is decided for good, and may not be what its policy hopes for. */
-static const char *warning_about(const struct vm *vm)
-{
-    return vm && vm->policy.may_migrate && vm_disk_is_local(vm)
-               ? "it cannot migrate: its node has no shared folder, so its disk lies there for good"
-               : "";
-}
-
 static void launch_committed(void *argument, enum status status, const struct outcome *outcome)
 {
     struct launch *launch = argument;
@@ -146,8 +138,6 @@ static void launch_committed(void *argument, enum status status, const struct ou
     done.revision = outcome->revision;
     done.leaf_index = outcome->leaf_index;
     done.name = vm;
-    done.warning =
-        protobuf_string(warning_about(registry_vm(tcd_registry(call->session->tcd), &launch->vm)));
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     launch_free(launch);

@@ -57,9 +57,13 @@ enum admin_when {
     X(VM_REBOOT, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_reboot)                                    \
     /* Who reaches a guest is its owners' business alone. */                                       \
     X(VM_ALLOW, CUSTOMER, AT_ONCE, admin_vm_allow)                                                 \
-    /* An operator who could accept a disk could turn it back. */                                  \
+    /* An operator who could accept a disk, or restore one, could turn it back. */                 \
     X(VM_DISK_ACCEPT, CUSTOMER, AT_ONCE, admin_vm_disk_accept)                                     \
     X(VM_DISK_RESIZE, CUSTOMER, AT_ONCE, admin_vm_disk_resize)                                     \
+    X(VM_SNAPSHOT_CREATE, CUSTOMER, AT_ONCE, admin_vm_snapshot_create)                             \
+    X(VM_SNAPSHOT_RESTORE, CUSTOMER, AT_ONCE, admin_vm_snapshot_restore)                           \
+    X(VM_SNAPSHOT_DELETE, CUSTOMER, AT_ONCE, admin_vm_snapshot_delete)                             \
+    X(VM_RESTORE_CANCEL, CUSTOMER, AT_ONCE, admin_vm_restore_cancel)                               \
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \

@@ -42,6 +42,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
 {
     const struct admin_session *session = call->session;
     const struct guest_condition condition = vm_orders_guest(session->tcd->vm_orders, vm);
+    const struct copy_progress copy = vm_orders_copy_progress(session->tcd->vm_orders, vm);
     const struct vm_guest *guest = &vm->guest;
 
     item->guest_version = vm->guest_version;
@@ -56,6 +57,8 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->panicked_at_s = condition.panicked_at_s;
     item->network_problem = protobuf_string(condition.problem);
     admin_disk_fill(survey, vm, &condition, item);
+    item->copied_size = copy.copied_size;
+    item->copy_size = copy.size;
     if (!digest_is_zero(&guest->traits.second_key)) {
         item->second_key = protobuf_data(digest_view(&guest->traits.second_key));
     }
@@ -164,12 +167,17 @@ static bool list_go_on(const struct registry *registry, struct view after, size_
 /* No less than it takes in the answer: its long fields, and the most that the others can be. */
 static size_t size_of(const Tccp__VmStatus *item)
 {
-    enum { REST_SIZE_MAX = 512, CARD_SIZE_MAX = 160, DISK_PART_SIZE_MAX = 1024 };
+    enum {
+        REST_SIZE_MAX = 512,
+        CARD_SIZE_MAX = 160,
+        DISK_PART_SIZE_MAX = 1024,
+        SNAPSHOT_PART_SIZE_MAX = CORE_DETAIL_LENGTH_MAX + 160
+    };
 
     return REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
            strlen(item->allow) + strlen(item->network_problem) + item->request.len +
            item->last_words.len + strlen(item->disk_problem) +
-           (item->disk ? DISK_PART_SIZE_MAX : 0);
+           (item->disk ? DISK_PART_SIZE_MAX + item->disk->n_snapshots * SNAPSHOT_PART_SIZE_MAX : 0);
 }
 
 /* As many as one answer has room for. */

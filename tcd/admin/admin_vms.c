@@ -380,9 +380,6 @@ void admin_vm_migrate(struct admin_call *call)
     /* Where the VM must not move, that is said rather than that there is no place for it. */
     if (!vm->policy.may_migrate) {
         refusal = refusal_make(REFUSAL_NO_PLACEMENT, "its policy forbids migration");
-    } else if (vm_disk_is_local(vm)) {
-        refusal =
-            refusal_make(REFUSAL_NO_PLACEMENT, "its disk lies on its node, and does not move");
     } else {
         demand = placement_demand_of(vm, registry_node(registry, vm->owner.node));
         destination = admin_place(call->session, call->request->vm_migrate->node, &demand,

@@ -315,6 +315,55 @@ at() {
     [[ $output == *"its disk of 1M is erased"*"nothing was done"* ]]
 }
 
+@test "snapshots are their owner's, and what cannot be meant is refused" {
+    needs_launcher
+    vm=$(ctl carol vm get web -o json | jq -r .vm)
+    for verb in create restore delete; do
+        t carol vm snapshot $verb web
+        expect 64
+        t carol vm snapshot $verb web "two words" --yes
+        expect 64
+        t carol vm snapshot $verb nothing first --yes
+        expect 4
+        t dave vm snapshot $verb "$vm" first --yes
+        expect 4
+        t dave vm snapshot $verb web first --yes -o json
+        refused 1 wrong-state
+    done
+    t carol vm snapshot restore web first --yes
+    expect 4
+    t operator vm snapshot create "$vm" first -o json
+    refused 5 not-authorized
+    t carol vm snapshot create web first -o json
+    expect 0
+    t carol vm snapshot create web first -o json
+    refused 1 already-exists
+    t operator vm snapshot list "$vm" -o json
+    [ "$(json '.[] | [.name, .state, .size] | join(" ")')" = "first ready 1048576" ]
+    for verb in restore delete; do
+        t operator vm snapshot $verb "$vm" first --yes -o json
+        refused 5 not-authorized
+        t carol vm snapshot $verb web first
+        expect 64
+    done
+    at_terminal n carol vm snapshot restore web first
+    expect 1
+    [[ $output == *"is lost"*"vm snapshot create web"*"stopped by force"*"nothing was done"* ]]
+    at_terminal n carol vm delete web
+    [[ $output == *"its snapshots: first"* ]]
+    # It would not start again.
+    perimeter_ctl -q node cordon n1 >/dev/null
+    t carol vm snapshot restore web first --yes -o json
+    perimeter_ctl -q node uncordon n1 >/dev/null
+    refused 1 no-placement
+    t carol vm get web -o json
+    [ "$(json '[.state, .stop_pending] | join(" ")')" = "running false" ]
+    t carol vm snapshot delete web first --yes
+    expect 0
+    t carol vm snapshot list web -o json
+    [ "$(json length)" = 0 ]
+}
+
 @test "a file that is no proof is not trusted" {
     printf 'no proof' >image-carol/web.proof
     t carol vm proof verify image-carol/web.proof -o json

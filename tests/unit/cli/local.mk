@@ -15,7 +15,8 @@ UNIT_CLI = \
 	tests/unit/cli/test_vm_console_text \
 	tests/unit/cli/test_vm_disk \
 	tests/unit/cli/test_vm_list \
-	tests/unit/cli/test_vm_migrate
+	tests/unit/cli/test_vm_migrate \
+	tests/unit/cli/test_vm_snapshot
 check_PROGRAMS += $(UNIT_CLI)
 TESTS += $(UNIT_CLI)
 
@@ -27,6 +28,8 @@ tests_unit_cli_test_vm_list_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_vm_list_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_migrate_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(JANSSON_CFLAGS)
 tests_unit_cli_test_vm_migrate_LDADD = $(LINK_MEMBERTEST) $(JANSSON_LIBS)
+tests_unit_cli_test_vm_snapshot_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_cli_test_vm_snapshot_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_node_drain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_node_explain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_ends_LDADD = $(LINK_CLI) $(LINK_TEST)

@@ -127,6 +127,9 @@ TEST(disks_that_need_somebody_are_named)
     world_start(&world);
     world.status.vms_disk_waiting = world.status.vms_not_erased = 1;
     assert_string_equal(found(&world), "vms-disk-waiting: vms-not-erased: ");
+    world_start(&world);
+    world.status.snapshots_failed = 1;
+    assert_string_equal(found(&world), "snapshots-failed: ");
 }
 
 TEST(guests_and_networks_that_need_somebody_are_named)

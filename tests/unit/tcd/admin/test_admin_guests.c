@@ -11,6 +11,7 @@
 #include "lib/protocol/disk_message.h"
 #include "lib/protocol/launch_request.h"
 #include "lib/protocol/vm_keys.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/state/proposals.h"
 #include "tcd/vms/vm_orders.h"
 
@@ -349,10 +350,9 @@ TEST(the_state_learns_what_the_customer_has_signed)
     assert_string_equal(vm->guest.allow, "tcp/443");
     assert_string_equal(vm->guest.cards[0].network.text, "lan");
     assert_false(vm_disk_lasts(vm));
-    assert_string_equal(world.response->done->warning, "");
 }
 
-TEST(a_launch_that_may_migrate_is_warned_of_a_disk_that_cannot)
+TEST(a_launch_that_may_migrate_gets_a_local_disk_where_no_folder_is_shared)
 {
     size_t cursor = 0;
 
@@ -360,7 +360,6 @@ TEST(a_launch_that_may_migrate_is_warned_of_a_disk_that_cannot)
     world.disk_lasts = true;
     assert_string_equal(launch("lan", CPU_V3), "none");
     assert_true(vm_disk_is_local(registry_vm_next(world.core.registry, &cursor)));
-    assert_non_null(strstr(world.response->done->warning, "cannot migrate"));
 }
 
 /* --- disks that last --- */
@@ -543,15 +542,145 @@ TEST(an_owner_makes_a_disk_larger_by_whole_sectors)
     assert_int_equal(LIST(FIXTURE_ALICE, "", false)->vms[0]->disk_size, resize.size);
 }
 
-/* By this code `node drain` knows that asking again is of no use. */
-TEST(a_local_disk_is_the_reason_that_a_migration_is_given)
-{
-    const struct vm *vm = launch_lasting(1, "");
-    Tccp__VmMigrate migrate = TCCP__VM_MIGRATE__INIT;
+/* --- snapshots and moves --- */
 
+/* It runs under its grant. */
+static const struct vm *run_lasting(unsigned vm)
+{
+    const struct vm *launched = launch_lasting(vm, "");
+
+    fixture_bring_up(&world.core, vm);
+    return launched;
+}
+
+static const char *create_as(uint64_t caller, const struct vm *vm, const char *name)
+{
+    Tccp__VmSnapshotCreate message = TCCP__VM_SNAPSHOT_CREATE__INIT;
+
+    message.vm = protobuf_data(digest_view(&vm->id));
+    message.name = protobuf_string(name);
+    return ask(fixture_key_id(caller), admin_vm_snapshot_create,
+               &(Tccp__AdminRequest){.vm_snapshot_create = &message});
+}
+
+/* kind: what its node says of the wanted snapshot, whose number is returned. */
+static uint64_t snapshot_end(unsigned vm, enum command_kind kind)
+{
+    const struct vm *of = fixture_vm(&world.core, vm);
+    struct command command = fixture_vm_command(&world.core, kind, vm);
+
+    command.vm.snapshot_number = snapshot_wanted(of)->number;
+    if (kind == COMMAND_SNAPSHOT_TAKEN) {
+        command.vm.disk = (struct disk_state){of->disk.state.writer, 40, {{40}}, true};
+    } else {
+        strcpy(command.vm.detail, "its folder is full");
+    }
+    fixture_must(&world.core, command);
+    return command.vm.snapshot_number;
+}
+
+static const char *restore(const struct vm *vm, const char *name, uint64_t number, bool only_check)
+{
+    Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
+
+    message.vm = protobuf_data(digest_view(&vm->id));
+    message.name = protobuf_string(name);
+    message.number = number;
+    message.only_check = only_check;
+    return ask(vm->customer, admin_vm_snapshot_restore,
+               &(Tccp__AdminRequest){.vm_snapshot_restore = &message});
+}
+
+static const char *delete_snapshot(const struct vm *vm, const char *name, uint64_t number)
+{
+    Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
+
+    message.vm = protobuf_data(digest_view(&vm->id));
+    message.name = protobuf_string(name);
+    message.number = number;
+    return ask(vm->customer, admin_vm_snapshot_delete,
+               &(Tccp__AdminRequest){.vm_snapshot_delete = &message});
+}
+
+TEST(a_snapshot_is_listed_from_its_request_to_its_end)
+{
+    const struct vm *vm = run_lasting(1);
+    Tccp__SnapshotStatus **listed;
+
+    assert_string_equal(create_as(FIXTURE_CAROL, vm, "a"), "not-found");
+    assert_string_equal(create_as(FIXTURE_ALICE, vm, "two words"), "malformed");
+    assert_string_equal(create_as(FIXTURE_ALICE, vm, "a"), "none");
+    assert_string_equal(condition_of(1), "taking-snapshot");
+    assert_string_equal(world.response->vms->vms[0]->disk->snapshots[0]->state, "taking");
+    (void)snapshot_end(1, COMMAND_SNAPSHOT_TAKEN);
+    assert_string_equal(condition_of(1), "");
+    assert_string_equal(create_as(FIXTURE_ALICE, vm, "b"), "none");
+    (void)snapshot_end(1, COMMAND_SNAPSHOT_FAILED);
+    assert_string_equal(condition_of(1), "snapshot-failed");
+    listed = LIST(FIXTURE_OPERATOR, "vm-1", false)->vms[0]->disk->snapshots;
+    assert_string_equal(listed[0]->state, "ready");
+    assert_true(listed[0]->sequence == 40 && listed[0]->size == FIXTURE_DISK_SIZE);
+    assert_string_equal(listed[1]->detail, "its folder is full");
+    assert_int_equal(counted(1, CALLER_CUSTOMER, "").snapshots_failed, 1);
+    assert_int_equal(counted(1, CALLER_OPERATOR, "").snapshots_failed, 0);
+}
+
+TEST(only_the_snapshot_that_was_shown_is_restored_or_deleted)
+{
+    const struct vm *vm = run_lasting(1);
+    Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
+    uint64_t number;
+
+    assert_string_equal(create_as(FIXTURE_ALICE, vm, "a"), "none");
+    number = snapshot_end(1, COMMAND_SNAPSHOT_TAKEN);
+    start_fail(1, "", (struct disk_state){0});
+    assert_string_equal(restore(vm, "a", number + 1, false), "wrong-state");
+    assert_string_equal(delete_snapshot(vm, "a", number + 1), "wrong-state");
+    assert_string_equal(restore(vm, "a", number, true), "none");
+    assert_null(snapshot_to_restore(vm));
+    assert_string_equal(restore(vm, "a", number, false), "none");
+    assert_string_equal(condition_of(1), "restoring");
+    assert_string_equal(world.response->vms->vms[0]->disk->restore, "a");
+    cancel.vm = protobuf_data(digest_view(&vm->id));
+    assert_string_equal(ask(vm->customer, admin_vm_restore_cancel,
+                            &(Tccp__AdminRequest){.vm_restore_cancel = &cancel}),
+                        "none");
+    assert_string_equal(delete_snapshot(vm, "a", number), "none");
+    assert_int_equal(vm->snapshots.count, 0);
+}
+
+TEST(the_check_of_a_restore_finds_what_would_leave_a_vm_stopped)
+{
+    const struct vm *vm = run_lasting(1);
+    struct command command;
+
+    assert_string_equal(restore(vm, "a", 0, true), "not-found");
+    assert_string_equal(create_as(FIXTURE_ALICE, vm, "a"), "none");
+    (void)snapshot_end(1, COMMAND_SNAPSHOT_TAKEN);
+    assert_string_equal(create_as(FIXTURE_ALICE, vm, "b"), "none");
+    assert_string_equal(restore(vm, "a", 0, true), "wrong-state");
+    (void)snapshot_end(1, COMMAND_SNAPSHOT_FAILED);
+    assert_string_equal(restore(vm, "b", 0, true), "wrong-state");
+    /* The fixture's VMs have no ticket, which is the last thing to be tried. */
+    assert_string_equal(restore(vm, "a", 0, true), "ticket");
+    command = fixture_node_command(&world.core, COMMAND_NODE_CORDONED, 0);
+    command.node_cordoned.cordoned = true;
+    fixture_must(&world.core, command);
+    assert_string_equal(restore(vm, "a", 0, true), "no-placement");
+    fixture_must(&world.core, fixture_quota(&world.core, FIXTURE_ALICE, BOUND_MEMORY, 1));
+    assert_string_equal(restore(vm, "a", 0, true), "quota");
+}
+
+TEST(a_local_disk_moves_with_its_vm)
+{
+    Tccp__VmMigrate migrate = TCCP__VM_MIGRATE__INIT;
+    const struct vm *vm;
+
+    fixture_stop(&world.core);
+    fixture_start_guests(&world.core, 2);
+    vm = run_lasting(1);
     migrate.vm = protobuf_data(digest_view(&vm->id));
     assert_string_equal(
-        ask(vm->customer, admin_vm_migrate, &(Tccp__AdminRequest){.vm_migrate = &migrate}),
-        "no-placement");
-    assert_non_null(strstr(world.refusal.detail, "does not move"));
+        ask(vm->customer, admin_vm_migrate, &(Tccp__AdminRequest){.vm_migrate = &migrate}), "none");
+    assert_string_equal(condition_of(1), "moving");
 }

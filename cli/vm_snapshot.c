@@ -1,0 +1,315 @@
+/* `vm snapshot`: its verbs, and all of them but `restore`. */
+#include "cli/vm_snapshot.h"
+
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/perimeter.h"
+#include "cli/vm_disk_text.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+
+#include <stdio.h>
+
+/* --- which one is meant --- */
+
+static const Tccp__SnapshotStatus *snapshot_find(const Tccp__VmStatus *vm, const char *name)
+{
+    for (size_t i = 0; vm->disk && i < vm->disk->n_snapshots; i++) {
+        if (strcmp(vm->disk->snapshots[i]->name, name) == 0) {
+            return vm->disk->snapshots[i];
+        }
+    }
+    return NULL;
+}
+
+struct snapshot_names snapshot_names_of(const Tccp__VmStatus *vm)
+{
+    struct snapshot_names names = {""};
+    size_t used = 0;
+
+    for (size_t i = 0; vm->disk && i < vm->disk->n_snapshots && used < sizeof names.text; i++) {
+        used += (size_t)snprintf(names.text + used, sizeof names.text - used, "%s%s", i ? ", " : "",
+                                 vm->disk->snapshots[i]->name);
+    }
+    return names;
+}
+
+static enum exit_code name_check(const struct cli *cli)
+{
+    return typed_check(cli, "SNAPSHOT", TYPED_NAME, argument_at(cli, 1));
+}
+
+static enum exit_code report_missing(const struct cli *cli, const Tccp__VmStatus *vm)
+{
+    char hint[sizeof(struct snapshot_names) + sizeof "it has none"];
+
+    (void)snprintf(hint, sizeof hint, "it has%s%s", vm->disk->n_snapshots ? ": " : " none",
+                   snapshot_names_of(vm).text);
+    (void)report(cli, EXIT_NOT_FOUND, hint, "%s has no snapshot %s", vm->name, argument_at(cli, 1));
+    return EXIT_NOT_FOUND;
+}
+
+enum exit_code snapshot_look_up(const struct cli *cli, const char *what,
+                                Tccp__AdminResponse **ret_response, const Tccp__VmStatus **ret_vm,
+                                const Tccp__SnapshotStatus **ret_snapshot)
+{
+    enum exit_code exit_code = name_check(cli);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up_once(cli, ret_response, ret_vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_lasting_check(cli, what, *ret_vm);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    *ret_snapshot = snapshot_find(*ret_vm, argument_at(cli, 1));
+    return *ret_snapshot ? EXIT_DONE : report_missing(cli, *ret_vm);
+}
+
+/* --- list --- */
+
+static const struct column columns[] = {
+    {"NAME", "name", 0},
+    {"STATE", "state", 0},
+    {"CREATED", "created_at", 0},
+    {"SIZE", "size", COLUMN_BYTES},
+    {"WRITES", "sequence", 0},
+    {"DETAIL", "detail", 0},
+    {"NUMBER", "number", COLUMN_WIDE},
+    {NULL, NULL, 0},
+};
+
+static struct value *detail_value(const Tccp__VmStatus *vm, const Tccp__SnapshotStatus *snapshot)
+{
+    if (snapshot_is_in(snapshot, "taking") && vm->copy_size) {
+        return value_string(disk_copying_show(vm->copied_size, vm->copy_size).text);
+    }
+    if (strcmp(snapshot->name, vm->disk->restore) == 0) {
+        return value_string("the disk goes back to it when the VM starts");
+    }
+    return *snapshot->detail ? value_string(snapshot->detail) : value_null();
+}
+
+static struct value *snapshot_value(const Tccp__VmStatus *vm, const Tccp__SnapshotStatus *snapshot)
+{
+    struct value *object = value_object();
+
+    value_set_string(object, "name", snapshot->name);
+    value_set_string(object, "state", snapshot->state);
+    value_set_time(object, "created_at", snapshot->created_at_s);
+    value_set_number(object, "size", snapshot->size);
+    value_set(object, "sequence",
+              snapshot_is_in(snapshot, "ready") ? value_number(snapshot->sequence) : value_null());
+    value_set(object, "detail", detail_value(vm, snapshot));
+    value_set_number(object, "number", snapshot->number);
+    return object;
+}
+
+static enum exit_code vm_snapshot_list(struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *list = value_list();
+    const Tccp__VmStatus *vm;
+    const enum exit_code exit_code = vm_look_up_once(cli, &response, &vm);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (!vm->disk_lasts) {
+        note(cli, "%s has no disk that lasts, and so no snapshots", vm->name);
+    }
+    for (size_t i = 0; vm->disk && i < vm->disk->n_snapshots; i++) {
+        value_add(list, snapshot_value(vm, vm->disk->snapshots[i]));
+    }
+    return output_list(cli, list, columns);
+}
+
+/* --- create --- */
+
+struct taking {
+    const struct cli *cli;
+    const char *name;
+    struct value *taken; /* once it is ready */
+};
+
+static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    struct taking *taking = argument;
+    const Tccp__SnapshotStatus *snapshot = snapshot_find(vm, taking->name);
+
+    if (!snapshot) {
+        return report(taking->cli, EXIT_FAILED, "",
+                      "the snapshot %s of %s was deleted before it was ready", taking->name,
+                      vm->name);
+    }
+    if (snapshot_is_in(snapshot, "failed")) {
+        return report(taking->cli, EXIT_FAILED,
+                      "the disk is not harmed; the same command tries again, and `tccpctl vm "
+                      "snapshot delete` forgets it",
+                      "the snapshot %s of %s has failed: %s", taking->name, vm->name,
+                      snapshot->detail);
+    }
+    *ret_is_over = snapshot_is_in(snapshot, "ready");
+    if (*ret_is_over) {
+        taking->taken = snapshot_value(vm, snapshot);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
+                                   const struct vm_subject *subject)
+{
+    struct taking taking = {.cli = cli, .name = argument_at(cli, 1)};
+    char until[NAME_LENGTH_MAX + 32], hint[HEX_SIZE(SHA256_SIZE) + 128];
+    enum exit_code exit_code;
+
+    (void)snprintf(until, sizeof until, "has the snapshot %s", taking.name);
+    (void)snprintf(hint, sizeof hint,
+                   "the snapshot goes on: `tccpctl vm snapshot list %s` shows what becomes of it",
+                   argument_at(cli, 0));
+    vm_wait_patiently(cli, session);
+    exit_code = vm_wait(cli, session,
+                        &(struct vm_wait){
+                            .subject = subject,
+                            .until = until,
+                            .hint = hint,
+                            .look = look_for_snapshot,
+                            .argument = &taking,
+                            .takes_end = true,
+                        });
+    if (exit_code == EXIT_DONE) {
+        exit_code = output_object(cli, taking.taken, columns);
+    }
+    value_free(taking.taken);
+    return exit_code;
+}
+
+static enum exit_code vm_snapshot_create(struct cli *cli)
+{
+    static const char what[] = "take the snapshot";
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotCreate create = TCCP__VM_SNAPSHOT_CREATE__INIT;
+    struct vm_subject subject;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = name_check(cli);
+
+    create.name = protobuf_string(argument_at(cli, 1));
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
+    request.vm_snapshot_create = &create;
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_lasting_check(cli, what, vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            vm_change_listed(cli, session, what, vm, &request, &create.vm, &subject, &response);
+    }
+    return exit_code == EXIT_DONE ? taking_await(cli, session, &subject) : exit_code;
+}
+
+/* --- delete --- */
+
+static enum exit_code vm_snapshot_delete(struct cli *cli)
+{
+    static const char what[] = "delete the snapshot";
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
+    char question[REQUEST_NAME_LENGTH_MAX + NAME_LENGTH_MAX + 128];
+    const Tccp__SnapshotStatus *snapshot;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = snapshot_look_up(cli, what, &vms, &vm, &snapshot);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    (void)snprintf(question, sizeof question,
+                   "Delete the snapshot %s of %s? The disk stays as it is, and can never go back "
+                   "to it; go on",
+                   snapshot->name, vm->name);
+    /* This VM and this snapshot, whatever happens while its owner thinks about it. */
+    message.vm = vm->vm;
+    message.name = snapshot->name;
+    message.number = snapshot_is_in(snapshot, "taking") ? 0 : snapshot->number;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_DELETE;
+    request.vm_snapshot_delete = &message;
+    exit_code = confirm(cli, question);
+    if (exit_code == EXIT_DONE) {
+        exit_code = ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE,
+                             &response);
+    }
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+/* --- cancel-restore --- */
+
+static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
+{
+    static const char what[] = "cancel the restore";
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = vm_look_up_once(cli, &vms, &vm);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_lasting_check(cli, what, vm);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    cancel.vm = vm->vm;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_RESTORE_CANCEL;
+    request.vm_restore_cancel = &cancel;
+    exit_code =
+        ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli,
+         "`tccpctl vm start %s` goes on from the disk as it was, unless a start has replaced its "
+         "files already",
+         argument_at(cli, 0));
+    return done_show(cli, response->done);
+}
+
+/* --- the commands --- */
+
+const struct cli_command vm_snapshot_commands[] = {
+    {"vm", "snapshot create", "NAME|ID SNAPSHOT", 2, 2, "keep a copy of a VM's disk as it is now",
+     "Of a running VM it has what a power cut would leave, and the guest goes on meanwhile.\n"
+     "Waits until it is ready, for --timeout (10m after the last progress); it goes on without\n"
+     "the client. Only its owners may ask. A VM has up to 16; each counts as much as the disk in\n"
+     "the quota, and lies beside the disk: it is no backup against the loss of those files.",
+     NULL, vm_snapshot_create},
+    {"vm", "snapshot list", "NAME|ID", 1, 1, "list the snapshots of a VM's disk",
+     "Each is taking, ready or failed. SIZE is the disk's at that time, WRITES as in `vm disk\n"
+     "list`.",
+     NULL, vm_snapshot_list},
+    {"vm", "snapshot restore", "NAME|ID SNAPSHOT", 2, 2, "put a VM's disk back to a snapshot",
+     "All that was written since is lost, unless another snapshot keeps it. Asks, unless --yes.\n"
+     "A running VM is stopped by force, and started again, and that is waited for. A stopped one\n"
+     "stays so, and takes the files at its next start. The snapshot stays. Only its owners may\n"
+     "ask.",
+     NULL, vm_snapshot_restore},
+    {"vm", "snapshot cancel-restore", "NAME|ID", 1, 1, "take back a restore before the VM starts",
+     "The disk is again what it was before. Once a start has begun to copy the snapshot's files,\n"
+     "the disk's own are gone. Only its owners may ask.",
+     NULL, vm_snapshot_cancel_restore},
+    {"vm", "snapshot delete", "NAME|ID SNAPSHOT", 2, 2, "delete a snapshot, or give up taking it",
+     "Asks, unless --yes. Only its owners may ask.", NULL, vm_snapshot_delete},
+    {0},
+};

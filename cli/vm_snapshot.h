@@ -1,0 +1,26 @@
+/* The snapshots of a VM's disk, as the coordinator lists them. */
+#ifndef TCCP_CLI_VM_SNAPSHOT_H
+#define TCCP_CLI_VM_SNAPSHOT_H
+
+#include "cli/vm.h"
+
+#include "lib/protocol/disk_state.h"
+
+static inline bool snapshot_is_in(const Tccp__SnapshotStatus *snapshot, const char *state)
+{
+    return strcmp(snapshot->state, state) == 0;
+}
+
+/* "before-upgrade, monday"; "" where the VM has none. Pure. */
+struct snapshot_names {
+    char text[DISK_SNAPSHOT_COUNT_MAX * (NAME_LENGTH_MAX + sizeof ", ")];
+};
+struct snapshot_names snapshot_names_of(const Tccp__VmStatus *vm);
+
+/* The VM and the snapshot that the two arguments name, as vm_look_up_once() does it, or why not is
+ * reported. */
+enum exit_code snapshot_look_up(const struct cli *cli, const char *what,
+                                Tccp__AdminResponse **ret_response, const Tccp__VmStatus **ret_vm,
+                                const Tccp__SnapshotStatus **ret_snapshot);
+
+#endif

@@ -1,0 +1,194 @@
+/*
+ * `vm snapshot restore`. The coordinator restores only what does not run, so for a running VM this
+ * is three changes: stop, restore, start. All that could refuse the last two is asked before the
+ * first, and who is left between two of them is told how to go on.
+ */
+#include "cli/commands.h"
+#include "cli/perimeter.h"
+#include "cli/vm_snapshot.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/base/time_text.h"
+
+#include <stdio.h>
+
+static const char what[] = "restore the snapshot";
+
+struct restore {
+    struct cli *cli;
+    const Tccp__VmStatus *vm; /* these two as its owner was shown them */
+    const Tccp__SnapshotStatus *snapshot;
+    struct vm_subject subject;
+    bool stops, starts;
+};
+
+/* One that is being stopped anyway stays so. */
+static void plan(struct restore *restore, const Tccp__VmStatus *vm)
+{
+    restore->stops = !vm_has_ended(vm);
+    restore->starts = restore->stops && !vm->stop_pending;
+}
+
+static enum exit_code restore_ask(struct restore *restore, struct cli_session *session,
+                                  Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
+
+    message.name = restore->snapshot->name;
+    message.number = restore->snapshot->number;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE;
+    request.vm_snapshot_restore = &message;
+    return vm_change_listed(restore->cli, session, what, restore->vm, &request, &message.vm,
+                            &restore->subject, ret_response);
+}
+
+static enum exit_code restore_check(const struct restore *restore)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
+
+    message.vm = restore->vm->vm;
+    message.name = restore->snapshot->name;
+    message.number = restore->snapshot->number;
+    message.only_check = true;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE;
+    request.vm_snapshot_restore = &message;
+    return ask_once(restore->cli, SESSION_READ, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE,
+                    &response);
+}
+
+static enum exit_code restore_confirm(const struct restore *restore)
+{
+    const char *name = restore->vm->name;
+    char question[REQUEST_NAME_LENGTH_MAX + NAME_LENGTH_MAX + 64];
+    struct cli telling = *restore->cli;
+
+    /* Nobody is asked without being told what about. */
+    telling.quiet &= telling.assume_yes;
+    note(&telling, "All that %s wrote since %s is lost.", name,
+         time_show(restore->snapshot->created_at_s).text);
+    if (!telling.assume_yes) {
+        note(&telling, "To keep it, first: `tccpctl vm snapshot create %s NAME`.",
+             argument_at(&telling, 0));
+    }
+    if (restore->stops) {
+        note(&telling, "It is stopped by force%s.", restore->starts ? ", and started again" : "");
+    }
+    (void)snprintf(question, sizeof question, "Put the disk of %s back to %s", name,
+                   restore->snapshot->name);
+    return confirm(restore->cli, question);
+}
+
+/* The question may have stood for long. Nothing is stopped or started that it did not name. */
+static enum exit_code plan_again(struct restore *restore, struct cli_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const bool was_to_start = restore->starts;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = restore_check(restore);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up(restore->cli, session, hex_digest(&restore->subject.vm).text, false,
+                               &response, &vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        plan(restore, vm);
+        restore->starts &= was_to_start;
+    }
+    return exit_code;
+}
+
+static enum exit_code stop_by_force(struct restore *restore, struct cli_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmStop stop = TCCP__VM_STOP__INIT;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_STOP;
+    request.vm_stop = &stop;
+    exit_code = vm_change_listed(restore->cli, session, "stop the VM", restore->vm, &request,
+                                 &stop.vm, &restore->subject, &response);
+    return exit_code == EXIT_DONE
+               ? vm_wait_for_stop(restore->cli, session, &restore->subject,
+                                  "the stop goes on, and nothing was restored: the same command "
+                                  "again, then `tccpctl vm start`")
+               : exit_code;
+}
+
+static enum exit_code start_again(struct restore *restore, struct cli_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmStart start = TCCP__VM_START__INIT;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_START;
+    request.vm_start = &start;
+    exit_code = vm_change_listed(restore->cli, session, "start the VM", restore->vm, &request,
+                                 &start.vm, &restore->subject, &response);
+    if (exit_code != EXIT_DONE) {
+        note(restore->cli, "%s is stopped, and goes back to %s at `tccpctl vm start %s`",
+             restore->vm->name, restore->snapshot->name, argument_at(restore->cli, 0));
+        return exit_code;
+    }
+    return vm_wait_for_start(
+        restore->cli, session, &restore->subject,
+        "restore and start go on: `tccpctl vm get` shows what becomes of them");
+}
+
+static enum exit_code restore_run(struct restore *restore)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct cli *cli = restore->cli;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    if (exit_code == EXIT_DONE && restore->stops && !cli->assume_yes) {
+        exit_code = plan_again(restore, session);
+    }
+    if (exit_code == EXIT_DONE && restore->stops) {
+        exit_code = stop_by_force(restore, session);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    exit_code = restore_ask(restore, session, &response);
+    if (exit_code != EXIT_DONE && restore->stops) {
+        note(cli, "%s was stopped: `tccpctl vm start %s` starts it", restore->vm->name,
+             argument_at(cli, 0));
+    }
+    if (exit_code == EXIT_DONE && restore->starts) {
+        exit_code = start_again(restore, session);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli,
+         restore->starts ? "%s runs from the snapshot %s"
+                         : "%s goes back to the snapshot %s at its next start",
+         restore->vm->name, restore->snapshot->name);
+    return done_show(cli, response->done);
+}
+
+enum exit_code vm_snapshot_restore(struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    struct restore restore = {.cli = cli};
+    enum exit_code exit_code = snapshot_look_up(cli, what, &vms, &restore.vm, &restore.snapshot);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_subject_of(cli, what, restore.vm, &restore.subject);
+    }
+    if (exit_code == EXIT_DONE) {
+        plan(&restore, restore.vm);
+        exit_code = restore_check(&restore);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = restore_confirm(&restore);
+    }
+    return exit_code == EXIT_DONE ? restore_run(&restore) : exit_code;
+}

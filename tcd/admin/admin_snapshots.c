@@ -1,0 +1,173 @@
+/* What owners ask for about the snapshots of a VM's disk. The state decides; admin_disks.c lists.
+ */
+#include "tcd/admin/admin_vms.h"
+
+#include "tcd/core/accounts.h"
+#include "tcd/core/disk_snapshots.h"
+#include "tcd/core/quotas.h"
+#include "tcd/vms/vm_orders.h"
+
+#include <stdio.h>
+
+static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData id)
+{
+    return admin_has_guests(call, "snapshots") ? admin_find_vm(call, id) : NULL;
+}
+
+/* number: that the caller was shown; 0: none. Whether there is such a snapshot at all is left to
+ * the state, which knows a request that it has carried out before. */
+static enum status name_check(const struct vm *vm, const char *name, uint64_t number,
+                              struct refusal *ret_refusal)
+{
+    const struct vm_snapshot *snapshot = snapshot_by_name(vm, name);
+    struct typed_fault fault;
+
+    if (!typed_is_valid(TYPED_NAME, name, &fault)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the snapshot's name: %s", fault.text);
+    }
+    if (snapshot && number != 0 && snapshot->number != number) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE, "%s is another snapshot by now", name);
+    }
+    return STATUS_OK;
+}
+
+static void change(struct admin_call *call, enum command_kind kind, ProtobufCBinaryData id,
+                   const char *name, uint64_t number)
+{
+    const struct vm *vm = find_vm(call, id);
+    struct command command = {.kind = kind};
+    struct refusal refusal;
+
+    if (!vm) {
+        return;
+    }
+    if (name_check(vm, name, number, &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
+        return;
+    }
+    (void)snprintf(command.vm.snapshot.text, sizeof command.vm.snapshot.text, "%s", name);
+    admin_change_vm(call, vm, &command);
+}
+
+void admin_vm_snapshot_create(struct admin_call *call)
+{
+    const Tccp__VmSnapshotCreate *request = call->request->vm_snapshot_create;
+
+    change(call, COMMAND_SNAPSHOT_REQUESTED, request->vm, request->name, 0);
+}
+
+void admin_vm_snapshot_delete(struct admin_call *call)
+{
+    const Tccp__VmSnapshotDelete *request = call->request->vm_snapshot_delete;
+
+    change(call, COMMAND_SNAPSHOT_DELETED, request->vm, request->name, request->number);
+}
+
+void admin_vm_restore_cancel(struct admin_call *call)
+{
+    const struct vm *vm = find_vm(call, call->request->vm_restore_cancel->vm);
+
+    if (vm) {
+        admin_change_vm(call, vm, &(struct command){.kind = COMMAND_RESTORE_CANCELLED});
+    }
+}
+
+/* --- a look ahead, so that no guest is stopped in vain; it permits nothing --- */
+
+static enum status foresee_restore(const struct vm *vm, const char *name,
+                                   struct refusal *ret_refusal)
+{
+    const struct vm_snapshot *snapshot = snapshot_by_name(vm, name), *wanted = snapshot_wanted(vm);
+
+    if (!snapshot) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "it has no snapshot named %s", name);
+    }
+    if (snapshot->status == SNAPSHOT_FAILED) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE, "the snapshot has failed");
+    }
+    if (wanted) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "its snapshot %s is being taken: wait for it, or delete it",
+                      wanted->name.text);
+    }
+    if (vm->state == VM_MIGRATING || vm->state == VM_RESUMING) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE, "the VM is %s", vm_state_name(vm->state));
+    }
+    return STATUS_OK;
+}
+
+/* Of a VM that has its memory and CPUs now, and gives them back before it asks for them again. */
+static enum status foresee_start(const struct admin_session *session, const struct vm *vm,
+                                 struct refusal *ret_refusal)
+{
+    static const enum quota_bound bounds[] = {BOUND_MEMORY, BOUND_VCPUS};
+    const struct registry *registry = tcd_registry(session->tcd);
+    const struct account account = registry_account(registry, &vm->customer);
+    const struct node *node = registry_node(registry, vm->owner.node);
+    const struct placement_demand demand = placement_demand_of(vm, NULL);
+    struct placement_demand in_place = demand;
+
+    for (size_t i = 0; i < ARRAY_SIZE(bounds); i++) {
+        if (account.used[bounds[i]] > registry_quota_limit(registry, &vm->customer, bounds[i])) {
+            return refuse(ret_refusal, REFUSAL_QUOTA,
+                          "it would not start again: %s in use is above the limit",
+                          quota_bound_name(bounds[i]));
+        }
+    }
+    in_place.memory_size = 0;
+    if ((node && placement_objection(registry, node, &in_place) == OBJECTION_NONE) ||
+        placement_pick(registry, &demand, 0)) {
+        return STATUS_OK;
+    }
+    return refuse(ret_refusal, REFUSAL_NO_PLACEMENT, "it would not start again: %s",
+                  placement_reasons(registry, &demand, NULL, 0, false).text);
+}
+
+static void ticket_foreseen(void *argument, enum status status)
+{
+    struct admin_call *call = argument;
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__Done done = TCCP__DONE__INIT;
+    struct refusal refusal;
+
+    if (status != STATUS_OK) {
+        refusal = refusal_make(REFUSAL_TICKET, "it would not start again: it was sealed to the "
+                                               "keys of another epoch");
+        admin_refuse(call, &refusal);
+        return;
+    }
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
+    response.done = &done;
+    admin_answer(call, &response);
+}
+
+static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *request)
+{
+    const struct vm *vm = find_vm(call, request->vm);
+    struct refusal refusal;
+
+    if (!vm) {
+        return;
+    }
+    if (name_check(vm, request->name, request->number, &refusal) != STATUS_OK ||
+        foresee_restore(vm, request->name, &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
+    } else if (vm_has_ended(vm) || vm->stop_requested) {
+        ticket_foreseen(call, STATUS_OK); /* no start follows */
+    } else if (foresee_start(call->session, vm, &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
+    } else {
+        vm_orders_try_ticket(call->session->tcd->vm_orders, vm, ticket_foreseen, call);
+    }
+}
+
+void admin_vm_snapshot_restore(struct admin_call *call)
+{
+    const Tccp__VmSnapshotRestore *request = call->request->vm_snapshot_restore;
+
+    if (request->only_check) {
+        foresee(call, request);
+    } else {
+        change(call, COMMAND_SNAPSHOT_RESTORED, request->vm, request->name, request->number);
+    }
+}
