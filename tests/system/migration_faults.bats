@@ -143,35 +143,25 @@ settled() {
 
 # --- a VM on the source, and a migration that has come so far ---
 
-vm_number=0
-
 source_has_vm() {
-    local node
+    local is_new=yes
 
-    if [ -f "$perimeter/vm" ]; then
-        vm=$(cat "$perimeter/vm")
-        if vm_is "$vm" running; then
-            node=$(perimeter_json .node vm get "$vm")
-            source_node=$node
-            destination_node=n1
-            [ "$node" = n2 ] || destination_node=n2
-            eventually 20 n1 n2 -- node_is "$destination_node" live
-            return 0
-        fi
-    fi
-    source_node=n1
-    destination_node=n2
     eventually 30 n1 -- node_is n1 live
     eventually 30 n2 -- node_is n2 live
-    if [ -f "$perimeter/vm" ]; then
-        # Whatever took the VM along, its disk is one that the next store takes.
-        eventually 30 n1 n2 -- customer vm start "$vm" --node n1 --wait --timeout 60s
-    else
-        vm=web
+    if [ ! -f "$perimeter/vm" ]; then
+        vm=vm-$RANDOM
         customer vm launch "$perimeter/image" --name "$vm" --node n1 --may-migrate --no-restart --wait --timeout 60s
         printf '%s' "$vm" >"$perimeter/vm"
+    elif vm=$(cat "$perimeter/vm") && vm_is "$vm" running; then
+        is_new=no
+    else
+        # Whatever took the VM along, its disk is one that the next store takes.
+        eventually 30 n1 n2 -- customer vm start "$vm" --wait --timeout 60s
     fi
-    eventually 60 n1 -- counts_above n1 2
+    source_node=$(perimeter_json .node vm get "$vm")
+    destination_node=n1
+    [ "$source_node" = n2 ] || destination_node=n2
+    [ $is_new = no ] || eventually 60 "$source_node" -- counts_above "$source_node" 2
 }
 
 log_has() {
@@ -208,6 +198,11 @@ at() {
     ticket)
         begin
         eventually 10 n1 n2 -- log_has $source_node migration-ticket
+        hit "$victim"
+        ;;
+    copy)
+        begin
+        eventually 20 n1 n2 -- log_has $source_node migration-copies-disk
         hit "$victim"
         ;;
     transfer)
@@ -297,4 +292,22 @@ every_victim() {
     every_victim frozen freeze leader destination-agent
     every_victim ticket freeze
     every_victim decided freeze
+}
+
+has_one_folder() {
+    [ "$(compgen -G "$perimeter/n?/state/disks/*" | wc -l)" = 1 ]
+}
+
+@test "a local disk is there in the end, on one node, whoever is killed while it moves" {
+    source_has_vm
+    customer vm stop "$vm" --force --wait
+    rm "$perimeter/vm"
+    nodes_share no
+    every_victim copy kill source-agent destination-store
+    every_victim ticket kill
+    every_victim transfer kill
+    every_victim frozen kill
+    every_victim decided kill destination-launcher
+    source_has_vm
+    eventually 60 tc1 tc2 tc3 n1 n2 -- has_one_folder
 }
