@@ -7,8 +7,20 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* A registry with nodes, VMs, a guest, a migration and a reference set; its snapshot is made once.
- */
+/* A stopped VM with a snapshot that is ready, and then that command. */
+static void add_snapshots(struct fixture *fixture, unsigned vm, enum command_kind last,
+                          const char *name)
+{
+    fixture_must(fixture, fixture_lasting_launch(fixture, vm, 0));
+    fixture_must(fixture, fixture_vm_command(fixture, COMMAND_VM_STOPPED, vm));
+    fixture_must(fixture,
+                 fixture_snapshot_command(fixture, COMMAND_SNAPSHOT_REQUESTED, vm, 0, "a"));
+    fixture_must(fixture, fixture_snapshot_command(fixture, COMMAND_SNAPSHOT_TAKEN, vm, 0, "a"));
+    fixture_must(fixture, fixture_snapshot_command(fixture, last, vm, 0, name));
+}
+
+/* A registry with nodes, VMs, guests, disks, a migration and a reference set; its snapshot is made
+ * once. */
 static struct view start(void)
 {
     static struct bytes snapshot;
@@ -27,6 +39,9 @@ static struct view start(void)
         fixture_add_guests(&fixture);
         fixture_must(&fixture, fixture_guest_launch(&fixture, 9, 0));
         fixture_bring_up(&fixture, 9);
+        add_snapshots(&fixture, 10, COMMAND_SNAPSHOT_REQUESTED, "b");
+        add_snapshots(&fixture, 11, COMMAND_SNAPSHOT_RESTORED, "a");
+        add_snapshots(&fixture, 12, COMMAND_SNAPSHOT_DELETED, "a");
         ASSERT(registry_snapshot(fixture.registry, &snapshot) == STATUS_OK);
         fixture_stop(&fixture);
     }

@@ -1,11 +1,15 @@
 /*
  * Every state of a VM whose disk lasts, times every command: from owners, operators and nodes that
  * say whatever they like, across recoveries. After each, what is remembered has gone back by
- * nothing but an owner's acceptance, and the state is one that a snapshot restores. At the end of a
- * run the VM is started once more, deleted and erased. Run one seed alone with
+ * nothing but an owner's word, and the state is one that can be restored. Nodes do at once whatever
+ * is pending for their files, and the disk and its ready snapshots stay where the VM is. At the end
+ * of a run the VM is started once more, deleted and erased. Run one seed alone with
  * `test_disks_property SEED`.
  */
 #include "lib/perimeter/era.h"
+#include "tcd/core/accounts.h"
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/pending.h"
 #include "tcd/core/recovery.h"
@@ -18,12 +22,25 @@
 enum { SEED_COUNT = 60, LONG_SEED_COUNT = 1000, COMMAND_COUNT = 250, NODES = 3, VM = 1 };
 enum { LOCAL_NODE = NODES - 1 }; /* the others share a folder */
 
+enum { SHARED = NODES, FILES_MAX = 64 };
+
+/* What lies on a node, or in the shared folder. */
+struct folder {
+    unsigned disk; /* the grant under which it was written last, from 1; 0: there is none */
+    unsigned count;
+    uint64_t snapshots[FILES_MAX];
+};
+
 struct run {
     struct fixture fixture;
     uint64_t random;
     bool has_opened; /* since its last start, as far as the state can know */
     uint64_t writers[COMMAND_COUNT + 8];
     unsigned writer_count;
+    struct folder folders[SHARED + 1];
+    unsigned grants, newest; /* how many there were; the `disk` that has all writes */
+    uint64_t last_number;    /* that a snapshot had */
+    bool was_recovered;
 };
 
 static unsigned accepted[COMMAND_KIND_COUNT];
@@ -80,6 +97,10 @@ static const enum command_kind kinds[] = {
     COMMAND_COPY_DESTROYED,     COMMAND_MIGRATION_REPORTED, COMMAND_MIGRATION_AUTHORIZED,
     COMMAND_MIGRATION_DONE,     COMMAND_MIGRATION_ABORTED,  COMMAND_RESUMED,
     COMMAND_OWNERSHIP_REVERTED, COMMAND_DISK_ACCEPTED,      COMMAND_DISK_RESIZED,
+    COMMAND_DISK_ERASED,        COMMAND_SNAPSHOT_REQUESTED, COMMAND_SNAPSHOT_REQUESTED,
+    COMMAND_SNAPSHOT_ASSIGNED,  COMMAND_SNAPSHOT_TAKEN,     COMMAND_SNAPSHOT_FAILED,
+    COMMAND_SNAPSHOT_DELETED,   COMMAND_SNAPSHOT_RESTORED,  COMMAND_RESTORE_CANCELLED,
+    COMMAND_DISK_TIDIED,
 };
 
 /* Mostly one that may bring the VM further. */
@@ -108,6 +129,21 @@ static enum command_kind any_kind(struct run *run)
     if (draw(run, 3) == 0 && (kind != COMMAND_RECOVERED || draw(run, 4) == 0)) {
         return kind;
     }
+    if (vm_has_ended(vm) && !owner->registration.live && draw(run, 4) != 0) {
+        return snapshot_wanted(vm) ? COMMAND_SNAPSHOT_ASSIGNED : COMMAND_SNAPSHOT_REQUESTED;
+    }
+    if (snapshot_wanted(vm) && draw(run, 3) == 0) {
+        return draw(run, 4) == 0 ? COMMAND_SNAPSHOT_FAILED : COMMAND_SNAPSHOT_TAKEN;
+    }
+    if (vm_has_ended(vm) && vm->snapshots.count > 0 && draw(run, 6) == 0) {
+        return vm->snapshots.restore == 0 ? COMMAND_SNAPSHOT_RESTORED : COMMAND_RESTORE_CANCELLED;
+    }
+    if (snapshots_are_untidy(vm) && draw(run, 10) == 0) {
+        return COMMAND_DISK_TIDIED;
+    }
+    if (vm->disk.leftover_count > 0 && draw(run, 6) == 0) {
+        return COMMAND_DISK_ERASED;
+    }
     if (!owner->registration.live && draw(run, 2) == 0) {
         return COMMAND_NODE_REGISTERED;
     }
@@ -128,16 +164,22 @@ static struct command any_of_vm(struct run *run, enum command_kind kind, unsigne
 {
     static const uint64_t actors[] = {FIXTURE_ALICE, FIXTURE_ALICE, FIXTURE_BOB, FIXTURE_OPERATOR};
     const struct vm *vm = vm_of(run);
-    struct command command = fixture_vm_command_at(
-        &run->fixture, kind, VM,
-        kind == COMMAND_COPY_DESTROYED ? number_of(run, vm->peer.node) : node);
+    struct command command;
 
+    if (kind == COMMAND_COPY_DESTROYED) {
+        node = number_of(run, vm->peer.node);
+    } else if (kind == COMMAND_DISK_ERASED || kind == COMMAND_SNAPSHOT_ASSIGNED) {
+        node = draw(run, NODES);
+    }
+    command = fixture_vm_command_at(&run->fixture, kind, VM, node);
+    command.vm.snapshot = (struct core_name){{(char)('a' + draw(run, 2))}};
+    command.vm.snapshot_number = snapshots_bound(vm) - (draw(run, 6) == 0);
     if (command_kind_roles(kind) != 0 && draw(run, 5) != 0) {
         command.actor = fixture_key_id(actors[draw(run, ARRAY_SIZE(actors))]);
     }
     command.vm.cause = (enum stop_cause)draw(run, STOP_FAILED + 1);
     command.vm.measurement = fixture_digest("measurement", VM);
-    command.vm.disk = any_state(run, kind == COMMAND_VM_STOPPED);
+    command.vm.disk = any_state(run, kind != COMMAND_DISKS_OPENED);
     command.vm.found =
         kind == COMMAND_DISK_ACCEPTED && draw(run, 4) != 0 ? vm->disk.found : any_state(run, true);
     command.vm.disk_size = vm->guest.traits.disk_size + draw(run, 4) * 512 - 512;
@@ -182,7 +224,117 @@ static struct command any_command(struct run *run, struct disk_note *note)
     }
 }
 
+/* --- files --- */
+
+static struct folder *folder_of(struct run *run, uint64_t node_id)
+{
+    return &run->folders[vm_disk_is_local(vm_of(run)) ? number_of(run, node_id) : SHARED];
+}
+
+static bool folder_has(const struct folder *folder, uint64_t number)
+{
+    for (unsigned i = 0; i < folder->count; i++) {
+        if (folder->snapshots[i] == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Without those below the bound that are not ready. */
+static struct folder folder_tidied(const struct folder *folder, const struct vm *vm, uint64_t bound)
+{
+    const struct disk_order order = disk_order_of(vm);
+    struct folder tidied = {.disk = folder->disk};
+
+    for (unsigned i = 0; i < folder->count; i++) {
+        if (folder->snapshots[i] >= bound ||
+            disk_order_has_snapshot(&order, folder->snapshots[i])) {
+            tidied.snapshots[tidied.count++] = folder->snapshots[i];
+        }
+    }
+    return tidied;
+}
+
+static void do_pending(struct run *run)
+{
+    const struct vm *vm = vm_of(run);
+    struct pending pending[PENDING_COUNT_MAX];
+    const size_t count = pending_of_vm(run->fixture.registry, vm, pending);
+
+    for (size_t i = 0; i < count; i++) {
+        struct folder *folder = folder_of(run, pending[i].node->id);
+
+        if (pending[i].kind == PENDING_ERASE) {
+            *folder = (struct folder){0};
+        } else if (pending[i].kind == PENDING_TIDY) {
+            *folder = folder_tidied(folder, vm, snapshots_bound(vm));
+        } else if (pending[i].kind == PENDING_SNAPSHOT &&
+                   !folder_has(folder, snapshot_wanted(vm)->number)) {
+            assert_true(folder->count < FILES_MAX &&
+                        snapshot_wanted(vm)->number > run->last_number);
+            run->last_number = folder->snapshots[folder->count++] = snapshot_wanted(vm)->number;
+        }
+    }
+}
+
+/* What has happened to the files where that command is true, or happens after it. */
+static void follow_files(struct run *run, const struct command *command, const struct vm *before)
+{
+    const struct vm *vm = vm_of(run);
+    struct folder *own = folder_of(run, vm->owner.node);
+
+    run->was_recovered |= command->kind == COMMAND_RECOVERED;
+    if (command->kind == COMMAND_GRANT_ISSUED) {
+        own->disk = run->newest = ++run->grants + 1;
+    } else if (!vm_disk_is_local(vm)) {
+        return;
+    } else if (command->kind == COMMAND_MIGRATION_AUTHORIZED) {
+        folder_of(run, vm->peer.node)->disk = 1;
+    } else if (command->kind == COMMAND_MIGRATION_REPORTED &&
+               command->migration.side == SIDE_SOURCE) {
+        *folder_of(run, vm->peer.node) = folder_tidied(own, vm, UINT64_MAX);
+    } else if (command->kind == COMMAND_VM_LOCATED) {
+        *own = *folder_of(run, before->owner.node);
+    } else if (command->kind == COMMAND_DISK_ACCEPTED) {
+        assert_true(own->disk > 0);
+        run->newest = own->disk;
+    }
+}
+
+static void check_files(struct run *run)
+{
+    const struct vm *vm = vm_of(run);
+    const struct disk_order order = disk_order_of(vm);
+    const struct folder *own = folder_of(run, vm->owner.node);
+
+    assert_int_equal(own->disk, run->newest);
+    for (unsigned i = 0; i < order.snapshot_count; i++) {
+        assert_true(folder_has(own, order.snapshots[i]));
+    }
+    if (vm->snapshots.tidy_below >= vm->snapshots.untidy_below && !run->was_recovered) {
+        assert_int_equal(folder_tidied(own, vm, snapshots_bound(vm)).count, own->count);
+    }
+    for (unsigned i = 0; i < NODES; i++) {
+        const struct node *node = fixture_node(&run->fixture, i);
+        const struct disk_leftover *leftover = leftover_on(&vm->disk, node->id);
+
+        assert_int_equal(node->disk_taken, node->id == vm->disk.node ? disk_footprint(vm)
+                                           : leftover                ? leftover->size
+                                                                     : 0);
+        assert_true(run->folders[i].disk == 0 || node->disk_taken > 0 || run->was_recovered);
+    }
+    assert_int_equal(registry_account(run->fixture.registry, &vm->customer).used[BOUND_DISK],
+                     disk_footprint(vm));
+}
+
 /* --- what holds --- */
+
+static bool is_owners_word(enum command_kind kind)
+{
+    return kind == COMMAND_DISK_ACCEPTED || kind == COMMAND_SNAPSHOT_RESTORED ||
+           kind == COMMAND_RESTORE_CANCELLED;
+}
 
 static void check_memory(const struct run *run, const struct command *command,
                          const struct vm *before)
@@ -192,7 +344,20 @@ static void check_memory(const struct run *run, const struct command *command,
                                 era_of(is->writer) < registry_perimeter(run->fixture.registry)->era;
 
     assert_true(vm_of(run)->guest.traits.disk_size >= before->guest.traits.disk_size);
-    if (command->kind == COMMAND_DISK_ACCEPTED && vm_is_owned_by(before, &command->actor)) {
+    if (is_owners_word(command->kind) || command->kind == COMMAND_SNAPSHOT_REQUESTED ||
+        command->kind == COMMAND_SNAPSHOT_DELETED) {
+        assert_true(vm_is_owned_by(before, &command->actor));
+    }
+    if (command->kind == COMMAND_SNAPSHOT_RESTORED) {
+        const struct vm_snapshot *snapshot =
+            snapshot_by_name(vm_of(run), command->vm.snapshot.text);
+
+        assert_true(is->sequence == snapshot->state.sequence &&
+                    is->closed == snapshot->state.closed &&
+                    digest_equal(&is->chain, &snapshot->state.chain));
+        assert_int_equal(disk_order_of(vm_of(run)).restore, snapshot->number);
+    }
+    if (is_owners_word(command->kind)) {
         return;
     }
     assert_true(is->writer >= was->writer);
@@ -225,7 +390,7 @@ static void check_accepted(struct run *run, enum command_kind kind, const struct
     if (kind == COMMAND_OWNERSHIP_REVERTED) {
         assert_true(before->granted_generation <= before->generation - 2);
     }
-    if (kind == COMMAND_RESTART_AUTHORIZED) {
+    if (kind == COMMAND_RESTART_AUTHORIZED || kind == COMMAND_SNAPSHOT_RESTORED) {
         run->has_opened = false;
     } else if (kind == COMMAND_DISKS_OPENED ||
                (kind == COMMAND_VM_LOCATED && vm->state == VM_RESUMING)) {
@@ -249,14 +414,16 @@ static void step(struct run *run)
     check_memory(run, &command, &before);
     check_accepted(run, command.kind, &before);
     vm = vm_of(run);
-    assert_int_equal(fixture_node(&run->fixture, LOCAL_NODE)->disk_taken,
-                     vm->disk.node == fixture_node(&run->fixture, LOCAL_NODE)->id
-                         ? vm->guest.traits.disk_size
-                         : 0);
+    follow_files(run, &command, &before);
+    do_pending(run);
+    check_files(run);
     assert_int_equal(disk_waits_for(run->fixture.registry, vm, false).text[0] != '\0',
                      vm_has_ended(vm));
     assert_null(disk_eraser(run->fixture.registry, vm));
     assert_true(disk_is_consistent(run->fixture.registry, vm, vm->owner.node));
+    assert_true(leftovers_are_consistent(run->fixture.registry, vm, vm->peer.node));
+    assert_true(vm->snapshots.last_number == 0 ||
+                snapshots_are_consistent(run->fixture.registry, vm));
     if (draw(run, 16) == 0) {
         fixture_restore(&run->fixture);
     }
@@ -266,7 +433,7 @@ static void step(struct run *run)
 static void start_delete_and_erase(struct run *run)
 {
     struct fixture *fixture = &run->fixture;
-    const struct node *eraser;
+    struct pending pending[PENDING_COUNT_MAX];
     struct command start;
 
     for (unsigned node = 0; node < NODES; node++) {
@@ -285,17 +452,23 @@ static void start_delete_and_erase(struct run *run)
         fixture_must(fixture, fixture_vm_command_at(fixture, COMMAND_COPY_DESTROYED, VM,
                                                     number_of(run, vm_of(run)->peer.node)));
     }
-    start = fixture_vm_command_at(fixture, COMMAND_RESTART_AUTHORIZED, VM,
-                                  vm_disk_is_local(vm_of(run)) ? LOCAL_NODE : 0);
+    start = fixture_vm_command_at(
+        fixture, COMMAND_RESTART_AUTHORIZED, VM,
+        vm_disk_is_local(vm_of(run)) ? number_of(run, vm_of(run)->disk.node) : 0);
     start.time_s = vm_of(run)->guest.cards_held_until_s;
     assert_string_equal(fixture_try_as(fixture, FIXTURE_ALICE, start), "none");
     fixture_bring_up(fixture, VM);
     fixture_delete(fixture, VM);
     fixture_restore(fixture);
-    eraser = disk_eraser(fixture->registry, vm_of(run));
-    assert_non_null(eraser);
-    fixture_must(fixture, fixture_vm_command_at(fixture, COMMAND_DISK_ERASED, VM,
-                                                number_of(run, eraser->id)));
+    do_pending(run);
+    while (pending_of_vm(fixture->registry, vm_of(run), pending) > 0) {
+        assert_false(registry_vm_is_purgeable(fixture->registry, vm_of(run), UINT64_MAX));
+        fixture_must(fixture, fixture_vm_command_at(fixture, COMMAND_DISK_ERASED, VM,
+                                                    number_of(run, pending[0].node->id)));
+    }
+    for (unsigned place = 0; place <= SHARED && !run->was_recovered; place++) {
+        assert_true(run->folders[place].disk == 0 && run->folders[place].count == 0);
+    }
     assert_true(registry_vm_is_purgeable(fixture->registry, vm_of(run), UINT64_MAX));
 }
 
@@ -311,10 +484,11 @@ static void run_seed(uint64_t seed)
     for (unsigned node = 0; node < LOCAL_NODE; node++) {
         fixture_must(&run.fixture, fixture_storage(&run.fixture, node, "nas", 0));
     }
-    launch = fixture_lasting_launch(&run.fixture, VM, seed % 4 == 0 ? LOCAL_NODE : 0);
+    launch = fixture_lasting_launch(&run.fixture, VM, seed % 2 == 0 ? LOCAL_NODE : 0);
     launch.launch_authorized.policy.may_restart = draw(&run, 4) != 0;
     launch.launch_authorized.policy.on_quarantine = draw(&run, ON_QUARANTINE_MIGRATE + 1);
     fixture_must(&run.fixture, launch);
+    folder_of(&run, vm_of(&run)->owner.node)->disk = run.newest = 1;
     for (unsigned i = 0; i < COMMAND_COUNT; i++) {
         step(&run);
     }

@@ -5,6 +5,7 @@
  */
 #include "tests/simulation/world.h"
 
+#include "tcd/core/disk_moves.h"
 #include "tcd/core/placement.h"
 #include "tests/support/guest_fixture.h"
 
@@ -43,7 +44,7 @@ struct stamp disk_stamp_of(const struct disk_state *state)
 
 static struct files *files_of(struct world *world, unsigned host, unsigned vm)
 {
-    return &world->files[vm][disk_storage_of(host)[0] ? HOST_COUNT : host];
+    return &folder_of(world, host, vm)->disk;
 }
 
 static struct stamp stamp_of_files(const struct files *files)
@@ -65,11 +66,11 @@ static bool files_continue(const struct files *files, struct stamp remembered)
 static void files_turn_back(struct world *world, unsigned vm)
 {
     for (unsigned place = 0; place <= HOST_COUNT; place++) {
-        struct files *files = &world->files[vm][place];
+        struct files *files = &world->folders[vm][place].disk;
 
         if (files->sequence > 0) {
             files->flushed = files->sequence = world_draw(world, files->sequence);
-            world->is_turned_back[vm] = true;
+            world->is_turned_back[vm] = world->oracle.has_given_up[vm] = true;
         }
     }
 }
@@ -94,6 +95,10 @@ void disk_open(struct world *world, unsigned host, const struct message *order)
     struct files *files = files_of(world, host, order->vm);
     struct store *store = &world->hosts[host].copies[order->vm].store;
 
+    folder_of(world, host, order->vm)->is_made = true;
+    if (order->restore != 0) {
+        folder_restore(world, order);
+    }
     if (!files_continue(files, order->disk)) {
         refuse_files(world, host, order);
         return;
@@ -174,24 +179,6 @@ void disk_lose_power(struct world *world, unsigned host, unsigned vm)
     }
 }
 
-void disk_erase(struct world *world, unsigned host, unsigned vm)
-{
-    if (!world->oracle.is_deleted[vm]) {
-        world_fail(world, "the disk of VM %u is erased, and nobody has deleted it", vm);
-    }
-    memset(files_of(world, host, vm), 0, sizeof(struct files));
-}
-
-bool disk_has_files(const struct world *world, unsigned vm)
-{
-    for (unsigned place = 0; place <= HOST_COUNT; place++) {
-        if (world->files[vm][place].mark != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* ---- the owner ---- */
 
 static void owner_proposes(struct world *world, struct replica *replica, const struct vm *vm,
@@ -205,6 +192,32 @@ static void owner_proposes(struct world *world, struct replica *replica, const s
     replica_propose(replica, command, NULL);
 }
 
+/* Whether that is possible now is for the state to say. */
+static void owner_minds_snapshots(struct world *world, struct replica *replica, const struct vm *vm)
+{
+    struct command command = {.kind = COMMAND_SNAPSHOT_REQUESTED, .vm.snapshot = {"a"}};
+    const uint32_t draw = world_draw(world, 8);
+
+    command.vm.snapshot.text[0] += (char)world_draw(world, SNAPSHOT_NAME_COUNT);
+    if (draw < 2) {
+        command.kind = COMMAND_SNAPSHOT_DELETED;
+    } else if (vm->snapshots.restore != 0) {
+        command.kind = COMMAND_RESTORE_CANCELLED;
+    } else if (draw < 6 && vm_has_ended(vm) && vm->snapshots.count > 0) {
+        command.kind = COMMAND_SNAPSHOT_RESTORED;
+        command.vm.snapshot = vm->snapshots.items[0].name;
+    }
+    owner_proposes(world, replica, vm, &command);
+}
+
+static bool owner_accepts(struct world *world, const struct replica *replica, const struct vm *vm,
+                          bool can_start)
+{
+    return vm->disk.found.closed &&
+           (vm->disk.spare == 0 || (disk_spare_is_in_reach(replica->registry, vm) &&
+                                    (!can_start || world_draw(world, 2) == 0)));
+}
+
 /* When the faults are over it starts each of its VMs, and deletes those that no node takes. */
 void disk_owner_acts(struct world *world, struct replica *replica, const struct vm *vm)
 {
@@ -213,6 +226,9 @@ void disk_owner_acts(struct world *world, struct replica *replica, const struct 
     struct command command = {.kind = COMMAND_VM_DELETED};
     const struct node *node;
 
+    if (vm->state != VM_DELETED && world_chance(world, vm_has_ended(vm) ? 6 : 40)) {
+        owner_minds_snapshots(world, replica, vm);
+    }
     if (vm->state == VM_RUNNING && world_chance(world, 100)) {
         command.kind = world_draw(world, 2) == 0 ? COMMAND_DISK_RESIZED : COMMAND_VM_STOP_REQUESTED;
         command.vm.disk_size = vm->guest.traits.disk_size + DISK_SECTOR_SIZE;
@@ -222,11 +238,12 @@ void disk_owner_acts(struct world *world, struct replica *replica, const struct 
         (!world->calm && world_draw(world, OWNER_RESTS_SCANS) != 0)) {
         return;
     }
-    if (vm->state == VM_STOPPED && oracle_is_at_rest(world, vm) && world_chance(world, 4)) {
+    if (vm->state == VM_STOPPED && vm->disk.spare == 0 && oracle_is_at_rest(world, vm) &&
+        world_chance(world, 4)) {
         files_turn_back(world, number);
     }
     node = placement_pick(replica->registry, &demand, 0);
-    if (vm->disk.found.closed) {
+    if (owner_accepts(world, replica, vm, node != NULL)) {
         command.kind = COMMAND_DISK_ACCEPTED;
         command.vm.found = vm->disk.found;
     } else if (node && !world_chance(world, 10)) {

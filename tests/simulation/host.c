@@ -190,6 +190,9 @@ static void advance_migration(struct world *world, unsigned index, unsigned vm)
         source->transfer_at_ms = now + world_draw(world, MIGRATION_STEP_MS);
     } else if (source->state == COPY_FROZEN && source->frozen_by_migration && connected &&
                now >= source->transfer_at_ms) {
+        if (disk_lasts(vm)) {
+            folder_send(world, index, vm);
+        }
         destination->state = COPY_FROZEN;
         destination->transferred = true;
         destination->store = (struct store){.has_memory = true, .state = source->store.state};
@@ -381,7 +384,9 @@ static void receive_ticket(struct world *world, struct copy *copy, const struct 
     copy->transferred = false;
     copy->frozen_by_migration = false;
     copy->lost_generation = 0;
+    memcpy(copy->ready, message->ready, sizeof copy->ready);
     if (!source) {
+        folder_expect(world, message->to, message->vm);
         copy->state = COPY_INCOMING;
         copy->store = (struct store){0};
         copy->last = (struct stamp){0};
@@ -429,7 +434,30 @@ static void receive_destroy(struct world *world, const struct message *message)
         reply.disk = copy->last;
     } else if (message->kind == MESSAGE_ERASE) {
         reply.kind = MESSAGE_ERASED;
-        disk_erase(world, message->to, message->vm);
+        folder_erase(world, message->to, message->vm);
+    }
+    send(world, &reply);
+}
+
+/* Of a VM that is here only while it runs under that generation's grant. */
+static void receive_snapshot(struct world *world, const struct copy *copy,
+                             const struct message *message)
+{
+    const bool runs = copy->state == COPY_RUNNING && copy->grant_generation == message->generation;
+    struct message reply = from_host(world, message->to, MESSAGE_TIDIED);
+    const struct snapshot_files *snapshot;
+
+    reply.vm = message->vm;
+    reply.generation = message->generation;
+    reply.number = message->number;
+    if (message->kind == MESSAGE_TIDY) {
+        folder_tidy(world, message);
+    } else if (runs || copy->state == COPY_ABSENT) {
+        snapshot = folder_snapshot(world, message, runs);
+        reply.kind = snapshot ? MESSAGE_TAKEN : MESSAGE_NOT_TAKEN;
+        reply.disk = snapshot ? snapshot->cut : (struct stamp){0};
+    } else {
+        return;
     }
     send(world, &reply);
 }
@@ -480,6 +508,8 @@ void host_receive(struct world *world, const struct message *message)
     } else if (message->kind == MESSAGE_TICKET_SOURCE ||
                message->kind == MESSAGE_TICKET_DESTINATION) {
         receive_ticket(world, copy, message);
+    } else if (message->kind == MESSAGE_SNAPSHOT || message->kind == MESSAGE_TIDY) {
+        receive_snapshot(world, copy, message);
     } else if (message->kind == MESSAGE_PAUSE) {
         receive_pause(world, message->to, copy, message);
     } else {

@@ -1,9 +1,10 @@
-# tests/simulation: 1,000 seeds with ./check --all, 400 of them with five members; otherwise a sixth of each.
+# tests/simulation: 1,000 seeds with ./check --all, 400 of them with five members; otherwise a seventh of each.
 # By hand: cluster_3 REPLICAS FIRST LAST [-v]; a seed that fails is appended to tests/simulation/seeds.
 SIMULATION_SOURCES = \
 	%D%/client.c \
 	%D%/coordinator.c \
 	%D%/disks.c \
+	%D%/folders.c \
 	%D%/host.c \
 	%D%/main.c \
 	%D%/network.c \

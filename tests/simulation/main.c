@@ -41,7 +41,8 @@ static bool passes(unsigned replicas, uint64_t seed, struct broken broken, bool 
             "# seed %llu: %llu revisions, %llu refused, %llu repeated, %llu releases, "
             "%llu migrations, %llu reverts, %llu restarts, %llu readoptions, "
             "%llu withdrawals, %llu evacuations, %llu openings, %llu handovers, "
-            "%llu acceptances, %llu erasures\n",
+            "%llu acceptances, %llu erasures, %llu snapshots, %llu restores, "
+            "%llu moves, %llu spares\n",
             (unsigned long long)seed, (unsigned long long)world.oracle.history_count,
             (unsigned long long)world.oracle.refusals, (unsigned long long)world.oracle.repeats,
             (unsigned long long)world.oracle.releases, (unsigned long long)world.oracle.migrations,
@@ -50,8 +51,9 @@ static bool passes(unsigned replicas, uint64_t seed, struct broken broken, bool 
             (unsigned long long)world.oracle.withdrawals,
             (unsigned long long)world.oracle.evacuations, (unsigned long long)world.oracle.openings,
             (unsigned long long)world.oracle.handovers,
-            (unsigned long long)world.oracle.acceptances,
-            (unsigned long long)world.oracle.erasures);
+            (unsigned long long)world.oracle.acceptances, (unsigned long long)world.oracle.erasures,
+            (unsigned long long)world.oracle.snapshots, (unsigned long long)world.oracle.restores,
+            (unsigned long long)world.oracle.moves, (unsigned long long)world.oracle.spares);
     }
     return good;
 }
@@ -147,7 +149,7 @@ static bool runs_all(void)
 
 static uint64_t last_seed(void)
 {
-    return runs_all() ? CHECK_LAST : CHECK_FIRST + (CHECK_LAST - CHECK_FIRST) / 6;
+    return runs_all() ? CHECK_LAST : CHECK_FIRST + (CHECK_LAST - CHECK_FIRST) / 7;
 }
 
 int main(int argc, char **argv)

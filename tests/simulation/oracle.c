@@ -79,6 +79,7 @@ static void follow_manifest(struct world *world, const struct command *command)
             /* Its registration is worth nothing any more, also when it comes back. */
             oracle->revoked[host] = false;
             oracle->registration[host] = 0;
+            oracle->was_out[host] = true;
         }
         oracle->listed[host] = listed;
     }
@@ -172,7 +173,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_NODE_REVOKED:
         for (host = 0; host < HOST_COUNT; host++) {
             if (strcmp(fixture_node_name(host).text, command->node_revoked.node.text) == 0) {
-                oracle->revoked[host] = true;
+                oracle->revoked[host] = oracle->was_out[host] = true;
             }
         }
         break;
@@ -231,6 +232,8 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_STOPPED:
     case COMMAND_VM_FENCED:
     case COMMAND_VM_DELETED:
+    case COMMAND_SNAPSHOT_RESTORED:
+    case COMMAND_RESTORE_CANCELLED:
         check_generation(world, vm, outcome, true);
         break;
     case COMMAND_GRANT_ISSUED:
@@ -245,6 +248,12 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_DISK_ACCEPTED:
     case COMMAND_DISK_RESIZED:
     case COMMAND_DISK_ERASED:
+    case COMMAND_SNAPSHOT_REQUESTED:
+    case COMMAND_SNAPSHOT_ASSIGNED:
+    case COMMAND_SNAPSHOT_TAKEN:
+    case COMMAND_SNAPSHOT_FAILED:
+    case COMMAND_SNAPSHOT_DELETED:
+    case COMMAND_DISK_TIDIED:
         check_generation(world, vm, outcome, false);
         break;
     case COMMAND_NETWORK_ADDED:
@@ -274,9 +283,30 @@ static void follow(struct world *world, const struct command *command,
     }
 }
 
-/* No grant before the opening is committed. */
-static void follow_disk(struct world *world, const struct command *command, unsigned vm)
+/* The remembered state may have gone back. */
+static void follow_owners_word(struct world *world, const struct command *command,
+                               const struct vm *record, unsigned vm)
 {
+    struct oracle *oracle = &world->oracle;
+
+    if (!vm_is_owned_by(record, &command->actor)) {
+        world_fail(world, "%s by somebody who does not own VM %u", command_kind_name(command->kind),
+                   vm);
+    }
+    oracle->remembered[vm] = disk_stamp_of(&record->disk.state);
+    oracle->has_given_up[vm] = true;
+    oracle->restore[vm] = record->snapshots.restore;
+    oracle->acceptances += command->kind == COMMAND_DISK_ACCEPTED;
+    oracle->spares += command->kind == COMMAND_DISK_ACCEPTED && record->disk.spare != 0;
+    /* A start may have overwritten the disk already. */
+    world->is_turned_back[vm] |= command->kind == COMMAND_RESTORE_CANCELLED;
+}
+
+/* No grant before the opening is committed. */
+static void follow_disk(struct world *world, const struct registry *registry,
+                        const struct command *command, const struct vm *record)
+{
+    const unsigned vm = world_vm_number(&record->id);
     struct oracle *oracle = &world->oracle;
 
     if (command->kind == COMMAND_RESTART_AUTHORIZED) {
@@ -285,17 +315,22 @@ static void follow_disk(struct world *world, const struct command *command, unsi
         oracle->is_opened[vm] = true;
         oracle->openings++;
         world->is_turned_back[vm] = false;
+        if (oracle->restore[vm] != 0) {
+            folder_check_restored(world, registry, record, TAKE(oracle->restore[vm]));
+            oracle->restores++;
+        }
     } else if (command->kind == COMMAND_GRANT_ISSUED && !oracle->is_opened[vm]) {
         world_fail(world, "VM %u is granted before its disk was opened", vm);
-    } else if (command->kind == COMMAND_DISK_ACCEPTED) {
-        oracle->remembered[vm] = disk_stamp_of(&command->vm.found);
-        oracle->acceptances++;
+    } else if (command->kind == COMMAND_DISK_ACCEPTED ||
+               command->kind == COMMAND_SNAPSHOT_RESTORED ||
+               command->kind == COMMAND_RESTORE_CANCELLED) {
+        follow_owners_word(world, command, record, vm);
     }
-    oracle->is_deleted[vm] |= command->kind == COMMAND_VM_DELETED;
+    oracle->snapshots += command->kind == COMMAND_SNAPSHOT_TAKEN;
     oracle->erasures += command->kind == COMMAND_DISK_ERASED;
 }
 
-/* What is remembered goes back by nothing but an acceptance. */
+/* What is remembered goes back by nothing but an owner's word. */
 static void follow_disks(struct world *world, const struct registry *registry,
                          const struct command *command, const struct outcome *outcome)
 {
@@ -313,8 +348,10 @@ static void follow_disks(struct world *world, const struct registry *registry,
         }
         if (is_executed && (command_kind_rests(command->kind) & RESTS_GENERATION) &&
             digest_equal(&command->vm.vm, &vm->id)) {
-            follow_disk(world, command, number);
+            follow_disk(world, registry, command, vm);
         }
+        world->oracle.is_local[number] = vm_disk_is_local(vm);
+        folders_check(world, registry, vm);
         before = &world->oracle.remembered[number];
         if (now.sequence < before->sequence || now.writer < before->writer ||
             (now.sequence == before->sequence && now.chain != before->chain)) {
@@ -323,6 +360,8 @@ static void follow_disks(struct world *world, const struct registry *registry,
         }
         world->oracle.handovers +=
             command->kind == COMMAND_MIGRATION_DONE && now.writer != before->writer;
+        world->oracle.moves += command->kind == COMMAND_MIGRATION_DONE &&
+                               now.writer != before->writer && vm_disk_is_local(vm);
         *before = now;
     }
 }
@@ -388,7 +427,7 @@ void oracle_copy_runs(struct world *world, unsigned host, unsigned vm)
     }
 }
 
-static const struct registry *newest(const struct world *world)
+const struct registry *oracle_registry(const struct world *world)
 {
     const struct registry *registry = world->replicas[0].registry;
 
@@ -398,6 +437,13 @@ static const struct registry *newest(const struct world *world)
         }
     }
     return registry;
+}
+
+const struct vm *oracle_vm(const struct world *world, unsigned vm)
+{
+    const struct digest id = world_vm_id(vm);
+
+    return registry_vm(oracle_registry(world), &id);
 }
 
 bool oracle_is_current(const struct world *world, const struct message *message)
@@ -419,7 +465,7 @@ static bool is_complete(const struct copy *copy)
 void oracle_copy_goes(struct world *world, unsigned host, unsigned vm)
 {
     const struct digest id = world_vm_id(vm);
-    const struct vm *known = registry_vm(newest(world), &id);
+    const struct vm *known = registry_vm(oracle_registry(world), &id);
 
     if (world->trace) {
         printf("# %6llu ms VM %u goes from host %u\n", (unsigned long long)world_now(world), vm,
@@ -428,8 +474,8 @@ void oracle_copy_goes(struct world *world, unsigned host, unsigned vm)
     if (!known || (known->state != VM_MIGRATING && known->state != VM_RESUMING) ||
         known->stop_requested ||
         world->hosts[host].copies[vm].seen == world->oracle.stopped_generation[vm] ||
-        (world_host_number(newest(world), known->owner.node) != host &&
-         world_host_number(newest(world), known->peer.node) != host) ||
+        (world_host_number(oracle_registry(world), known->owner.node) != host &&
+         world_host_number(oracle_registry(world), known->peer.node) != host) ||
         !is_complete(&world->hosts[host].copies[vm])) {
         return;
     }
@@ -452,9 +498,11 @@ static bool vm_is_settled(const struct world *world, const struct registry *regi
         running += world->hosts[host].copies[number].state == COPY_RUNNING;
     }
     /* Its owner has started or deleted it, and then the files go wherever a host can reach them. */
+    if (vm_disk_lasts(vm) && !folders_are_tidy(world, registry, vm)) {
+        return false;
+    }
     if (vm_disk_lasts(vm) && vm->state != VM_RUNNING) {
-        return vm->state == VM_DELETED && running == 0 && !disk_awaits_erasure(registry, vm) &&
-               (vm->disk.is_to_erase || !disk_has_files(world, number));
+        return vm->state == VM_DELETED && running == 0 && !disk_awaits_erasure(registry, vm);
     }
     switch (vm->state) {
     case VM_RUNNING:
@@ -477,7 +525,7 @@ static bool vm_is_settled(const struct world *world, const struct registry *regi
 
 bool oracle_is_settled(const struct world *world)
 {
-    const struct registry *registry = newest(world);
+    const struct registry *registry = oracle_registry(world);
     const struct vm *vm;
     size_t cursor = 0;
 
@@ -532,7 +580,7 @@ static void describe(const struct world *world, const struct registry *registry,
 
 static void say_what_is_unsettled(struct world *world)
 {
-    const struct registry *registry = newest(world);
+    const struct registry *registry = oracle_registry(world);
     const struct vm *vm;
     size_t cursor = 0;
 

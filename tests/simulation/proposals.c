@@ -1,6 +1,8 @@
 /* What a leading coordinator does: answers hosts and clients, and does what is pending. */
 #include "tests/simulation/world.h"
 
+#include "tcd/core/disk_snapshots.h"
+#include "tcd/core/disks.h"
 #include "tcd/core/pending.h"
 #include "tcd/core/placement.h"
 #include "tests/support/core_fixture.h"
@@ -33,6 +35,17 @@ static struct command begin_vm(const struct world *world, const struct replica *
     return command;
 }
 
+static void name_snapshots(const struct vm *vm, struct message *message)
+{
+    const struct disk_order order = disk_order_of(vm);
+
+    for (unsigned i = 0; i < order.snapshot_count; i++) {
+        message->ready[i] = (uint32_t)order.snapshots[i];
+    }
+    message->restore = (uint32_t)order.restore;
+    message->number = snapshots_bound(vm);
+}
+
 static void tell(struct world *world, const struct replica *replica, enum message_kind kind,
                  const struct vm *vm, const struct node *node)
 {
@@ -46,6 +59,7 @@ static void tell(struct world *world, const struct replica *replica, enum messag
         message.migration = vm->migration;
         message.start_generation = vm->start_generation;
         message.disk = disk_stamp_of(&vm->disk.state);
+        name_snapshots(vm, &message);
         message.peer = world_host_number(
             replica->registry, vm->owner.node == node->id ? vm->peer.node : vm->owner.node);
     }
@@ -127,6 +141,12 @@ static void receive_report(struct world *world, struct replica *replica,
         command.vm.disk = disk_state_of(message->disk);
     } else if (message->kind == MESSAGE_ERASED) {
         command.kind = COMMAND_DISK_ERASED;
+    } else if (message->kind >= MESSAGE_TAKEN && message->kind <= MESSAGE_TIDIED) {
+        command.kind = message->kind == MESSAGE_TAKEN    ? COMMAND_SNAPSHOT_TAKEN
+                       : message->kind == MESSAGE_TIDIED ? COMMAND_DISK_TIDIED
+                                                         : COMMAND_SNAPSHOT_FAILED;
+        command.vm.snapshot_number = message->number;
+        command.vm.disk = disk_state_of(message->disk);
     } else if (message->kind == MESSAGE_PAUSED) {
         oracle_copy_paused(world, message->from, message->vm, message->generation);
         replica->paused_generation[message->vm] = message->generation;
@@ -400,6 +420,17 @@ static void do_pending(struct world *world, struct replica *replica, const struc
         break;
     case PENDING_ERASE:
         tell(world, replica, MESSAGE_ERASE, vm, pending->node);
+        break;
+    case PENDING_SNAPSHOT:
+        tell(world, replica, MESSAGE_SNAPSHOT, vm, pending->node);
+        break;
+    case PENDING_ASSIGN:
+        command.kind = COMMAND_SNAPSHOT_ASSIGNED;
+        command.vm.snapshot_number = snapshot_wanted(vm)->number;
+        replica_propose(replica, &command, NULL);
+        break;
+    case PENDING_TIDY:
+        tell(world, replica, MESSAGE_TIDY, vm, pending->node);
         break;
     case PENDING_READOPT: /* with the inventory in the next renewal */
     case PENDING_KIND_COUNT:

@@ -4,8 +4,9 @@
  * drawn from one seed; the same seed gives the same run.
  *
  * What is real: the core, the log entries, raft. What is played: the coordinators' shell
- * (coordinator.c), launcher and agent (host.c), stores and files (disks.c), clients (client.c), all
- * after docs/PROTOCOL.md, sections 3 to 5. What must never happen is watched by oracle.c.
+ * (coordinator.c), launcher and agent (host.c), stores (disks.c), their files (folders.c), clients
+ * (client.c), all after docs/PROTOCOL.md, sections 3 to 5. What must never happen is watched by
+ * oracle.c.
  */
 #ifndef TCCP_TESTS_SIMULATION_WORLD_H
 #define TCCP_TESTS_SIMULATION_WORLD_H
@@ -25,6 +26,8 @@ enum {
     HISTORY_MAX = 20000,
     REQUEST_MAX = 400, /* of a client */
     WRITE_MAX = 600,   /* to one disk */
+    SNAPSHOT_NAME_COUNT = 2,
+    SNAPSHOT_FILES_MAX = 4, /* that a folder has room for */
 
     LEASE_MS = 2000,
     SCAN_MS = 150,
@@ -57,6 +60,8 @@ enum message_kind {
     MESSAGE_STOP,
     MESSAGE_PAUSE,
     MESSAGE_ERASE,
+    MESSAGE_SNAPSHOT,
+    MESSAGE_TIDY,
     /* to a coordinator */
     MESSAGE_REGISTER,
     MESSAGE_RENEW,
@@ -68,6 +73,9 @@ enum message_kind {
     MESSAGE_PAUSED, /* frozen, as asked at that generation */
     MESSAGE_OPENED, /* its disk */
     MESSAGE_ERASED,
+    MESSAGE_TAKEN,
+    MESSAGE_NOT_TAKEN,
+    MESSAGE_TIDIED,
     MESSAGE_REQUEST,
     /* to a client */
     MESSAGE_ANSWER,
@@ -85,6 +93,21 @@ struct files {
     uint32_t mark; /* the writer that began last */
     uint32_t sequence, flushed;
     uint32_t chains[WRITE_MAX + 1]; /* after each write */
+};
+
+struct snapshot_files {
+    uint32_t number;  /* 0: there are none */
+    unsigned taker;   /* host */
+    struct stamp cut; /* by a store that ran */
+    bool is_turned_back;
+    struct files files;
+};
+
+struct folder {
+    bool is_made;
+    struct files disk;
+    struct snapshot_files snapshots[SNAPSHOT_FILES_MAX];
+    uint64_t tidy_below;
 };
 
 struct store {
@@ -118,6 +141,7 @@ struct message {
     uint64_t id;
     uint64_t start_generation;
     struct stamp disk, found;
+    uint32_t ready[SNAPSHOT_NAME_COUNT], restore; /* numbers of snapshots */
     struct inventory_item inventory[VM_MAX];
 };
 
@@ -135,7 +159,8 @@ struct copy {
     enum stop_cause cause;
     uint64_t started; /* no order to start at this generation, or an earlier one, is new */
     struct store store;
-    struct stamp last; /* to be reported with its end */
+    uint32_t ready[SNAPSHOT_NAME_COUNT]; /* snapshots that go along */
+    struct stamp last;                   /* to be reported with its end */
 };
 
 struct host {
@@ -218,9 +243,13 @@ struct oracle {
     unsigned migration_vm[HISTORY_MAX];
     unsigned executed[CLIENT_COUNT][REQUEST_MAX + 1];
     uint64_t stopped_generation[VM_MAX]; /* at which its policy ended it on a bad node */
-    bool is_opened[VM_MAX], is_deleted[VM_MAX];
+    bool is_opened[VM_MAX], is_local[VM_MAX];
+    bool has_given_up[VM_MAX]; /* writes, by its owner's word */
+    bool was_out[HOST_COUNT];  /* revoked, or not in the manifest */
+    uint64_t restore[VM_MAX];
     struct stamp remembered[VM_MAX];
     uint64_t openings, handovers, acceptances, erasures;
+    uint64_t snapshots, restores, moves, spares;
     uint64_t withdrawals, evacuations;
     uint64_t releases, migrations, reverts, restarts, readoptions, refusals, repeats;
 };
@@ -236,8 +265,8 @@ struct world {
     struct message messages[MESSAGE_MAX];
     size_t message_end; /* none lies there or beyond */
     uint64_t sent;
-    struct files files[VM_MAX][HOST_COUNT + 1]; /* the last place is the shared folder */
-    bool is_turned_back[VM_MAX];                /* and not opened since */
+    struct folder folders[VM_MAX][HOST_COUNT + 1]; /* the last one is the shared one */
+    bool is_turned_back[VM_MAX];                   /* and not opened since */
     uint32_t write_count;
     uint64_t keys; /* numbers of trusted keys and nonces given so far */
     unsigned vm_count;
@@ -287,10 +316,27 @@ void disk_write(struct world *world, unsigned host, unsigned vm);
 /* Zeroes of a store that has not begun. */
 struct stamp disk_flush(struct world *world, unsigned host, unsigned vm, bool closes);
 void disk_lose_power(struct world *world, unsigned host, unsigned vm);
-void disk_erase(struct world *world, unsigned host, unsigned vm);
-bool disk_has_files(const struct world *world, unsigned vm);
 void disk_prepare(struct world *world, struct replica *replica);
 void disk_owner_acts(struct world *world, struct replica *replica, const struct vm *vm);
+
+/* folders.c */
+struct folder *folder_of(struct world *world, unsigned host, unsigned vm);
+void folder_erase(struct world *world, unsigned host, unsigned vm);
+/* The destination of a migration makes room for a local disk; the source sends it. */
+void folder_expect(struct world *world, unsigned host, unsigned vm);
+void folder_send(struct world *world, unsigned host, unsigned vm);
+void folder_tidy(struct world *world, const struct message *command);
+/* NULL: it has failed. */
+const struct snapshot_files *folder_snapshot(struct world *world, const struct message *command,
+                                             bool runs);
+void folder_restore(struct world *world, const struct message *order);
+/* Each ready snapshot lies with the disk; the disk that was just opened is that snapshot. */
+void folders_check(struct world *world, const struct registry *registry, const struct vm *vm);
+void folder_check_restored(struct world *world, const struct registry *registry,
+                           const struct vm *vm, uint64_t restored);
+/* Nothing lies anywhere that nobody needs, and nothing is still to be done there. */
+bool folders_are_tidy(const struct world *world, const struct registry *registry,
+                      const struct vm *vm);
 
 /* coordinator.c, proposals.c */
 void replica_start(struct world *world, unsigned replica);
@@ -319,6 +365,9 @@ void oracle_applied(struct world *world, const struct replica *replica,
 void oracle_copy_runs(struct world *world, unsigned host, unsigned vm);
 void oracle_copy_paused(struct world *world, unsigned host, unsigned vm, uint64_t generation);
 void oracle_copy_goes(struct world *world, unsigned host, unsigned vm);
+/* The newest state, and a VM that it knows. */
+const struct registry *oracle_registry(const struct world *world);
+const struct vm *oracle_vm(const struct world *world, unsigned vm);
 /* By the newest state: the message is of the VM's generation; so is this record. */
 bool oracle_is_current(const struct world *world, const struct message *message);
 bool oracle_is_at_rest(const struct world *world, const struct vm *vm);

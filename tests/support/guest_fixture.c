@@ -1,5 +1,7 @@
 #include "tests/support/guest_fixture.h"
 
+#include "tcd/core/disk_snapshots.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -93,6 +95,19 @@ struct command fixture_storage(const struct fixture *fixture, unsigned node, con
 
     strcpy(command.host_reported.storage, storage);
     command.host_reported.disk_space = disk_space;
+    return command;
+}
+
+struct command fixture_snapshot_command(const struct fixture *fixture, enum command_kind kind,
+                                        unsigned vm, unsigned node, const char *name)
+{
+    struct command command = fixture_vm_command_at(fixture, kind, vm, node);
+
+    if (command_kind_roles(kind) != 0) {
+        command.actor = fixture_key_id(FIXTURE_ALICE);
+    }
+    strcpy(command.vm.snapshot.text, name);
+    command.vm.snapshot_number = snapshots_bound(fixture_vm(fixture, vm));
     return command;
 }
 

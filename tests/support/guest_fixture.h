@@ -31,6 +31,10 @@ struct command fixture_storage(const struct fixture *fixture, unsigned node, con
                                uint64_t disk_space);
 /* After so many writes; the chain follows from their number. */
 struct disk_state fixture_disk_state(uint64_t writer, uint64_t sequence, bool closed);
+/* Alice's about the snapshot of this name; or that node's about the wanted one, or the present
+ * bound. */
+struct command fixture_snapshot_command(const struct fixture *fixture, enum command_kind kind,
+                                        unsigned vm, unsigned node, const char *name);
 
 /* The command is accepted. */
 void fixture_must(struct fixture *fixture, struct command command);

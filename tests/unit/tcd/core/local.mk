@@ -2,11 +2,14 @@
 check_LIBRARIES += tests/support/libcorefixture.a
 tests_support_libcorefixture_a_SOURCES = \
 	tests/support/core_fixture.c tests/support/core_fixture.h \
-	tests/support/guest_fixture.c tests/support/guest_fixture.h
+	tests/support/guest_fixture.c tests/support/guest_fixture.h \
+	tests/unit/tcd/core/disk_steps.h
 LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
 UNIT_CORE = \
 	tests/unit/tcd/core/test_command \
+	tests/unit/tcd/core/test_disk_moves \
+	tests/unit/tcd/core/test_disk_snapshots \
 	tests/unit/tcd/core/test_disks \
 	tests/unit/tcd/core/test_guests \
 	tests/unit/tcd/core/test_level \
@@ -25,6 +28,8 @@ check_PROGRAMS += $(UNIT_CORE)
 TESTS += $(UNIT_CORE)
 
 tests_unit_tcd_core_test_command_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_disk_moves_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_disk_snapshots_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_level_LDADD = tests/support/libsofttpm.a $(LINK_CORE_TEST)

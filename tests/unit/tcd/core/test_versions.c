@@ -73,6 +73,14 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_DISK_ACCEPTED] = "generation",
     [COMMAND_DISK_RESIZED] = "generation",
     [COMMAND_DISK_ERASED] = "registration generation",
+    [COMMAND_SNAPSHOT_REQUESTED] = "generation",
+    [COMMAND_SNAPSHOT_ASSIGNED] = "registration generation",
+    [COMMAND_SNAPSHOT_TAKEN] = "registration generation",
+    [COMMAND_SNAPSHOT_FAILED] = "registration generation",
+    [COMMAND_SNAPSHOT_DELETED] = "generation",
+    [COMMAND_SNAPSHOT_RESTORED] = "generation",
+    [COMMAND_RESTORE_CANCELLED] = "generation",
+    [COMMAND_DISK_TIDIED] = "registration generation",
 };
 
 /* Two nodes with leases. VM 1 is brought to where the command is legal. */
@@ -119,6 +127,26 @@ static struct command make_of_disk(struct fixture *fixture, enum command_kind ki
         command.disks_noted.items = &note;
     }
     return command;
+}
+
+static struct command make_of_snapshot(struct fixture *fixture, enum command_kind kind)
+{
+    static const enum command_kind steps[] = {COMMAND_SNAPSHOT_REQUESTED, COMMAND_SNAPSHOT_ASSIGNED,
+                                              COMMAND_DISK_TIDIED,        COMMAND_SNAPSHOT_TAKEN,
+                                              COMMAND_SNAPSHOT_RESTORED,  COMMAND_RESTORE_CANCELLED,
+                                              COMMAND_SNAPSHOT_DELETED};
+    const enum command_kind last = kind == COMMAND_SNAPSHOT_FAILED ? COMMAND_SNAPSHOT_TAKEN : kind;
+
+    fixture_add_guests(fixture);
+    must(fixture, fixture_storage(fixture, 0, "nas", 0));
+    must(fixture, fixture_storage(fixture, 1, "nas", 0));
+    must(fixture, fixture_lasting_launch(fixture, 1, 0));
+    must(fixture, fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1));
+    fixture_expire(fixture, 0);
+    for (size_t i = 0; steps[i] != last; i++) {
+        must(fixture, fixture_snapshot_command(fixture, steps[i], 1, 1, "a"));
+    }
+    return fixture_snapshot_command(fixture, kind, 1, 1, "a");
 }
 
 /* A command that would be accepted. */
@@ -311,6 +339,16 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_DISK_RESIZED:
     case COMMAND_DISK_ERASED:
         command = make_of_disk(fixture, kind);
+        break;
+    case COMMAND_SNAPSHOT_REQUESTED:
+    case COMMAND_SNAPSHOT_ASSIGNED:
+    case COMMAND_SNAPSHOT_TAKEN:
+    case COMMAND_SNAPSHOT_FAILED:
+    case COMMAND_SNAPSHOT_DELETED:
+    case COMMAND_SNAPSHOT_RESTORED:
+    case COMMAND_RESTORE_CANCELLED:
+    case COMMAND_DISK_TIDIED:
+        command = make_of_snapshot(fixture, kind);
         break;
     case COMMAND_LEVEL_RAISED:
         command.level_raised.level = LEVEL_FIRST + 1;

@@ -6,6 +6,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk_message.h"
 #include "lib/protocol/migration_report.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/replication/replica.h"
 #include "tcd/state/proposals.h"
@@ -23,7 +24,8 @@ static struct {
     struct authority *authority;
     struct vm_orders *orders;
     uint64_t now_ms;
-    char told[256]; /* "grant@NODE;", or "ACTION@NODE WRITER/SEQUENCE GIB;" */
+    char told[256]; /* "grant@NODE;", "ACTION@NODE WRITER/SEQUENCE GIB;", "ACTION@NODE #NUMBER of
+                       READY;" */
     bool is_busy;   /* nothing is proposed */
     bool loses_commands;
     unsigned batches, notes;
@@ -54,9 +56,14 @@ static void tell_command(struct view payload, const char *node, char *text, size
 
     if (command->action == TCCP__VM_ACTION__VM_ACTION_DESTROY) {
         (void)snprintf(text, size, "destroy@%s;", node);
+    } else if (command->number != 0) {
+        assert_true(disk_order_of_message(command->disk, &order));
+        (void)snprintf(text, size, "%s@%s #%u of %u;",
+                       command->action == TCCP__VM_ACTION__VM_ACTION_TIDY ? "tidy" : "snapshot",
+                       node, (unsigned)command->number, order.snapshot_count);
     } else {
         assert_true(disk_order_of_message(command->disk, &order));
-        assert_string_equal(order.storage, "nas");
+        assert_string_equal(order.storage, fixture_vm(&world.core, VM)->disk.storage);
         (void)snprintf(text, size, "%s@%s %u/%u %uG;",
                        command->action == TCCP__VM_ACTION__VM_ACTION_ERASE ? "erase" : "disk", node,
                        (unsigned)order.state.writer, (unsigned)order.state.sequence,
@@ -442,4 +449,178 @@ TEST(folder_and_space_of_a_node_enter_the_state_but_no_name_that_is_none)
     message.disk_space = 77;
     vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
     assert_int_equal(host->disk_space, 77);
+}
+
+/* --- snapshots --- */
+
+static const char *told_when_owner(enum command_kind kind, const char *name)
+{
+    fixture_must(&world.core, fixture_snapshot_command(&world.core, kind, VM, 0, name));
+    world.told[0] = '\0';
+    vm_orders_look(world.orders, &vm()->id);
+    return world.told;
+}
+
+static const char *answer(unsigned node, Tccp__VmEvent event, uint64_t number,
+                          const struct disk_state *state)
+{
+    Tccp__VmReport message = report_of(event);
+    Tccp__DiskState room;
+
+    message.number = number;
+    message.detail = protobuf_string("no\nroom");
+    message.disk = state ? disk_state_to_message(state, &room) : NULL;
+    return say(node, vm_orders_report, &message.base);
+}
+
+static void say_progress(unsigned node, uint64_t number, uint64_t copied_size, uint64_t size)
+{
+    Tccp__VmReport message = report_of(EVENT(DISK_COPYING));
+
+    message.number = number;
+    message.copied_size = copied_size;
+    message.copy_size = size;
+    (void)say(node, vm_orders_report, &message.base);
+}
+
+static const struct vm_snapshot *snapshot_a(void)
+{
+    return snapshot_by_name(vm(), "a");
+}
+
+TEST(a_snapshot_is_ordered_at_once_and_again_until_its_taker_reports_its_number)
+{
+    const struct disk_state cut = fixture_disk_state(1, 5, true);
+
+    bring_up();
+    assert_string_equal(told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a"), "snapshot@0 #1 of 0;");
+    (void)answer(1, EVENT(SNAPSHOT_TAKEN), 1, &cut);
+    (void)answer(0, EVENT(SNAPSHOT_TAKEN), 2, &cut);
+    (void)answer(0, EVENT(SNAPSHOT_TAKEN), 1, NULL);
+    assert_string_equal(told_after(LATER_MS), "snapshot@0 #1 of 0;");
+    (void)answer(0, EVENT(SNAPSHOT_TAKEN), 1, &cut);
+    assert_true(snapshot_a()->status == SNAPSHOT_READY && snapshot_a()->state.sequence == 5);
+    assert_string_equal(told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "b"), "snapshot@0 #2 of 1;");
+}
+
+TEST(a_snapshot_fails_whose_node_has_copied_another_disk)
+{
+    const struct disk_state cut = fixture_disk_state(9, 5, true);
+
+    bring_up();
+    (void)told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a");
+    assert_string_equal(answer(0, EVENT(SNAPSHOT_TAKEN), 1, &cut), "tidy@0 #3 of 0;");
+    assert_int_equal(snapshot_a()->status, SNAPSHOT_FAILED);
+}
+
+TEST(a_failure_has_its_reason_and_the_next_snapshot_follows_the_tidying_at_once)
+{
+    bring_up();
+    (void)told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a");
+    assert_string_equal(answer(0, EVENT(SNAPSHOT_FAILED), 1, NULL), "tidy@0 #3 of 0;");
+    assert_string_equal(snapshot_a()->detail, "no room");
+    assert_non_null(
+        strstr(told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a"), "snapshot@0 #3 of 0;"));
+    assert_string_equal(answer(1, EVENT(DISK_TIDIED), 3, NULL), "");
+    assert_string_equal(answer(0, EVENT(DISK_TIDIED), 2, NULL), "");
+    assert_string_equal(answer(0, EVENT(DISK_TIDIED), 3, NULL), "snapshot@0 #3 of 0;");
+    assert_string_equal(told_after(LATER_MS), "snapshot@0 #3 of 0;");
+}
+
+TEST(another_node_takes_the_snapshot_of_a_stopped_vm_under_another_number)
+{
+    bring_up();
+    (void)report(0, EVENT(ENDED), fixture_disk_state(1, 5, true));
+    (void)told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a");
+    fixture_expire(&world.core, 0);
+    assert_string_equal(told_after(0), "tidy@1 #2 of 0;snapshot@1 #2 of 0;");
+    (void)answer(1, EVENT(SNAPSHOT_TAKEN), 2, NULL);
+    assert_true(snapshot_a()->status == SNAPSHOT_READY && snapshot_a()->state.sequence == 5);
+}
+
+TEST(progress_counts_from_the_taker_for_the_present_attempt_and_never_exceeds_the_size)
+{
+    bring_up();
+    (void)told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a");
+    say_progress(0, 1, 7, 5);
+    say_progress(1, 1, 8, 9);
+    say_progress(0, 0, 8, 9);
+    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).copied_size, 7);
+    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).size, 7);
+    assert_int_equal(vm_orders_copy_progress(NULL, vm()).size, 0);
+    (void)report(0, EVENT(ENDED), (struct disk_state){0});
+    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).size, 0);
+}
+
+/* --- a local disk that moves --- */
+
+enum { MINUTE_MS = 60000 };
+
+static void begin_move(void)
+{
+    Tccp__MigrationReady ready = TCCP__MIGRATION_READY__INIT;
+
+    fixture_stop(&world.core);
+    fixture_start_guests(&world.core, 2);
+    fixture_must(&world.core, fixture_lasting_launch(&world.core, VM, 0));
+    bring_up();
+    fixture_must(&world.core, fixture_migration(&world.core, VM, 1));
+    vm_orders_release(world.orders, &vm()->id, ORDER_MIGRATE);
+    ready.migration = vm()->migration;
+    ready.address = protobuf_string("192.0.2.1:7000");
+    (void)say(1, vm_orders_migration_ready, &ready.base);
+}
+
+TEST(the_source_is_told_of_its_disk_with_every_ticket)
+{
+    begin_move();
+    assert_string_equal(told_after(0), "disk@0 1/0 1G;");
+    assert_string_equal(told_after(LATER_MS), "disk@0 1/0 1G;");
+}
+
+TEST(a_move_lasts_as_long_as_its_disk_advances_and_ends_a_minute_after)
+{
+    begin_move();
+    for (uint64_t copied = 1; copied <= 100; copied++) {
+        (void)told_after(MINUTE_MS / 2);
+        say_progress(0, 0, copied, 1000);
+    }
+    (void)told_after(MINUTE_MS / 2);
+    say_progress(1, 0, 500, 1000);
+    say_progress(0, 0, 100, 1000);
+    (void)told_after(MINUTE_MS / 2 + 1);
+    assert_int_equal(vm()->state, VM_MIGRATING);
+    say_progress(0, 0, 100, 1000);
+    (void)told_after(0);
+    assert_string_equal(vm()->detail, "the copy of its disk comes no further");
+}
+
+TEST(the_time_for_the_memory_counts_from_the_last_progress_of_the_disk)
+{
+    uint64_t memory_ms;
+
+    begin_move();
+    memory_ms = (vm()->memory_size >> 20) * 40;
+    (void)told_after(0);
+    (void)told_after(10 * MINUTE_MS);
+    say_progress(0, 0, 1000, 1000);
+    (void)told_after(MINUTE_MS + memory_ms / 2);
+    say_progress(0, 0, 1000, 1000);
+    (void)told_after(0);
+    assert_int_equal(vm()->state, VM_MIGRATING);
+    (void)told_after(memory_ms);
+    assert_string_equal(vm()->detail, "it takes too long");
+}
+
+TEST(a_leftover_is_erased_as_soon_as_its_copy_is_destroyed_and_until_its_node_says_so)
+{
+    begin_move();
+    (void)report(1, EVENT(MIGRATION_FAILED), (struct disk_state){0});
+    (void)report(0, EVENT(RESUMED), (struct disk_state){0});
+    say_status(FIXTURE_DISK_SIZE, "");
+    assert_string_equal(report(1, EVENT(DESTROYED), (struct disk_state){0}), "erase@1 1/0 1G;");
+    (void)report(0, EVENT(DISK_ERASED), (struct disk_state){0});
+    assert_string_equal(told_after(LATER_MS), "erase@1 1/0 1G;");
+    (void)report(1, EVENT(DISK_ERASED), (struct disk_state){0});
+    assert_string_equal(told_after(LATER_MS), "");
 }
