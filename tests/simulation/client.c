@@ -166,9 +166,15 @@ static bool launch_request(struct replica *replica, const struct request *reques
     const struct placement_demand demand = {
         .policy = &policy, .guest_version = disk_lasts(request->vm) ? GUEST_VERSION_SETUP : 0};
     const struct node *node = placement_pick(replica->registry, &demand, 0);
+    const struct node *unshared = world_node(replica->registry, HOST_COUNT - 1);
 
     if (!node) {
         return false;
+    }
+    /* Every other disk is to be a local one. */
+    if (disk_lasts(request->vm) && request->on && unshared &&
+        placement_objection(replica->registry, unshared, &demand) == OBJECTION_NONE) {
+        node = unshared;
     }
     registry_rest_on_node(node, &command->rests);
     command->launch_authorized.vm = world_vm_id(request->vm);

@@ -122,6 +122,27 @@ void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct
     assert_false(vm_disk_lasts(vm));
 }
 
+void vm_snapshots_ended(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                        const Tccp__VmReport *report, const char *detail)
+{
+    (void)orders, (void)vm, (void)node, (void)report, (void)detail;
+    fail();
+}
+
+void vm_snapshots_tidied(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                         const Tccp__VmReport *report)
+{
+    (void)orders, (void)vm, (void)node, (void)report;
+    fail();
+}
+
+void vm_snapshots_copying(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                          const Tccp__VmReport *report)
+{
+    (void)orders, (void)vm, (void)node, (void)report;
+    fail();
+}
+
 enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
                                     struct merkle_proof *ret_proof)
 {
