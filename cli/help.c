@@ -30,7 +30,7 @@ static void summary_print(const struct cli_command *command, FILE *file)
 
     (void)fputs("  ", file);
     name_print(command, file);
-    (void)fprintf(file, "%*s%s\n", width < 34 ? 34 - width : 1, "", command->summary);
+    (void)fprintf(file, "%*s%s\n", width < 38 ? 38 - width : 1, "", command->summary);
 }
 
 static void options_print(const struct option_spec *options, FILE *file)

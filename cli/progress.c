@@ -24,9 +24,10 @@ void progress_update(struct progress *progress, const struct cli *cli, struct cl
     progress->copied_size = copied_size;
     progress_hide(progress);
     if (size > 0 && !cli->quiet && isatty(STDERR_FILENO)) {
-        /* The cursor stays at its beginning, so that a failure is written over it. */
+        /* The cursor stays at its beginning, so that a failure is written over it; the two
+         * spaces are for the echo of Ctrl-C. */
         progress->shown_length =
-            fprintf(stderr, "copied %s\r", disk_copying_show(copied_size, size).text) - 1;
+            fprintf(stderr, "  copied %s\r", disk_copying_show(copied_size, size).text) - 1;
     }
 }
 

@@ -110,8 +110,17 @@ static enum exit_code stop_by_force(struct restore *restore, struct cli_session 
 
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_STOP;
     request.vm_stop = &stop;
+    session_keep_refusals(session, true);
     exit_code = vm_change_listed(restore->cli, session, "stop the VM", restore->vm, &request,
                                  &stop.vm, &restore->subject, &response);
+    session_keep_refusals(session, false);
+    /* It has ended since the last look; if not, the restore is refused. */
+    if (session_refusal(session) == REFUSAL_WRONG_STATE) {
+        return EXIT_DONE;
+    }
+    if (session_refusal(session) != REFUSAL_NONE) {
+        return report_refusal(restore->cli, "stop the VM", session_refusal_said(session));
+    }
     return exit_code == EXIT_DONE
                ? vm_wait_for_stop(restore->cli, session, &restore->subject,
                                   "the stop goes on, and nothing was restored: the same command "

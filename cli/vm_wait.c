@@ -53,6 +53,9 @@ static void sight_update(const struct cli *cli, const struct vm_wait *wait,
     struct disk_text remark;
     const char *detail = vm_disk_remark(vm, &remark) ? remark.text : vm->detail;
 
+    if (vm->stop_pending && vm->disk_condition[0] == '\0') {
+        detail = "it is being stopped";
+    }
     (void)snprintf(sight->state, sizeof sight->state, "%s", vm->state);
     (void)snprintf(sight->detail, sizeof sight->detail, "%s%s", *detail ? ": " : "", detail);
     if (is_new && isatty(STDERR_FILENO)) {

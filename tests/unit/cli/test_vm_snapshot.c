@@ -214,6 +214,14 @@ TEST(a_vm_that_is_stopped_or_about_to_be_stays_so)
            EXIT_DONE, "at its next start");
 }
 
+TEST(a_stop_that_comes_too_late_does_not_end_a_restore)
+{
+    expect(refusing(STORY(STOPPING), "force", "wrong-state"), "snapshot restore", "monday",
+           "look check force restore", EXIT_DONE, "at its next start");
+    expect(refusing(STORY(RUNNING), "force", "not-authorized"), "snapshot restore", "monday",
+           "look check force", EXIT_DENIED, "cannot stop the VM");
+}
+
 TEST(nothing_is_stopped_for_a_restore_that_would_be_refused)
 {
     expect(refusing(STORY(RUNNING), "check", "not-authorized"), "snapshot restore", "monday",
