@@ -39,7 +39,6 @@ void listed_vms_make(unsigned count)
         launch.launch_authorized.guest.networks[0] = (struct core_name){"dmz"};
         launch.launch_authorized.guest.traits.disk_lasts = true;
         fixture_must(&fixture, launch);
-        fixture_must(&fixture, fixture_vm_command(&fixture, COMMAND_DISKS_OPENED, vm));
         fixture_bring_up(&fixture, vm);
     }
 }
