@@ -231,6 +231,9 @@ static void follow(struct world *world, const struct command *command,
         break;
     case COMMAND_VM_STOPPED:
     case COMMAND_VM_FENCED:
+        oracle->ended_generation[vm] = outcome->generation;
+        check_generation(world, vm, outcome, true);
+        break;
     case COMMAND_VM_DELETED:
     case COMMAND_SNAPSHOT_RESTORED:
     case COMMAND_RESTORE_CANCELLED:
@@ -461,7 +464,8 @@ static bool is_complete(const struct copy *copy)
     return copy->state == COPY_FROZEN || copy->state == COPY_RUNNING;
 }
 
-/* Rule (c): while it is undecided who runs it, no command destroys the only copy. */
+/* Rule (c): while it is undecided who runs it, no command destroys the only copy. One that
+ * was given when the VM was lost may arrive after a readoption. */
 void oracle_copy_goes(struct world *world, unsigned host, unsigned vm)
 {
     const struct digest id = world_vm_id(vm);
@@ -474,6 +478,7 @@ void oracle_copy_goes(struct world *world, unsigned host, unsigned vm)
     if (!known || (known->state != VM_MIGRATING && known->state != VM_RESUMING) ||
         known->stop_requested ||
         world->hosts[host].copies[vm].seen == world->oracle.stopped_generation[vm] ||
+        world->hosts[host].copies[vm].seen == world->oracle.ended_generation[vm] ||
         (world_host_number(oracle_registry(world), known->owner.node) != host &&
          world_host_number(oracle_registry(world), known->peer.node) != host) ||
         !is_complete(&world->hosts[host].copies[vm])) {

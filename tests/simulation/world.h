@@ -243,6 +243,7 @@ struct oracle {
     unsigned migration_vm[HISTORY_MAX];
     unsigned executed[CLIENT_COUNT][REQUEST_MAX + 1];
     uint64_t stopped_generation[VM_MAX]; /* at which its policy ended it on a bad node */
+    uint64_t ended_generation[VM_MAX];   /* at which its last run was over */
     bool is_opened[VM_MAX], is_local[VM_MAX];
     bool has_given_up[VM_MAX]; /* writes, by its owner's word */
     bool was_out[HOST_COUNT];  /* revoked, or not in the manifest */

@@ -268,6 +268,19 @@ TEST(a_start_that_fails_offers_the_spare_in_place_of_whatever_it_found)
     assert_disk_on(SOURCE);
 }
 
+TEST(the_spare_is_still_offered_after_a_restore_and_its_folder_is_tidied_when_it_is_taken)
+{
+    run_on(SOURCE);
+    take_snapshot();
+    copy_to(DESTINATION);
+    assert_done(OF_MIGRATION(COMMAND_MIGRATION_DONE));
+    fence(DESTINATION);
+    assert_done(ABOUT(SNAPSHOT_RESTORED, "a"));
+    assert_verdict_as(FIXTURE_ALICE, acceptance(vm()->disk.found), "none");
+    assert_int_equal(disk_order_of(vm()).restore, 1);
+    assert_pending("tidy@2");
+}
+
 TEST(nothing_goes_back_to_a_revoked_node)
 {
     lose_destination();

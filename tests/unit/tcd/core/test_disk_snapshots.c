@@ -441,6 +441,21 @@ TEST(a_recovery_ends_a_restore_and_no_other_disk_than_the_snapshots_opens_unaske
     assert_remembered(closed_at(WRITTEN));
 }
 
+TEST(after_a_recovery_it_is_cut_by_no_writer_below_the_one_that_was_noted)
+{
+    run_on(ALONE);
+    assert_done(fixture_recovery(&fixture));
+    fixture_register(&fixture, ALONE);
+    assert_done(located(ALONE));
+    assert_done(OF_VM(COMMAND_VM_READOPTED));
+    fixture_grant(&fixture, VM);
+    assert_done(OF_VM(COMMAND_RESUMED));
+    assert_done(ABOUT(SNAPSHOT_REQUESTED, "a"));
+    assert_string_equal(note(by(9, at(2))), "none");
+    assert_verdict(taken(ALONE, by(1, closed_at(WRITTEN))), "wrong-state");
+    assert_done(taken(ALONE, closed_at(3)));
+}
+
 TEST(no_copy_that_turns_up_after_a_recovery_goes_on_after_a_restore)
 {
     stop_after_snapshot(ALONE);
