@@ -203,6 +203,7 @@ changed_root() {
 }
 
 @test "one changed byte of the agent, in an image signed as it should be: refused" {
+    needs_all
     changed_root
     host_change_byte "$perimeter/changed/usr/sbin/nodeagent"
     host_image "$perimeter/changed" "$perimeter/changed.img"
