@@ -16,7 +16,7 @@ struct nodeagent_config {
     const char *coordinators[COORDINATOR_COUNT_MAX]; /* host:port */
     size_t coordinator_count;
     const char *state_directory;
-    const char *shared_directory;         /* absolute; NULL: this node's VMs cannot migrate */
+    const char *shared_directory;         /* absolute; NULL: it shares no folder */
     const char *storage_name;             /* of that folder, the same on all nodes that share it */
     const char *disk_directory;           /* absolute; NULL: in the state directory */
     uint64_t disk_space;                  /* bytes for lasting disks there; 0: not counted */
