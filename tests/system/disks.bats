@@ -136,14 +136,19 @@ power_on() {
     eventually 30 "$1" tc1 tc2 tc3 -- perimeter_node_serves "$1"
 }
 
-# comes_back NAME: by itself, after a power cut of its node.
+# The coordinator waits ever longer before it starts a VM that is lost again and again. Its owner need not.
+is_started_after() {
+    runs_after "$@" || { customer vm start "$1" && false; }
+}
+
+# comes_back NAME HOW: after a power cut of its node; HOW is runs_after for by itself, or is_started_after.
 comes_back() {
     local node generation row
 
     node=$(node_of "$1") generation=$(perimeter_json .generation vm get "$1") row=$(committed "$1")
     power_cut "$node"
     power_on "$node"
-    eventually 90 n1 n2 tc1 tc2 tc3 -- runs_after "$1" "$generation"
+    eventually 90 n1 n2 tc1 tc2 tc3 -- "$2" "$1" "$generation"
     boots_with "$1" "$row"
 }
 
@@ -191,7 +196,7 @@ survives() {
         case $((RANDOM % 4)) in
         0) customer vm stop "$1" --wait ;;
         1) customer vm stop "$1" --force --wait ;;
-        2) comes_back "$1" ;;
+        2) comes_back "$1" is_started_after ;;
         3) eventually 60 n1 n2 -- customer vm migrate "$1" --wait ;;
         esac
         if vm_is "$1" stopped; then
@@ -201,7 +206,7 @@ survives() {
         goes_on "$1"
         echo "round $round: row $(committed "$1") on $(node_of "$1")"
     done
-    comes_back "$1"
+    comes_back "$1" is_started_after
 }
 
 # --- on its node ---
@@ -241,7 +246,7 @@ survives() {
 }
 
 @test "after a power cut it comes back by itself, with all that it had committed" {
-    comes_back web
+    comes_back web runs_after
     log_has web 'of 524288 sectors'
 }
 
