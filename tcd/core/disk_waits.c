@@ -33,7 +33,8 @@ static struct disk_wait of_refused_disk(const struct vm *vm)
 static struct disk_wait next_step(const struct vm *vm)
 {
     if (vm->lost_with_node && vm->policy.may_restart) {
-        return say("it starts again by itself");
+        return say("it starts again by itself; `vm start %s` does not wait for that",
+                   vm->name.text);
     }
     return say("`vm start %s`%s starts it from its disk", vm->name.text,
                vm->policy.may_restart || !vm_was_cut_off(vm) ? "" : " by its owner");

@@ -322,7 +322,7 @@ TEST(after_a_power_cut_it_starts_by_itself_when_its_node_is_back_before_the_fenc
     fixture_register(&fixture, ALONE);
     assert_done(gone());
     assert_string_equal(pending_names(), "restart@2");
-    assert_string_equal(waits_for(false), "it starts again by itself");
+    assert_says(waits_for(false), "it starts again by itself; `vm start ");
     assert_done(OF_VM(COMMAND_RESTART_AUTHORIZED));
     assert_says(vm()->detail, "started again from its disk");
 }
