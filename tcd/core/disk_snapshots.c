@@ -307,14 +307,16 @@ static enum refusal_code check_attempt(struct registry *registry, const struct v
 enum refusal_code snapshot_assign(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
+    struct vm_snapshot *wanted = find_wanted(vm);
     const enum refusal_code verdict = check_attempt(registry, vm, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    attempt_begin(registry, vm, find_wanted(vm),
+    ASSERT(wanted);
+    attempt_begin(registry, vm, wanted,
                   node_find_registration(registry, command->rests.registration)->id);
-    snapshot_note(registry, vm, find_wanted(vm));
+    snapshot_note(registry, vm, wanted);
     return REFUSAL_NONE;
 }
 
