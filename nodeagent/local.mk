@@ -82,7 +82,7 @@ LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a
 # The launcher looks for the program beside its own, here as where it is installed.
 sbin_PROGRAMS += nodeagent/launcher/tccp-disk
 nodeagent_launcher_tccp_disk_SOURCES = %D%/disk/main.c
-nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON)
+nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-disk.8
 
 # Serial lines, their logs, and the owners' channels.
@@ -104,7 +104,7 @@ nodeagent_tccp_fetch_SOURCES = \
 	%D%/fetch/main.c \
 	%D%/fetch/reach.c %D%/fetch/reach.h
 nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
-nodeagent_tccp_fetch_LDADD = $(LINK_BASE) $(CURL_LIBS) $(SECCOMP_LIBS)
+nodeagent_tccp_fetch_LDADD = lib/daemon/libdaemon.a $(LINK_BASE) $(CURL_LIBS) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-fetch.8
 
 # The VM side of a node, without any protocol of the coordinator's: QMP, QEMU, images, migration.

@@ -1,9 +1,9 @@
 #include "nodeagent/disk/disk_filter.h"
 
-#include <errno.h>
+#include "lib/daemon/call_filter.h"
+
 #include <fcntl.h>
 #include <seccomp.h>
-#include <stdbool.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -22,14 +22,7 @@ static const int allowed_calls[] = {
 };
 /* clang-format on */
 
-#define ALL_BITS UINT64_MAX
-
-/* Allowed where one argument, masked, has a value. */
-static const struct {
-    int call;
-    unsigned argument;
-    uint64_t mask, value;
-} limited_calls[] = {
+static const struct limited_call limited_calls[] = {
     {SCMP_SYS(mmap), 2, PROT_EXEC, 0},
     {SCMP_SYS(mprotect), 2, PROT_EXEC, 0},
     {SCMP_SYS(fcntl), 1, ALL_BITS, F_SETFL},
@@ -38,18 +31,6 @@ static const struct {
 
 enum status disk_filter_enter(void)
 {
-    scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(ENOSYS));
-    bool is_good = filter != NULL;
-
-    for (size_t i = 0; is_good && i < ARRAY_SIZE(allowed_calls); i++) {
-        is_good = seccomp_rule_add(filter, SCMP_ACT_ALLOW, allowed_calls[i], 0) == 0;
-    }
-    for (size_t i = 0; is_good && i < ARRAY_SIZE(limited_calls); i++) {
-        is_good = seccomp_rule_add(filter, SCMP_ACT_ALLOW, limited_calls[i].call, 1,
-                                   SCMP_CMP(limited_calls[i].argument, SCMP_CMP_MASKED_EQ,
-                                            limited_calls[i].mask, limited_calls[i].value)) == 0;
-    }
-    is_good = is_good && seccomp_load(filter) == 0;
-    seccomp_release(filter);
-    return is_good ? STATUS_OK : STATUS_IO;
+    return call_filter_enter(allowed_calls, ARRAY_SIZE(allowed_calls), limited_calls,
+                             ARRAY_SIZE(limited_calls));
 }

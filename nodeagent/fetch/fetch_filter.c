@@ -1,10 +1,10 @@
 #include "nodeagent/fetch/fetch_filter.h"
 
-#include <errno.h>
+#include "lib/daemon/call_filter.h"
+
 #include <fcntl.h>
 #include <sched.h>
 #include <seccomp.h>
-#include <stdbool.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -34,14 +34,8 @@ static const int allowed_calls[] = {
 /* clang-format on */
 
 enum { SOCKET_TYPE_MASK = 0xf };
-#define ALL_BITS UINT64_MAX
 
-/* Allowed where one argument, masked, has a value. */
-static const struct {
-    int call;
-    unsigned argument;
-    uint64_t mask, value;
-} limited_calls[] = {
+static const struct limited_call limited_calls[] = {
     {SCMP_SYS(openat), 2, O_ACCMODE | O_CREAT | O_TRUNC, O_RDONLY},
     {SCMP_SYS(clone), 0, CLONE_THREAD, CLONE_THREAD}, /* names are looked up in a thread */
     {SCMP_SYS(socket), 0, ALL_BITS, AF_INET},
@@ -58,20 +52,10 @@ static const struct {
 
 enum status fetch_filter_enter(uint64_t size_max)
 {
-    /* With this error the C library falls back on older calls, as from clone3() on clone(). */
-    scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(ENOSYS));
-    bool is_good = filter && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) == 0 &&
-                   setrlimit(RLIMIT_FSIZE, &(struct rlimit){size_max, size_max}) == 0;
-
-    for (size_t i = 0; is_good && i < ARRAY_SIZE(allowed_calls); i++) {
-        is_good = seccomp_rule_add(filter, SCMP_ACT_ALLOW, allowed_calls[i], 0) == 0;
+    if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0 ||
+        setrlimit(RLIMIT_FSIZE, &(struct rlimit){size_max, size_max}) != 0) {
+        return STATUS_IO;
     }
-    for (size_t i = 0; is_good && i < ARRAY_SIZE(limited_calls); i++) {
-        is_good = seccomp_rule_add(filter, SCMP_ACT_ALLOW, limited_calls[i].call, 1,
-                                   SCMP_CMP(limited_calls[i].argument, SCMP_CMP_MASKED_EQ,
-                                            limited_calls[i].mask, limited_calls[i].value)) == 0;
-    }
-    is_good = is_good && seccomp_load(filter) == 0;
-    seccomp_release(filter);
-    return is_good ? STATUS_OK : STATUS_IO;
+    return call_filter_enter(allowed_calls, ARRAY_SIZE(allowed_calls), limited_calls,
+                             ARRAY_SIZE(limited_calls));
 }

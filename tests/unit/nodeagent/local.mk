@@ -121,7 +121,7 @@ TESTS += $(UNIT_FETCH)
 tests_unit_nodeagent_fetch_test_download_LDADD = $(LINK_IMAGE_PLACE)
 tests_unit_nodeagent_fetch_test_fetch_filter_SOURCES = nodeagent/fetch/fetch_filter.c \
 	%D%/fetch/test_fetch_filter.c
-tests_unit_nodeagent_fetch_test_fetch_filter_LDADD = $(SECCOMP_LIBS) $(LINK_BASE) $(LINK_TEST)
+tests_unit_nodeagent_fetch_test_fetch_filter_LDADD = lib/daemon/libdaemon.a $(SECCOMP_LIBS) $(LINK_BASE) $(LINK_TEST)
 tests_unit_nodeagent_fetch_test_reach_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_image_cache_LDADD = $(LINK_IMAGE_PLACE)
 tests_unit_nodeagent_vm_test_image_jobs_LDADD = $(LINK_IMAGE_PLACE)
