@@ -40,4 +40,5 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/snapshot.c %D%/snapshot.h \
 	%D%/state.h \
 	%D%/users.c %D%/users.h \
+	%D%/vm_life.c \
 	%D%/vms.c %D%/vms.h
