@@ -292,7 +292,7 @@ enum status disk_layer_note(struct disk_layer *layer, struct disk_reply *reply)
     if (layer->writer == 0) {
         return STATUS_NOT_READY;
     }
-    /* What cannot be flushed for now does not make less true what was. */
+    /* The state covers only what is durable, so it holds whatever became of this flush. */
     status = export_flush(layer);
     if (disk_layer_is_broken(layer)) {
         return status;

@@ -126,8 +126,10 @@ static enum status setup_do(struct disk_server *server, const struct disk_reques
     TRY(layer_open(server, request, &files, reply));
     server->nbd_fd = message->fds[DISK_SETUP_FD_NBD];
     message->fd_count = 0;
-    log_event(LOG_INFO, "disk-set-up", "vm=%s sequence=%" PRIu64 " incoming=%d direct=%d",
-              server->vm, reply->state.sequence, request->is_incoming, server->files.is_direct);
+    /* Another node that shares cached files may see a write too late. */
+    log_event(server->files.is_direct ? LOG_INFO : LOG_WARNING, "disk-set-up",
+              "vm=%s sequence=%" PRIu64 " incoming=%d direct=%d", server->vm, reply->state.sequence,
+              request->is_incoming, server->files.is_direct);
     return STATUS_OK;
 }
 

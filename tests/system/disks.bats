@@ -37,7 +37,7 @@ echo "db: \$(sql 'pragma integrity_check' 'select count(*), coalesce(max(n), 0) 
 while [ ! -e /run/button ]; do
     n=\$(sql "insert into rows (mark, filler) values ('$MARK', randomblob(3000)) returning n") &&
         echo "db: committed \$n of \$(cat /sys/block/vda/size) sectors"
-    usleep 300000
+    usleep 300000 # Its pace: a guest that never rests takes a core from the other tests.
 done
 END
 }
@@ -55,7 +55,7 @@ setup_file() {
 teardown_file() {
     load_support
     [ -f "$perimeter_place" ] || return 0
-    umount --lazy "$perimeter/shared" || true
+    umount --lazy "$perimeter/shared" || true # It is not mounted where the setup failed early.
     perimeter_finish
 }
 
