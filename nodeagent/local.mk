@@ -78,11 +78,11 @@ nodeagent_disk_libdiskserver_a_SOURCES = \
 	%D%/disk/disk_server.c %D%/disk/disk_server.h \
 	%D%/disk/nbd_session.c %D%/disk/nbd_session.h
 LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
-	lib/disk/libdisk.a $(LINK_IMAGE) $(SECCOMP_LIBS)
+	lib/disk/libdisk.a lib/daemon/libdaemon.a $(LINK_IMAGE) $(SECCOMP_LIBS)
 # The launcher looks for the program beside its own, here as where it is installed.
 sbin_PROGRAMS += nodeagent/launcher/tccp-disk
 nodeagent_launcher_tccp_disk_SOURCES = %D%/disk/main.c
-nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON) $(SECCOMP_LIBS)
+nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-disk.8
 
 # Serial lines, their logs, and the owners' channels.
