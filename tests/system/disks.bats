@@ -262,6 +262,12 @@ survives() {
     put_back first-stop
     refused_as 3 disk-older
     put_back latest
+    customer vm start web --wait
+    customer vm stop web --force --wait
+    # Only now is one state alone the right one: of a disk that is not closed, the tree's may be late enough.
+    disk_has web .closed
+    rm -r latest
+    cp -a "$(files)" latest
     cp first-stop/0.log "$(files)"
     run -3 customer vm start web --wait
     put_back latest
