@@ -4,8 +4,8 @@
 
 enum {
     FINISH_TIMEOUT_MS = 10000,
-    /* A callback that runs before the loop begins to wait does not end that wait: the flag that it
-     * sets is looked at so often at least. */
+    /* A callback that runs before the loop begins to wait does not end that wait. So the deadline
+     * ticks, also when it is over, and what a callback sets is looked at so often at least. */
     TICK_MS = 20,
 };
 
@@ -21,10 +21,8 @@ static void on_timer(uv_timer_t *timer)
     uint64_t now_ms = uv_now(timer->loop), left_ms;
 
     deadline->is_over = now_ms >= deadline->end_ms;
-    if (!deadline->is_over) {
-        left_ms = deadline->end_ms - now_ms;
-        ASSERT(uv_timer_start(timer, on_timer, left_ms < TICK_MS ? left_ms : TICK_MS, 0) == 0);
-    }
+    left_ms = deadline->is_over ? 1 : deadline->end_ms - now_ms;
+    ASSERT(uv_timer_start(timer, on_timer, left_ms < TICK_MS ? left_ms : TICK_MS, 0) == 0);
 }
 
 static void on_closed(uv_handle_t *handle)
