@@ -39,7 +39,8 @@ static enum status on_flush(UNUSED void *argument)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    const struct nbd_export export = {on_read, on_write, on_flush, NULL};
+    const struct nbd_export export = {on_read, on_write,       on_flush,
+                                      NULL,    STORE_SIZE_MAX, STORE_BLOCK_SIZE};
     OWN(nbd_session) struct nbd_session *session = NULL;
     struct reader reader = reader_of((struct view){data, size});
     const size_t piece = reader_u8(&reader) + 1U;

@@ -7,6 +7,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/console_log.c %D%/console_log.h \
 	%D%/console_message.c %D%/console_message.h \
 	%D%/console_session.c %D%/console_session.h \
+	%D%/disk_layout.h \
 	%D%/disk_message.c %D%/disk_message.h \
 	%D%/disk_state.h \
 	%D%/evidence_transfer.c %D%/evidence_transfer.h \

@@ -2,6 +2,7 @@
 
 #include "lib/crypto/kdf.h"
 #include "lib/image/qcow2.h"
+#include "lib/protocol/disk_layout.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -28,7 +29,7 @@ struct disk_layer {
     struct store *store; /* NULL: a migration brings the VM, and has not ended */
     /* The start of the qcow2 that is shown in the store's place; none once the store has one. */
     struct bytes empty_image;
-    uint64_t limit;  /* bytes */
+    uint64_t limit;  /* bytes, of the qcow2 */
     uint64_t writer; /* as which the store has begun; 0: it has not */
     bool is_closed;  /* the store is */
     bool may_write;  /* QEMU */
@@ -98,7 +99,7 @@ static enum status export_read(void *argument, uint64_t offset, void *ret_data, 
 
     if (!image->data) {
         return outcome_keep(layer, ACCESS_READ, offset,
-                            store_read(layer->store, offset, ret_data, size));
+                            store_read(layer->store, DISK_IMAGE_OFFSET + offset, ret_data, size));
     }
     memset(ret_data, 0, size);
     if (offset < image->size) {
@@ -120,7 +121,8 @@ static enum status export_write(void *argument, uint64_t offset, struct view dat
         return write_refuse(layer, offset, STATUS_FULL,
                             "the disk takes all the space that its size allows");
     }
-    return outcome_keep(layer, ACCESS_WRITE, offset, store_write(layer->store, offset, data));
+    return outcome_keep(layer, ACCESS_WRITE, offset,
+                        store_write(layer->store, DISK_IMAGE_OFFSET + offset, data));
 }
 
 static enum status export_flush(void *argument)
@@ -135,7 +137,12 @@ static enum status export_flush(void *argument)
 
 struct nbd_export disk_layer_export(struct disk_layer *layer)
 {
-    return (struct nbd_export){export_read, export_write, export_flush, layer};
+    return (struct nbd_export){.read = export_read,
+                               .write = export_write,
+                               .flush = export_flush,
+                               .argument = layer,
+                               .size = STORE_SIZE_MAX - DISK_IMAGE_OFFSET,
+                               .block_size = STORE_BLOCK_SIZE};
 }
 
 /* --- the agent's side --- */
@@ -231,7 +238,7 @@ static enum status writer_begin(struct disk_layer *layer, const struct disk_stat
 static enum status empty_image_write(struct disk_layer *layer)
 {
     if (layer->empty_image.data && store_state(layer->store).sequence == 0) {
-        TRY(store_write(layer->store, 0, bytes_view(&layer->empty_image)));
+        TRY(store_write(layer->store, DISK_IMAGE_OFFSET, bytes_view(&layer->empty_image)));
         TRY(store_flush(layer->store));
     }
     bytes_free(&layer->empty_image);
@@ -322,7 +329,7 @@ bool disk_layer_is_incoming(const struct disk_layer *layer)
 
 uint64_t disk_layer_present_limit(const struct disk_layer *layer)
 {
-    return layer->limit;
+    return DISK_IMAGE_OFFSET + layer->limit;
 }
 
 bool disk_layer_has_begun(const struct disk_layer *layer)

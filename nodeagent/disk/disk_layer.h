@@ -23,7 +23,7 @@ WARN_UNUSED enum status disk_layer_release(struct disk_layer *layer, struct disk
 
 /* It was set up for a migration, and has not opened the files. */
 bool disk_layer_is_incoming(const struct disk_layer *layer);
-/* disk_layer_limit() of the largest size that it was told. */
+/* Where the store ends, at the largest size that it was told. */
 uint64_t disk_layer_present_limit(const struct disk_layer *layer);
 /* The store has begun to write, whether or not it was released since. */
 bool disk_layer_has_begun(const struct disk_layer *layer);
@@ -36,7 +36,7 @@ DEFINE_OWN_POINTER(disk_layer, disk_layer_free)
 
 /* What QEMU reads and writes. */
 struct nbd_export disk_layer_export(struct disk_layer *layer);
-/* Bytes of the layer that a guest's disk of this size may fill: qcow2 needs tables besides. */
+/* Bytes that the qcow2 of a guest's disk of this size may have: it needs tables besides. */
 uint64_t disk_layer_limit(uint64_t size);
 
 /* Why QEMU's requests fail; "": they do not. A cause stays until the request that met it succeeds,

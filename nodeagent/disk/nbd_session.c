@@ -113,11 +113,11 @@ static void export_describe(struct nbd_session *session)
 {
     option_reply(session, REPLY_INFO, INFO_EXPORT_SIZE);
     put(session, INFO_EXPORT, 2);
-    put(session, STORE_SIZE_MAX, 8);
+    put(session, session->export.size, 8);
     put(session, EXPORT_HAS_FLAGS | EXPORT_FLUSH | EXPORT_FUA, 2);
     option_reply(session, REPLY_INFO, INFO_BLOCK_SIZE_SIZE);
     put(session, INFO_BLOCK_SIZE, 2);
-    put(session, STORE_BLOCK_SIZE, 4); /* the least, the preferred, the most */
+    put(session, session->export.block_size, 4); /* the least, the preferred, the most */
     put(session, STORE_BLOCK_SIZE, 4);
     put(session, STORE_WRITE_SIZE_MAX, 4);
     option_reply(session, REPLY_ACK, 0);
@@ -186,10 +186,10 @@ static uint32_t request_do(struct nbd_session *session)
     }
     if ((!is_write && request->command != COMMAND_READ) || request->size == 0 ||
         request->size > STORE_WRITE_SIZE_MAX ||
-        (request->offset | request->size) % STORE_BLOCK_SIZE != 0) {
+        (request->offset | request->size) % export->block_size != 0) {
         return ERROR_EINVAL;
     }
-    if (request->offset > STORE_SIZE_MAX - request->size) {
+    if (request->size > export->size || request->offset > export->size - request->size) {
         return is_write ? ERROR_ENOSPC : ERROR_EINVAL;
     }
     if (!is_write) {

@@ -10,7 +10,7 @@
 
 #include "lib/disk/store.h"
 
-/* Offsets and sizes are multiples of STORE_BLOCK_SIZE within STORE_SIZE_MAX; a size is not 0 and at
+/* Offsets and sizes are multiples of `block_size` within `size`; a size is not 0 and at
  * most STORE_WRITE_SIZE_MAX. The client is told STATUS_FULL as ENOSPC, STATUS_DENIED as EPERM, and
  * every other failure as EIO. */
 struct nbd_export {
@@ -18,6 +18,8 @@ struct nbd_export {
     enum status (*write)(void *argument, uint64_t offset, struct view data);
     enum status (*flush)(void *argument);
     void *argument;
+    uint64_t size;       /* bytes */
+    uint32_t block_size; /* bytes; a power of two from 512 to STORE_BLOCK_SIZE */
 };
 
 struct nbd_session;

@@ -2,6 +2,7 @@
  */
 #include "tests/support/disk_world.h"
 
+#include "lib/protocol/disk_layout.h"
 #include "nodeagent/disk/disk_layer.h"
 
 #include <errno.h>
@@ -223,7 +224,7 @@ TEST(a_write_beyond_the_limit_finds_no_space_until_the_disk_grows)
     assert_int_equal(fill(store, limit, BLOCK, 1), 0);
     assert_ok(test_store_run(store, untaken, 1, SIZE));
     assert_int_equal(fill(store, limit, BLOCK, 2), 0);
-    assert_true(disk_layer_limit(DISK_SIZE_MAX) <= STORE_SIZE_MAX);
+    assert_true(DISK_IMAGE_OFFSET + disk_layer_limit(DISK_SIZE_MAX) <= STORE_SIZE_MAX);
 }
 
 static void folder_resize(struct fixture *fixture, const char *options)

@@ -1,6 +1,7 @@
 /* Copies of a disk by real tccp-disk processes: to files, and to another such process. */
 #include "tests/support/disk_world.h"
 
+#include "lib/protocol/disk_layout.h"
 #include "nodeagent/disk/disk_channel.h"
 #include "nodeagent/disk/disk_layer.h"
 
@@ -617,7 +618,8 @@ TEST(a_source_writes_neither_beyond_the_limit_nor_to_other_files)
         struct disk_frame frame;
         enum status failure;
     } cases[] = {
-        {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, 0, disk_layer_limit(SIZE)}, STATUS_TOO_LARGE},
+        {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, 0, DISK_IMAGE_OFFSET + disk_layer_limit(SIZE)},
+         STATUS_TOO_LARGE},
         {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, 0, -(uint64_t)BLOCK}, STATUS_TOO_LARGE},
         {{DISK_FRAME_DATA, STORE_FILE_LEAVES, BLOCK, 0, SIZE / 32}, STATUS_TOO_LARGE},
         {{DISK_FRAME_DATA, STORE_FILE_TREE, BLOCK, 0, SIZE / 4096}, STATUS_TOO_LARGE},

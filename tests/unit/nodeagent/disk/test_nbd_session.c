@@ -62,8 +62,9 @@ static int renew(UNUSED void **state)
 {
     nbd_session_free(peer.session);
     memset(&peer, 0, sizeof peer);
-    assert_ok(
-        nbd_session_new(&(struct nbd_export){on_read, on_write, on_flush, NULL}, &peer.session));
+    assert_ok(nbd_session_new(
+        &(struct nbd_export){on_read, on_write, on_flush, NULL, STORE_SIZE_MAX, BLOCK},
+        &peer.session));
     drain();
     return 0;
 }

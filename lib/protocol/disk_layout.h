@@ -1,0 +1,15 @@
+/*
+ * What lies where in the store of a VM's disk, in bytes. All of it has one state, so no part can be
+ * older than another.
+ */
+#ifndef TCCP_PROTOCOL_DISK_LAYOUT_H
+#define TCCP_PROTOCOL_DISK_LAYOUT_H
+
+enum {
+    DISK_VARIABLES_OFFSET = 0, /* of UEFI */
+    DISK_VARIABLES_END = 1 << 20,
+    /* What lies between is never written: room for other small state of the machine. */
+    DISK_IMAGE_OFFSET = 4 << 20, /* the qcow2, up to the store's end */
+};
+
+#endif
