@@ -135,7 +135,9 @@ LONG_TEST(secure_boot_refuses_a_loader_that_nobody_signed)
 
     disk_make(pair, uefi_disk);
     (void)node_guest_expect(source_run(pair, 1, &plan), "Access Denied");
-    assert_null(strstr(pair->source.vm.console, "BdsDxe: starting Boot"));
+    /* The first is the disk. The next, which it tries at once, is its own shell. */
+    assert_non_null(strstr(pair->source.vm.console, "BdsDxe: failed to load Boot0001"));
+    assert_null(strstr(pair->source.vm.console, "BdsDxe: starting Boot0001"));
     source_end(pair);
 }
 
