@@ -76,6 +76,7 @@ nodeagent_disk_libdiskserver_a_SOURCES = \
 	%D%/disk/disk_receiver.c %D%/disk/disk_receiver.h \
 	%D%/disk/disk_sender.c %D%/disk/disk_sender.h \
 	%D%/disk/disk_server.c %D%/disk/disk_server.h \
+	%D%/disk/disk_variables.c %D%/disk/disk_variables.h \
 	%D%/disk/nbd_session.c %D%/disk/nbd_session.h
 LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
 	lib/disk/libdisk.a lib/daemon/libdaemon.a $(LINK_IMAGE) $(SECCOMP_LIBS)

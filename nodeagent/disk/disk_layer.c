@@ -2,7 +2,7 @@
 
 #include "lib/crypto/kdf.h"
 #include "lib/image/qcow2.h"
-#include "lib/protocol/disk_layout.h"
+#include "nodeagent/disk/disk_variables.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -29,6 +29,7 @@ struct disk_layer {
     struct store *store; /* NULL: a migration brings the VM, and has not ended */
     /* The start of the qcow2 that is shown in the store's place; none once the store has one. */
     struct bytes empty_image;
+    struct disk_variables variables;
     uint64_t limit;  /* bytes, of the qcow2 */
     uint64_t writer; /* as which the store has begun; 0: it has not */
     bool is_closed;  /* the store is */
@@ -113,6 +114,7 @@ static enum status export_read(void *argument, uint64_t offset, void *ret_data, 
 static enum status export_write(void *argument, uint64_t offset, struct view data)
 {
     struct disk_layer *layer = argument;
+    enum status status;
 
     if (!layer->may_write) {
         return write_refuse(layer, offset, STATUS_DENIED, "this node may not write to the disk");
@@ -121,8 +123,22 @@ static enum status export_write(void *argument, uint64_t offset, struct view dat
         return write_refuse(layer, offset, STATUS_FULL,
                             "the disk takes all the space that its size allows");
     }
-    return outcome_keep(layer, ACCESS_WRITE, offset,
-                        store_write(layer->store, DISK_IMAGE_OFFSET + offset, data));
+    /* The disk is never ahead of the variables. */
+    status = disk_variables_save(&layer->variables, layer->store);
+    if (status == STATUS_OK) {
+        status = store_write(layer->store, DISK_IMAGE_OFFSET + offset, data);
+    }
+    return outcome_keep(layer, ACCESS_WRITE, offset, status);
+}
+
+/* What the store has is flushed even if it cannot take the variables. */
+static enum status all_flush(struct disk_layer *layer)
+{
+    const enum status saved =
+        layer->may_write ? disk_variables_save(&layer->variables, layer->store) : STATUS_OK;
+
+    TRY(store_flush(layer->store));
+    return saved;
 }
 
 static enum status export_flush(void *argument)
@@ -132,7 +148,7 @@ static enum status export_flush(void *argument)
     if (layer->writer == 0 || layer->is_closed) {
         return STATUS_OK;
     }
-    return outcome_keep(layer, ACCESS_FLUSH, 0, store_flush(layer->store));
+    return outcome_keep(layer, ACCESS_FLUSH, 0, all_flush(layer));
 }
 
 struct nbd_export disk_layer_export(struct disk_layer *layer)
@@ -143,6 +159,36 @@ struct nbd_export disk_layer_export(struct disk_layer *layer)
                                .argument = layer,
                                .size = STORE_SIZE_MAX - DISK_IMAGE_OFFSET,
                                .block_size = STORE_BLOCK_SIZE};
+}
+
+static enum status variables_read(void *argument, uint64_t offset, void *ret_data, size_t size)
+{
+    const struct disk_layer *layer = argument;
+
+    memcpy(ret_data, disk_variables_flash(&layer->variables).data + offset, size);
+    return STATUS_OK;
+}
+
+/* Firmware writes byte by byte, and QEMU never flushes a flash. */
+static enum status variables_write(void *argument, uint64_t offset, struct view data)
+{
+    struct disk_layer *layer = argument;
+    const bool is_decisive = disk_variables_change(&layer->variables, offset, data);
+
+    if (!layer->may_write) {
+        return STATUS_DENIED;
+    }
+    return is_decisive ? all_flush(layer) : STATUS_OK;
+}
+
+struct nbd_export disk_layer_export_variables(struct disk_layer *layer)
+{
+    return (struct nbd_export){.read = variables_read,
+                               .write = variables_write,
+                               .flush = export_flush,
+                               .argument = layer,
+                               .size = disk_variables_flash(&layer->variables).size,
+                               .block_size = DISK_VARIABLES_SECTOR_SIZE};
 }
 
 /* --- the agent's side --- */
@@ -164,7 +210,8 @@ static enum status files_open(struct disk_layer *layer, const struct disk_state 
 }
 
 enum status disk_layer_setup(const struct disk_request *setup, const struct store_files *files,
-                             struct disk_layer **ret_layer, struct disk_reply *reply)
+                             struct view initial_variables, struct disk_layer **ret_layer,
+                             struct disk_reply *reply)
 {
     OWN(disk_layer) struct disk_layer *layer = calloc(1, sizeof *layer);
     uint64_t image_size;
@@ -176,8 +223,12 @@ enum status disk_layer_setup(const struct disk_request *setup, const struct stor
     layer->limit = disk_layer_limit(setup->size);
     TRY(hkdf_secret(setup->key, (struct view){0}, VIEW_OF_ARRAY(key_info), STORE_KEY_SIZE,
                     &layer->key));
+    if (initial_variables.size > 0) {
+        TRY(disk_variables_new(initial_variables, &layer->variables));
+    }
     if (!setup->is_incoming) {
         TRY(files_open(layer, &setup->state, reply));
+        TRY(disk_variables_load(&layer->variables, layer->store, &reply->refusal));
         reply->state = store_state(layer->store);
     }
     if (setup->is_incoming || reply->state.sequence == 0) {
@@ -192,6 +243,7 @@ void disk_layer_free(struct disk_layer *layer)
     if (layer) {
         store_free(layer->store);
         bytes_free(&layer->empty_image);
+        disk_variables_free(&layer->variables);
         secret_free(&layer->key);
         free(layer);
     }
@@ -229,6 +281,7 @@ static enum status writer_begin(struct disk_layer *layer, const struct disk_stat
         TRY(files_open(layer, &exactly, reply));
     }
     TRY(opened_check(layer, committed, reply));
+    TRY(disk_variables_load(&layer->variables, layer->store, &reply->refusal));
     TRY(store_begin(layer->store, committed->writer, salt));
     layer->writer = committed->writer;
     return STATUS_OK;
@@ -313,7 +366,11 @@ enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *repl
     if (layer->writer == 0) {
         return STATUS_NOT_READY;
     }
-    layer->may_write = false;
+    if (TAKE(layer->may_write)) {
+        /* A full folder must not keep a VM from leaving it: a migration brings the flash along. */
+        (void)outcome_keep(layer, ACCESS_FLUSH, 0,
+                           disk_variables_save(&layer->variables, layer->store));
+    }
     if (!layer->is_closed) {
         TRY(outcome_keep(layer, ACCESS_FLUSH, 0, store_close(layer->store)));
         layer->is_closed = true;

@@ -10,9 +10,11 @@
 
 struct disk_layer;
 
-/* These four fill in the reply's state and refusal, whatever they return. */
+/* These four fill in the reply's state and refusal, whatever they return. initial_variables: the
+ * template of the VM's UEFI; empty where it has none. */
 WARN_UNUSED enum status disk_layer_setup(const struct disk_request *setup,
                                          const struct store_files *files,
+                                         struct view initial_variables,
                                          struct disk_layer **ret_layer, struct disk_reply *reply);
 /* salt: fresh. */
 WARN_UNUSED enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *run,
@@ -36,6 +38,10 @@ DEFINE_OWN_POINTER(disk_layer, disk_layer_free)
 
 /* What QEMU reads and writes. */
 struct nbd_export disk_layer_export(struct disk_layer *layer);
+/* The flash of a VM with UEFI. A write that makes a variable valid or deletes one is durable when
+ * it succeeds. One that fails is kept, and the disk takes no write or flush until the store has it.
+ */
+struct nbd_export disk_layer_export_variables(struct disk_layer *layer);
 /* Bytes that the qcow2 of a guest's disk of this size may have: it needs tables besides. */
 uint64_t disk_layer_limit(uint64_t size);
 

@@ -17,8 +17,17 @@
 /* Calls on QEMU's socket between two looks at the agent's: a request takes two or more. */
 enum { NBD_STEPS_MAX = 16 };
 
+enum { LINK_DISK, LINK_VARIABLES, LINK_COUNT };
+
+/* One connection to QEMU. */
+struct nbd_link {
+    struct nbd_session *session; /* NULL before a setup, and once QEMU is gone */
+    int fd;
+};
+
 struct disk_server {
     const char *vm;
+    struct view initial_variables;
     int control_fd;
     struct channel_message message;
     struct disk_reply answer; /* to the last request */
@@ -29,8 +38,7 @@ struct disk_server {
     struct disk_copier copier;
     enum disk_copy_state logged_copy;
     struct disk_layer *layer;
-    struct nbd_session *session; /* NULL once QEMU is gone */
-    int nbd_fd;
+    struct nbd_link links[LINK_COUNT];
 };
 
 static bool is_broken(const struct disk_server *server)
@@ -40,60 +48,69 @@ static bool is_broken(const struct disk_server *server)
 
 /* --- QEMU --- */
 
-static void nbd_end(struct disk_server *server)
+static void nbd_end(struct nbd_link *link)
 {
-    if (server->session) {
-        nbd_session_free(TAKE(server->session));
-        (void)close(server->nbd_fd);
+    if (link->session) {
+        nbd_session_free(TAKE(link->session));
+        (void)close(link->fd);
     }
-    server->nbd_fd = -1;
+    link->fd = -1;
 }
 
 /* STATUS_BUSY: the socket is not ready. */
-static enum status nbd_step(struct disk_server *server)
+static enum status nbd_step(struct nbd_link *link)
 {
-    const struct view output = nbd_session_output(server->session);
+    const struct view output = nbd_session_output(link->session);
     ssize_t count;
 
     if (output.size > 0) {
-        count = send(server->nbd_fd, output.data, output.size, MSG_DONTWAIT | MSG_NOSIGNAL);
+        count = send(link->fd, output.data, output.size, MSG_DONTWAIT | MSG_NOSIGNAL);
     } else {
         size_t size;
-        uint8_t *room = nbd_session_room(server->session, &size);
+        uint8_t *room = nbd_session_room(link->session, &size);
 
-        count = recv(server->nbd_fd, room, size, MSG_DONTWAIT);
+        count = recv(link->fd, room, size, MSG_DONTWAIT);
     }
     if (count <= 0) {
         return count < 0 && (errno == EAGAIN || errno == EINTR) ? STATUS_BUSY : STATUS_CLOSED;
     }
     if (output.size > 0) {
-        nbd_session_sent(server->session, (size_t)count);
+        nbd_session_sent(link->session, (size_t)count);
         return STATUS_OK;
     }
-    return nbd_session_received(server->session, (size_t)count);
+    return nbd_session_received(link->session, (size_t)count);
 }
 
 /* What QEMU is owed goes out in any case. */
-static bool nbd_is_served(const struct disk_server *server)
+static bool nbd_is_served(const struct disk_server *server, const struct nbd_link *link)
 {
-    return server->session && !is_broken(server) &&
-           (nbd_session_output(server->session).size > 0 ||
-            !disk_copier_is_behind(&server->copier));
+    return link->session && !is_broken(server) &&
+           (nbd_session_output(link->session).size > 0 || !disk_copier_is_behind(&server->copier));
 }
 
-static void nbd_serve(struct disk_server *server)
+static void nbd_serve(struct disk_server *server, struct nbd_link *link)
 {
     enum status status = STATUS_OK;
 
-    for (unsigned i = 0; i < NBD_STEPS_MAX && status == STATUS_OK && nbd_is_served(server); i++) {
-        status = nbd_step(server);
+    for (unsigned i = 0; i < NBD_STEPS_MAX && status == STATUS_OK && nbd_is_served(server, link);
+         i++) {
+        status = nbd_step(link);
     }
     if (status == STATUS_MALFORMED) {
         log_event(LOG_WARNING, "disk-qemu-misbehaved", "vm=%s", server->vm);
     }
     if (status != STATUS_OK && status != STATUS_BUSY) {
-        nbd_end(server);
+        nbd_end(link);
     }
+}
+
+static struct pollfd nbd_watch(const struct disk_server *server, const struct nbd_link *link)
+{
+    if (!nbd_is_served(server, link)) {
+        return (struct pollfd){.fd = -1};
+    }
+    return (struct pollfd){.fd = link->fd,
+                           .events = nbd_session_output(link->session).size > 0 ? POLLOUT : POLLIN};
 }
 
 /* --- the agent --- */
@@ -102,11 +119,17 @@ static enum status layer_open(struct disk_server *server, const struct disk_requ
                               const struct store_files *files, struct disk_reply *reply)
 {
     OWN(disk_layer) struct disk_layer *layer = NULL;
+    OWN(nbd_session) struct nbd_session *of_disk = NULL;
     struct nbd_export export;
 
-    TRY(disk_layer_setup(request, files, &layer, reply));
+    TRY(disk_layer_setup(request, files, server->initial_variables, &layer, reply));
     export = disk_layer_export(layer);
-    TRY(nbd_session_new(&export, &server->session));
+    TRY(nbd_session_new(&export, &of_disk));
+    if (server->initial_variables.size > 0) {
+        export = disk_layer_export_variables(layer);
+        TRY(nbd_session_new(&export, &server->links[LINK_VARIABLES].session));
+    }
+    server->links[LINK_DISK].session = TAKE(of_disk);
     server->layer = TAKE(layer);
     return STATUS_OK;
 }
@@ -124,7 +147,7 @@ static enum status setup_do(struct disk_server *server, const struct disk_reques
     files = disk_copier_init(&server->copier, &server->files);
     /* After a failure they are closed with the message. */
     TRY(layer_open(server, request, &files, reply));
-    server->nbd_fd = message->fds[DISK_SETUP_FD_NBD];
+    server->links[LINK_DISK].fd = message->fds[DISK_SETUP_FD_NBD];
     message->fd_count = 0;
     /* Another node that shares cached files may see a write too late. */
     log_event(server->files.is_direct ? LOG_INFO : LOG_WARNING, "disk-set-up",
@@ -296,24 +319,26 @@ static void copy_failure_log(struct disk_server *server)
 
 static enum status turn(struct disk_server *server)
 {
-    const bool has_output = server->session && nbd_session_output(server->session).size > 0;
-    struct pollfd ends[3] = {
-        {.fd = disk_copier_is_releasing(&server->copier) ? -1 : server->control_fd,
-         .events = server->holds_answer || server->reply.data ? POLLOUT : POLLIN},
-        {.fd = nbd_is_served(server) ? server->nbd_fd : -1,
-         .events = has_output ? POLLOUT : POLLIN},
+    enum { END_CONTROL = LINK_COUNT, END_COPY, END_COUNT };
+    struct pollfd ends[END_COUNT] = {
+        [LINK_DISK] = nbd_watch(server, &server->links[LINK_DISK]),
+        [LINK_VARIABLES] = nbd_watch(server, &server->links[LINK_VARIABLES]),
+        [END_CONTROL] = {.fd = disk_copier_is_releasing(&server->copier) ? -1 : server->control_fd,
+                         .events = server->holds_answer || server->reply.data ? POLLOUT : POLLIN},
     };
-    const int timeout_ms = disk_copier_watch(&server->copier, &ends[2]);
+    const int timeout_ms = disk_copier_watch(&server->copier, &ends[END_COPY]);
     enum status status = STATUS_OK;
 
     if (poll(ends, ARRAY_SIZE(ends), timeout_ms) < 0) {
         return errno == EINTR ? STATUS_OK : STATUS_IO;
     }
-    if (ends[0].revents) {
+    if (ends[END_CONTROL].revents) {
         status = control_serve(server);
     }
-    if (ends[1].revents) {
-        nbd_serve(server);
+    for (unsigned i = 0; i < LINK_COUNT; i++) {
+        if (ends[i].revents) {
+            nbd_serve(server, &server->links[i]);
+        }
     }
     disk_copier_step(&server->copier);
     copy_failure_log(server);
@@ -324,15 +349,21 @@ static enum status turn(struct disk_server *server)
     return status == STATUS_BUSY ? STATUS_OK : status;
 }
 
-enum status disk_server_run(int control_fd, const char *vm)
+enum status disk_server_run(int control_fd, int variables_fd, struct view initial_variables,
+                            const char *vm)
 {
-    struct disk_server server = {.vm = vm, .control_fd = control_fd, .nbd_fd = -1};
+    struct disk_server server = {
+        .vm = vm,
+        .initial_variables = initial_variables,
+        .control_fd = control_fd,
+        .links = {[LINK_DISK].fd = -1, [LINK_VARIABLES].fd = variables_fd}};
     enum status status = channel_message_new(&server.message);
 
     while (status == STATUS_OK) {
         status = turn(&server);
     }
-    nbd_end(&server);
+    nbd_end(&server.links[LINK_DISK]);
+    nbd_end(&server.links[LINK_VARIABLES]);
     disk_copier_cancel(&server.copier);
     if (server.layer) {
         const struct nbd_export export = disk_layer_export(server.layer);

@@ -2,12 +2,14 @@
 #ifndef TCCP_NODEAGENT_DISK_SERVER_H
 #define TCCP_NODEAGENT_DISK_SERVER_H
 
-#include "lib/base/status.h"
+#include "lib/base/bytes.h"
 
 /*
  * Serves until the control socket has no other end: STATUS_OK. STATUS_IO: the store is broken.
  * STATUS_MALFORMED: a message, or its descriptors, did not fit. vm: what the log calls it.
+ * Of a VM with UEFI: QEMU's socket for the variables, and their template; else -1 and empty.
  */
-WARN_UNUSED enum status disk_server_run(int control_fd, const char *vm);
+WARN_UNUSED enum status disk_server_run(int control_fd, int variables_fd,
+                                        struct view initial_variables, const char *vm);
 
 #endif

@@ -1,6 +1,7 @@
 /* tccp-disk: one VM's disk, between QEMU and its files. docs/man/tccp-disk.8 */
 #include "nodeagent/disk/disk_filter.h"
 #include "nodeagent/disk/disk_server.h"
+#include "nodeagent/disk/disk_variables.h"
 
 #include "lib/crypto/entropy.h"
 #include "lib/daemon/daemon.h"
@@ -10,6 +11,7 @@
 
 #include <argp.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -21,11 +23,13 @@ const char *argp_program_version = "tccp-disk " PACKAGE_VERSION;
 
 struct options {
     const char *vm;
+    bool has_uefi;
     enum log_level log_level;
 };
 
 static const struct argp_option option_list[] = {
     {"log-level", 'l', "LEVEL", 0, "error, warning, notice (the default), info or debug", 0},
+    {"uefi", 'u', NULL, 0, "serve the VM's UEFI variables, too", 0},
     {0},
 };
 
@@ -38,6 +42,9 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
         if (log_level_of_name(value, &options->log_level) != STATUS_OK) {
             argp_error(state, "no log level \"%s\"", value);
         }
+        return 0;
+    case 'u':
+        options->has_uefi = true;
         return 0;
     case ARGP_KEY_ARG:
         if (options->vm) {
@@ -59,18 +66,38 @@ static bool has_control_socket(void)
            type == SOCK_SEQPACKET;
 }
 
-static int run(const char *vm)
+/* Empty if it is no template. The launcher's copy keeps its size, and stays mapped to the end. */
+static struct view initial_variables_map(void)
 {
+    const off_t size = lseek(QEMU_FD_FLASH_VARIABLES, 0, SEEK_END);
+    const void *data = MAP_FAILED;
+
+    if (size > 0 && disk_variables_size_is_good((size_t)size)) {
+        data = mmap(NULL, (size_t)size, PROT_READ, MAP_PRIVATE, QEMU_FD_FLASH_VARIABLES, 0);
+    }
+    (void)close(QEMU_FD_FLASH_VARIABLES);
+    return data == MAP_FAILED ? (struct view){0} : (struct view){data, (size_t)size};
+}
+
+static int run(const char *vm, bool has_uefi)
+{
+    const struct view initial_variables = has_uefi ? initial_variables_map() : (struct view){0};
     uint8_t byte;
     enum status status;
 
+    if (has_uefi && initial_variables.size == 0) {
+        log_event(LOG_ERROR, "disk-failed", "vm=%s error=\"ovmf's variables have a wrong size\"",
+                  vm);
+        return EXIT_FAILED;
+    }
     /* OpenSSL opens its files at its first use, which has to come before the filter. */
     entropy_fill(&byte, sizeof byte);
     if (disk_filter_enter() != STATUS_OK) {
         log_event(LOG_ERROR, "disk-failed", "vm=%s error=\"no system call filter\"", vm);
         return EXIT_FAILED;
     }
-    status = disk_server_run(SANDBOX_FD_CONTROL, vm);
+    status = disk_server_run(SANDBOX_FD_CONTROL, has_uefi ? SANDBOX_FD_VARIABLES : -1,
+                             initial_variables, vm);
     if (status != STATUS_OK) {
         log_event(LOG_ERROR, "disk-failed", "vm=%s error=\"%s\"", vm, status_text(status));
         return EXIT_FAILED;
@@ -85,9 +112,9 @@ int main(int argc, char **argv)
         .parser = option_parse,
         .args_doc = "VM",
         .doc = "Encrypts and authenticates one VM's disk. tccp-launcher starts it."};
-    const int control_fd = SANDBOX_FD_CONTROL;
+    const int fds[] = {SANDBOX_FD_CONTROL, SANDBOX_FD_VARIABLES, QEMU_FD_FLASH_VARIABLES};
     const struct daemon_hardening hardening = {
-        .secret_heap_size = SECRET_HEAP_SIZE, .keep_fds = &control_fd, .keep_fd_count = 1};
+        .secret_heap_size = SECRET_HEAP_SIZE, .keep_fds = fds, .keep_fd_count = ARRAY_SIZE(fds)};
     struct options options = {.log_level = LOG_NOTICE};
     char error[DAEMON_ERROR_SIZE];
 
@@ -107,5 +134,5 @@ int main(int argc, char **argv)
     }
     daemon_log_start(options.log_level);
     /* What libraries do at exit needs system calls that are gone by then. */
-    _exit(run(options.vm));
+    _exit(run(options.vm, options.has_uefi));
 }

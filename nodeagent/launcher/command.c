@@ -106,7 +106,7 @@ static void add_file(struct qemu_command *command, const char *name, int fd, boo
 }
 
 /* What the descriptors of guest version 2 serve. */
-static void add_setup(struct qemu_command *command, const struct guest_machine *machine,
+static void add_setup(struct qemu_command *command, const struct launcher_request *start,
                       const struct guest_board *board)
 {
     add(command, "-chardev");
@@ -114,13 +114,19 @@ static void add_setup(struct qemu_command *command, const struct guest_machine *
     add_file(command, "boot-data", QEMU_FD_BOOT_DATA, false);
     if (board->flash_code) {
         add_file(command, "flash-code", QEMU_FD_FLASH_CODE, false);
+    }
+    if (board->flash_variables && start->has_disk) {
+        add(command, "-blockdev");
+        add(command, "driver=nbd,node-name=flash-variables,server.type=fd,server.str=%d",
+            QEMU_FD_FLASH_VARIABLES);
+    } else if (board->flash_variables) {
         add_file(command, "flash-variables", QEMU_FD_FLASH_VARIABLES, true);
     }
-    for (unsigned i = 0; i < machine->card_count; i++) {
+    for (unsigned i = 0; i < start->machine.card_count; i++) {
         add(command, "-netdev");
         add(command, "tap,id=card%u,fd=%u", i, QEMU_FD_CARD_FIRST + i);
         add(command, "-device");
-        add(command, "%s", guest_machine_card(machine, i).text);
+        add(command, "%s", guest_machine_card(&start->machine, i).text);
     }
 }
 
@@ -143,7 +149,7 @@ enum status qemu_command_build(const char *program, enum accelerator accelerator
         add_device(&command, &board.devices[i]);
     }
     if (guest_machine_has_setup(machine)) {
-        add_setup(&command, machine, &board);
+        add_setup(&command, start, &board);
     }
     if (machine->has_kernel) {
         add(&command, "-kernel");

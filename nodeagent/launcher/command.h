@@ -18,7 +18,7 @@ enum {
     QEMU_FD_INITRD,
     QEMU_FD_CONSOLE,         /* this and all below: of guest version 2 */
     QEMU_FD_FLASH_CODE = 11, /* present where it has UEFI */
-    QEMU_FD_FLASH_VARIABLES,
+    QEMU_FD_FLASH_VARIABLES, /* a file; where its disk lasts, a socket to its tccp-disk */
     QEMU_FD_BOOT_DATA,
     QEMU_FD_CARD_FIRST = 16, /* a tap for each card */
     QEMU_FD_END = QEMU_FD_CARD_FIRST + GUEST_CARD_COUNT_MAX,

@@ -15,16 +15,34 @@ static enum status spawn(struct disk_process *disk, const struct guest_settings 
                          struct guest *guest, int program_fd)
 {
     const struct hex_short vm = hex_short(digest_view(&guest->fence.record.vm));
-    const char *const arguments[] = {settings->disk_program, "--log-level", settings->log_level,
-                                     vm.text, NULL};
+    const char *const arguments[] = {settings->disk_program,
+                                     "--log-level",
+                                     settings->log_level,
+                                     vm.text,
+                                     guest->variables ? "--uefi" : NULL,
+                                     NULL};
+    const uid_t uid = settings->uid_first + DISK_UID_OFFSET + disk->uid_slot;
+    const struct sandbox sandbox = {.uid = uid,
+                                    .gid = (gid_t)uid,
+                                    .qemu = settings->qemu,
+                                    .board.flash_variables = guest->variables};
+    struct qemu_descriptors descriptors;
     enum status status;
     int ends[2];
 
     TRY(channel_pair(ends));
     guest->disk_fd = ends[0];
-    status = sandbox_start_disk(settings->uid_first + DISK_UID_OFFSET + disk->uid_slot, program_fd,
-                                arguments, ends[1], &disk->process);
+    memset(descriptors.inherited, -1, sizeof descriptors.inherited);
+    descriptors.inherited[SANDBOX_FD_CONTROL] = ends[1];
+    descriptors.inherited[SANDBOX_FD_PROGRAM] = program_fd;
+    descriptors.inherited[SANDBOX_FD_VARIABLES] = guest->variables_fd;
+    status = sandbox_start_disk(&sandbox, arguments, &descriptors, &disk->process);
     (void)close(ends[1]);
+    /* QEMU would wait for ever for a tccp-disk that has ended. */
+    if (guest->variables) {
+        (void)close(guest->variables_fd);
+        guest->variables_fd = -1;
+    }
     return status;
 }
 

@@ -76,16 +76,14 @@ const char *firmware_add_flash(const char *qemu, const struct guest_board *board
 {
     int fd;
 
-    if (!board->flash_code) {
-        return NULL;
-    }
     /* QEMU takes a descriptor only if it was opened as it would open the file. */
-    if (find(qemu, board->flash_code, &fd) != STATUS_OK ||
-        !put(sealed_file_reader(fd), QEMU_FD_FLASH_CODE)) {
+    if (board->flash_code && (find(qemu, board->flash_code, &fd) != STATUS_OK ||
+                              !put(sealed_file_reader(fd), QEMU_FD_FLASH_CODE))) {
         return board->flash_code;
     }
-    if (find(qemu, board->flash_variables, &fd) != STATUS_OK ||
-        !put(sealed_file_draft(fd, FIRMWARE_SIZE_MAX), QEMU_FD_FLASH_VARIABLES)) {
+    if (board->flash_variables &&
+        (find(qemu, board->flash_variables, &fd) != STATUS_OK ||
+         !put(sealed_file_draft(fd, FIRMWARE_SIZE_MAX), QEMU_FD_FLASH_VARIABLES))) {
         return board->flash_variables;
     }
     return NULL;

@@ -18,8 +18,8 @@
  * came without is left out. Returns the name of the step that failed, NULL on success.
  */
 const char *firmware_add(const char *qemu, const char *root, int fd_min);
-/* For the same child, before that: the board's UEFI, if it has one, under QEMU_FD_FLASH_.... The
- * variables are a copy of the VM's own. */
+/* For the same child before that, or a tccp-disk's: the files of UEFI that the board names, under
+ * QEMU_FD_FLASH_.... The variables are a copy of the VM's own. */
 const char *firmware_add_flash(const char *qemu, const struct guest_board *board);
 
 /* Bit n: the files of the enum guest_firmware n lie beside this QEMU. */

@@ -94,10 +94,11 @@ static enum status spawn(struct guest *guest, const struct guest_settings *setti
 {
     OWN(qemu_command) struct qemu_command command = {0};
     const uid_t uid = settings->uid_first + guest->uid_slot;
-    const struct sandbox sandbox = {
+    struct sandbox sandbox = {
         .uid = uid,
         .gid = (gid_t)uid,
         .needs_kvm = settings->accelerator == ACCELERATOR_KVM,
+        .qemu = settings->qemu,
         .board = guest_machine_board(&request->machine),
     };
     int *inherited = descriptors->inherited;
@@ -116,6 +117,10 @@ static enum status spawn(struct guest *guest, const struct guest_settings *setti
         TRY(stream_pair(&guest->console_fd, &inherited[QEMU_FD_CONSOLE]));
         channel_widen(inherited[QEMU_FD_CONSOLE], CONSOLE_BUFFER_SIZE);
         TRY(guest_notes_new(VM_NOTES_SIZE, &guest->notes_fd));
+    }
+    if (request->has_disk && sandbox.board.flash_variables) {
+        guest->variables = TAKE(sandbox.board.flash_variables);
+        TRY(stream_pair(&guest->variables_fd, &inherited[QEMU_FD_FLASH_VARIABLES]));
     }
     TRY(qemu_command_build(settings->qemu, settings->accelerator, request, &command));
     return sandbox_start(&sandbox, &command, descriptors, &guest->process);
@@ -142,7 +147,7 @@ enum status guest_start(const struct guest_settings *settings,
     }
     guest->process = (struct qemu_process){.pidfd = -1, .output = -1};
     guest->qmp_fd = guest->memory_fd = guest->secrets_fd = guest->witness_fd = -1;
-    guest->console_fd = guest->notes_fd = guest->disk_fd = -1;
+    guest->console_fd = guest->notes_fd = guest->disk_fd = guest->variables_fd = -1;
     guest->uid_slot = uid_slot;
     guest->memory_mib = request->machine.memory_mib;
     fence_start(&guest->fence, &request->vm, request->generation, now_ms + request->prepare_ms,
@@ -153,6 +158,7 @@ enum status guest_start(const struct guest_settings *settings,
     close_fd(&descriptors.inherited[QEMU_FD_WITNESS]);
     close_fd(&descriptors.inherited[QEMU_FD_MEMORY]);
     close_fd(&descriptors.inherited[QEMU_FD_CONSOLE]);
+    close_fd(&descriptors.inherited[QEMU_FD_FLASH_VARIABLES]);
     close_fd(&descriptors.inherited[QEMU_FD_BOOT_DATA]);
     TRY(status);
     *ret_guest = TAKE(guest);
@@ -173,6 +179,7 @@ void guest_free(struct guest *guest)
     close_fd(&guest->console_fd);
     close_fd(&guest->notes_fd);
     close_fd(&guest->disk_fd);
+    close_fd(&guest->variables_fd);
     close_fd(&guest->witness_fd);
     free(guest);
 }

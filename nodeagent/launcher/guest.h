@@ -18,6 +18,8 @@ struct guest {
     int memory_fd;            /* can only read */
     int console_fd, notes_fd; /* see VM_FD_CONSOLE and VM_FD_NOTES; -1 in guest version 1 */
     int disk_fd;              /* see VM_FD_DISK; -1 where it has none */
+    const char *variables;    /* of UEFI, if its tccp-disk keeps them: the template's name */
+    int variables_fd;         /* the socket for them, until tccp-disk has it */
     int witness_fd;           /* -1 once QEMU closed it */
     struct guest_witness witness;
     bool was_killed;

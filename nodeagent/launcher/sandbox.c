@@ -223,7 +223,7 @@ static const char *child_prepare(const struct sandbox *sandbox, const char *qemu
     /* The new root is root's, and QEMU's user has to get through its folders: to /dev/kvm. */
     (void)umask(022);
     if ((failed = arrange_descriptors(descriptors, output)) || (failed = set_limits()) ||
-        (qemu && (failed = firmware_add_flash(qemu, &sandbox->board))) ||
+        (failed = firmware_add_flash(sandbox->qemu, &sandbox->board)) ||
         (failed = confine(sandbox, qemu))) {
         return failed;
     }
@@ -281,20 +281,15 @@ enum status sandbox_start(const struct sandbox *sandbox, const struct qemu_comma
     return STATUS_OK;
 }
 
-_Noreturn static void disk_run(uid_t uid, int program_fd, const char *const *arguments,
-                               int control_fd)
+_Noreturn static void disk_run(const struct sandbox *sandbox, const char *const *arguments,
+                               const struct qemu_descriptors *descriptors)
 {
-    const struct sandbox sandbox = {.uid = uid, .gid = (gid_t)uid};
     const char *journal = getenv("JOURNAL_STREAM"), *failed;
-    struct qemu_descriptors descriptors;
     char variable[64];
 
     /* By that it knows how to write its lines. */
     (void)snprintf(variable, sizeof variable, "JOURNAL_STREAM=%s", journal ? journal : "");
-    memset(descriptors.inherited, -1, sizeof descriptors.inherited);
-    descriptors.inherited[SANDBOX_FD_CONTROL] = control_fd;
-    descriptors.inherited[SANDBOX_FD_PROGRAM] = program_fd;
-    failed = child_prepare(&sandbox, NULL, &descriptors, STDERR_FILENO);
+    failed = child_prepare(sandbox, NULL, descriptors, STDERR_FILENO);
     if (!failed && fcntl(SANDBOX_FD_PROGRAM, F_SETFD, FD_CLOEXEC) == 0) {
         /* It takes the arguments without const, and changes nothing. */
         (void)fexecve(SANDBOX_FD_PROGRAM, (char *const *)(uintptr_t)arguments,
@@ -303,14 +298,15 @@ _Noreturn static void disk_run(uid_t uid, int program_fd, const char *const *arg
     child_fail(failed ? failed : "exec of tccp-disk");
 }
 
-enum status sandbox_start_disk(uid_t uid, int program_fd, const char *const *arguments,
-                               int control_fd, struct qemu_process *ret_process)
+enum status sandbox_start_disk(const struct sandbox *sandbox, const char *const *arguments,
+                               const struct qemu_descriptors *descriptors,
+                               struct qemu_process *ret_process)
 {
     int pidfd = -1;
     const long pid = child_fork(&pidfd);
 
     if (pid == 0) {
-        disk_run(uid, program_fd, arguments, control_fd);
+        disk_run(sandbox, arguments, descriptors);
     }
     if (pid < 0) {
         return STATUS_IO;

@@ -2,7 +2,7 @@
  * What a QEMU is locked into before it runs its first instruction: own namespaces (a root that
  * holds /usr read-only and little else, no network, no other process), own user, no capability, no
  * way to gain one, no core. QEMU's own seccomp filter comes on top (command.h). A
- * tccp-disk gets the same, without firmware.
+ * tccp-disk gets the same, without a folder of firmware.
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_SANDBOX_H
 #define TCCP_NODEAGENT_LAUNCHER_SANDBOX_H
@@ -15,7 +15,8 @@ struct sandbox {
     uid_t uid;
     gid_t gid;
     bool needs_kvm;           /* /dev/kvm is visible, and its group is kept */
-    struct guest_board board; /* whose UEFI it is given */
+    const char *qemu;         /* absolute path */
+    struct guest_board board; /* whose files of UEFI it is given, from beside that */
 };
 
 /* Descriptors for the child, in the order of QEMU_FD_...; -1 where there is none. */
@@ -38,13 +39,16 @@ WARN_UNUSED enum status sandbox_start(const struct sandbox *sandbox,
                                       const struct qemu_descriptors *descriptors,
                                       struct qemu_process *ret_process);
 
-/* Descriptors that a tccp-disk is started with, under these numbers; the second ends at exec(). */
-enum { SANDBOX_FD_CONTROL = 3, SANDBOX_FD_PROGRAM };
+/* Descriptors that a tccp-disk is started with, under these numbers. The second ends at exec(); the
+ * third is QEMU's socket for UEFI variables, whose template is QEMU_FD_FLASH_VARIABLES. */
+enum { SANDBOX_FD_CONTROL = 3, SANDBOX_FD_PROGRAM, SANDBOX_FD_VARIABLES };
 
 /* The same for a tccp-disk, whose program may lie anywhere. It has no `output`, but writes to the
  * launcher's log. */
-WARN_UNUSED enum status sandbox_start_disk(uid_t uid, int program_fd, const char *const *arguments,
-                                           int control_fd, struct qemu_process *ret_process);
+WARN_UNUSED enum status sandbox_start_disk(const struct sandbox *sandbox,
+                                           const char *const *arguments,
+                                           const struct qemu_descriptors *descriptors,
+                                           struct qemu_process *ret_process);
 
 /*
  * For a child of the launcher, before it becomes QEMU or the agent: from here on it ends with the

@@ -375,7 +375,13 @@ void entry_try_attach(struct vm_entry *entry)
     const struct vm_keys keys = {secret_view(&entry->image_key), secret_view(&entry->overlay_key)};
     const struct guest_machine machine = entry_machine(entry, &entry->manifest);
 
-    if (entry->monitor_ready && (!entry->disk || entry->disk->is_open)) {
+    /* A QEMU with UEFI says nothing until its store has shown it the variables. */
+    if (entry->disk && !entry->disk->is_open) {
+        return;
+    }
+    if (!entry->vm) {
+        monitor_open(entry, QMP_FRESH);
+    } else if (entry->monitor_ready) {
         vm_plug_disk(entry->vm, &machine, entry->images.disk, entry->images.overlay, &keys,
                      on_attached, entry);
     }
@@ -498,7 +504,7 @@ static void on_started(void *argument, const struct launcher_reply *reply)
     } else if ((status = entry_disk_open(entry)) != STATUS_OK) {
         entry_fail(entry, "its disk", status, NULL);
     } else {
-        monitor_open(entry, QMP_FRESH);
+        entry_try_attach(entry);
     }
 }
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -58,7 +59,8 @@ void test_store_replace_client(struct test_store *store)
 void test_store_adopt(struct test_store *store, uv_loop_t *loop, int control_fd)
 {
     assert_true(control_fd >= 0);
-    *store = (struct test_store){.loop = loop, .control_fd = control_fd, .nbd_fd = -1};
+    *store = (struct test_store){
+        .loop = loop, .control_fd = control_fd, .nbd_fd = -1, .variables_fd = -1};
     test_store_replace_client(store);
 }
 
@@ -68,8 +70,21 @@ static bool fd_place(int fd, int place)
     return dup2(fcntl(fd, F_DUPFD_CLOEXEC, place + 1), place) == place;
 }
 
-void test_store_start(struct test_store *store, uv_loop_t *loop)
+/* Closes it, and returns a duplicate that no fd_place() overwrites. */
+static int fd_park(int fd)
 {
+    const int parked = fcntl(fd, F_DUPFD_CLOEXEC, QEMU_FD_END);
+
+    assert_true(parked >= 0);
+    (void)close(fd);
+    return parked;
+}
+
+/* The two are -1 without UEFI. */
+static void program_start(struct test_store *store, uv_loop_t *loop, int variables_fd,
+                          int initial_fd)
+{
+    const bool has_uefi = variables_fd >= 0;
     char program[PATH_MAX];
     int ends[2];
 
@@ -80,13 +95,44 @@ void test_store_start(struct test_store *store, uv_loop_t *loop)
     store->pid = fork();
     assert_true(store->pid >= 0);
     if (store->pid == 0) {
-        if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && fd_place(ends[1], SANDBOX_FD_CONTROL)) {
+        if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && fd_place(ends[1], SANDBOX_FD_CONTROL) &&
+            (!has_uefi || (fd_place(variables_fd, SANDBOX_FD_VARIABLES) &&
+                           fd_place(initial_fd, QEMU_FD_FLASH_VARIABLES)))) {
             (void)execl(program, program, "--log-level",
-                        getenv("TCCP_TEST_VERBOSE") ? "debug" : "error", "test", NULL);
+                        getenv("TCCP_TEST_VERBOSE") ? "debug" : "error", "test",
+                        has_uefi ? "--uefi" : NULL, NULL);
         }
         _exit(127);
     }
     (void)close(ends[1]);
+}
+
+void test_store_start(struct test_store *store, uv_loop_t *loop)
+{
+    program_start(store, loop, -1, -1);
+}
+
+/* The first end is QEMU's. */
+static void nbd_pair(int ends[2])
+{
+    const struct timeval patience = {.tv_sec = DISK_PATIENCE_MS / 1000};
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
+    assert_int_equal(setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience), 0);
+}
+
+void test_store_start_uefi(struct test_store *store, uv_loop_t *loop, struct view initial)
+{
+    const int initial_fd = fd_park(memfd_create("template", MFD_CLOEXEC));
+    int ends[2];
+
+    assert_int_equal(write(initial_fd, initial.data, initial.size), initial.size);
+    nbd_pair(ends);
+    ends[1] = fd_park(ends[1]);
+    program_start(store, loop, ends[1], initial_fd);
+    store->variables_fd = ends[0];
+    (void)close(ends[1]);
+    (void)close(initial_fd);
 }
 
 int test_store_end(struct test_store *store)
@@ -100,6 +146,7 @@ int test_store_end(struct test_store *store)
     (void)uv_run(store->loop, UV_RUN_NOWAIT);
     (void)close(store->control_fd);
     (void)close(store->nbd_fd);
+    (void)close(store->variables_fd);
     if (store->pid > 0) {
         (void)kill(store->pid, SIGCONT);
         assert_true(waitpid(TAKE(store->pid), &status, 0) > 0);
@@ -129,13 +176,11 @@ enum status test_store_wait(struct test_store *store)
 enum status test_store_setup(struct test_store *store, const char *folder, uint64_t size,
                              const struct disk_state *remembered)
 {
-    const struct timeval patience = {.tv_sec = DISK_PATIENCE_MS / 1000};
     struct disk_setup setup = {
         .key = view_string(TEST_DISK_KEY), .size = size, .remembered = remembered};
     int ends[2];
 
-    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
-    assert_int_equal(setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience), 0);
+    nbd_pair(ends);
     setup.nbd_fd = ends[1];
     for (enum store_file file = 0; (int)file < STORE_FILE_COUNT; file++) {
         setup.files[file] = disk_folder_open(folder, file);

@@ -19,9 +19,10 @@ int disk_folder_open(const char *path, enum store_file file);
 
 struct test_store {
     uv_loop_t *loop;
-    pid_t pid;      /* 0: it is a launcher's, or has ended */
-    int control_fd; /* kept for the next client, as the launcher does */
-    int nbd_fd;     /* QEMU's end */
+    pid_t pid;        /* 0: it is a launcher's, or has ended */
+    int control_fd;   /* kept for the next client, as the launcher does */
+    int nbd_fd;       /* QEMU's end */
+    int variables_fd; /* likewise, of one that was started with UEFI */
     struct disk_client *client;
     bool is_closed;
     /* the last answer */
@@ -35,6 +36,8 @@ struct test_store {
 
 /* Starts the program, without a launcher and its sandbox. */
 void test_store_start(struct test_store *store, uv_loop_t *loop);
+/* The same for a VM whose UEFI has this template of variables. */
+void test_store_start_uefi(struct test_store *store, uv_loop_t *loop, struct view initial);
 /* For one that a launcher started. Takes the descriptor. */
 void test_store_adopt(struct test_store *store, uv_loop_t *loop, int control_fd);
 /* As a new agent: whatever the old one has asked is still answered on the same socket. */

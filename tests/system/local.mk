@@ -48,11 +48,13 @@ check_LIBRARIES += tests/support/libdiskworld.a
 tests_support_libdiskworld_a_SOURCES = tests/support/disk_world.c tests/support/disk_world.h
 LINK_DISK_WORLD = tests/support/libdiskworld.a tests/support/libnodeworld.a $(LINK_DISK_SERVER) $(LINK_VM) \
 	$(LINK_PROTOCOL) $(LINK_TEST)
-SYSTEM_DISK = tests/system/test_disk tests/system/test_disk_copy tests/system/test_vm_disk_process
+SYSTEM_DISK = tests/system/test_disk tests/system/test_disk_copy tests/system/test_disk_variables \
+	tests/system/test_vm_disk_process
 check_PROGRAMS += $(SYSTEM_DISK)
 TESTS += $(SYSTEM_DISK)
 tests_system_test_disk_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_disk_copy_LDADD = $(LINK_DISK_WORLD)
+tests_system_test_disk_variables_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_vm_disk_process_LDADD = $(LINK_DISK_WORLD)
 
 # tccpctl with a member.
@@ -67,7 +69,7 @@ TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
 TESTS += %D%/guest.bats %D%/console.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
-TESTS += %D%/disks.bats
+TESTS += %D%/disks.bats %D%/uefi_variables.bats
 # The programs of the last release beside these.
 TESTS += %D%/upgrade.bats
 # Processes that die, freeze and wake up at the worst moment.

@@ -39,19 +39,25 @@ static int each_close(void **state)
 
 TESTS_HAVE(.before_each = each_open, .after_each = each_close, .needs_root = true);
 
-/* A QEMU whose guest never runs. Returns its VM_FD_DISK. */
-static int start_bare(struct world *world, const struct digest *vm, uint64_t generation,
-                      bool has_disk)
+static void start_ask(struct world *world, const struct digest *vm, uint64_t generation,
+                      bool has_disk, enum guest_firmware firmware)
 {
+    const struct guest_plan plan = {.platform.firmware = firmware, .boots_from_disk = true};
     int fds[LAUNCHER_FDS_MAX], volume;
-    struct launcher_request request =
-        node_guest_request(NULL, &(struct guest_plan){.boots_from_disk = true}, fds, &volume);
+    struct launcher_request request = node_guest_request(NULL, &plan, fds, &volume);
 
     request.vm = *vm;
     request.generation = generation;
     request.has_disk = has_disk;
     assert_ok(node_request(&world->node, &request, fds));
     (void)close(volume);
+}
+
+/* A QEMU whose guest never runs. Returns its VM_FD_DISK. */
+static int start_bare(struct world *world, const struct digest *vm, uint64_t generation,
+                      bool has_disk)
+{
+    start_ask(world, vm, generation, has_disk, FIRMWARE_BIOS);
     for (unsigned i = 0; i < VM_FD_DISK; i++) {
         (void)close(world->node.reply_fds[i]);
     }
@@ -225,4 +231,43 @@ TEST(the_agent_hears_of_a_store_that_dies_and_one_dies_with_the_launcher)
     assert_status(test_store_note(&store), STATUS_NOT_READY);
     assert_int_equal(kill(world->node.launcher, SIGKILL), 0);
     loop_wait(&world->loop, &store.is_closed, NODE_PATIENCE_MS);
+}
+
+TEST(ovmf_finds_its_variables_at_the_store_and_writes_them_there)
+{
+    struct world *world = *state;
+    int *fds = world->node.reply_fds;
+    uint64_t sequence;
+
+    start_ask(world, &world->vm_id, 1, true, FIRMWARE_UEFI);
+    test_store_adopt(&store, &world->loop, fds[VM_FD_DISK]);
+    fds[VM_FD_DISK] = -1;
+    assert_ok(test_store_setup(&store, folder, SIZE, &untaken));
+    node_vm_open(&world->vm, &world->node, &world->vm_id, fds, QMP_FRESH);
+    world->has_vm = true;
+    assert_ok(world_grant(world, 1, WORLD_LONG_MS));
+    assert_ok(test_store_run(&store, untaken, 1, SIZE));
+    assert_ok(test_store_note(&store));
+    sequence = store.state.sequence;
+    /* It has no disk, so nothing else writes. */
+    assert_ok(node_vm_run(&world->vm, NULL));
+    for (unsigned waited_ms = 0; store.state.sequence == sequence; waited_ms += SHORT_MS) {
+        assert_true(waited_ms < GUEST_PATIENCE_MS);
+        loop_run_for(&world->loop, SHORT_MS);
+        assert_ok(test_store_note(&store));
+    }
+}
+
+TEST(a_qemu_that_waits_for_its_variables_ends_with_its_store)
+{
+    struct world *world = *state;
+
+    start_ask(world, &world->vm_id, 1, true, FIRMWARE_UEFI);
+    for (unsigned i = 0; i < VM_FD_DISK; i++) {
+        (void)close(world->node.reply_fds[i]);
+    }
+    test_store_adopt(&store, &world->loop, world->node.reply_fds[VM_FD_DISK]);
+    assert_status(test_store_note(&store), STATUS_NOT_READY);
+    assert_int_equal(kill(process_child_named(world->node.launcher, "(tccp-disk)"), SIGKILL), 0);
+    node_expect_gone(&world->node);
 }

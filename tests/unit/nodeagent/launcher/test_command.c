@@ -280,6 +280,23 @@ TEST(the_largest_machine_has_a_command_that_confines_it)
             "virtio-net-pci,netdev=card0,mac=02:00:01:00:00:ab,host_mtu=9000,addr=0x8,romfile="));
 }
 
+TEST(uefi_variables_come_from_the_store_only_where_the_disk_lasts)
+{
+    struct launcher_request start = {.machine = guest_machine_with_setup(&manifest, NULL, 0)};
+
+    start.machine.platform.firmware = FIRMWARE_UEFI;
+    for (unsigned has_disk = 0; has_disk <= 1; has_disk++) {
+        OWN(qemu_command) struct qemu_command command = {0};
+
+        start.has_disk = has_disk;
+        assert_ok(qemu_command_build("/usr/bin/qemu", ACCELERATOR_TCG, &start, &command));
+        assert_int_equal(has(&command, "-blockdev",
+                             "driver=nbd,node-name=flash-variables,server.type=fd,server.str=12"),
+                         has_disk);
+        assert_int_equal(has(&command, "-add-fd", "fd=12,set=12"), !has_disk);
+    }
+}
+
 TEST(a_processor_has_the_highest_level_of_which_it_lacks_nothing)
 {
     static const struct {
