@@ -3,8 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { FLAG_INCOMING = 1, FLAG_KERNEL = 2, FLAG_SETUP = 4, FLAG_DISK = 8, FLAGS_ALL = 15 };
-
 static const char *const state_names[GUEST_STATE_COUNT] = {
     [GUEST_PREPARING] = "preparing", [GUEST_RUNNING] = "running", [GUEST_SETTLING] = "settling",
     [GUEST_FROZEN] = "frozen",       [GUEST_STOPPED] = "stopped", [GUEST_KILLED] = "killed",
@@ -55,19 +53,6 @@ static void parse_setup(struct reader *reader, struct guest_machine *machine)
     }
 }
 
-static void encode_setup(struct writer *writer, const struct guest_machine *machine)
-{
-    ASSERT(machine->card_count <= GUEST_CARD_COUNT_MAX);
-    writer_u8(writer, (uint8_t)machine->platform.firmware);
-    writer_u8(writer, (uint8_t)machine->platform.cpu);
-    writer_u8(writer, (uint8_t)machine->platform.board);
-    writer_u8(writer, (uint8_t)machine->card_count);
-    for (unsigned i = 0; i < machine->card_count; i++) {
-        writer_view(writer, (struct view){machine->cards[i].mac, MAC_SIZE});
-        writer_u16(writer, machine->cards[i].mtu);
-    }
-}
-
 static void parse_start(struct reader *reader, struct launcher_request *request)
 {
     struct guest_machine *machine = &request->machine;
@@ -80,15 +65,15 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
     machine->vcpus = reader_u16(reader);
     flags = reader_u8(reader);
     machine->command_line = reader_sized16(reader, GUEST_COMMAND_LINE_SIZE_MAX);
-    request->is_incoming = flags & FLAG_INCOMING;
-    request->has_disk = flags & FLAG_DISK;
-    machine->has_kernel = flags & FLAG_KERNEL;
+    request->is_incoming = flags & START_FLAG_INCOMING;
+    request->has_disk = flags & START_FLAG_DISK;
+    machine->has_kernel = flags & START_FLAG_KERNEL;
     machine->version = GUEST_VERSION_FIRST;
-    if (flags & FLAG_SETUP) {
+    if (flags & START_FLAG_SETUP) {
         parse_setup(reader, machine);
     }
-    reader_require(reader, !(flags & ~FLAGS_ALL));
-    reader_require(reader, !request->has_disk || (flags & FLAG_SETUP));
+    reader_require(reader, !(flags & ~START_FLAGS_ALL));
+    reader_require(reader, !request->has_disk || (flags & START_FLAG_SETUP));
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);
     reader_require(reader, guest_machine_is_served(machine));
     reader_require(reader, machine->has_kernel || machine->command_line.size == 0);
@@ -143,56 +128,6 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     }
     *ret_request = request;
     return STATUS_OK;
-}
-
-enum status launcher_request_encode(const struct launcher_request *request,
-                                    struct bytes *ret_message)
-{
-    OWN(writer) struct writer writer = writer_new(LAUNCHER_MESSAGE_SIZE_MAX);
-    const struct guest_machine *machine = &request->machine;
-
-    writer_u8(&writer, (uint8_t)request->kind);
-    writer_u32(&writer, request->tag);
-    switch (request->kind) {
-    case LAUNCHER_TRUST:
-    case LAUNCHER_GRANT:
-        writer_sized32(&writer, request->payload);
-        break;
-    case LAUNCHER_LEASE:
-        writer_u64(&writer, request->registration);
-        writer_u64(&writer, request->renewed_ms);
-        break;
-    case LAUNCHER_START:
-        writer_view(&writer, digest_view(&request->vm));
-        writer_u64(&writer, request->generation);
-        writer_u32(&writer, request->prepare_ms);
-        writer_u32(&writer, machine->memory_mib);
-        writer_u16(&writer, machine->vcpus);
-        writer_u8(&writer, (uint8_t)((request->is_incoming ? FLAG_INCOMING : 0) |
-                                     (request->has_disk ? FLAG_DISK : 0) |
-                                     (machine->has_kernel ? FLAG_KERNEL : 0) |
-                                     (guest_machine_has_setup(machine) ? FLAG_SETUP : 0)));
-        writer_sized16(&writer, machine->command_line);
-        if (guest_machine_has_setup(machine)) {
-            encode_setup(&writer, machine);
-        }
-        break;
-    case LAUNCHER_SETTLE:
-    case LAUNCHER_FREEZE:
-    case LAUNCHER_DESTROY:
-        writer_view(&writer, digest_view(&request->vm));
-        break;
-    case LAUNCHER_PROLONG:
-        writer_view(&writer, digest_view(&request->vm));
-        writer_u32(&writer, request->prepare_ms);
-        break;
-    case LAUNCHER_LIST:
-        if (request->knows_setup) {
-            writer_u8(&writer, GUEST_VERSION_SETUP);
-        }
-        break;
-    }
-    return writer_take(&writer, ret_message);
 }
 
 /* --- notices --- */

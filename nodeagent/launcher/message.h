@@ -50,6 +50,15 @@ enum launcher_request_kind {
     LAUNCHER_PROLONG,
 };
 
+/* A START's flags, in its message. */
+enum {
+    START_FLAG_INCOMING = 1,
+    START_FLAG_KERNEL = 2,
+    START_FLAG_SETUP = 4,
+    START_FLAG_DISK = 8,
+    START_FLAGS_ALL = 15
+};
+
 struct launcher_request {
     enum launcher_request_kind kind;
     uint32_t tag;          /* returned with the answer */
