@@ -8,7 +8,7 @@
 #ifndef TCCP_CRYPTO_LUKS1_H
 #define TCCP_CRYPTO_LUKS1_H
 
-#include "lib/base/bytes.h"
+#include "lib/base/secret.h"
 
 enum {
     LUKS1_SECTOR_SIZE = 512,
@@ -45,5 +45,26 @@ struct luks1_entropy {
 enum { LUKS1_PASSPHRASE_SIZE_MAX = 512 };
 WARN_UNUSED enum status luks1_format(struct view passphrase, const struct luks1_entropy *entropy,
                                      struct bytes *ret_header);
+
+/* What it takes to open the first slot; the views point into what was parsed. */
+struct luks1_header {
+    struct view digest, digest_salt, slot_salt, material;
+    uint32_t digest_iterations, slot_iterations;
+};
+/* Of LUKS1_SIZE bytes. STATUS_MALFORMED unless cipher, hash and layout are those of luks1_format(),
+ * which are also QEMU's. */
+WARN_UNUSED enum status luks1_parse(struct view bytes, struct luks1_header *ret_header);
+/* The volume key. STATUS_UNTRUSTED: that is not the passphrase. */
+WARN_UNUSED enum status luks1_unlock(const struct luks1_header *header, struct view passphrase,
+                                     struct secret *ret_volume_key);
+
+/* Encrypts, or decrypts, the sectors of a volume. */
+struct luks1_cipher;
+WARN_UNUSED enum status luks1_cipher_new(const uint8_t volume_key[LUKS1_VOLUME_KEY_SIZE],
+                                         bool encrypts, struct luks1_cipher **ret_cipher);
+void luks1_cipher_free(struct luks1_cipher *cipher);
+/* In place, of whole sectors, the first of which has this number. */
+WARN_UNUSED enum status luks1_cipher_apply(struct luks1_cipher *cipher, uint64_t sector,
+                                           uint8_t *data, size_t size);
 
 #endif
