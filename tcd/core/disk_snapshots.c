@@ -185,6 +185,13 @@ const struct node *snapshots_tidier(const struct registry *registry, const struc
     return snapshots_are_untidy(vm) ? find_handler(registry, vm, vm->owner.node) : NULL;
 }
 
+const struct node *snapshots_holder(const struct registry *registry, const struct vm *vm,
+                                    uint64_t preferred)
+{
+    return disk_find_node(registry, vm, vm_disk_is_local(vm) ? vm->disk.node : preferred,
+                          disk_is_in_reach);
+}
+
 /* --- the list --- */
 
 static void snapshot_note(struct registry *registry, const struct vm *vm,

@@ -33,6 +33,10 @@ uint64_t snapshots_bound(const struct vm *vm);
 bool snapshots_are_untidy(const struct vm *vm);
 /* The node that is to remove them now; NULL: none can, or there are none. May look at all nodes. */
 const struct node *snapshots_tidier(const struct registry *registry, const struct vm *vm);
+/* A node that reaches the files of those that are ready: the preferred one (an id) if it does.
+ * NULL: none. May look at all nodes. */
+const struct node *snapshots_holder(const struct registry *registry, const struct vm *vm,
+                                    uint64_t preferred);
 
 /* --- internal to the core --- */
 
