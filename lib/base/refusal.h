@@ -262,7 +262,9 @@ enum refusal_cause {
       "the disk's files were changed, damaged or mixed",                                           \
       "have the operator bring back its last files")                                               \
     X(DISK_MISSING, "disk-missing", FAILED, ASKER, "the disk's files cannot be reached",           \
-      "the operator has to bring back the folder; then `tccpctl vm start`")
+      "the operator has to bring back the folder; then `tccpctl vm start`")                        \
+    X(EXPORT, "export", FAILED, ASKER, "the VM's node cannot hand out the disk's files",           \
+      "the disk is not harmed; ask the operator, then try again")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,
