@@ -1,12 +1,15 @@
 # SANS-IO: both sides of every protocol, step by step.
 noinst_LIBRARIES += lib/protocol/libprotocol.a
 lib_protocol_libprotocol_a_SOURCES = \
+	%D%/backup_settings.c %D%/backup_settings.h \
 	%D%/boot_data.c %D%/boot_data.h \
 	%D%/boot_volume.c %D%/boot_volume.h \
 	%D%/console_frame.c %D%/console_frame.h \
 	%D%/console_log.c %D%/console_log.h \
 	%D%/console_message.c %D%/console_message.h \
 	%D%/console_session.c %D%/console_session.h \
+	%D%/disk_export.h \
+	%D%/disk_layer_key.h \
 	%D%/disk_layout.h \
 	%D%/disk_message.c %D%/disk_message.h \
 	%D%/disk_state.h \

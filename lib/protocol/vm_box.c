@@ -9,6 +9,7 @@ enum status vm_box_key(struct view key, enum vm_box kind, const struct digest *v
         [BOX_IMAGE_KEY] = "tccp-box-image-key",
         [BOX_BOOT_DATA] = "tccp-box-boot-data",
         [BOX_LAST_WORDS] = "tccp-box-last-words",
+        [BOX_BACKUP] = "tccp-box-backup",
     };
 
     return vm_subkey(key, tags[kind], vm, ret_box_key);

@@ -18,6 +18,7 @@ enum vm_box {
     BOX_IMAGE_KEY,  /* "tccp-box-image-key": the passphrase of the image's disk */
     BOX_BOOT_DATA,  /* "tccp-box-boot-data" */
     BOX_LAST_WORDS, /* "tccp-box-last-words": the end of the console's log */
+    BOX_BACKUP,     /* "tccp-box-backup": of an image instead of a VM (backup_settings.h) */
 };
 
 /* The key of one kind of box of one VM. key: K_VM. */
