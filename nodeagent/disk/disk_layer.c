@@ -1,7 +1,7 @@
 #include "nodeagent/disk/disk_layer.h"
 
-#include "lib/crypto/kdf.h"
 #include "lib/image/qcow2.h"
+#include "lib/protocol/disk_layer_key.h"
 #include "nodeagent/disk/disk_variables.h"
 
 #include <inttypes.h>
@@ -9,10 +9,6 @@
 #include <string.h>
 
 enum { LIMIT_SPARE_DIVISOR = 16, LIMIT_SPARE_SIZE = 64 << 20 };
-
-/* HKDF's info: a tag, then the layer's number in 32 bits. */
-static const uint8_t key_info[] = {'t', 'c', 'c', 'p', '-', 'd', 'i', 's', 'k', '-',
-                                   'l', 'a', 'y', 'e', 'r', 0,   0,   0,   0};
 
 enum access { ACCESS_READ, ACCESS_WRITE, ACCESS_FLUSH };
 
@@ -221,8 +217,7 @@ enum status disk_layer_setup(const struct disk_request *setup, const struct stor
     }
     layer->files = *files;
     layer->limit = disk_layer_limit(setup->size);
-    TRY(hkdf_secret(setup->key, (struct view){0}, VIEW_OF_ARRAY(key_info), STORE_KEY_SIZE,
-                    &layer->key));
+    TRY(disk_layer_key(setup->key, &layer->key));
     if (initial_variables.size > 0) {
         TRY(disk_variables_new(initial_variables, &layer->variables));
     }
