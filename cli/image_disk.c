@@ -187,8 +187,8 @@ enum exit_code plain_disk_seal(const struct cli *cli, const struct plain_disk *d
     (void)snprintf(source, sizeof source, "/proc/self/fd/%d", disk->fd);
     note(cli, "encrypting %s ...", argument_at(cli, 0));
     if (status == STATUS_OK) {
-        status = luks_image_seal_showing(source, target, secret_view(&passphrase),
-                                         meter_begin(cli, &meter), &refusal);
+        status = luks_image_seal(source, target, secret_view(&passphrase), meter_begin(cli, &meter),
+                                 &refusal);
         meter_end(&meter);
     }
     return status == STATUS_OK ? sealed_hash(cli, target, ret_blob)

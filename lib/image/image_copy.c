@@ -1,6 +1,7 @@
 #include "lib/image/image_copy.h"
 
 #include "lib/base/text.h"
+#include "lib/image/qemu_img.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -54,7 +55,7 @@ static enum status write_chunk(int fd, const uint8_t *chunk, size_t size)
 }
 
 /* One pass: what goes to target_fd (-1: nowhere) is what is hashed. Stops beyond size_max. */
-static enum status pass(int source_fd, int target_fd, uint64_t size_max,
+static enum status pass(int source_fd, int target_fd, uint64_t size_max, bool heeds_signals,
                         const struct image_progress *progress, struct digest *ret_digest,
                         uint64_t *ret_size)
 {
@@ -66,7 +67,8 @@ static enum status pass(int source_fd, int target_fd, uint64_t size_max,
 
     sha256_init(&hash);
     while (status == STATUS_OK) {
-        status = read_chunk(source_fd, total, chunk, &size);
+        status = heeds_signals && interruption_waits() ? STATUS_CLOSED
+                                                       : read_chunk(source_fd, total, chunk, &size);
         if (status != STATUS_OK || size == 0) {
             break;
         }
@@ -90,7 +92,7 @@ static enum status pass(int source_fd, int target_fd, uint64_t size_max,
 
 enum status image_digest(int fd, struct digest *ret_digest, uint64_t *ret_size)
 {
-    return pass(fd, -1, UINT64_MAX, NULL, ret_digest, ret_size);
+    return pass(fd, -1, UINT64_MAX, false, NULL, ret_digest, ret_size);
 }
 
 enum status image_digest_showing(int fd, const struct image_progress *progress,
@@ -98,7 +100,8 @@ enum status image_digest_showing(int fd, const struct image_progress *progress,
 {
     const off_t size = lseek(fd, 0, SEEK_END);
 
-    return size < 0 ? STATUS_IO : pass(fd, -1, (uint64_t)size, progress, ret_digest, ret_size);
+    return size < 0 ? STATUS_IO
+                    : pass(fd, -1, (uint64_t)size, true, progress, ret_digest, ret_size);
 }
 
 /* No write comes after this: the copy's only descriptor left can only read. */
@@ -115,11 +118,13 @@ static enum status memory_seal(int fd, int *ret_fd)
 }
 
 static enum status fill(int source_fd, uint64_t size, const struct digest *digest, int target_fd,
+                        bool heeds_signals, const struct image_progress *progress,
                         struct refusal *ret_refusal)
 {
     struct digest seen;
     uint64_t seen_size = 0;
-    enum status status = pass(source_fd, target_fd, size, NULL, &seen, &seen_size);
+    enum status status =
+        pass(source_fd, target_fd, size, heeds_signals, progress, &seen, &seen_size);
 
     if (status == STATUS_TOO_LARGE || (status == STATUS_OK && seen_size < size)) {
         return refuse(ret_refusal, REFUSAL_IMAGE_DIGEST,
@@ -148,10 +153,16 @@ enum status image_copy(int source_fd, uint64_t size, const struct digest *digest
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no memory for the image: %s",
                       strerror(errno));
     }
-    status = fill(source_fd, size, digest, fd, ret_refusal);
+    status = fill(source_fd, size, digest, fd, false, NULL, ret_refusal);
     if (status == STATUS_OK) {
         status = memory_seal(fd, ret_fd);
     }
     (void)close(fd);
     return status;
+}
+
+enum status image_copy_to(int source_fd, uint64_t size, const struct digest *digest, int target_fd,
+                          const struct image_progress *progress, struct refusal *ret_refusal)
+{
+    return fill(source_fd, size, digest, target_fd, true, progress, ret_refusal);
 }

@@ -15,7 +15,7 @@ enum { IMAGE_KERNEL_SIZE_MAX = 512 << 20 };
 
 /* SHA-256 and size of all that can be read from `fd`, from its beginning. */
 WARN_UNUSED enum status image_digest(int fd, struct digest *ret_digest, uint64_t *ret_size);
-/* The same of a file, and tells how far it is. */
+/* The same of a file, and tells how far it is. STATUS_CLOSED: interrupted (qemu_img.h). */
 WARN_UNUSED enum status image_digest_showing(int fd, const struct image_progress *progress,
                                              struct digest *ret_digest, uint64_t *ret_size);
 
@@ -27,5 +27,9 @@ WARN_UNUSED enum status image_digest_showing(int fd, const struct image_progress
  */
 WARN_UNUSED enum status image_copy(int source_fd, uint64_t size, const struct digest *digest,
                                    int *ret_fd, struct refusal *ret_refusal);
+/* The same into an empty file, for what is too large for memory. STATUS_CLOSED: interrupted. */
+WARN_UNUSED enum status image_copy_to(int source_fd, uint64_t size, const struct digest *digest,
+                                      int target_fd, const struct image_progress *progress,
+                                      struct refusal *ret_refusal);
 
 #endif

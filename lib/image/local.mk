@@ -7,6 +7,8 @@ lib_image_libimage_a_SOURCES = \
 	%D%/image_progress.h \
 	%D%/luks_image.c %D%/luks_image.h \
 	%D%/qcow2.c %D%/qcow2.h \
+	%D%/qcow2_flatten.c %D%/qcow2_flatten.h \
 	%D%/qcow2_luks.c \
+	%D%/qcow2_reader.c %D%/qcow2_reader.h \
 	%D%/qemu_img.c %D%/qemu_img.h
 LINK_IMAGE = lib/image/libimage.a $(LINK_CRYPTO)

@@ -2,7 +2,7 @@
 
 #include "lib/base/secret.h"
 #include "lib/crypto/entropy.h"
-#include "lib/image/qcow2.h"
+#include "lib/image/qcow2_reader.h"
 #include "lib/image/qemu_img.h"
 
 #include <errno.h>
@@ -121,9 +121,8 @@ static enum status make(const char *target, uint64_t size, int source_fd, struct
     return status;
 }
 
-enum status luks_image_seal_showing(const char *source, const char *target, struct view passphrase,
-                                    const struct image_progress *progress,
-                                    struct refusal *ret_refusal)
+enum status luks_image_seal(const char *source, const char *target, struct view passphrase,
+                            const struct image_progress *progress, struct refusal *ret_refusal)
 {
     enum status status;
     struct stat info;
@@ -161,32 +160,13 @@ enum status luks_image_create(const char *target, uint64_t size, struct view pas
 enum status luks_image_parse(struct view header, uint64_t *ret_disk_size,
                              struct refusal *ret_refusal)
 {
-    struct reader reader = reader_of(header);
-    uint32_t magic = reader_u32(&reader), version = reader_u32(&reader);
-    uint64_t backing_offset = reader_u64(&reader);
-    uint32_t backing_size = reader_u32(&reader), cluster_bits = reader_u32(&reader);
-    uint64_t size = reader_u64(&reader), incompatible;
-    uint32_t crypt_method = reader_u32(&reader);
+    struct qcow2_header parsed;
 
-    (void)reader_view(&reader, 36); /* l1_size to snapshots_offset */
-    incompatible = reader_u64(&reader);
-    if (reader.bad || magic != QCOW2_MAGIC || version != QCOW2_VERSION) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "not a qcow2 image of version 3");
-    }
-    if (crypt_method != QCOW2_CRYPT_LUKS) {
+    TRY(qcow2_header_parse(header, &parsed, ret_refusal));
+    if (parsed.crypt_method != QCOW2_CRYPT_LUKS) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "the image is not encrypted with LUKS");
     }
-    if (backing_offset || backing_size) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "the image rests on another file");
-    }
-    if (incompatible & ~(uint64_t)QCOW2_INCOMPATIBLE_DIRTY) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "features 0x%" PRIx64 ": an external data file, or damage", incompatible);
-    }
-    if (size == 0 || size % QCOW2_SECTOR_SIZE || cluster_bits < 9 || cluster_bits > 21) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "sizes that do not make sense");
-    }
-    *ret_disk_size = size;
+    *ret_disk_size = parsed.disk_size;
     return STATUS_OK;
 }
 

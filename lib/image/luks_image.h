@@ -19,22 +19,16 @@ enum {
 /*
  * Makes `target` (which must not exist, mode 0600) with the content of the raw image `source`, a
  * file or a block device. The passphrase is text: UTF-8 without NUL (LUKS in QEMU takes nothing
- * else). On failure nothing is left behind. Paths are absolute.
+ * else). On failure nothing is left behind. Paths are absolute. progress may be NULL.
  *
  * Refusals: ALREADY_EXISTS; NOT_FOUND (the source, the target's folder, qemu-img); TOO_LARGE (the
  * disk); NO_ROOM for the file; MALFORMED otherwise, or qemu-img's own last line. STATUS_CLOSED:
  * interrupted (qemu_img.h).
  */
-WARN_UNUSED enum status luks_image_seal_showing(const char *source, const char *target,
-                                                struct view passphrase,
-                                                const struct image_progress *progress,
-                                                struct refusal *ret_refusal);
-WARN_UNUSED static inline enum status luks_image_seal(const char *source, const char *target,
-                                                      struct view passphrase,
-                                                      struct refusal *ret_refusal)
-{
-    return luks_image_seal_showing(source, target, passphrase, NULL, ret_refusal);
-}
+WARN_UNUSED enum status luks_image_seal(const char *source, const char *target,
+                                        struct view passphrase,
+                                        const struct image_progress *progress,
+                                        struct refusal *ret_refusal);
 
 /* The same without content, and without qemu-img, of `size` bytes (a multiple of 512, at most
  * 64 TiB): the overlay that a VM writes to. Which image lies beneath it is said when it is opened,

@@ -1,43 +1,27 @@
 #include "lib/image/qcow2.h"
 
 enum {
-    CLUSTER_BITS = 16,
-    CLUSTER_SIZE = 1 << CLUSTER_BITS,
-    /* An entry of the first table is for a cluster of entries, each for a cluster of the disk. */
-    ENTRY_SIZE = 8,
-    L1_ENTRY_DISK_SIZE = CLUSTER_SIZE / ENTRY_SIZE * CLUSTER_SIZE,
+    L1_ENTRY_DISK_SIZE = QCOW2_SPAN_CLUSTERS * QCOW2_CLUSTER_SIZE,
     REFCOUNT_ORDER = 4, /* 16 bits each */
-    REFCOUNT_SIZE = 2,
-    HEADER_LENGTH = 104,
-    EXTENSION_CRYPTO = 0x0537be77,
-    EXTENSION_END = 0,
 };
 
 /* Where what lies, in clusters; the first table comes last, since its size is the disk's. */
 enum {
-    AT_HEADER,
-    AT_REFCOUNT_TABLE,
-    AT_REFCOUNTS,
-    AT_LUKS,
-    LUKS_CLUSTER_COUNT = (LUKS1_AREA_SIZE + CLUSTER_SIZE - 1) / CLUSTER_SIZE,
-    AT_L1_MAX = AT_LUKS + LUKS_CLUSTER_COUNT,
+    LUKS_CLUSTER_COUNT = (LUKS1_AREA_SIZE + QCOW2_CLUSTER_SIZE - 1) / QCOW2_CLUSTER_SIZE,
+    AT_L1_MAX = QCOW2_AT_LUKS + LUKS_CLUSTER_COUNT,
     L1_CLUSTER_COUNT_MAX =
-        (QCOW2_DISK_SIZE_MAX / L1_ENTRY_DISK_SIZE * ENTRY_SIZE + CLUSTER_SIZE - 1) / CLUSTER_SIZE,
+        (QCOW2_DISK_SIZE_MAX / L1_ENTRY_DISK_SIZE * QCOW2_ENTRY_SIZE + QCOW2_CLUSTER_SIZE - 1) /
+        QCOW2_CLUSTER_SIZE,
 };
-_Static_assert(AT_L1_MAX + L1_CLUSTER_COUNT_MAX <= CLUSTER_SIZE / REFCOUNT_SIZE,
+_Static_assert(AT_L1_MAX + L1_CLUSTER_COUNT_MAX <= QCOW2_CLUSTER_SIZE / QCOW2_REFCOUNT_SIZE,
                "one cluster of reference counts is enough");
 _Static_assert(QCOW2_DISK_SIZE_MAX / L1_ENTRY_DISK_SIZE <= UINT32_MAX, "entries are counted in 32");
 
-enum { HEAD_SIZE = AT_LUKS * CLUSTER_SIZE + LUKS1_SIZE };
-
-static uint64_t divide_up(uint64_t dividend, uint64_t divisor)
-{
-    return (dividend + divisor - 1) / divisor;
-}
+enum { HEAD_SIZE = QCOW2_AT_LUKS * QCOW2_CLUSTER_SIZE + LUKS1_SIZE };
 
 static uint64_t offset_of(uint64_t cluster)
 {
-    return cluster * CLUSTER_SIZE;
+    return cluster * QCOW2_CLUSTER_SIZE;
 }
 
 static void pad_to(struct writer *writer, uint64_t cluster)
@@ -53,7 +37,7 @@ static void pad_to(struct writer *writer, uint64_t cluster)
 
 static uint64_t l1_cluster(bool has_luks)
 {
-    return has_luks ? AT_L1_MAX : AT_LUKS;
+    return has_luks ? AT_L1_MAX : QCOW2_AT_LUKS;
 }
 
 static void write_header(struct writer *writer, uint64_t disk_size, uint32_t l1_entry_count,
@@ -63,12 +47,12 @@ static void write_header(struct writer *writer, uint64_t disk_size, uint32_t l1_
     writer_u32(writer, QCOW2_VERSION);
     writer_u64(writer, 0); /* no backing file */
     writer_u32(writer, 0);
-    writer_u32(writer, CLUSTER_BITS);
+    writer_u32(writer, QCOW2_CLUSTER_BITS);
     writer_u64(writer, disk_size);
     writer_u32(writer, has_luks ? QCOW2_CRYPT_LUKS : QCOW2_CRYPT_NONE);
     writer_u32(writer, l1_entry_count);
     writer_u64(writer, offset_of(l1_cluster(has_luks)));
-    writer_u64(writer, offset_of(AT_REFCOUNT_TABLE));
+    writer_u64(writer, offset_of(QCOW2_AT_REFCOUNT_TABLE));
     writer_u32(writer, 1); /* its clusters */
     writer_u32(writer, 0); /* no snapshots */
     writer_u64(writer, 0);
@@ -76,15 +60,15 @@ static void write_header(struct writer *writer, uint64_t disk_size, uint32_t l1_
     writer_u64(writer, 0);
     writer_u64(writer, 0);
     writer_u32(writer, REFCOUNT_ORDER);
-    writer_u32(writer, HEADER_LENGTH);
-    ASSERT(writer->status != STATUS_OK || writer->size == HEADER_LENGTH);
+    writer_u32(writer, QCOW2_HEADER_LENGTH);
+    ASSERT(writer->status != STATUS_OK || writer->size == QCOW2_HEADER_LENGTH);
     if (has_luks) {
-        writer_u32(writer, EXTENSION_CRYPTO);
+        writer_u32(writer, QCOW2_EXTENSION_CRYPTO);
         writer_u32(writer, 2 * sizeof(uint64_t));
-        writer_u64(writer, offset_of(AT_LUKS));
+        writer_u64(writer, offset_of(QCOW2_AT_LUKS));
         writer_u64(writer, LUKS1_AREA_SIZE);
     }
-    writer_u32(writer, EXTENSION_END);
+    writer_u32(writer, QCOW2_EXTENSION_END);
     writer_u32(writer, 0);
 }
 
@@ -93,19 +77,19 @@ enum status qcow2_lay_out(uint64_t disk_size, struct view luks, struct bytes *re
 {
     OWN(writer) struct writer writer = writer_new(HEAD_SIZE);
     const bool has_luks = luks.size > 0;
-    uint64_t l1_entry_count = divide_up(disk_size, L1_ENTRY_DISK_SIZE);
+    uint64_t l1_entry_count = qcow2_span_count(disk_size);
     uint64_t cluster_count =
-        l1_cluster(has_luks) + divide_up(l1_entry_count * ENTRY_SIZE, CLUSTER_SIZE);
+        l1_cluster(has_luks) + qcow2_cluster_count(l1_entry_count * QCOW2_ENTRY_SIZE);
 
     ASSERT(disk_size > 0 && disk_size % QCOW2_SECTOR_SIZE == 0 && disk_size <= QCOW2_DISK_SIZE_MAX);
     write_header(&writer, disk_size, (uint32_t)l1_entry_count, has_luks);
-    pad_to(&writer, AT_REFCOUNT_TABLE);
-    writer_u64(&writer, offset_of(AT_REFCOUNTS));
-    pad_to(&writer, AT_REFCOUNTS);
+    pad_to(&writer, QCOW2_AT_REFCOUNT_TABLE);
+    writer_u64(&writer, offset_of(QCOW2_AT_REFCOUNTS));
+    pad_to(&writer, QCOW2_AT_REFCOUNTS);
     for (uint64_t i = 0; i < cluster_count; i++) {
         writer_u16(&writer, 1);
     }
-    pad_to(&writer, AT_LUKS);
+    pad_to(&writer, QCOW2_AT_LUKS);
     writer_view(&writer, luks);
     TRY(writer_take(&writer, ret_head));
     *ret_size = offset_of(cluster_count);

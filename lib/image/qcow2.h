@@ -15,7 +15,32 @@ enum {
     QCOW2_CRYPT_LUKS = 2,
     QCOW2_INCOMPATIBLE_DIRTY = 1,
     QCOW2_SECTOR_SIZE = 512, /* disks are a multiple of it */
+    QCOW2_CLUSTER_BITS = 16, /* of the images that we make */
+    QCOW2_CLUSTER_SIZE = 1 << QCOW2_CLUSTER_BITS,
+    /* An entry of the first table is for a span: a cluster of entries, each for a cluster of the
+     * disk. */
+    QCOW2_ENTRY_SIZE = 8,
+    QCOW2_SPAN_CLUSTERS = QCOW2_CLUSTER_SIZE / QCOW2_ENTRY_SIZE,
+    QCOW2_REFCOUNT_SIZE = 2,
+    QCOW2_HEADER_LENGTH = 104,
+    QCOW2_EXTENSION_CRYPTO = 0x0537be77,
+    QCOW2_EXTENSION_END = 0,
 };
+/* The first clusters of an image that we make. */
+enum { QCOW2_AT_HEADER, QCOW2_AT_REFCOUNT_TABLE, QCOW2_AT_REFCOUNTS, QCOW2_AT_LUKS };
+/* Of an entry: its cluster is counted once. */
+#define QCOW2_ENTRY_COPIED (UINT64_C(1) << 63)
+
+static inline uint64_t qcow2_cluster_count(uint64_t size)
+{
+    return (size + QCOW2_CLUSTER_SIZE - 1) / QCOW2_CLUSTER_SIZE;
+}
+
+static inline uint64_t qcow2_span_count(uint64_t size)
+{
+    return (qcow2_cluster_count(size) + QCOW2_SPAN_CLUSTERS - 1) / QCOW2_SPAN_CLUSTERS;
+}
+
 /* Of a disk that we make. QEMU goes further; its first table then takes a megabyte of memory. */
 #define QCOW2_DISK_SIZE_MAX (UINT64_C(64) << 40)
 

@@ -68,7 +68,7 @@ void guest_files_seal(struct guest_files *files, const char *path)
 
     (void)close(files->base_fd);
     (void)unlink(files->base);
-    if (luks_image_seal(path, files->base, files->keys.base, &refusal) != STATUS_OK) {
+    if (luks_image_seal(path, files->base, files->keys.base, NULL, &refusal) != STATUS_OK) {
         fail_msg("%s is not sealed: %s", path, refusal.detail);
     }
     files->base_fd = copy_in_memory(files->base);

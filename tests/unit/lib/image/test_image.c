@@ -205,8 +205,9 @@ TEST(sealing_over_an_image_that_exists_is_refused)
     uint64_t size;
 
     digest_of(folder->raw, &before, &size);
-    assert_refused(luks_image_seal(folder->raw, folder->raw, view_string(passphrase), &refusal),
-                   refusal, REFUSAL_ALREADY_EXISTS);
+    assert_refused(
+        luks_image_seal(folder->raw, folder->raw, view_string(passphrase), NULL, &refusal), refusal,
+        REFUSAL_ALREADY_EXISTS);
     digest_of(folder->raw, &after, &size);
     assert_true(digest_equal(&before, &after));
 }
@@ -217,10 +218,12 @@ TEST(a_passphrase_that_is_short_or_no_text_is_refused)
     struct folder *folder = *state;
     struct refusal refusal;
 
-    assert_refused(luks_image_seal(folder->raw, folder->sealed, view_string("short"), &refusal),
-                   refusal, REFUSAL_MALFORMED);
-    assert_refused(luks_image_seal(folder->raw, folder->sealed, VIEW_OF_ARRAY(binary), &refusal),
-                   refusal, REFUSAL_MALFORMED);
+    assert_refused(
+        luks_image_seal(folder->raw, folder->sealed, view_string("short"), NULL, &refusal), refusal,
+        REFUSAL_MALFORMED);
+    assert_refused(
+        luks_image_seal(folder->raw, folder->sealed, VIEW_OF_ARRAY(binary), NULL, &refusal),
+        refusal, REFUSAL_MALFORMED);
 }
 
 TEST(a_failure_leaves_nothing_and_says_why)
@@ -230,14 +233,17 @@ TEST(a_failure_leaves_nothing_and_says_why)
     char missing[128];
 
     (void)snprintf(missing, sizeof missing, "%s/missing", folder->path);
-    assert_refused(luks_image_seal(missing, folder->sealed, view_string(passphrase), &refusal),
-                   refusal, REFUSAL_NOT_FOUND);
+    assert_refused(
+        luks_image_seal(missing, folder->sealed, view_string(passphrase), NULL, &refusal), refusal,
+        REFUSAL_NOT_FOUND);
     assert_non_null(strstr(refusal.detail, "missing"));
     assert_int_equal(access(folder->sealed, F_OK), -1);
-    assert_refused(luks_image_seal("json:{}", folder->sealed, view_string(passphrase), &refusal),
-                   refusal, REFUSAL_MALFORMED);
-    assert_refused(luks_image_seal(folder->path, folder->sealed, view_string(passphrase), &refusal),
-                   refusal, REFUSAL_MALFORMED);
+    assert_refused(
+        luks_image_seal("json:{}", folder->sealed, view_string(passphrase), NULL, &refusal),
+        refusal, REFUSAL_MALFORMED);
+    assert_refused(
+        luks_image_seal(folder->path, folder->sealed, view_string(passphrase), NULL, &refusal),
+        refusal, REFUSAL_MALFORMED);
     (void)snprintf(missing, sizeof missing, "%s/missing/image", folder->path);
     assert_refused(luks_image_create(missing, 65536, view_string(passphrase), &refusal), refusal,
                    REFUSAL_NOT_FOUND);
@@ -284,8 +290,9 @@ TEST(a_full_disk_is_named_and_leaves_nothing)
     /* Room for an empty image, but not for what qemu-img puts into it. */
     assert_tool(folder, "head -c 4194304 /dev/urandom >%s", folder->raw);
     room_set(4194304);
-    assert_refused(luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), &refusal),
-                   refusal, REFUSAL_NO_ROOM);
+    assert_refused(
+        luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), NULL, &refusal),
+        refusal, REFUSAL_NO_ROOM);
     room_set(RLIM_INFINITY);
     assert_non_null(strstr(refusal.detail, "qemu-img"));
     assert_int_equal(access(folder->sealed, F_OK), -1);
@@ -395,7 +402,8 @@ TEST(an_overlay_shows_its_base_and_keeps_what_is_written)
     char image[512];
 
     assert_tool(folder, "head -c 3145728 /dev/zero | tr '\\0' '\\101' >%s", folder->raw);
-    assert_ok(luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), &refusal));
+    assert_ok(
+        luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), NULL, &refusal));
     assert_ok(luks_image_create(folder->overlay, 3145728, view_string(other_passphrase), &refusal));
     digest_of(folder->sealed, &before, &size);
     /* As a node says it: what lies beneath is no affair of the overlay's file. */
@@ -419,7 +427,8 @@ TEST(a_sealed_image_opens_to_what_was_sealed)
 
     /* No whole sectors: QEMU fills them up with zeros. */
     assert_tool(folder, "head -c 3000001 /dev/urandom >>%s", folder->raw);
-    assert_ok(luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), &refusal));
+    assert_ok(
+        luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), NULL, &refusal));
     check_clean(folder, folder->sealed);
     assert_tool(folder, "qemu-img convert " SECRETS " --image-opts -O raw " IMAGE " %s",
                 folder->key, folder->other_key, "key", folder->sealed, folder->overlay);
@@ -442,7 +451,8 @@ _Noreturn static void seal_without_end(const struct folder *folder)
     file = fopen(program, "w");
     if (file && fputs(script, file) >= 0 && fclose(file) == 0 && chmod(program, 0700) == 0 &&
         setenv("PATH", folder->path, 1) == 0) {
-        status = luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), &refusal);
+        status =
+            luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), NULL, &refusal);
         _exit((int)status);
     }
     _exit(1);
@@ -508,7 +518,8 @@ TEST(a_sealed_image_hides_its_content_and_is_private)
     struct stat info;
     int fd;
 
-    assert_ok(luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), &refusal));
+    assert_ok(
+        luks_image_seal(folder->raw, folder->sealed, view_string(passphrase), NULL, &refusal));
     fd = open_file(folder->sealed);
     assert_ok(luks_image_inspect(fd, &disk_size, &refusal));
     assert_int_equal(disk_size, RAW_SIZE);
