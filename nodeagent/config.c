@@ -4,6 +4,7 @@
 #include "lib/daemon/daemon.h"
 #include "lib/net/address.h"
 #include "lib/perimeter/root.h"
+#include "lib/protocol/disk_export.h"
 #include "lib/tpm/host_evidence.h"
 #include "lib/tpm/tcti.h"
 
@@ -17,6 +18,7 @@ static const struct config_key keys[] = {
     {.name = "storage-name", .type = CONFIG_STRING, .default_string = "shared"},
     {.name = "disk-directory", .type = CONFIG_STRING},
     {.name = "disk-space-mib", .type = CONFIG_NUMBER, .number_max = UINT32_MAX},
+    {.name = "export-directory", .type = CONFIG_STRING},
     {.name = "migration-address", .type = CONFIG_STRING},
     {.name = "image-cache-mib",
      .type = CONFIG_NUMBER,
@@ -98,6 +100,12 @@ static enum status disks_read(struct nodeagent_config *config, char *ret_error)
     if (config->disk_directory && config->disk_directory[0] != '/') {
         return config_error(config->file, "disk-directory", ret_error, "\"%s\" is no absolute path",
                             config->disk_directory);
+    }
+    config->export_directory = optional_string(config, "export-directory");
+    if (config->export_directory && !disk_export_path_is_good(config->export_directory)) {
+        return config_error(config->file, "export-directory", ret_error,
+                            "no absolute path of up to %d characters of ASCII",
+                            DISK_EXPORT_PATH_LENGTH_MAX);
     }
     return STATUS_OK;
 }

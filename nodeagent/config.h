@@ -20,6 +20,7 @@ struct nodeagent_config {
     const char *storage_name;             /* of that folder, the same on all nodes that share it */
     const char *disk_directory;           /* absolute; NULL: in the state directory */
     uint64_t disk_space;                  /* bytes for lasting disks there; 0: not counted */
+    const char *export_directory;         /* absolute; NULL: it hands out no snapshots */
     const char *migration_address;        /* host:port to take migrations on; NULL: takes none */
     uint64_t image_cache_size;            /* bytes */
     char image_networks[REACH_TEXT_SIZE]; /* for reach_parse() */

@@ -170,6 +170,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vms_disk_tasks.c \
 	%D%/vm/vms_disks.c \
 	%D%/vm/vms_internal.h \
+	%D%/vm/vms_exports.c \
 	%D%/vm/vms_orders.c \
 	%D%/vm/vms_reports.c
 LINK_VMS = nodeagent/libvms.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a \

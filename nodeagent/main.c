@@ -384,6 +384,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
             .disk_folder = config->disk_directory ? config->disk_directory : program->disks,
             .disk_space = config->disk_space,
             .storage_name = config->storage_name,
+            .export_folder = config->export_directory,
             .must_keep_memory = !config->development,
             .callbacks = {vms_identity, vms_send, on_launcher_lost},
             .argument = program,

@@ -28,6 +28,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_console.c \
 	%D%/admin/admin_disks.c %D%/admin/admin_disks.h \
 	%D%/admin/admin_evidence.c \
+	%D%/admin/admin_export.c \
 	%D%/admin/admin_launch.c \
 	%D%/admin/admin_list.c %D%/admin/admin_list.h \
 	%D%/admin/admin_members.c %D%/admin/admin_members.h \
@@ -75,6 +76,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/state_keeper.c %D%/state/state_keeper.h \
 	%D%/state/state_number.c %D%/state/state_number.h \
 	%D%/vms/vm_disks.c \
+	%D%/vms/vm_exports.c %D%/vms/vm_exports.h \
 	%D%/vms/vm_guests.c \
 	%D%/vms/vm_hosts.c \
 	%D%/vms/vm_migrations.c \

@@ -1,6 +1,7 @@
 #include "nodeagent/vm/disk_folder.h"
 
 #include "lib/base/text.h"
+#include "lib/protocol/disk_export.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -9,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,11 +18,14 @@
 #define UNFINISHED ".new"
 
 enum { PIECE_SIZE = 16 << 20 }; /* bytes */
+/* Who may enter the folder of exports may read them. */
+enum { EXPORT_FOLDER_MODE = 0755, EXPORT_FILE_MODE = 0644 };
 
 /* The folder of all disks, and that of one VM in it; -1: not open. */
 struct disk_folders {
     int all, own;
-    char name[HEX_SIZE(SHA256_SIZE)];
+    char name[HEX_SIZE(SHA256_SIZE) + sizeof DISK_EXPORT_SUFFIX];
+    bool is_export;
 };
 
 static void disk_folders_close(struct disk_folders *folders)
@@ -53,12 +58,21 @@ static enum status missing(const char *what, struct refusal *ret_refusal)
     return refuse(ret_refusal, REFUSAL_DISK_MISSING, "%s: %s", what, strerror(errno));
 }
 
+static const char *own_words(const struct disk_folders *folders)
+{
+    return folders->is_export ? "the export's folder" : "the disk's folder";
+}
+
 static enum status all_open(const struct disk_place *place, struct disk_folders *folders,
                             struct refusal *ret_refusal)
 {
-    hex_encode(digest_view(&place->vm), folders->name);
+    (void)snprintf(folders->name, sizeof folders->name, "%s%s", hex_digest(&place->vm).text,
+                   folders->is_export ? DISK_EXPORT_SUFFIX : "");
     folders->all = open(place->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return folders->all >= 0 ? STATUS_OK : missing("the node's folder of disks", ret_refusal);
+    return folders->all >= 0
+               ? STATUS_OK
+               : missing(folders->is_export ? "its export-directory" : "the node's folder of disks",
+                         ret_refusal);
 }
 
 static bool own_open(struct disk_folders *folders)
@@ -126,7 +140,7 @@ static enum status folders_open(const struct disk_place *place, bool may_make,
     TRY(all_open(place, folders, ret_refusal));
     if ((may_make && mkdirat(folders->all, folders->name, 0700) != 0 && errno != EEXIST) ||
         !own_open(folders)) {
-        return missing("the disk's folder", ret_refusal);
+        return missing(own_words(folders), ret_refusal);
     }
     return STATUS_OK;
 }
@@ -135,7 +149,7 @@ static enum status names_sync(const struct disk_folders *folders, struct refusal
 {
     return fsync(folders->own) == 0 && fsync(folders->all) == 0
                ? STATUS_OK
-               : missing("the disk's folder", ret_refusal);
+               : missing(own_words(folders), ret_refusal);
 }
 
 enum status disk_folder_open(const struct disk_place *place, uint64_t number,
@@ -180,7 +194,7 @@ static enum status files_remove(const struct disk_folders *folders, uint64_t fir
     uint64_t number;
 
     if (!files) {
-        status = missing("the disk's folder", ret_refusal);
+        status = missing(own_words(folders), ret_refusal);
         if (fd >= 0) {
             (void)close(fd);
         }
@@ -199,18 +213,19 @@ static enum status files_remove(const struct disk_folders *folders, uint64_t fir
     return names_sync(folders, ret_refusal);
 }
 
-static enum status remove_if_there(const struct disk_place *place, uint64_t first, uint64_t last,
-                                   const struct disk_order *kept, struct refusal *ret_refusal)
+static enum status remove_if_there(const struct disk_place *place, bool is_export, uint64_t first,
+                                   uint64_t last, const struct disk_order *kept,
+                                   struct refusal *ret_refusal)
 {
-    OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
+    OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1, .is_export = is_export};
 
     TRY(all_open(place, &folders, ret_refusal));
     if (!own_open(&folders)) {
         return errno == ENOENT || errno == ENOTDIR ? STATUS_OK
-                                                   : missing("the disk's folder", ret_refusal);
+                                                   : missing(own_words(&folders), ret_refusal);
     }
     TRY(files_remove(&folders, first, last, kept, ret_refusal));
-    if (first == 0) {
+    if (first == 0 || is_export) {
         (void)unlinkat(folders.all, folders.name, AT_REMOVEDIR);
     }
     return STATUS_OK;
@@ -218,13 +233,13 @@ static enum status remove_if_there(const struct disk_place *place, uint64_t firs
 
 enum status disk_folder_erase(const struct disk_place *place, struct refusal *ret_refusal)
 {
-    return remove_if_there(place, 0, UINT64_MAX, NULL, ret_refusal);
+    return remove_if_there(place, false, 0, UINT64_MAX, NULL, ret_refusal);
 }
 
 enum status disk_folder_tidy(const struct disk_place *place, uint64_t bound,
                              const struct disk_order *kept, struct refusal *ret_refusal)
 {
-    return bound <= 1 ? STATUS_OK : remove_if_there(place, 1, bound - 1, kept, ret_refusal);
+    return bound <= 1 ? STATUS_OK : remove_if_there(place, false, 1, bound - 1, kept, ret_refusal);
 }
 
 /* --- copying --- */
@@ -234,19 +249,30 @@ static enum status copy_failed(void)
     return errno == ENOSPC || errno == EDQUOT ? STATUS_FULL : STATUS_IO;
 }
 
+/* As copy_file_range(), also from one file system to another. */
+static ssize_t piece_copy(int from, int to, off_t *offset, size_t size)
+{
+    off_t to_offset = *offset;
+    const ssize_t count = copy_file_range(from, offset, to, &to_offset, size, 0);
+
+    if (count >= 0 || (errno != EXDEV && errno != EOPNOTSUPP && errno != EINVAL)) {
+        return count;
+    }
+    return lseek(to, *offset, SEEK_SET) < 0 ? -1 : sendfile(to, from, offset, size);
+}
+
 /* A piece at a time is synced, so that nobody else's sync waits behind all of it. */
 static enum status range_copy(int from, int to, off_t offset, off_t end,
                               struct disk_copying *copying)
 {
     while (offset < end) {
-        off_t to_offset = offset;
         const size_t size = end - offset < PIECE_SIZE ? (size_t)(end - offset) : PIECE_SIZE;
         ssize_t count;
 
         if (atomic_load(copying->is_cancelled)) {
             return STATUS_CLOSED;
         }
-        count = copy_file_range(from, &offset, to, &to_offset, size, 0);
+        count = piece_copy(from, to, &offset, size);
         if (count == 0) {
             return STATUS_IO;
         }
@@ -276,23 +302,27 @@ static enum status file_copy(int from, int to, struct disk_copying *copying)
 }
 
 /* Into new files: whoever still has the old ones open writes to nothing that counts. */
-static enum status set_copy(const struct disk_folders *folders, uint64_t from_number,
-                            uint64_t to_number, const char *tree_suffix,
-                            struct disk_copying *copying, struct refusal *ret_refusal)
+static enum status set_copy(const struct disk_folders *source, uint64_t from_number,
+                            const struct disk_folders *target, uint64_t to_number,
+                            const char *tree_suffix, struct disk_copying *copying,
+                            struct refusal *ret_refusal)
 {
     OWN(file_set) struct file_set from = {.count = 0};
     OWN(file_set) struct file_set to = {.count = 0};
     struct stat info;
 
-    TRY(file_set_open(folders, from_number, DISK_FILES_EXISTING, "", &from, ret_refusal));
+    TRY(file_set_open(source, from_number, DISK_FILES_EXISTING, "", &from, ret_refusal));
     if (atomic_load(copying->is_cancelled)) {
         return STATUS_CLOSED;
     }
-    TRY(files_remove(folders, to_number, to_number, NULL, ret_refusal));
-    TRY(file_set_open(folders, to_number, DISK_FILES_NEW, tree_suffix, &to, ret_refusal));
+    TRY(files_remove(target, to_number, to_number, NULL, ret_refusal));
+    TRY(file_set_open(target, to_number, DISK_FILES_NEW, tree_suffix, &to, ret_refusal));
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         if (fstat(from.fds[i], &info) == 0) {
             atomic_fetch_add(&copying->size, (uint64_t)info.st_blocks * S_BLKSIZE);
+        }
+        if (target->is_export) {
+            (void)fchmod(to.fds[i], EXPORT_FILE_MODE); /* Some file systems have no modes. */
         }
     }
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
@@ -301,20 +331,35 @@ static enum status set_copy(const struct disk_folders *folders, uint64_t from_nu
     return STATUS_OK;
 }
 
+static bool is_whole(const struct disk_folders *folders, uint64_t number)
+{
+    return faccessat(folders->own, name_of(number, STORE_FILE_TREE, "").text, F_OK,
+                     AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* The tree gets its name last. */
+static enum status whole_copy(const struct disk_folders *source, uint64_t from_number,
+                              const struct disk_folders *target, uint64_t number,
+                              struct disk_copying *copying, struct refusal *ret_refusal)
+{
+    const struct file_name tree = name_of(number, STORE_FILE_TREE, "");
+
+    TRY(set_copy(source, from_number, target, number, UNFINISHED, copying, ret_refusal));
+    return renameat(target->own, name_of(number, STORE_FILE_TREE, UNFINISHED).text, target->own,
+                    tree.text) == 0
+               ? STATUS_OK
+               : missing(tree.text, ret_refusal);
+}
+
 enum status disk_folder_snapshot(const struct disk_place *place, uint64_t number,
                                  struct disk_copying *copying, struct refusal *ret_refusal)
 {
     OWN(disk_folders) struct disk_folders folders = {.all = -1, .own = -1};
-    const struct file_name tree = name_of(number, STORE_FILE_TREE, "");
 
     ASSERT(number != 0);
     TRY(folders_open(place, false, &folders, ret_refusal));
-    if (faccessat(folders.own, tree.text, F_OK, AT_SYMLINK_NOFOLLOW) != 0) {
-        TRY(set_copy(&folders, 0, number, UNFINISHED, copying, ret_refusal));
-        if (renameat(folders.own, name_of(number, STORE_FILE_TREE, UNFINISHED).text, folders.own,
-                     tree.text) != 0) {
-            return missing(tree.text, ret_refusal);
-        }
+    if (!is_whole(&folders, number)) {
+        TRY(whole_copy(&folders, 0, &folders, number, copying, ret_refusal));
     }
     return names_sync(&folders, ret_refusal);
 }
@@ -326,6 +371,69 @@ enum status disk_folder_restore(const struct disk_place *place, uint64_t number,
 
     ASSERT(number != 0);
     TRY(folders_open(place, false, &folders, ret_refusal));
-    TRY(set_copy(&folders, number, 0, "", copying, ret_refusal));
+    TRY(set_copy(&folders, number, &folders, 0, "", copying, ret_refusal));
     return names_sync(&folders, ret_refusal);
+}
+
+/* --- exports --- */
+
+enum status disk_folder_export(const struct disk_place *place, uint64_t number, const char *exports,
+                               struct disk_copying *copying, struct refusal *ret_refusal)
+{
+    OWN(disk_folders) struct disk_folders source = {.all = -1, .own = -1};
+    OWN(disk_folders) struct disk_folders target = {.all = -1, .own = -1, .is_export = true};
+    enum status status = STATUS_OK;
+
+    ASSERT(number != 0);
+    TRY(folders_open(place, false, &source, ret_refusal));
+    TRY(folders_open(&(struct disk_place){exports, place->vm}, true, &target, ret_refusal));
+    (void)fchmod(target.own, EXPORT_FOLDER_MODE);
+    (void)futimens(target.own, NULL); /* Its age begins anew. */
+    if (!is_whole(&target, number)) {
+        TRY(files_remove(&target, 0, UINT64_MAX, NULL, ret_refusal));
+        status = whole_copy(&source, number, &target, number, copying, ret_refusal);
+    }
+    if (status != STATUS_OK) {
+        (void)files_remove(&target, 0, UINT64_MAX, NULL, NULL);
+        (void)unlinkat(target.all, target.name, AT_REMOVEDIR);
+        return status;
+    }
+    return names_sync(&target, ret_refusal);
+}
+
+enum status disk_folder_unexport(const struct disk_place *exports, uint64_t first, uint64_t last,
+                                 const struct disk_order *kept, struct refusal *ret_refusal)
+{
+    return remove_if_there(exports, true, first, last, kept, ret_refusal);
+}
+
+/* Only what would be written just so is ours. */
+static bool vm_of_export(const char *name, struct digest *ret_vm)
+{
+    char digits[HEX_SIZE(SHA256_SIZE)];
+
+    (void)snprintf(digits, sizeof digits, "%.*s", (int)sizeof digits - 1, name);
+    return hex_decode(digits, ret_vm->bytes, sizeof ret_vm->bytes) == STATUS_OK &&
+           strcmp(digits, hex_digest(ret_vm).text) == 0 &&
+           strcmp(name + strlen(digits), DISK_EXPORT_SUFFIX) == 0;
+}
+
+void disk_folder_sweep_exports(const char *exports, time_t before_s)
+{
+    struct disk_place place = {.folder = exports};
+    DIR *folder = opendir(exports);
+    const struct dirent *entry;
+    struct stat info;
+
+    if (!folder) {
+        return;
+    }
+    while ((entry = readdir(folder))) {
+        if (vm_of_export(entry->d_name, &place.vm) &&
+            fstatat(dirfd(folder), entry->d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+            info.st_mtime < before_s) {
+            (void)remove_if_there(&place, true, 0, UINT64_MAX, NULL, NULL);
+        }
+    }
+    (void)closedir(folder);
 }

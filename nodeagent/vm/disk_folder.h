@@ -10,6 +10,7 @@
 #include "lib/disk/store.h"
 
 #include <stdatomic.h>
+#include <time.h>
 
 struct disk_place {
     const char *folder;
@@ -56,5 +57,18 @@ WARN_UNUSED enum status disk_folder_snapshot(const struct disk_place *place, uin
 WARN_UNUSED enum status disk_folder_restore(const struct disk_place *place, uint64_t number,
                                             struct disk_copying *copying,
                                             struct refusal *ret_refusal);
+
+/* The same of a snapshot, to the folder `exports` (lib/protocol/disk_export.h), in the place of any
+ * other of that VM. One that is whole there is left as it is; one that fails leaves nothing. */
+WARN_UNUSED enum status disk_folder_export(const struct disk_place *place, uint64_t number,
+                                           const char *exports, struct disk_copying *copying,
+                                           struct refusal *ret_refusal);
+/* Removes the VM's export if its number is from `first` to `last`, and no snapshot's of `kept`,
+ * which may be NULL. Refusals: DISK_MISSING. */
+WARN_UNUSED enum status disk_folder_unexport(const struct disk_place *exports, uint64_t first,
+                                             uint64_t last, const struct disk_order *kept,
+                                             struct refusal *ret_refusal);
+/* Removes, as far as it can, those of all VMs that were last asked for before that time. */
+void disk_folder_sweep_exports(const char *exports, time_t before_s);
 
 #endif

@@ -188,6 +188,8 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_ERASE:
     case TCCP__VM_ACTION__VM_ACTION_SNAPSHOT:
     case TCCP__VM_ACTION__VM_ACTION_TIDY:
+    case TCCP__VM_ACTION__VM_ACTION_EXPORT:
+    case TCCP__VM_ACTION__VM_ACTION_UNEXPORT:
         vms_take_disk_command(vms, vm, command);
         break;
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
@@ -547,6 +549,9 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
         status = timer_new(config->loop, vms_send_notes, vms, &vms->notes_timer);
     }
     if (status == STATUS_OK) {
+        status = vms_exports_open(vms);
+    }
+    if (status == STATUS_OK) {
         status = port_open(vms, ret_error);
     }
     if (status == STATUS_OK) {
@@ -574,6 +579,7 @@ void vms_close(struct vms *vms)
     }
     vms->is_closing = true;
     image_jobs_close(vms->image_jobs);
+    vms_exports_close(vms);
     (void)vms_cancel_disk_task(vms, NULL);
     if (vms->worker) {
         worker_close(vms->worker);

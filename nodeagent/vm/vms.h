@@ -40,7 +40,8 @@ struct vms_config {
     const char *disk_folder;
     uint64_t disk_space;
     const char *storage_name;
-    bool must_keep_memory; /* no VM is started where its memory may come to lie on a disk */
+    const char *export_folder; /* for copies of snapshots; NULL: none. Likewise. */
+    bool must_keep_memory;     /* no VM is started where its memory may come to lie on a disk */
     struct vms_callbacks callbacks;
     void *argument;
 };

@@ -125,12 +125,18 @@ void vms_take_disk_command(struct vms *vms, const struct digest *vm, const Tccp_
         if (is_here && entry->record.state != RECORD_ENDING) {
             entry_disk_command(entry, command->generation, &task.order);
         }
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_EXPORT) {
+        vms_export(vms, &task);
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_UNEXPORT) {
+        vms_unexport(vms, vm, task.number, task.number, NULL);
     } else if (command->action == TCCP__VM_ACTION__VM_ACTION_TIDY) {
+        vms_unexport(vms, vm, 1, task.number > 0 ? task.number - 1 : 0, &task.order);
         if (is_here) {
             entry_snapshot_drop(entry, task.number);
         }
         vms_do_disk_task(vms, DISK_TASK_TIDY, &task);
     } else if (command->action == TCCP__VM_ACTION__VM_ACTION_ERASE) {
+        vms_unexport(vms, vm, 1, UINT64_MAX, NULL);
         if (is_here) {
             entry_end(entry, RECORD_NO_OUTCOME, "its files are to be erased");
         } else {

@@ -27,8 +27,9 @@ struct vms {
     struct migration_port *port;      /* NULL: this node takes no migrations */
     struct port_client *cards;        /* NULL: this node has no networks */
     struct consoles *consoles;
-    struct table table;     /* struct vm_entry */
-    struct table disk_jobs; /* vms_disk_tasks.c */
+    struct table table;          /* struct vm_entry */
+    struct table disk_jobs;      /* vms_disk_tasks.c */
+    struct vms_exports *exports; /* NULL: this node has no folder for them */
     struct timer *notes_timer;
     bool gathers_notes;
     uint64_t ended_count; /* VMs, since the agent started */
@@ -323,6 +324,17 @@ void vms_disk_tasks_init(struct vms *vms);
 bool vms_do_disk_task(struct vms *vms, enum disk_task_kind kind, const struct disk_task *task);
 /* Has the VM's task, or with NULL every one, end soon. False: there is none. */
 bool vms_cancel_disk_task(struct vms *vms, const struct digest *vm);
+
+/* --- vms_exports.c --- */
+
+/* What a failure leaves is for vms_exports_close(). */
+WARN_UNUSED enum status vms_exports_open(struct vms *vms);
+void vms_exports_close(struct vms *vms);
+/* VM_ACTION_EXPORT. */
+void vms_export(struct vms *vms, const struct disk_task *task);
+/* As disk_folder_unexport(), on a thread; such a copy that is under way is given up. */
+void vms_unexport(struct vms *vms, const struct digest *vm, uint64_t first, uint64_t last,
+                  const struct disk_order *kept);
 
 /* --- vms_disks.c --- */
 

@@ -64,6 +64,7 @@ enum admin_when {
     X(VM_SNAPSHOT_RESTORE, CUSTOMER, AT_ONCE, admin_vm_snapshot_restore)                           \
     X(VM_SNAPSHOT_DELETE, CUSTOMER, AT_ONCE, admin_vm_snapshot_delete)                             \
     X(VM_RESTORE_CANCEL, CUSTOMER, AT_ONCE, admin_vm_restore_cancel)                               \
+    X(VM_EXPORT, CUSTOMER, CONFIRMED, admin_vm_export)                                             \
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \

@@ -7,6 +7,7 @@
 
 #include "lib/base/table.h"
 #include "lib/net/timer.h"
+#include "lib/protocol/disk_export.h"
 #include "lib/protocol/launch_proof.h"
 #include "lib/protocol/launched.h"
 #include "lib/protocol/migration_ticket.h"
@@ -41,6 +42,14 @@ struct copy_news {
     uint64_t heard_ms, advanced_ms; /* when its node spoke last, and when of more than before */
 };
 
+struct export_news {
+    uint64_t number, node; /* of its snapshot, or 0; the id of the node that was told */
+    uint64_t asked_ms, told_ms;
+    struct copy_progress progress;
+    bool has_failed;
+    char text[DISK_EXPORT_PATH_LENGTH_MAX + 1]; /* why; else the folder, once the files are there */
+};
+
 struct disk_news {
     struct disk_note note; /* that the state has yet to take; all zeroes: none */
     uint64_t noted_ms;     /* when that was proposed last */
@@ -50,6 +59,7 @@ struct disk_news {
     } erasures[DISK_LEFTOVER_COUNT_MAX + 1];
     struct told_number told_snapshot, decided_snapshot, told_tidy, decided_tidy;
     struct copy_news copy;
+    struct export_news export;
 };
 
 /* What this leader knows of a VM beside the state. */
@@ -187,7 +197,7 @@ void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct 
 
 /* --- vm_disks.c --- */
 
-/* VM_ACTION_DISK, _ERASE, _SNAPSHOT or _TIDY, with what the state remembers of the disk. */
+/* VM_ACTION_DISK, _ERASE and those about snapshots, with what the state remembers of the disk. */
 enum status vm_disks_tell(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                           Tccp__VmAction action, uint64_t number);
 /* PENDING_ERASE. */
@@ -217,6 +227,12 @@ void vm_snapshots_copying(struct vm_orders *orders, const struct vm *vm, const s
                           const Tccp__VmReport *report);
 /* Of the copy that is being made; NULL: nothing was heard of one. */
 const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders, const struct vm *vm);
+
+/* --- vm_exports.c --- */
+
+/* EXPORTING, EXPORTED or EXPORT_FAILED, with its detail made fit for people. */
+void vm_exports_heard(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                      const Tccp__VmReport *report, const char *detail);
 
 /* --- vm_migrations.c --- */
 

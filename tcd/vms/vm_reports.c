@@ -232,6 +232,11 @@ static bool take_event(struct vm_orders *orders, const struct vm *vm, const stru
     case TCCP__VM_EVENT__VM_EVENT_DISK_TIDIED:
         vm_snapshots_tidied(orders, vm, node, report);
         return true;
+    case TCCP__VM_EVENT__VM_EVENT_EXPORTING:
+    case TCCP__VM_EVENT__VM_EVENT_EXPORTED:
+    case TCCP__VM_EVENT__VM_EVENT_EXPORT_FAILED:
+        vm_exports_heard(orders, vm, node, report, detail);
+        return true;
     case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
     case _TCCP__VM_EVENT_IS_INT_SIZE:
         break;

@@ -62,6 +62,7 @@ TEST(a_wrong_value_is_told_in_one_line)
         {"image-networks = {\"none\", \"public\"}", "\"none\" is none of"},
         {"image-networks = {\"\"}", "is none of"},
         {"image-ca = \"ca.pem\"", "is no absolute path"},
+        {"export-directory = \"exports\"", "export-directory: no absolute path"},
         {"image-patience-s = 0", "image-patience-s"},
         {"migration-adress = \"n1.example:7442\"", "migration-adress"},
     };

@@ -38,6 +38,10 @@ tccp_image_ca: ""
 tccp_shared_directory: ""
 tccp_migration_address: ""
 
+# Where nodes put encrypted disks for `tccpctl vm export`: made and mounted before the agent starts, writable for the user
+# tccp, readable for customers, with one path on all nodes (docs/BACKUPS.md); empty: no VM is exported.
+tccp_export_directory: ""
+
 # Its TPM, as tpm2-tss names it.
 tccp_tcti: device:/dev/tpmrm0
 # A file on the host with certificates that its TPM lacks (docs/TPMS.md); empty: none.

@@ -170,3 +170,48 @@ TEST(erasing_leaves_nothing_of_ours_and_is_not_claimed_without_the_folder)
     fixture->place.folder = "/nonexistent";
     assert_missing(fixture, disk_folder_erase(&fixture->place, &fixture->refusal));
 }
+
+/* --- exports, here into the folder of the disks --- */
+
+static enum status export(struct fixture *fixture, uint64_t number) {
+    return disk_folder_export(&fixture->place, number, fixture->folder, &fixture->copying,
+                              &fixture->refusal);
+}
+
+TEST(a_vm_has_one_export_which_is_sparse_and_readable_and_a_failed_one_leaves_nothing)
+{
+    struct fixture *fixture = *state;
+
+    assert_ok(snapshot(fixture, 1));
+    assert_ok(snapshot(fixture, 2));
+    assert_ok(export(fixture, 1));
+    assert_ok(export(fixture, 2));
+    assert_true(holds(fixture,
+                      "cd $vm.export && test -z \"$(ls | grep -v '^2')\" && "
+                      "tail -c 5 2.data | grep -q last && test $(du -sm . | cut -f1) -lt 9 "
+                      "&& test \"$(stat -c %a . 2.tree | xargs)\" = '755 644'"));
+    assert_missing(fixture, export(fixture, 3));
+    assert_true(holds(fixture, "test ! -e $vm.export"));
+    atomic_store(&fixture->is_cancelled, true);
+    assert_status(export(fixture, 1), STATUS_CLOSED);
+    assert_true(holds(fixture, "test ! -e $vm.export"));
+}
+
+TEST(an_export_goes_with_its_snapshot_or_by_its_age_and_no_disk_goes_with_it)
+{
+    struct fixture *fixture = *state;
+    const struct disk_order kept = {.snapshot_count = 1, .snapshots = {1}};
+
+    assert_ok(snapshot(fixture, 1));
+    assert_ok(export(fixture, 1));
+    assert_ok(disk_folder_unexport(&fixture->place, 1, 5, &kept, &fixture->refusal));
+    assert_ok(disk_folder_unexport(&fixture->place, 2, 2, NULL, &fixture->refusal));
+    assert_true(holds(fixture, "test -e $vm.export/1.tree && touch -d @1000 $vm $vm.export"));
+    disk_folder_sweep_exports(fixture->folder, 1000);
+    assert_true(holds(fixture, "test -e $vm.export/1.tree"));
+    disk_folder_sweep_exports(fixture->folder, 1001);
+    assert_true(holds(fixture, "test ! -e $vm.export"));
+    assert_ok(export(fixture, 1));
+    assert_ok(disk_folder_unexport(&fixture->place, 1, 5, NULL, &fixture->refusal));
+    assert_true(holds(fixture, "test ! -e $vm.export -a -e $vm/0.tree -a -e $vm/1.tree"));
+}

@@ -12,6 +12,7 @@
 #include "lib/protocol/launch_request.h"
 #include "lib/protocol/vm_keys.h"
 #include "tcd/core/disk_snapshots.h"
+#include "tcd/nodes/node_server.h"
 #include "tcd/state/proposals.h"
 #include "tcd/vms/vm_orders.h"
 
@@ -36,6 +37,12 @@ bool replica_is_leader(const struct replica *replica)
 {
     (void)replica;
     return true;
+}
+
+bool node_server_reaches(const struct node_server *server, uint64_t registration_id)
+{
+    (void)server, (void)registration_id;
+    return false;
 }
 
 void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
@@ -647,6 +654,22 @@ TEST(only_the_snapshot_that_was_shown_is_restored_or_deleted)
                         "none");
     assert_string_equal(delete_snapshot(vm, "a", number), "none");
     assert_int_equal(vm->snapshots.count, 0);
+}
+
+TEST(no_other_customer_exports_a_vm_or_ends_its_export)
+{
+    const struct vm *vm = run_lasting(1);
+    Tccp__VmExport message = TCCP__VM_EXPORT__INIT;
+    Tccp__AdminRequest request = {.vm_export = &message};
+
+    assert_string_equal(create_as(FIXTURE_ALICE, vm, "a"), "none");
+    message.vm = protobuf_data(digest_view(&vm->id));
+    message.number = snapshot_end(1, COMMAND_SNAPSHOT_TAKEN);
+    assert_string_equal(ask(fixture_key_id(FIXTURE_BOB), admin_vm_export, &request), "not-found");
+    assert_string_equal(ask(vm->customer, admin_vm_export, &request), "none");
+    assert_int_equal(world.response->vm_export->state->sequence, 40);
+    message.release = true;
+    assert_string_equal(ask(fixture_key_id(FIXTURE_BOB), admin_vm_export, &request), "not-found");
 }
 
 TEST(the_check_of_a_restore_finds_what_would_leave_a_vm_stopped)

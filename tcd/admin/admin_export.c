@@ -1,0 +1,60 @@
+/* An owner asks for a snapshot's files (docs/BACKUPS.md). They never come through here. */
+#include "tcd/admin/admin_vms.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/protocol/disk_message.h"
+#include "tcd/vms/vm_exports.h"
+
+static void release(struct admin_call *call, const struct vm *vm, uint64_t number)
+{
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__Done done = TCCP__DONE__INIT;
+
+    vm_exports_release(call->session->tcd->vm_orders, vm, number);
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
+    response.done = &done;
+    admin_answer(call, &response);
+}
+
+static void ask(struct admin_call *call, const struct vm *vm, uint64_t number)
+{
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__VmExportStatus message = TCCP__VM_EXPORT_STATUS__INIT;
+    OWN(bytes) struct bytes policy = {0};
+    struct export_progress progress;
+    struct refusal refusal;
+    Tccp__DiskState state;
+    enum status status =
+        vm_exports_ask(call->session->tcd->vm_orders, vm, number, &progress, &refusal);
+
+    if (status == STATUS_REFUSED) {
+        admin_refuse(call, &refusal);
+        return;
+    }
+    status = launch_policy_build(&vm->policy, &policy);
+    if (status != STATUS_OK) {
+        admin_fail(call, status);
+        return;
+    }
+    message.folder = protobuf_string(progress.folder);
+    message.copied_size = progress.copy.copied_size;
+    message.copy_size = progress.copy.size;
+    message.waits_for = protobuf_string(progress.waits_for);
+    message.state = disk_state_to_message(&progress.state, &state);
+    message.policy = protobuf_data(bytes_view(&policy));
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_EXPORT;
+    response.vm_export = &message;
+    admin_answer(call, &response);
+}
+
+/* Only customers come here, and find only the VMs that they own. */
+void admin_vm_export(struct admin_call *call)
+{
+    const Tccp__VmExport *request = call->request->vm_export;
+    const struct vm *vm =
+        admin_has_guests(call, "exports") ? admin_find_vm(call, request->vm) : NULL;
+
+    if (vm) {
+        (request->release ? release : ask)(call, vm, request->number);
+    }
+}

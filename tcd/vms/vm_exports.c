@@ -1,0 +1,113 @@
+#include "tcd/vms/vm_exports.h"
+
+#include "lib/base/log.h"
+#include "lib/base/text.h"
+#include "tcd/core/disk_snapshots.h"
+#include "tcd/nodes/node_server.h"
+#include "tcd/vms/vm_orders_internal.h"
+
+#include <stdio.h>
+
+enum {
+    EXPORT_AGAIN_MS = 1000,
+    ABANDONED_MS = 5000, /* without a question; what its node has said may not hold any more */
+};
+
+static struct export_news *news_of(struct vm_orders *orders, const struct vm *vm)
+{
+    return &vm_orders_state(orders, &vm->id)->disk.export;
+}
+
+static const struct vm_snapshot *find_ready(const struct vm *vm, uint64_t number)
+{
+    for (unsigned i = 0; i < vm->snapshots.count; i++) {
+        if (vm->snapshots.items[i].number == number &&
+            vm->snapshots.items[i].status == SNAPSHOT_READY) {
+            return &vm->snapshots.items[i];
+        }
+    }
+    return NULL;
+}
+
+/* Agents of earlier releases know neither disks nor these commands. */
+static const struct node *find_exporter(struct vm_orders *orders, const struct vm *vm)
+{
+    const uint64_t before = news_of(orders, vm)->node;
+    const struct node *node =
+        snapshots_holder(tcd_registry(orders->tcd), vm, before ? before : vm->owner.node);
+
+    return node && node->host.guest_version >= GUEST_VERSION_SETUP &&
+                   node_server_reaches(orders->tcd->node_server, node->registration.id)
+               ? node
+               : NULL;
+}
+
+enum status vm_exports_ask(struct vm_orders *orders, const struct vm *vm, uint64_t number,
+                           struct export_progress *ret_progress, struct refusal *ret_refusal)
+{
+    const struct vm_snapshot *snapshot = find_ready(vm, number);
+    struct export_news *news;
+    const struct node *node;
+    bool is_asked_for;
+
+    if (!snapshot) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "that snapshot is gone, or not ready");
+    }
+    *ret_progress = (struct export_progress){"", "", .state = snapshot->state};
+    news = news_of(orders, vm);
+    node = find_exporter(orders, vm);
+    is_asked_for = orders->now_ms - news->asked_ms < ABANDONED_MS && find_ready(vm, news->number);
+    if (!node || (is_asked_for && news->number != number)) {
+        ret_progress->waits_for =
+            node ? "another export of the VM" : "a good node that reaches its disk";
+        return STATUS_OK;
+    }
+    if (!is_asked_for || news->node != node->id) {
+        *news = (struct export_news){.number = number, .node = node->id};
+        log_event(LOG_NOTICE, "export-asked", "vm=%s snapshot=%s node=%s",
+                  hex_short(digest_view(&vm->id)).text, snapshot->name.text, node->name.text);
+    }
+    news->asked_ms = orders->now_ms;
+    if (news->has_failed) {
+        news->number = 0;
+        return refuse(ret_refusal, REFUSAL_EXPORT, "%s", news->text);
+    }
+    if (!news->text[0] && vm_orders_is_due(orders, &news->told_ms, EXPORT_AGAIN_MS)) {
+        (void)vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_EXPORT, number);
+    }
+    ret_progress->folder = news->text;
+    ret_progress->copy = news->progress;
+    return STATUS_OK;
+}
+
+void vm_exports_release(struct vm_orders *orders, const struct vm *vm, uint64_t number)
+{
+    const struct node *node = find_ready(vm, number) ? find_exporter(orders, vm) : NULL;
+
+    if (!node) {
+        return;
+    }
+    (void)vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_UNEXPORT, number);
+    if (news_of(orders, vm)->number == number) {
+        news_of(orders, vm)->number = 0;
+    }
+}
+
+void vm_exports_heard(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                      const Tccp__VmReport *report, const char *detail)
+{
+    struct export_news *news = news_of(orders, vm);
+
+    if (news->node != node->id || news->number != report->number) {
+        return;
+    }
+    if (report->event == TCCP__VM_EVENT__VM_EVENT_EXPORTING) {
+        news->progress = (struct copy_progress){
+            report->copied_size,
+            report->copy_size > report->copied_size ? report->copy_size : report->copied_size};
+        return;
+    }
+    news->has_failed = report->event != TCCP__VM_EVENT__VM_EVENT_EXPORTED ||
+                       !disk_export_path_is_good(report->folder);
+    (void)snprintf(news->text, sizeof news->text, "%s", news->has_failed ? detail : report->folder);
+}
