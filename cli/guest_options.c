@@ -47,7 +47,8 @@ enum exit_code firewall_read(const struct cli *cli, const char *const *words, si
                : report_usage(cli, "%s", refusal.detail);
 }
 
-static enum exit_code allow_read(const struct cli *cli, struct guest_options *options)
+static enum exit_code allow_read(const struct cli *cli, const struct backup_settings *former,
+                                 struct guest_options *options)
 {
     const char *words[OPTION_COUNT_MAX + 1] = {FIREWALL_DEFAULT}, *word;
     size_t count = 0;
@@ -58,10 +59,15 @@ static enum exit_code allow_read(const struct cli *cli, struct guest_options *op
     if (count > 0 && options->network_count == 0) {
         return report_usage(cli, "--allow needs --network: without a card nobody reaches the VM");
     }
+    if (count == 0 && former && former->network_count > 0) {
+        options->firewall = former->firewall;
+        return EXIT_DONE;
+    }
     return firewall_read(cli, words, count ? count : 1, &options->firewall);
 }
 
-static enum exit_code networks_read(const struct cli *cli, struct guest_options *options)
+static enum exit_code networks_read(const struct cli *cli, const struct backup_settings *former,
+                                    struct guest_options *options)
 {
     const char *name;
 
@@ -78,7 +84,14 @@ static enum exit_code networks_read(const struct cli *cli, struct guest_options 
         (void)snprintf(options->networks[options->network_count++], sizeof options->networks[0],
                        "%s", name);
     }
-    return allow_read(cli, options);
+    if (options->network_count > 0 && option_is_set(cli, "no-network")) {
+        return report_usage(cli, "--network and --no-network: take one of the two");
+    }
+    if (options->network_count == 0 && former && !option_is_set(cli, "no-network")) {
+        options->network_count = former->network_count;
+        memcpy(options->networks, former->networks, sizeof options->networks);
+    }
+    return allow_read(cli, former, options);
 }
 
 /* --- boot data --- */
@@ -198,13 +211,15 @@ static enum exit_code boot_data_read(const struct cli *cli, struct bytes *ret_bo
     return exit_code;
 }
 
-enum exit_code guest_options_read(const struct cli *cli, struct guest_options *options)
+enum exit_code guest_options_read(const struct cli *cli, const struct backup_settings *former,
+                                  struct guest_options *options)
 {
     static const char *const names[] = {"network", "ssh-key", "user-data", "hostname",
                                         "second-key"};
     const char *second_key = option_value(cli, "second-key");
-    enum exit_code exit_code = networks_read(cli, options);
+    enum exit_code exit_code = networks_read(cli, former, options);
 
+    options->is_asked_for = former != NULL;
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         options->is_asked_for |= option_is_set(cli, names[i]);
     }

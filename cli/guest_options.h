@@ -4,10 +4,10 @@
 
 #include "cli/cli.h"
 
-#include "lib/protocol/guest_setup.h"
+#include "lib/protocol/backup_settings.h"
 
 struct guest_options {
-    bool is_asked_for; /* one of them was given */
+    bool is_asked_for; /* one of them was given, or the VM is imported */
     unsigned network_count;
     char networks[GUEST_CARD_COUNT_MAX][NAME_LENGTH_MAX + 1];
     struct firewall firewall;
@@ -16,8 +16,10 @@ struct guest_options {
 };
 void guest_options_free(struct guest_options *options);
 
-/* After --name was checked. *options: zeroes, and to be freed in either case. */
-enum exit_code guest_options_read(const struct cli *cli, struct guest_options *options);
+/* After --name was checked. former: networks and firewall where no option names them; may be NULL.
+ * *options: zeroes, and to be freed in either case. */
+enum exit_code guest_options_read(const struct cli *cli, const struct backup_settings *former,
+                                  struct guest_options *options);
 
 /* The rules of all these words together. */
 enum exit_code firewall_read(const struct cli *cli, const char *const *words, size_t count,

@@ -9,25 +9,11 @@
 #include "cli/settings.h"
 #include "cli/size_text.h"
 
-#include "lib/base/text.h"
-#include "lib/crypto/entropy.h"
 #include "lib/image/image_copy.h"
-#include "lib/image/qemu_img.h"
 #include "lib/protocol/guest_machine.h"
 
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-enum { FOLDER_MODE = 0755, BLOB_MODE = 0644 };
-#define DISK_FILE "disk"
 
 static const struct column columns[] = {
     {"IMAGE", "image", 0},
@@ -80,41 +66,6 @@ static struct value *manifest_value(const struct image_manifest *manifest,
 
 /* --- image seal --- */
 
-/* An image in the making: a folder of its own, which gets its name when all of it is there. */
-struct sealing_work {
-    char out[IMAGE_PATH_SIZE], folder[IMAGE_PATH_SIZE]; /* absolute; folder "": not made yet */
-    char key_path[IMAGE_PATH_SIZE];                     /* elsewhere, once it was written; or "" */
-    struct secret key;                                  /* the image's */
-    struct image_manifest manifest;
-};
-
-static void folder_remove(const char *path)
-{
-    DIR *folder = opendir(path);
-    const struct dirent *entry;
-
-    while (folder && (entry = readdir(folder))) {
-        (void)unlinkat(dirfd(folder), entry->d_name, 0);
-    }
-    if (folder) {
-        (void)closedir(folder);
-    }
-    (void)rmdir(path);
-}
-
-/* Whatever was not finished goes away. */
-static void sealing_work_free(struct sealing_work *work)
-{
-    if (work->folder[0]) {
-        folder_remove(work->folder);
-    }
-    if (work->key_path[0]) {
-        (void)unlink(work->key_path);
-    }
-    secret_free(&work->key);
-}
-DEFINE_OWN_VALUE(sealing_work, sealing_work_free)
-
 static enum exit_code shape_read(const struct cli *cli, struct image_manifest *manifest)
 {
     const char *vcpu = option_value(cli, "vcpu"), *memory = option_value(cli, "memory");
@@ -149,94 +100,24 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
     return platform_options_read(cli, &manifest->platform);
 }
 
-static enum exit_code work_begin(const struct cli *cli, struct sealing_work *work)
-{
-    const char *out = option_value(cli, "out"), *key_file = option_value(cli, "key-file");
-    char parent[IMAGE_PATH_SIZE], beside[IMAGE_PATH_SIZE], *absolute, *name;
-    size_t length;
-
-    (void)snprintf(work->out, sizeof work->out, "%s", out);
-    for (length = strlen(work->out); length > 1 && work->out[length - 1] == '/'; length--) {
-        work->out[length - 1] = '\0';
-    }
-    if (file_exists(work->out)) {
-        return report(cli, EXIT_FAILED, "name a folder that does not exist yet",
-                      "cannot seal the image: %s exists already", work->out);
-    }
-    if (key_file && file_exists(key_file)) {
-        return report(cli, EXIT_FAILED, "a key is for one image; name another file",
-                      "cannot seal the image: %s exists already", key_file);
-    }
-    path_beside(work->out, ".", sizeof beside, beside);
-    absolute = realpath(beside, NULL);
-    if (!absolute) {
-        return report(cli, EXIT_NOT_FOUND, "", "cannot open the folder %s: %s", beside,
-                      strerror(errno));
-    }
-    (void)snprintf(parent, sizeof parent, "%s", absolute);
-    free(absolute);
-    name = strrchr(work->out, '/');
-    (void)snprintf(beside, sizeof beside, "%s", name ? name + 1 : work->out);
-    if (snprintf(work->out, sizeof work->out, "%s/%s", parent, beside) >= (int)sizeof work->out ||
-        snprintf(work->folder, sizeof work->folder, "%s/%s.%ld.new", parent, beside,
-                 (long)getpid()) >= (int)sizeof work->folder) {
-        work->folder[0] = '\0';
-        return report_usage(cli, "the path %s is too long", out);
-    }
-    if (mkdir(work->folder, 0700) != 0) {
-        enum exit_code exit_code = report_errno(cli, "make", work->out);
-
-        work->folder[0] = '\0';
-        return exit_code;
-    }
-    if (secret_new(VM_KEY_SIZE, &work->key) != STATUS_OK) {
-        return report_status(cli, "make a key", STATUS_NO_MEMORY);
-    }
-    entropy_fill(work->key.data, work->key.size);
-    return EXIT_DONE;
-}
-
-/* Gives a finished blob its name. */
-static enum exit_code blob_name(const struct cli *cli, const struct sealing_work *work,
-                                const char *path, const struct digest *digest)
-{
-    char name[HEX_SIZE(SHA256_SIZE)], target[IMAGE_PATH_SIZE];
-    enum exit_code exit_code;
-
-    hex_encode(digest_view(digest), name);
-    exit_code = path_in(cli, work->folder, name, target);
-    if (exit_code == EXIT_DONE && (chmod(path, BLOB_MODE) != 0 || rename(path, target) != 0)) {
-        exit_code = report_errno(cli, "write", target);
-    }
-    return exit_code;
-}
-
-static enum exit_code disk_seal(const struct cli *cli, struct sealing_work *work)
+static enum exit_code disk_seal(const struct cli *cli, struct image_work *work)
 {
     OWN(plain_disk) struct plain_disk plain = {.fd = -1};
-    struct image_blob *disk = &work->manifest.disk;
-    char target[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(cli, work->folder, DISK_FILE, target);
+    const enum exit_code exit_code = plain_disk_open(cli, work, &plain);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = plain_disk_open(cli, work->folder, &plain);
-    }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
     if (work->manifest.kernel.size == 0) {
         platform_fit_disk(cli, &plain.image, &work->manifest.platform);
     }
-    exit_code = plain_disk_seal(cli, &plain, secret_view(&work->key), target, disk);
-    return exit_code == EXIT_DONE ? blob_name(cli, work, target, &disk->digest) : exit_code;
+    return plain_disk_seal(cli, &plain, work);
 }
 
-/* A kernel or initrd, which travels as it is. */
-static enum exit_code blob_copy(const struct cli *cli, const struct sealing_work *work,
+static enum exit_code blob_copy(const struct cli *cli, const struct image_work *work,
                                 const char *option, struct image_blob *ret_blob)
 {
     const char *source = option_value(cli, option);
-    char name[HEX_SIZE(SHA256_SIZE)], target[IMAGE_PATH_SIZE];
     OWN(bytes) struct bytes content = {0};
     enum exit_code exit_code;
 
@@ -254,82 +135,16 @@ static enum exit_code blob_copy(const struct cli *cli, const struct sealing_work
         return report_usage(
             cli, "--initrd: %s is a kernel; have --kernel and --initrd changed places?", source);
     }
-    *ret_blob = (struct image_blob){sha256(bytes_view(&content)), content.size};
-    hex_encode(digest_view(&ret_blob->digest), name);
-    exit_code = path_in(cli, work->folder, name, target);
-    /* Both may be the same file. */
-    return exit_code == EXIT_DONE ? file_store(cli, target, BLOB_MODE, bytes_view(&content))
-                                  : exit_code;
-}
-
-static enum exit_code work_store(const struct cli *cli, const struct sealing_work *work,
-                                 const char *name, mode_t mode, struct view content)
-{
-    char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(cli, work->folder, name, path);
-
-    return exit_code == EXIT_DONE ? file_create(cli, path, mode, content) : exit_code;
-}
-
-static enum exit_code manifest_sign(const struct cli *cli, const struct sealing_work *work,
-                                    const struct private_key *key,
-                                    const struct digest *perimeter_id, struct digest *ret_image)
-{
-    OWN(bytes) struct bytes document = {0}, signature = {0};
-    const struct signer signer = signer_of_key(key);
-    enum exit_code exit_code;
-    enum status status = image_manifest_build(&work->manifest, &document);
-
-    if (status == STATUS_OK) {
-        status = image_manifest_sign(bytes_view(&document), perimeter_id, &signer, &signature);
-    }
-    if (status != STATUS_OK) {
-        return report_status(cli, "make the image's manifest", status);
-    }
-    *ret_image = image_manifest_digest(bytes_view(&document));
-    exit_code = work_store(cli, work, IMAGE_SIGNATURE_FILE, BLOB_MODE, bytes_view(&signature));
-    return exit_code == EXIT_DONE
-               ? work_store(cli, work, IMAGE_MANIFEST_FILE, BLOB_MODE, bytes_view(&document))
-               : exit_code;
-}
-
-static enum exit_code key_write(const struct cli *cli, struct sealing_work *work)
-{
-    const char *path = option_value(cli, "key-file");
-    enum exit_code exit_code;
-
-    if (!path) {
-        return work_store(cli, work, IMAGE_KEY_FILE, 0600, secret_view(&work->key));
-    }
-    exit_code = file_create(cli, path, 0600, secret_view(&work->key));
-    if (exit_code == EXIT_DONE) {
-        (void)snprintf(work->key_path, sizeof work->key_path, "%s", path);
-    }
-    return exit_code;
-}
-
-static enum exit_code work_end(const struct cli *cli, struct sealing_work *work)
-{
-    if (interruption_waits()) {
-        return report_sealing(cli, STATUS_CLOSED, NULL);
-    }
-    /* rename() would take the place of an empty folder, and of nothing else. */
-    if (chmod(work->folder, FOLDER_MODE) != 0 || rename(work->folder, work->out) != 0) {
-        return report(cli, EXIT_FAILED, "", "cannot make %s: %s", work->out, strerror(errno));
-    }
-    work->folder[0] = work->key_path[0] = '\0';
-    return EXIT_DONE;
+    return image_work_store_blob(cli, work, bytes_view(&content), ret_blob);
 }
 
 static enum exit_code seal(const struct cli *cli, const struct image_manifest *shape,
                            const struct private_key *key, const struct digest *perimeter_id)
 {
-    OWN(sealing_work) struct sealing_work work = {.manifest = *shape};
+    OWN(image_work) struct image_work work = {.manifest = *shape};
     OWN(value) struct value *object = NULL;
-    const char *key_file = option_value(cli, "key-file");
-    struct digest image;
-    char key_path[IMAGE_PATH_SIZE + sizeof IMAGE_KEY_FILE + 1];
-    enum exit_code exit_code = work_begin(cli, &work);
+    enum exit_code exit_code =
+        image_work_begin(cli, "seal the image", option_value(cli, "out"), &work);
 
     if (exit_code == EXIT_DONE) {
         exit_code = blob_copy(cli, &work, "kernel", &work.manifest.kernel);
@@ -344,38 +159,26 @@ static enum exit_code seal(const struct cli *cli, const struct image_manifest *s
         exit_code = disk_seal(cli, &work);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = manifest_sign(cli, &work, key, perimeter_id, &image);
+        exit_code = image_work_sign(cli, &work, key, perimeter_id);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = key_write(cli, &work);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = work_end(cli, &work);
+        exit_code = image_work_end(cli, &work);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    (void)snprintf(key_path, sizeof key_path, "%s/%s", work.out, IMAGE_KEY_FILE);
-    note(cli,
-         "keep %s to yourself, and a copy of it: whoever has it can read the image; publish "
-         "the other files only",
-         key_file ? key_file : key_path);
-    object = manifest_value(&work.manifest, &image);
-    value_set_string(object, "key_file", key_file ? key_file : key_path);
+    object = manifest_value(&work.manifest, &work.image);
+    value_set_string(object, "key_file", work.key_path);
     return output_object(cli, object, columns);
 }
 
-/* Who is interrupted removes first what was not finished, and ends by the signal then. What was
- * ignored before (nohup) still is. */
 static enum exit_code image_seal(struct cli *cli)
 {
-    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
-    struct sigaction action;
-    sigset_t ends, before;
     OWN(private_key) struct private_key *key = NULL;
     const char *identity = setting_identity(cli);
     struct image_manifest shape = {.vcpu_count = 0};
     struct digest perimeter_id;
+    sigset_t before;
     enum exit_code exit_code = shape_read(cli, &shape);
 
     if (exit_code == EXIT_DONE && !identity) {
@@ -391,13 +194,7 @@ static enum exit_code image_seal(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    (void)sigemptyset(&ends);
-    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
-        if (sigaction(signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) {
-            (void)sigaddset(&ends, signals[i]);
-        }
-    }
-    (void)sigprocmask(SIG_BLOCK, &ends, &before);
+    before = interruptions_hold();
     exit_code = seal(cli, &shape, key, &perimeter_id);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     return exit_code;

@@ -1,9 +1,8 @@
 #include "cli/image_disk.h"
 
-#include "cli/image_folder.h"
 #include "cli/image_unpack.h"
+#include "cli/meter.h"
 
-#include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 #include "lib/protocol/vm_keys.h"
 
@@ -14,11 +13,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum exit_code report_sealing(const struct cli *cli, enum status status,
-                              const struct refusal *refusal)
+static enum exit_code report_sealing(const struct cli *cli, enum status status,
+                                     const struct refusal *refusal)
 {
     return status == STATUS_CLOSED
-               ? report(cli, EXIT_FAILED, "", "interrupted: nothing was sealed")
+               ? report_interruption(cli)
                : report_about(cli, "seal", argument_at(cli, 0), status, refusal);
 }
 
@@ -30,59 +29,16 @@ void plain_disk_close(struct plain_disk *disk)
     disk->fd = -1;
 }
 
-/* --- progress: on a terminal, a line under the note of each step, gone when the step is --- */
-
-struct meter {
-    struct image_progress progress;
-    bool is_shown;
-    unsigned percent;
-};
-
-static void meter_show(void *argument, unsigned percent)
-{
-    struct meter *meter = argument;
-
-    if (!meter->is_shown || percent != meter->percent) {
-        (void)fprintf(stderr, "\r%3u %%", percent);
-    }
-    meter->is_shown = true;
-    meter->percent = percent;
-}
-
-/* NULL where nobody would see it. */
-static const struct image_progress *meter_begin(const struct cli *cli, struct meter *meter)
-{
-    *meter = (struct meter){.progress = {meter_show, meter}};
-    return !cli->quiet && isatty(STDERR_FILENO) ? &meter->progress : NULL;
-}
-
-static void meter_end(const struct meter *meter)
-{
-    if (meter->is_shown) {
-        (void)fputs("\r     \r", stderr);
-    }
-}
-
 /* --- to raw bytes --- */
 
 struct opening {
     const struct cli *cli;
-    const char *folder;
+    const struct image_work *work;
     struct plain_disk *disk;
     struct disk_claim claim;
     char name[UNPACKED_NAME_SIZE]; /* the claim's */
     struct refusal refusal;
 };
-
-/* Not O_TMPFILE, which some file systems lack; the name is gone before the first byte comes. */
-static enum status scratch_open(const struct opening *opening, int *ret_fd)
-{
-    char path[IMAGE_PATH_SIZE + sizeof "/plain"];
-
-    (void)snprintf(path, sizeof path, "%s/plain", opening->folder);
-    *ret_fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return *ret_fd >= 0 && unlink(path) == 0 ? STATUS_OK : STATUS_IO;
-}
 
 /* Takes the outermost layer off, and looks at what is under it. */
 static enum status layer_remove(struct opening *opening)
@@ -94,7 +50,7 @@ static enum status layer_remove(struct opening *opening)
     const struct image_progress *progress = meter_begin(opening->cli, &meter);
     enum status status;
 
-    TRY(scratch_open(opening, &opening->disk->fd));
+    TRY(image_work_scratch(opening->work, &opening->disk->fd));
     if (image.packing != DISK_UNPACKED) {
         note(opening->cli, "%s is %s: unpacking it ...", given,
              image.packing == DISK_TAR ? "an archive" : "compressed");
@@ -119,11 +75,11 @@ static enum status layer_remove(struct opening *opening)
                         "compressed twice: unpack it first");
 }
 
-enum exit_code plain_disk_open(const struct cli *cli, const char *folder,
+enum exit_code plain_disk_open(const struct cli *cli, const struct image_work *work,
                                struct plain_disk *ret_disk)
 {
     const char *given = argument_at(cli, 0), *format = option_value(cli, "format");
-    struct opening opening = {.cli = cli, .folder = folder, .disk = ret_disk};
+    struct opening opening = {.cli = cli, .work = work, .disk = ret_disk};
     struct stat info;
     enum status status;
 
@@ -151,46 +107,22 @@ enum exit_code plain_disk_open(const struct cli *cli, const char *folder,
 
 /* --- from raw bytes --- */
 
-static enum exit_code sealed_hash(const struct cli *cli, const char *path,
-                                  struct image_blob *ret_blob)
-{
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    enum exit_code exit_code = EXIT_DONE;
-    struct meter meter;
-    enum status status;
-
-    if (fd < 0) {
-        return report_errno(cli, "open", path);
-    }
-    note(cli, "hashing it ...");
-    status = image_digest_showing(fd, meter_begin(cli, &meter), &ret_blob->digest, &ret_blob->size);
-    meter_end(&meter);
-    if (status != STATUS_OK) {
-        exit_code = report_status(cli, "read the encrypted disk", status);
-    } else if (fsync(fd) != 0) {
-        exit_code = report_errno(cli, "write", path);
-    }
-    (void)close(fd);
-    return exit_code;
-}
-
 enum exit_code plain_disk_seal(const struct cli *cli, const struct plain_disk *disk,
-                               struct view image_key, const char *target,
-                               struct image_blob *ret_blob)
+                               struct image_work *work)
 {
     OWN(secret) struct secret passphrase = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
-    enum status status = vm_image_key(image_key, &passphrase);
+    enum status status = vm_image_key(secret_view(&work->key), &passphrase);
     struct meter meter;
     char source[32];
 
     (void)snprintf(source, sizeof source, "/proc/self/fd/%d", disk->fd);
     note(cli, "encrypting %s ...", argument_at(cli, 0));
     if (status == STATUS_OK) {
-        status = luks_image_seal(source, target, secret_view(&passphrase), meter_begin(cli, &meter),
-                                 &refusal);
+        status = luks_image_seal(source, work->disk_path, secret_view(&passphrase),
+                                 meter_begin(cli, &meter), &refusal);
         meter_end(&meter);
     }
-    return status == STATUS_OK ? sealed_hash(cli, target, ret_blob)
+    return status == STATUS_OK ? image_work_take_disk(cli, work)
                                : report_sealing(cli, status, &refusal);
 }

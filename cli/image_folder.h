@@ -4,6 +4,7 @@
  *     manifest        ImageManifest (proto/vm.proto), the exact bytes that are signed
  *     manifest.sig    the customer's signature
  *     HEX             blobs, named by their SHA-256: disk, kernel, initrd
+ *     settings        of a backup only (lib/protocol/backup_settings.h)
  *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
  *                     own key is derived from it
  *
@@ -20,6 +21,7 @@
 #define IMAGE_MANIFEST_FILE "manifest"
 #define IMAGE_SIGNATURE_FILE "manifest.sig"
 #define IMAGE_KEY_FILE "vm.key"
+#define IMAGE_SETTINGS_FILE "settings"
 
 enum { IMAGE_PATH_SIZE = 4096 };
 

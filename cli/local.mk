@@ -1,11 +1,12 @@
 # tccpctl: a table of commands a noun; what asks a member goes through lib/net.
 bin_PROGRAMS += cli/tccpctl
-LINK_CLI = cli/libcli.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a lib/net/libnet.a \
-	$(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS)
+LINK_CLI = cli/libcli.a lib/disk/libdisk.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a \
+	lib/net/libnet.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/answer.c %D%/answer.h \
 	%D%/archived_files.c %D%/archived_files.h \
+	%D%/backup_disk.c %D%/backup_disk.h \
 	%D%/cli.h \
 	%D%/certificate_files.c %D%/certificate_files.h \
 	%D%/cluster.c \
@@ -18,6 +19,7 @@ cli_libcli_a_SOURCES = \
 	%D%/ete_sign.c \
 	%D%/ete_succeed.c \
 	%D%/evidence_folder.c %D%/evidence_folder.h \
+	%D%/export_copy.c %D%/export_copy.h \
 	%D%/file_measurements.h \
 	%D%/file_measurements_initramfs.c \
 	%D%/file_measurements_package.c \
@@ -31,9 +33,11 @@ cli_libcli_a_SOURCES = \
 	%D%/image_folder.c %D%/image_folder.h \
 	%D%/image_platform.c %D%/image_platform.h \
 	%D%/image_unpack.c %D%/image_unpack.h \
+	%D%/image_work.c %D%/image_work.h \
 	%D%/last_lines.c %D%/last_lines.h \
 	%D%/launch_record.c %D%/launch_record.h \
 	%D%/ledger.c %D%/ledger.h \
+	%D%/meter.c %D%/meter.h \
 	%D%/node.c %D%/node.h \
 	%D%/node_drain.c %D%/node_drain.h \
 	%D%/node_evidence.c %D%/node_evidence.h \
@@ -74,6 +78,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm.c %D%/vm.h \
 	%D%/value_print.c \
 	%D%/value_tree.h \
+	%D%/vm_backup.c \
 	%D%/vm_change.c \
 	%D%/vm_console.c \
 	%D%/vm_console_keyboard.c %D%/vm_console_keyboard.h \
@@ -88,7 +93,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm_snapshot.c %D%/vm_snapshot.h \
 	%D%/vm_snapshot_restore.c \
 	%D%/vm_ssh.c %D%/vm_ssh.h \
-	%D%/vm_launch.c \
+	%D%/vm_launch.c %D%/vm_launch.h \
 	%D%/vm_migrate.c \
 	%D%/vm_proof.c \
 	%D%/vm_wait.c

@@ -190,8 +190,8 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
     return values_set(cli, file, policy);
 }
 
-enum exit_code policy_read(const struct cli *cli, struct launch_policy *ret_policy,
-                           bool *ret_names_restart)
+enum exit_code policy_read(const struct cli *cli, const struct launch_policy *former,
+                           struct launch_policy *ret_policy, bool *ret_names_restart)
 {
     struct launch_policy policy = {.after_ms = POLICY_AFTER_MS_DEFAULT};
     const char *path = option_value(cli, "policy");
@@ -201,6 +201,11 @@ enum exit_code policy_read(const struct cli *cli, struct launch_policy *ret_poli
     enum exit_code exit_code =
         path ? file_read(cli, path, &policy, &file_names_restart) : EXIT_DONE;
 
+    if (former && !path) {
+        policy = *former;
+        /* It was said of a disk that lasts. */
+        file_names_restart = !option_is_set(cli, "ephemeral");
+    }
     if (exit_code == EXIT_DONE && restarts && stays_down) {
         return report_usage(cli, "--may-restart and --no-restart: take one of the two");
     }

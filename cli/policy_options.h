@@ -19,9 +19,10 @@
 
 #include "lib/protocol/launch_policy.h"
 
-/* *ret_names_restart: may_restart was asked for or switched off, and is not left to the default. */
-enum exit_code policy_read(const struct cli *cli, struct launch_policy *ret_policy,
-                           bool *ret_names_restart);
+/* former: stands for the file where none is given; may be NULL. *ret_names_restart: may_restart was
+ * asked for or switched off, and is not left to the default. */
+enum exit_code policy_read(const struct cli *cli, const struct launch_policy *former,
+                           struct launch_policy *ret_policy, bool *ret_names_restart);
 
 /* Adds "key=value,value". Pure. REFUSAL_MALFORMED, REFUSAL_LIMIT. */
 WARN_UNUSED enum status policy_require(struct launch_policy *policy, const char *text,

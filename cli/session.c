@@ -5,6 +5,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/x509.h"
+#include "lib/image/qemu_img.h"
 #include "lib/net/client.h"
 
 #include <inttypes.h>
@@ -19,13 +20,14 @@ enum {
     ROUNDS_MAX = 3, /* attempts at every address, before anything was asked */
     DETAIL_SIZE = 400,
     TIMEOUT_REPEAT_MS = 200,
+    INTERRUPTION_POLL_MS = 100,
     MOVE_COUNT_MAX = 4,
 };
 
 struct cli_session {
     const struct cli *cli;
     uv_loop_t loop;
-    uv_timer_t timer;
+    uv_timer_t timer, interruption_timer;
     struct client *client;
     struct tls_context *tls;
     struct identity identity;
@@ -394,6 +396,25 @@ void session_restart_timeout(struct cli_session *session)
                          TIMEOUT_REPEAT_MS);
 }
 
+static void on_interruption_poll(uv_timer_t *timer)
+{
+    struct cli_session *session = timer->data;
+
+    if (!session->done && interruption_waits()) {
+        finish(session, report(session->cli, EXIT_FAILED, "", "interrupted"));
+    }
+}
+
+void session_heed_interruptions(struct cli_session *session, bool heeds)
+{
+    if (heeds) {
+        (void)uv_timer_start(&session->interruption_timer, on_interruption_poll, 0,
+                             INTERRUPTION_POLL_MS);
+    } else {
+        (void)uv_timer_stop(&session->interruption_timer);
+    }
+}
+
 /* --- streams --- */
 
 enum exit_code session_stream(struct cli_session *session, const char *what,
@@ -604,7 +625,8 @@ enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_ses
     }
     session->cli = cli;
     (void)uv_timer_init(&session->loop, &session->timer);
-    session->timer.data = session;
+    (void)uv_timer_init(&session->loop, &session->interruption_timer);
+    session->timer.data = session->interruption_timer.data = session;
     exit_code = setting_addresses(cli, &addresses);
     session->address_count = addresses.count;
     for (size_t i = 0; exit_code == EXIT_DONE && i < session->address_count; i++) {
@@ -628,6 +650,7 @@ void cli_session_close(struct cli_session *session)
 {
     session->done = true;
     uv_close((uv_handle_t *)&session->timer, NULL);
+    uv_close((uv_handle_t *)&session->interruption_timer, NULL);
     if (session->client) {
         client_close(session->client);
     }

@@ -59,6 +59,10 @@ const struct refusal *session_refusal_said(const struct cli_session *session);
 /* The time that cli->timeout_s says now begins anew. */
 void session_restart_timeout(struct cli_session *session);
 
+/* For who holds signals back (interruptions_hold()): one that waits ends each question as a
+ * failure. */
+void session_heed_interruptions(struct cli_session *session, bool heeds);
+
 /* Opens, asks and closes. *ret_response is of the kind `expected`, or it is reported. */
 enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
                         Tccp__AdminRequest *request, Tccp__AdminResponse__KindCase expected,

@@ -3,6 +3,8 @@
  * nowhere but into the ticket, sealed to the key that the perimeter's ETE endorsed, and to the
  * VM's owners.
  */
+#include "cli/vm_launch.h"
+
 #include "cli/commands.h"
 #include "cli/disk_options.h"
 #include "cli/files.h"
@@ -11,7 +13,6 @@
 #include "cli/output.h"
 #include "cli/perimeter.h"
 #include "cli/policy_options.h"
-#include "cli/vm.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
@@ -36,7 +37,7 @@ struct vm_launch {
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
     char record_path[IMAGE_PATH_SIZE];
     struct launch_record record;
-    struct cli_session *session;
+    struct cli_session *session, *own_session; /* the second: NULL where it is the caller's */
     struct bundle *bundle;
 };
 
@@ -47,8 +48,8 @@ static void vm_launch_free(struct vm_launch *launch)
     secret_free(&launch->key);
     guest_options_free(&launch->guest);
     launch_record_free(&launch->record);
-    if (launch->session) {
-        cli_session_close(launch->session);
+    if (launch->own_session) {
+        cli_session_close(launch->own_session);
     }
     if (launch->bundle) {
         bundle_free(launch->bundle);
@@ -82,10 +83,11 @@ static enum exit_code location_read(const struct cli *cli, struct vm_launch *lau
                               REQUEST_LOCATION_LENGTH_MAX);
 }
 
-static enum exit_code options_read(const struct cli *cli, struct vm_launch *launch)
+static enum exit_code options_read(const struct cli *cli, const struct backup_settings *former,
+                                   struct vm_launch *launch)
 {
     const char *name = option_value(cli, "name");
-    char file[REQUEST_NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];
+    enum exit_code exit_code;
 
     if (!name) {
         return report_usage(cli, "--name is needed");
@@ -98,28 +100,59 @@ static enum exit_code options_read(const struct cli *cli, struct vm_launch *laun
     if (!launch_name_good(name)) {
         return report_usage(cli, "--name: character 1 is '.', which would hide the VM's files");
     }
-    (void)snprintf(file, sizeof file, "%s%s", name, LAUNCH_RECORD_SUFFIX);
-    return path_in(cli, launch->image.path, file, launch->record_path);
+    exit_code =
+        policy_read(cli, former ? &former->policy : NULL, &launch->policy, &launch->names_restart);
+    if (exit_code == EXIT_DONE) {
+        exit_code = guest_options_read(cli, former, &launch->guest);
+    }
+    return exit_code == EXIT_DONE ? location_read(cli, launch) : exit_code;
 }
 
-static enum exit_code prepare(const struct cli *cli, struct vm_launch *launch)
+static enum exit_code former_read(const struct cli *cli, struct vm_launch *launch,
+                                  struct backup_settings *ret_settings)
 {
+    OWN(bytes) struct bytes box = {0};
+    char path[IMAGE_PATH_SIZE];
+    enum exit_code exit_code = path_in(cli, launch->image.path, IMAGE_SETTINGS_FILE, path);
+
+    if (exit_code == EXIT_DONE && !file_exists(path)) {
+        return report(cli, EXIT_NOT_FOUND, "`tccpctl vm launch` launches any image",
+                      "%s is no backup of `tccpctl vm export`: it has no file `%s`",
+                      argument_at(cli, 0), IMAGE_SETTINGS_FILE);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = file_load(cli, path, BACKUP_SETTINGS_SIZE_MAX, &box);
+    }
+    if (exit_code == EXIT_DONE &&
+        backup_settings_open(bytes_view(&box), secret_view(&launch->image_key),
+                             &launch->image.image, ret_settings) != STATUS_OK) {
+        return report(cli, EXIT_UNTRUSTED,
+                      "with the right key, `tccpctl vm launch` launches the image without them",
+                      "cannot trust the backup's settings: %s or the manifest was changed, or the "
+                      "key is another image's",
+                      path);
+    }
+    return exit_code;
+}
+
+static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_launch *launch)
+{
+    char file[REQUEST_NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];
+    struct backup_settings former;
     enum exit_code exit_code = image_folder_load(cli, argument_at(cli, 0), &launch->image);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = options_read(cli, launch);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = policy_read(cli, &launch->policy, &launch->names_restart);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = guest_options_read(cli, &launch->guest);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = location_read(cli, launch);
-    }
-    if (exit_code == EXIT_DONE) {
         exit_code = vm_key_load(cli, launch->image.path, &launch->image_key);
+    }
+    if (exit_code == EXIT_DONE && is_backup) {
+        exit_code = former_read(cli, launch, &former);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = options_read(cli, is_backup ? &former : NULL, launch);
+    }
+    if (exit_code == EXIT_DONE) {
+        (void)snprintf(file, sizeof file, "%s%s", option_value(cli, "name"), LAUNCH_RECORD_SUFFIX);
+        exit_code = path_in(cli, launch->image.path, file, launch->record_path);
     }
     if (exit_code == EXIT_DONE && !option_is_set(cli, "location")) {
         exit_code = image_folder_check_blobs(cli, &launch->image, false);
@@ -136,11 +169,13 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
 {
     const struct identity *identity;
     OWN(public_key) struct public_key *cust_sign = NULL;
-    enum exit_code exit_code = cli_session_open(cli, false, &launch->session);
+    enum exit_code exit_code =
+        launch->session ? EXIT_DONE : cli_session_open(cli, false, &launch->own_session);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
+    launch->session = launch->session ?: launch->own_session;
     identity = session_identity(launch->session);
     if (!identity->key) {
         return report_usage(cli, "a VM is launched by a customer: give a member's address with "
@@ -453,12 +488,13 @@ static enum exit_code launched_show(const struct cli *cli, const struct vm_launc
     return output_object(cli, object, columns);
 }
 
-enum exit_code vm_launch_run(struct cli *cli)
+static enum exit_code launch_run(struct cli *cli, struct cli_session *session, bool is_backup)
 {
-    OWN(vm_launch) struct vm_launch launch = {.guest_version = GUEST_VERSION_SETUP};
+    OWN(vm_launch)
+    struct vm_launch launch = {.guest_version = GUEST_VERSION_SETUP, .session = session};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes proof = {0};
-    enum exit_code exit_code = prepare(cli, &launch);
+    enum exit_code exit_code = prepare(cli, is_backup, &launch);
 
     if (exit_code == EXIT_DONE) {
         exit_code = begin(cli, &launch);
@@ -481,4 +517,26 @@ enum exit_code vm_launch_run(struct cli *cli)
     return exit_code == EXIT_DONE ? proof_accept(cli, launch.record_path, &launch.record,
                                                  secret_view(&launch.key), bytes_view(&proof))
                                   : exit_code;
+}
+
+enum exit_code vm_launch_run(struct cli *cli)
+{
+    return launch_run(cli, NULL, false);
+}
+
+enum exit_code vm_launch_backup(struct cli *cli, struct cli_session *session)
+{
+    return launch_run(cli, session, true);
+}
+
+enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *session,
+                                 const struct backup_settings *former, uint64_t disk_size)
+{
+    OWN(vm_launch) struct vm_launch launch = {.session = session};
+    enum exit_code exit_code = options_read(cli, former, &launch);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = disk_options_read(cli, disk_size, &launch.disk);
+    }
+    return exit_code == EXIT_DONE ? name_check(cli, &launch) : exit_code;
 }

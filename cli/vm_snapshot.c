@@ -13,7 +13,7 @@
 
 /* --- which one is meant --- */
 
-static const Tccp__SnapshotStatus *snapshot_find(const Tccp__VmStatus *vm, const char *name)
+const Tccp__SnapshotStatus *snapshot_find(const Tccp__VmStatus *vm, const char *name)
 {
     for (size_t i = 0; vm->disk && i < vm->disk->n_snapshots; i++) {
         if (strcmp(vm->disk->snapshots[i]->name, name) == 0) {
@@ -40,13 +40,13 @@ static enum exit_code name_check(const struct cli *cli)
     return typed_check(cli, "SNAPSHOT", TYPED_NAME, argument_at(cli, 1));
 }
 
-static enum exit_code report_missing(const struct cli *cli, const Tccp__VmStatus *vm)
+enum exit_code report_no_snapshot(const struct cli *cli, const Tccp__VmStatus *vm, const char *name)
 {
     char hint[sizeof(struct snapshot_names) + sizeof "it has none"];
 
     (void)snprintf(hint, sizeof hint, "it has%s%s", vm->disk->n_snapshots ? ": " : " none",
                    snapshot_names_of(vm).text);
-    (void)report(cli, EXIT_NOT_FOUND, hint, "%s has no snapshot %s", vm->name, argument_at(cli, 1));
+    (void)report(cli, EXIT_NOT_FOUND, hint, "%s has no snapshot %s", vm->name, name);
     return EXIT_NOT_FOUND;
 }
 
@@ -66,7 +66,7 @@ enum exit_code snapshot_look_up(const struct cli *cli, const char *what,
         return exit_code;
     }
     *ret_snapshot = snapshot_find(*ret_vm, argument_at(cli, 1));
-    return *ret_snapshot ? EXIT_DONE : report_missing(cli, *ret_vm);
+    return *ret_snapshot ? EXIT_DONE : report_no_snapshot(cli, *ret_vm, argument_at(cli, 1));
 }
 
 /* --- list --- */

@@ -11,6 +11,12 @@ static inline bool snapshot_is_in(const Tccp__SnapshotStatus *snapshot, const ch
     return strcmp(snapshot->state, state) == 0;
 }
 
+/* NULL where it has none of that name. Pure. */
+const Tccp__SnapshotStatus *snapshot_find(const Tccp__VmStatus *vm, const char *name);
+/* Says so, of a VM whose disk lasts. */
+enum exit_code report_no_snapshot(const struct cli *cli, const Tccp__VmStatus *vm,
+                                  const char *name);
+
 /* "before-upgrade, monday"; "" where the VM has none. Pure. */
 struct snapshot_names {
     char text[DISK_SNAPSHOT_COUNT_MAX * (NAME_LENGTH_MAX + sizeof ", ")];

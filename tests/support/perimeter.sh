@@ -7,6 +7,7 @@
 #   ca/           the TPMs' manufacturer            tpm/NAME/     their state
 #   ete/          root, keys (without passphrases)  manifest      its text; manifest.signed
 #   shared/       disks of VMs that may migrate, unless $perimeter_unshared is set
+#   exports/      where nodes hand out the files of snapshots, if $perimeter_exports is set
 #   NAME/         a host's configuration and state  bundle        root and signed manifest: what hosts are given
 #   NAME/policy   a policy for this node alone, as text of the manifest; without it, one that accepts any
 #   operator.key  the first operator's key          stranger/     a host that no manifest names (perimeter_stranger)
@@ -183,6 +184,7 @@ END
     {
         printf 'migration-address = "127.0.0.1:%s"\n' "$port"
         [ -n "${perimeter_unshared:-}" ] || printf 'shared-directory = "%s/shared"\n' "$perimeter"
+        [ -z "${perimeter_exports:-}" ] || printf 'export-directory = "%s/exports"\n' "$perimeter"
     } >>"$perimeter/$name/nodeagent.conf"
 }
 
@@ -190,7 +192,7 @@ perimeter_make()
 {
     local members=$1 nodes=$2 ports i
 
-    mkdir -p "$perimeter/shared" "$run" && chmod 700 "$perimeter" || return 1
+    mkdir -p "$perimeter/shared" "$perimeter/exports" "$run" && chmod 700 "$perimeter" || return 1
     mapfile -t ports < <(free_ports $((2 * members + nodes + 1)))
     [ ${#ports[@]} = $((2 * members + nodes + 1)) ] || return 1
     : >"$perimeter/hosts"

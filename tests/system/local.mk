@@ -70,6 +70,9 @@ TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 TESTS += %D%/guest.bats %D%/console.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
 TESTS += %D%/disks.bats %D%/uefi_variables.bats
+TESTS += %D%/disks.bats
+# Export, import and copy.
+TESTS += %D%/backups.bats
 # The programs of the last release beside these.
 TESTS += %D%/upgrade.bats
 # Processes that die, freeze and wake up at the worst moment.

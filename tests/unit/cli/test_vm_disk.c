@@ -271,7 +271,7 @@ static int restart_of(const char *file_text, const char *option)
     run_new(&run, world, "");
     run_set(&run, "policy", path);
     run_set(&run, option, NULL);
-    assert_int_equal(policy_read(&run.cli, &policy, &is_named), EXIT_DONE);
+    assert_int_equal(policy_read(&run.cli, NULL, &policy, &is_named), EXIT_DONE);
     return is_named ? policy.may_restart : -1;
 }
 

@@ -1,0 +1,369 @@
+#include "cli/backup_disk.h"
+
+#include "cli/meter.h"
+
+#include "lib/base/text.h"
+#include "lib/crypto/entropy.h"
+#include "lib/disk/store.h"
+#include "lib/image/image_copy.h"
+#include "lib/image/qcow2_flatten.h"
+#include "lib/image/qemu_img.h"
+#include "lib/protocol/disk_layer_key.h"
+#include "lib/protocol/disk_layout.h"
+#include "lib/protocol/vm_keys.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* -1 with errno. A pipe or a device of that name must not hold us up. */
+static int regular_open(const char *path)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    struct stat info;
+
+    if (fd >= 0 && (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode))) {
+        (void)close(fd);
+        errno = EINVAL;
+        return -1;
+    }
+    return fd;
+}
+
+/* Zeroes beyond the file's end. STATUS_CLOSED: interrupted. */
+static enum status sparse_read(int fd, uint64_t offset, uint8_t *data, size_t size)
+{
+    if (interruption_waits()) {
+        return STATUS_CLOSED;
+    }
+    while (size > 0) {
+        const ssize_t count = pread(fd, data, size, (off_t)offset);
+
+        if (count < 0) {
+            return STATUS_IO;
+        }
+        if (count == 0) {
+            break;
+        }
+        data += count;
+        offset += (uint64_t)count;
+        size -= (size_t)count;
+    }
+    memset(data, 0, size);
+    return STATUS_OK;
+}
+
+/* --- the image --- */
+
+static const char image_hint[] = "--image names a folder that has the files of the VM's image";
+
+static const char *image_folder_of(const struct cli *cli, const struct owned_vm *vm)
+{
+    static const char scheme[] = "file://";
+    const char *location = vm->request.image_location;
+
+    if (option_is_set(cli, "image")) {
+        return option_value(cli, "image");
+    }
+    location += view_begins_with(view_string(location), scheme) ? strlen(scheme) : 0;
+    return location[0] == '/' ? location : NULL;
+}
+
+/* To the empty file at target_fd. */
+static enum exit_code blob_fetch(const struct cli *cli, const char *folder,
+                                 const struct image_blob *blob, int target_fd)
+{
+    char path[IMAGE_PATH_SIZE];
+    struct refusal refusal;
+    struct meter meter;
+    enum status status;
+    int fd;
+
+    if (path_in(cli, folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    fd = regular_open(path);
+    if (fd < 0) {
+        return report(cli, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, image_hint,
+                      "cannot open the VM's image: %s: %s", path, strerror(errno));
+    }
+    status =
+        image_copy_to(fd, blob->size, &blob->digest, target_fd, meter_begin(cli, &meter), &refusal);
+    meter_end(&meter);
+    (void)close(fd);
+    if (status == STATUS_CLOSED) {
+        return report_interruption(cli);
+    }
+    if (status == STATUS_REFUSED && refusal.code == REFUSAL_IMAGE_DIGEST) {
+        return report_refusal_with(cli, "trust the VM's image", &refusal, image_hint);
+    }
+    if (status == STATUS_REFUSED) {
+        return report(cli, EXIT_FAILED, "an export needs room for the VM's image beside the backup",
+                      "%s", refusal.detail);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "copy the VM's image", status);
+}
+
+/* A kernel or initrd, under the name that it has. */
+static enum exit_code blob_keep(const struct cli *cli, const char *folder,
+                                const struct image_blob *blob, const struct image_work *work)
+{
+    char path[IMAGE_PATH_SIZE];
+    enum exit_code exit_code = path_in(cli, work->folder, hex_digest(&blob->digest).text, path);
+    int fd;
+
+    if (exit_code != EXIT_DONE || blob->size == 0) {
+        return exit_code;
+    }
+    fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return report_errno(cli, "write", path);
+    }
+    exit_code = blob_fetch(cli, folder, blob, fd);
+    if (exit_code == EXIT_DONE && (fchmod(fd, IMAGE_BLOB_MODE) != 0 || fsync(fd) != 0)) {
+        exit_code = report_errno(cli, "write", path);
+    }
+    (void)close(fd);
+    return exit_code;
+}
+
+enum exit_code backup_take_image(const struct cli *cli, const struct owned_vm *vm,
+                                 struct image_work *work, int *ret_base_fd)
+{
+    const struct image_manifest *manifest = &vm->request.manifest;
+    const char *folder = image_folder_of(cli, vm);
+    enum exit_code exit_code;
+
+    if (!folder) {
+        return report(cli, EXIT_NOT_FOUND, image_hint, "the VM's image lies on a server: %s",
+                      vm->request.image_location);
+    }
+    if (image_work_scratch(work, ret_base_fd) != STATUS_OK) {
+        return report_errno(cli, "write", work->folder);
+    }
+    note(cli, "verifying the image of %s ...", vm->name);
+    exit_code = blob_keep(cli, folder, &manifest->kernel, work);
+    if (exit_code == EXIT_DONE) {
+        exit_code = blob_keep(cli, folder, &manifest->initrd, work);
+    }
+    return exit_code == EXIT_DONE ? blob_fetch(cli, folder, &manifest->disk, *ret_base_fd)
+                                  : exit_code;
+}
+
+/* --- the disk --- */
+
+struct disk_sealing {
+    int base_fd; /* the caller's */
+    int store_fds[STORE_FILE_COUNT], target_fd;
+    int write_error; /* an errno; 0: none */
+    struct store *store;
+    struct qcow2_reader *top, *base;
+    struct refusal refusal;
+};
+
+static void disk_sealing_free(struct disk_sealing *sealing)
+{
+    qcow2_reader_free(sealing->top);
+    qcow2_reader_free(sealing->base);
+    store_free(sealing->store);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        if (sealing->store_fds[i] >= 0) {
+            (void)close(sealing->store_fds[i]);
+        }
+    }
+    if (sealing->target_fd >= 0) {
+        (void)close(sealing->target_fd);
+    }
+}
+DEFINE_OWN_VALUE(disk_sealing, disk_sealing_free)
+
+static enum status copy_read(void *argument, enum store_file file, uint64_t offset, void *ret_data,
+                             size_t size)
+{
+    const struct disk_sealing *sealing = argument;
+
+    return sparse_read(sealing->store_fds[file], offset, ret_data, size);
+}
+
+/* A store that has not begun writes nothing, and syncs what another may have written. */
+static enum status copy_sync(void *argument, enum store_file file)
+{
+    (void)argument, (void)file;
+    return STATUS_OK;
+}
+
+static enum status top_read(void *argument, uint64_t offset, uint8_t ret_data[QCOW2_CLUSTER_SIZE])
+{
+    struct disk_sealing *sealing = argument;
+    const enum status status =
+        store_read(sealing->store, DISK_IMAGE_OFFSET + offset, ret_data, QCOW2_CLUSTER_SIZE);
+
+    return status == STATUS_UNTRUSTED || status == STATUS_MALFORMED
+               ? refuse(&sealing->refusal, REFUSAL_DISK_CHANGED, "a block is not as it was written")
+               : status;
+}
+
+static enum status base_read(void *argument, uint64_t offset, uint8_t ret_data[QCOW2_CLUSTER_SIZE])
+{
+    const struct disk_sealing *sealing = argument;
+
+    return sparse_read(sealing->base_fd, offset, ret_data, QCOW2_CLUSTER_SIZE);
+}
+
+static enum status target_write(void *argument, uint64_t offset, struct view data)
+{
+    struct disk_sealing *sealing = argument;
+
+    while (data.size > 0) {
+        const ssize_t count = pwrite(sealing->target_fd, data.data, data.size, (off_t)offset);
+
+        if (count <= 0) {
+            sealing->write_error = count < 0 ? errno : EIO;
+            return STATUS_IO;
+        }
+        data = (struct view){data.data + count, data.size - (size_t)count};
+        offset += (uint64_t)count;
+    }
+    return STATUS_OK;
+}
+
+static enum exit_code copy_open(const struct cli *cli, const struct owned_vm *vm,
+                                const struct export_copy *copy, struct disk_sealing *sealing)
+{
+    const char *folder = option_value(cli, "from") ?: copy->folder;
+    char name[HEX_SIZE(SHA256_SIZE) + 64], path[IMAGE_PATH_SIZE];
+
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        (void)snprintf(name, sizeof name, "%s" DISK_EXPORT_SUFFIX "/%" PRIu64 ".%s",
+                       hex_digest(&vm->id).text, copy->number, store_file_name((enum store_file)i));
+        if (path_in(cli, folder, name, path) != EXIT_DONE) {
+            return EXIT_USAGE;
+        }
+        sealing->store_fds[i] = regular_open(path);
+        if (sealing->store_fds[i] < 0) {
+            return report(cli, errno == EACCES ? EXIT_DENIED : EXIT_NOT_FOUND,
+                          "mount the nodes' folder for exports here, and name it with --from if "
+                          "its path is another; the operator knows how",
+                          "cannot open the files that the node has put into %s: %s: %s",
+                          copy->folder, path, strerror(errno));
+        }
+    }
+    return EXIT_DONE;
+}
+
+/* A disk that never ran has no qcow2 yet. */
+static enum status top_open(const struct owned_vm *vm, const struct export_copy *copy,
+                            struct disk_sealing *sealing)
+{
+    OWN(secret) struct secret disk_key = {0}, layer_key = {0};
+    const struct qcow2_source source = {top_read, sealing, STORE_SIZE_MAX - DISK_IMAGE_OFFSET};
+    struct store_config config = {
+        .files = {.read = copy_read, .sync = copy_sync, .argument = sealing},
+        .remembered = copy->state};
+    struct disk_state found;
+
+    TRY(vm_disk_key(vm->secret.key, &vm->id, &disk_key));
+    TRY(disk_layer_key(secret_view(&disk_key), &layer_key));
+    config.key = secret_view(&layer_key);
+    config.remembered.closed = true; /* Nobody writes to a snapshot. */
+    TRY(store_open(&config, &sealing->store, &found, &sealing->refusal));
+    return copy->state.sequence == 0
+               ? STATUS_OK
+               : qcow2_reader_open(&source, (struct view){0}, &sealing->top, &sealing->refusal);
+}
+
+static enum status base_open(const struct owned_vm *vm, struct disk_sealing *sealing)
+{
+    OWN(secret) struct secret passphrase = {0};
+    const struct qcow2_source source = {base_read, sealing, vm->request.manifest.disk.size};
+
+    TRY(vm_box_open_secret(vm->secret.key, BOX_IMAGE_KEY, &vm->id,
+                           bytes_view(&vm->request.guest->image_key), &passphrase));
+    return qcow2_reader_open(&source, secret_view(&passphrase), &sealing->base, &sealing->refusal);
+}
+
+/* The disk may have been told to grow and not have grown yet, or have grown while it was copied. */
+static enum status size_find(const struct export_copy *copy, struct disk_sealing *sealing,
+                             uint64_t *ret_size)
+{
+    const uint64_t top_size = sealing->top ? qcow2_reader_disk_size(sealing->top) : 0;
+
+    *ret_size = top_size > copy->size ? top_size : copy->size;
+    if (!disk_size_is_good(*ret_size) || *ret_size > copy->size_max ||
+        *ret_size < qcow2_reader_disk_size(sealing->base)) {
+        return refuse(&sealing->refusal, REFUSAL_MALFORMED,
+                      "%" PRIu64 " bytes are not the size of the VM's disk", *ret_size);
+    }
+    return STATUS_OK;
+}
+
+static enum status flatten(const struct owned_vm *vm, const struct export_copy *copy,
+                           const struct image_work *work, const struct image_progress *progress,
+                           struct disk_sealing *sealing)
+{
+    OWN(secret) struct secret passphrase = {0}, entropy = {0};
+    struct qcow2_flattening job = {
+        .write = target_write, .argument = sealing, .progress = progress};
+
+    TRY(top_open(vm, copy, sealing));
+    TRY(base_open(vm, sealing));
+    TRY(size_find(copy, sealing, &job.disk_size));
+    TRY(vm_image_key(secret_view(&work->key), &passphrase));
+    TRY(secret_new(sizeof *job.entropy, &entropy));
+    entropy_fill(entropy.data, entropy.size);
+    job.top = sealing->top;
+    job.base = sealing->base;
+    job.passphrase = secret_view(&passphrase);
+    job.entropy = (const struct luks1_entropy *)entropy.data;
+    return qcow2_flatten(&job, &sealing->refusal);
+}
+
+static enum exit_code report_failure(const struct cli *cli, const struct image_work *work,
+                                     enum status status, const struct disk_sealing *sealing)
+{
+    static const char what[] = "read the VM's disk";
+
+    if (interruption_waits()) {
+        return report_interruption(cli);
+    }
+    if (sealing->write_error != 0) {
+        errno = sealing->write_error;
+        return report_errno(cli, "write", work->out);
+    }
+    if (status != STATUS_REFUSED) {
+        return report_status(cli, what, status);
+    }
+    return report_refusal_with(
+        cli, what, &sealing->refusal,
+        exit_code_of(sealing->refusal.code) == EXIT_UNTRUSTED
+            ? "those are the exported files, or the snapshot's: try again, then ask the operator"
+            : "");
+}
+
+enum exit_code backup_seal_disk(const struct cli *cli, const struct owned_vm *vm,
+                                const struct export_copy *copy, int base_fd,
+                                struct image_work *work)
+{
+    OWN(disk_sealing)
+    struct disk_sealing sealing = {
+        .base_fd = base_fd, .store_fds = {[0 ... STORE_FILE_COUNT - 1] = -1}, .target_fd = -1};
+    const enum exit_code exit_code = copy_open(cli, vm, copy, &sealing);
+    struct meter meter;
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    sealing.target_fd = open(work->disk_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (sealing.target_fd < 0) {
+        return report_errno(cli, "write", work->out);
+    }
+    note(cli, "verifying the disk, and encrypting it under a fresh key ...");
+    status = flatten(vm, copy, work, meter_begin(cli, &meter), &sealing);
+    meter_end(&meter);
+    return status == STATUS_OK ? image_work_take_disk(cli, work)
+                               : report_failure(cli, work, status, &sealing);
+}

@@ -1,0 +1,263 @@
+/* `vm export`, `vm import` and `vm copy` (docs/BACKUPS.md). A backup is a sealed image. */
+#include "cli/backup_disk.h"
+#include "cli/commands.h"
+#include "cli/output.h"
+#include "cli/vm_launch.h"
+
+#include "lib/crypto/entropy.h"
+
+#include <unistd.h>
+
+static const char what[] = "export the VM";
+
+struct vm_backup {
+    struct cli_session *session;
+    struct owned_vm vm;
+    struct backup_settings settings;
+    struct value *made; /* once it is */
+};
+
+static void vm_backup_free(struct vm_backup *backup)
+{
+    value_free(backup->made);
+    owned_vm_free(&backup->vm);
+    if (backup->session) {
+        cli_session_close(backup->session);
+    }
+}
+DEFINE_OWN_VALUE(vm_backup, vm_backup_free)
+
+/* --- making one --- */
+
+/* All but the policy, which comes with the files. */
+static enum exit_code settings_take(const struct cli *cli, struct vm_backup *backup)
+{
+    const struct guest_setup *setup = backup->vm.request.guest;
+    struct backup_settings *settings = &backup->settings;
+    struct refusal refusal;
+
+    settings->network_count = setup->network_count;
+    memcpy(settings->networks, setup->networks, sizeof settings->networks);
+    return setup->network_count == 0 || firewall_parse(backup->vm.status->allow,
+                                                       &settings->firewall, &refusal) == STATUS_OK
+               ? EXIT_DONE
+               : report_refusal(cli, "read the VM's firewall", &refusal);
+}
+
+static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backup)
+{
+    const char *snapshot = option_value(cli, "snapshot");
+    enum exit_code exit_code =
+        snapshot ? typed_check(cli, "--snapshot", TYPED_NAME, snapshot) : EXIT_DONE;
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &backup->session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_owner_open(cli, backup->session, argument_at(cli, 0), &backup->vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_lasting_check(cli, what, backup->vm.status);
+    }
+    return exit_code == EXIT_DONE ? settings_take(cli, backup) : exit_code;
+}
+
+static enum exit_code settings_store(const struct cli *cli, const struct vm_backup *backup,
+                                     const struct image_work *work)
+{
+    OWN(bytes) struct bytes box = {0};
+    uint8_t nonce[AEAD_NONCE_SIZE];
+    enum status status;
+
+    entropy_fill(nonce, sizeof nonce);
+    status =
+        backup_settings_seal(&backup->settings, secret_view(&work->key), &work->image, nonce, &box);
+    return status == STATUS_OK ? image_work_store(cli, work, IMAGE_SETTINGS_FILE, bytes_view(&box))
+                               : report_status(cli, "seal the VM's settings", status);
+}
+
+static struct value *backup_value(const struct cli *cli, const struct vm_backup *backup,
+                                  const struct export_copy *copy, const struct image_work *work)
+{
+    struct value *object = value_object();
+
+    value_set_string(object, "folder", work->out);
+    value_set_hex(object, "image", digest_view(&work->image));
+    value_set_string(object, "name", backup->vm.name);
+    value_set_hex(object, "vm", digest_view(&backup->vm.id));
+    value_set_string(object, "snapshot", option_value(cli, "snapshot"));
+    value_set_time(object, "taken_at", copy->taken_at_s);
+    value_set_number(object, "file_size", work->manifest.disk.size);
+    value_set_string(object, "key_file", work->key_path);
+    return object;
+}
+
+static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, const char *folder,
+                                   struct export_copy *copy)
+{
+    OWN(image_work) struct image_work work = {.manifest = backup->vm.request.manifest};
+    const struct digest perimeter_id = session_trust(backup->session)->root.id;
+    enum exit_code exit_code = image_work_begin(cli, what, folder, &work);
+    int base_fd = -1;
+
+    work.manifest.vcpu_count = backup->vm.status->vcpu_count;
+    work.manifest.memory_size = backup->vm.status->memory_size;
+    if (exit_code == EXIT_DONE) {
+        exit_code = backup_take_image(cli, &backup->vm, &work, &base_fd);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = export_copy_get(cli, backup->session, backup->vm.status, copy);
+    }
+    if (exit_code == EXIT_DONE) {
+        backup->settings.policy = copy->policy;
+        exit_code = backup_seal_disk(cli, &backup->vm, copy, base_fd, &work);
+    }
+    if (base_fd >= 0) {
+        (void)close(base_fd);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            image_work_sign(cli, &work, session_identity(backup->session)->key, &perimeter_id);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = settings_store(cli, backup, &work);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = image_work_end(cli, &work);
+    }
+    if (exit_code == EXIT_DONE) {
+        backup->made = backup_value(cli, backup, copy, &work);
+    }
+    return exit_code;
+}
+
+static enum exit_code backup_make(struct cli *cli, struct vm_backup *backup, const char *folder)
+{
+    struct export_copy copy = {.snapshot = ""};
+    const sigset_t before = interruptions_hold();
+    const enum exit_code exit_code = backup_write(cli, backup, folder, &copy);
+
+    export_copy_end(cli, backup->session, backup->vm.status, &copy);
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    return exit_code;
+}
+
+/* --- the commands --- */
+
+static enum exit_code vm_export(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"FOLDER", "folder", 0},
+        {"IMAGE", "image", 0},
+        {"NAME", "name", 0},
+        {"VM", "vm", COLUMN_WIDE},
+        {"SNAPSHOT", "snapshot", 0},
+        {"TAKEN", "taken_at", 0},
+        {"FILE SIZE", "file_size", COLUMN_BYTES},
+        {"KEY", "key_file", 0},
+        {NULL, NULL, 0},
+    };
+    OWN(vm_backup) struct vm_backup backup = {0};
+    const char *folder = argument_at(cli, 1);
+    enum exit_code exit_code =
+        *folder ? backup_open(cli, &backup)
+                : report_usage(cli, "DIR is empty: is a variable of the shell not set?");
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = backup_make(cli, &backup, folder);
+    }
+    return exit_code == EXIT_DONE ? output_object(cli, backup.made, columns) : exit_code;
+}
+
+static enum exit_code vm_import(struct cli *cli)
+{
+    return vm_launch_backup(cli, NULL);
+}
+
+/* A launch has its name from an option. */
+static enum exit_code name_give(struct cli *cli, const char *name)
+{
+    static const struct option_spec spec = NAME_OPTION;
+
+    if (cli->option_count == OPTION_COUNT_MAX) {
+        return report_usage(cli, "more than %d options", OPTION_COUNT_MAX - 1);
+    }
+    cli->options[cli->option_count].spec = &spec;
+    cli->options[cli->option_count++].value = name;
+    return typed_check(cli, "NEW-NAME", TYPED_NAME, name);
+}
+
+static enum exit_code vm_copy(struct cli *cli)
+{
+    /* What the options are tried on: the VM's own comes with its files. */
+    static const struct launch_policy lenient = {.may_migrate = true};
+    OWN(vm_backup) struct vm_backup backup = {.settings.policy = lenient};
+    const char *name = argument_at(cli, 1), *folder = option_value(cli, "out") ?: name;
+    enum exit_code exit_code = name_give(cli, name);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = backup_open(cli, &backup);
+    }
+    if (exit_code == EXIT_DONE) {
+        /* A snapshot may be smaller than the disk is now, and never than its image. */
+        exit_code = vm_launch_foresee(cli, backup.session, &backup.settings,
+                                      option_is_set(cli, "snapshot") ? DISK_SECTOR_SIZE
+                                                                     : backup.vm.status->disk_size);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = backup_make(cli, &backup, folder);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli,
+         "%s is the image of %s, and has to stay; should the launch fail, `tccpctl vm import` "
+         "goes on from there",
+         folder, name);
+    cli->arguments[0] = folder;
+    session_restart_timeout(backup.session);
+    return vm_launch_backup(cli, backup.session);
+}
+
+/* clang-format off */
+#define EXPORT_OPTIONS \
+    {"snapshot", 0, "SNAPSHOT", "this one of the VM's; without it one is taken, and deleted again"}, \
+    {"from", 0, "DIR", "the nodes' folder for exports, as this machine has it (as they have it)"}, \
+    {"image", 0, "DIR", "the files of the VM's image (at the location of its launch)"}, \
+    {"key-file", 0, "FILE", "where the backup's key goes (vm.key in its folder)"}
+#define NO_NETWORK_OPTION {"no-network", 0, NULL, "no card, whatever the exported VM had"}
+/* clang-format on */
+
+OPTIONS(vm_export_options) = {EXPORT_OPTIONS, OPTIONS_END};
+OPTIONS(vm_import_options) = {
+    NAME_OPTION, LAUNCH_OPTIONS, NO_NETWORK_OPTION, AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
+};
+OPTIONS(vm_copy_options) = {
+    {"out", 0, "DIR", "the folder to make, which nodes have to reach (./NEW-NAME)"},
+    EXPORT_OPTIONS,
+    LAUNCH_OPTIONS,
+    NO_NETWORK_OPTION,
+    OPTIONS_END,
+};
+
+const struct cli_command vm_backup_commands[] = {
+    {"vm", "export", "NAME|ID DIR", 2, 2, "make a backup of a VM: its disk, as a sealed image",
+     "The guest goes on; the backup has what a power cut would leave. Its node puts a snapshot's\n"
+     "files into its export-directory, which this machine has to reach, as it has to reach the\n"
+     "VM's image. They are verified, and sealed into the new folder DIR under a fresh key;\n"
+     "nothing is written in the clear. DIR needs neither the VM nor its image afterwards. Only\n"
+     "owners may ask. Ends with 3 where the files are older, newer or changed, and with 6 after\n"
+     "--timeout (10m after the last progress) for the snapshot or for its files.",
+     vm_export_options, vm_export},
+    {"vm", "import", "DIR", 1, 1, "launch a new VM from a backup",
+     "As `vm launch`, but with the policy, networks and firewall of the exported VM. --policy,\n"
+     "--network and --allow take their places; the other options of a policy change it. The new\n"
+     "VM has its own key, addresses and SSH host key, and neither the user data nor the second\n"
+     "key of the old one. DIR is its image, and has to stay where nodes reach it.",
+     vm_import_options, vm_import},
+    {"vm", "copy", "NAME|ID NEW-NAME", 2, 2, "launch a copy of a VM, with what its disk holds",
+     "`vm export` into the folder NEW-NAME, then `vm import` of it, with the options of both. The\n"
+     "folder is the copy's image, and has to stay.",
+     vm_copy_options, vm_copy},
+    {0},
+};

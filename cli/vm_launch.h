@@ -1,0 +1,51 @@
+/* Launching a VM, for the commands besides `vm launch` that do so, and the options of them all. */
+#ifndef TCCP_CLI_VM_LAUNCH_H
+#define TCCP_CLI_VM_LAUNCH_H
+
+#include "cli/vm.h"
+
+#include "lib/protocol/backup_settings.h"
+
+/* As `vm launch`, with what the backup has kept where no option says otherwise. session: NULL for
+ * one of its own. */
+enum exit_code vm_launch_backup(struct cli *cli, struct cli_session *session);
+/* Reports what would stand against that, as far as can be told before the backup is made. */
+enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *session,
+                                 const struct backup_settings *former, uint64_t disk_size);
+
+/* clang-format off */
+#define NAME_OPTION \
+    {"name", 0, "NAME", "the VM's name among the customer's own: letters, digits, - _ . @"}
+#define AGAIN_OPTION {"again", 0, NULL, "ask for the same launch again, as DIR/NAME.launch has it"}
+#define KEY_FILE_OPTION {"key-file", 0, "FILE", "the image's key (vm.key beside the image)"}
+#define LAUNCH_OPTIONS \
+    {"network", 0, "NETWORK", "a card on this network; may be repeated, up to 8 times"}, \
+    {"allow", 0, "RULES", "who reaches it from outside, as `vm allow` takes it (tcp/22)"}, \
+    {"ssh-key", 0, "FILE", "public keys of SSH that may log in; may be repeated"}, \
+    {"user-data", 0, "FILE", "for cloud-init: #cloud-config or a script, up to 16K; may be gzip"}, \
+    {"hostname", 0, "HOST", "what the guest calls itself (its name)"}, \
+    {"second-key", 0, "FILE", "the public key of a user who can do with it all that you can"}, \
+    {"disk-size", 0, "SIZE", "of its disk, as in 20G; no less than the image's (the image's)"}, \
+    {"ephemeral", 0, NULL, "its disk does not last: each start begins from the image"}, \
+    {"node", 0, "NODE", "on this node; without it the coordinator picks one"}, \
+    {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"}, \
+    {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; may be repeated"}, \
+    {"on-lost-lease", 0, "ACTION", "pause or stop, when the node lost its lease (pause)"}, \
+    {"on-quarantine", 0, "ACTION", \
+     "fence, pause, stop or migrate, when the node is found bad (fence: on-lost-lease, then)"}, \
+    {"after", 0, "DURATION", "so long after it lost it, up to 7d (5m)"}, \
+    {"may-migrate", 0, NULL, "the VM may be moved to another node"}, \
+    {"may-restart", 0, NULL, \
+     "it is started by itself when it is lost with its node (on, where its disk lasts)"}, \
+    {"no-restart", 0, NULL, "when it is lost it stays down until its owner starts it"}, \
+    {"may-revert", 0, NULL, \
+     "a migration that got lost may go back to the copy that was left, above a disk that may " \
+     "be newer"}, \
+    {"needs-host-profile", 0, NULL, \
+     "nodes of the hardened host profile only; this version can tell of none"}, \
+    {"location", 0, "URL", \
+     "where the node finds the image's files: a folder, or HTTP(S) (file://DIR)"}, \
+    {"validity", 0, "DURATION", "how long the ticket can be used (1d)"}
+/* clang-format on */
+
+#endif
