@@ -17,6 +17,8 @@ static const uint8_t key[STORE_KEY_SIZE] = "the key of a layer, of 32 bytes.";
 static void forge_records(struct store_folder *folder, const struct store_keys *keys,
                           struct store_head head)
 {
+    const struct store_layout layout = store_layout_of(head.log_blocks);
+
     for (size_t count = 0; count < FORGED_RECORDS_MAX; count++) {
         uint8_t header[STORE_HEADER_BLOCKS_MAX][STORE_BLOCK_SIZE];
         struct store_record record;
@@ -33,7 +35,8 @@ static void forge_records(struct store_folder *folder, const struct store_keys *
         }
         memcpy(header[0], mac.bytes, SHA256_SIZE);
         store_folder_put(folder, STORE_FILE_LOG, head.position % head.log_blocks, header[0]);
-        if (store_record_parse(keys, &head.history, VIEW_OF_ARRAY(header), &record) != STATUS_OK) {
+        if (store_record_parse(keys, &layout, &head.history, VIEW_OF_ARRAY(header), &record) !=
+            STATUS_OK) {
             return;
         }
         if (record.kind == STORE_RECORD_MARK) {
@@ -41,7 +44,7 @@ static void forge_records(struct store_folder *folder, const struct store_keys *
         } else {
             store_history_add_write(&head.history, &mac, record.sequence);
         }
-        head.position += store_header_blocks(record.block_count) + record.block_count;
+        head.position += store_record_blocks(&record);
     }
 }
 
@@ -77,7 +80,7 @@ static void forge(struct store_folder *folder)
 static void use(struct store *store)
 {
     static const uint8_t salt[STORE_SALT_SIZE];
-    uint8_t written[STORE_BLOCK_SIZE], read[STORE_BLOCK_SIZE];
+    uint8_t written[STORE_CHUNK_BLOCKS_MIN * STORE_BLOCK_SIZE], read[sizeof written];
     enum status status = store_begin(store, store_state(store).writer + 1, salt);
 
     for (size_t i = 0; i < WRITES && status == STATUS_OK; i++) {

@@ -9,5 +9,7 @@ lib_disk_libdisk_a_SOURCES = \
 	%D%/store_keys.c %D%/store_keys.h \
 	%D%/store_log.c %D%/store_log.h \
 	%D%/store_open.c \
-	%D%/store_tree.c %D%/store_tree.h
+	%D%/store_read.c \
+	%D%/store_tree.c %D%/store_tree.h \
+	%D%/store_write.c
 LINK_DISK = lib/disk/libdisk.a $(LINK_CRYPTO)

@@ -1,7 +1,7 @@
 /*
- * Moves blocks from the log to their places, in rounds of small steps (docs/STORE.md, "Writing").
- * Until a round's head is durable its records stay in the log and hide what it has changed in
- * `data`. A step that fails changes nothing that counts, and is repeated.
+ * Moves blocks from the log to their places, and seals into the tree, in rounds of small steps
+ * (docs/STORE.md, "Rounds"). Until a round's head is durable its records stay in the log and hide
+ * what it has changed in `data`. A step that fails changes nothing that counts, and is repeated.
  */
 #include "lib/disk/store_internal.h"
 
@@ -9,7 +9,8 @@
 #include <string.h>
 
 enum {
-    BEGIN_AT_PART = 4,     /* a round begins when this part of the log is used */
+    BEGIN_AT_PART = 4,     /* a round begins when this part of the log's file is used, */
+    BEGIN_AT_OTHERS = 2,   /* or this part of its entries or spares, which are not copied */
     PACE = 2,              /* blocks that are moved for each that is added */
     SHORT_RUN_BLOCKS = 32, /* the longest run for which a short write waits */
 };
@@ -30,53 +31,106 @@ static int compare_moves(const void *left_move, const void *right_move)
     if (left->block != right->block) {
         return left->block < right->block ? -1 : 1;
     }
-    return (left->position > right->position) - (left->position < right->position);
+    return (left->entry > right->entry) - (left->entry < right->entry);
+}
+
+static const struct store_version *version_of(const struct store *store,
+                                              const struct store_move *move)
+{
+    return &store_log_at(&store->log, move->entry)->version;
+}
+
+static uint64_t position_of(const struct store *store, const struct store_move *move)
+{
+    return version_of(store, move)->position;
+}
+
+/* Of sorted moves. Returns whether one that is left will be copied over a chunk of the round. */
+static bool keep_latest(struct store *store, size_t count)
+{
+    struct store_round *round = &store->round;
+    uint64_t place = STORE_NO_PLACE;
+    bool covers_chunk = false;
+
+    for (size_t i = 0; i < count; i++) {
+        struct store_move move = round->moves[i];
+        const struct store_version *version = version_of(store, &move);
+
+        if (version->position == STORE_NO_POSITION) {
+            place = version->seal.place;
+        }
+        if (i + 1 == count || round->moves[i + 1].block != move.block) {
+            covers_chunk |= version->position != STORE_NO_POSITION && place != STORE_NO_PLACE;
+            move.place = place;
+            round->moves[round->move_count++] = move;
+            place = STORE_NO_PLACE;
+        }
+    }
+    return covers_chunk;
 }
 
 static enum status begin_round(struct store *store)
 {
     const struct store_log *log = &store->log;
     struct store_round *round = &store->round;
+    size_t count = store_log_used(log).entries;
     struct store_move *moves;
-    size_t count = 0;
 
     /* A block may lose its old version only when the new one cannot be lost. */
     TRY(store_flush(store));
-    moves = calloc(log->end - log->start, sizeof *moves);
+    moves = calloc(count + 1, sizeof *moves);
     if (!moves) {
         return STATUS_NO_MEMORY;
     }
-    for (uint64_t position = log->start; position < log->end; position++) {
-        uint64_t block = store_log_at(log, position)->block;
-
-        if (block != STORE_NO_BLOCK) {
-            moves[count++] = (struct store_move){block, position};
-        }
+    for (size_t i = 0; i < count; i++) {
+        moves[i].entry = log->start.entries + i;
+        moves[i].block = version_of(store, &moves[i])->block;
     }
     qsort(moves, count, sizeof *moves, compare_moves);
     *round = (struct store_round){.phase = count > 0 ? STORE_ROUND_BLOCKS : STORE_ROUND_PAGES,
-                                  .head = {.number = store->head.number + 1,
-                                           .log_blocks = log->blocks,
-                                           .position = log->end,
-                                           .history = log->history},
+                                  .end = log->end,
                                   .moves = moves};
-    for (size_t i = 0; i < count; i++) {
-        if (i + 1 == count || moves[i + 1].block != moves[i].block) {
-            moves[round->move_count++] = moves[i];
-        }
+    store_log_next_head(log, &round->head);
+    if (keep_latest(store, count)) {
+        round->phase = STORE_ROUND_VOUCH;
     }
     return STATUS_OK;
 }
 
-/* How many of the moves one read of so many blocks brings, with no more than headers between. */
-static size_t count_near(const struct store_move *moves, size_t count, size_t blocks)
+/* A head whose write failed may be there or not. So both stay good until it has succeeded. */
+static enum status replace_head(struct store *store, struct store_head *head)
 {
+    head->number = store->head.number + 1;
+    TRY(store_write_head(store, head));
+    store->head = *head;
+    return STATUS_OK;
+}
+
+/* Or an opening would take a chunk that the round has written into for torn, and end the log. */
+static enum status vouch(struct store *store)
+{
+    struct store_head head = store->head;
+
+    head.vouched = store->round.head.history.link;
+    TRY(replace_head(store, &head));
+    store->round.phase = STORE_ROUND_BLOCKS;
+    return STATUS_OK;
+}
+
+/* How many of the moves one read of so many blocks brings, with no more than headers between. */
+static size_t count_near(const struct store *store, const struct store_move *moves, size_t count,
+                         size_t blocks)
+{
+    uint64_t first = position_of(store, moves), last = first;
     size_t near = 1;
 
-    while (near < count && moves[near].position > moves[near - 1].position &&
-           moves[near].position - moves[near - 1].position <= 1 + STORE_HEADER_BLOCKS_MAX &&
-           moves[near].position - moves[0].position < blocks) {
-        near++;
+    for (; near < count; near++) {
+        uint64_t next = position_of(store, &moves[near]);
+
+        if (next <= last || next - last > 1 + STORE_HEADER_BLOCKS_MAX || next - first >= blocks) {
+            break;
+        }
+        last = next;
     }
     return near;
 }
@@ -86,38 +140,70 @@ static enum status copy_run(struct store *store, const struct store_move *moves,
 {
     for (size_t at = 0, near; at < count; at += near) {
         uint8_t *part = store->buffer + at * STORE_BLOCK_SIZE;
-        uint64_t first = moves[at].position;
+        uint64_t first = position_of(store, &moves[at]);
 
-        near = count_near(&moves[at], count - at, STORE_BUFFER_BLOCKS - at);
-        TRY(store_log_read(&store->log, first, part, moves[at + near - 1].position - first + 1));
+        near = count_near(store, &moves[at], count - at, STORE_BUFFER_BLOCKS - at);
+        TRY(store_log_read(&store->log, first, part,
+                           position_of(store, &moves[at + near - 1]) - first + 1));
         for (size_t i = 1; i < near; i++) {
             memmove(part + i * STORE_BLOCK_SIZE,
-                    part + (moves[at + i].position - first) * STORE_BLOCK_SIZE, STORE_BLOCK_SIZE);
+                    part + (position_of(store, &moves[at + i]) - first) * STORE_BLOCK_SIZE,
+                    STORE_BLOCK_SIZE);
         }
     }
+    store->round.has_copied = true;
     return store->files.write(store->files.argument, STORE_FILE_DATA,
-                              moves[0].block * STORE_BLOCK_SIZE, store->buffer,
+                              moves[0].place * STORE_BLOCK_SIZE, store->buffer,
                               count * STORE_BLOCK_SIZE);
 }
 
-/* The next run of neighbours. */
-static enum status move_run(struct store *store, size_t count_max)
+/* How many of the next moves come from the log and have their places side by side. */
+static enum status measure_run(struct store *store, size_t count_max, size_t *ret_count)
 {
     struct store_round *round = &store->round;
-    const struct store_move *moves = round->moves + round->moved;
-    size_t left = round->move_count - round->moved, count = 1;
+    struct store_move *moves = round->moves + round->moved;
+    size_t left = round->move_count - round->moved, count = 0;
 
-    while (count < left && count < count_max && moves[count].block == moves[0].block + count) {
+    while (count < left && count < count_max && moves[count].block == moves[0].block + count &&
+           position_of(store, &moves[count]) != STORE_NO_POSITION) {
+        if (moves[count].place == STORE_NO_PLACE) {
+            TRY(store_applied_place(store, moves[count].block, &moves[count].place));
+        }
+        if (moves[count].place != moves[0].place + count) {
+            break;
+        }
         count++;
     }
-    TRY(copy_run(store, moves, count));
-    for (size_t i = 0; i < count; i++) {
-        TRY(store_tree_set(store->tree, moves[i].block,
-                           &store_log_at(&store->log, moves[i].position)->seal));
-        round->moved++;
-    }
-    if (round->moved == round->move_count) {
+    *ret_count = count;
+    return STATUS_OK;
+}
+
+static enum status seal_next(struct store *store)
+{
+    struct store_round *round = &store->round;
+    const struct store_move *move = &round->moves[round->moved];
+    struct store_seal seal = version_of(store, move)->seal;
+
+    seal.place = move->place;
+    TRY(store_tree_set(store->tree, move->block, &seal));
+    if (++round->moved == round->move_count) {
         round->phase = STORE_ROUND_PAGES;
+    }
+    return STATUS_OK;
+}
+
+/* The next run of neighbours, or the next block that is in its place already. */
+static enum status move_run(struct store *store, size_t count_max)
+{
+    size_t count;
+
+    TRY(measure_run(store, count_max, &count));
+    if (count == 0) {
+        return seal_next(store);
+    }
+    TRY(copy_run(store, store->round.moves + store->round.moved, count));
+    while (count-- > 0) {
+        TRY(seal_next(store));
     }
     return STATUS_OK;
 }
@@ -125,19 +211,20 @@ static enum status move_run(struct store *store, size_t count_max)
 static enum status settle_pages(struct store *store)
 {
     TRY(store_tree_finish(store->tree, &store->round.head.root));
-    TRY(store_sync(store, STORE_FILE_DATA));
+    if (store->round.has_copied) {
+        TRY(store_sync(store, STORE_FILE_DATA));
+    }
     TRY(store_sync(store, STORE_FILE_LEAVES));
     TRY(store_sync(store, STORE_FILE_TREE));
     store->round.phase = STORE_ROUND_HEAD;
     return STATUS_OK;
 }
 
-/* A head whose write failed may be there or not. So both stay good until it has succeeded. */
+/* Only now are its records, and the places that their chunks have left, free. */
 static enum status end_round(struct store *store)
 {
-    TRY(store_write_head(store, &store->round.head));
-    store->head = store->round.head;
-    store->log.start = store->head.position;
+    TRY(replace_head(store, &store->round.head));
+    store->log.start = store->round.end;
     store_tree_switch(store->tree);
     free(store->round.moves);
     store->round = (struct store_round){0};
@@ -153,6 +240,8 @@ static enum status step(struct store *store, size_t blocks)
     switch (round->phase) {
     case STORE_ROUND_NONE:
         return begin_round(store);
+    case STORE_ROUND_VOUCH:
+        return vouch(store);
     case STORE_ROUND_BLOCKS:
         while (round->phase == STORE_ROUND_BLOCKS && round->moved < goal) {
             TRY(move_run(store,
@@ -167,19 +256,28 @@ static enum status step(struct store *store, size_t blocks)
     return STATUS_OK;
 }
 
-enum status store_make_room(struct store *store, size_t blocks, size_t spare)
+static bool round_is_due(const struct store_log *log)
+{
+    struct store_rings used = store_log_used(log);
+
+    return used.blocks >= log->size.blocks / BEGIN_AT_PART ||
+           used.entries >= log->size.entries / BEGIN_AT_OTHERS ||
+           used.spares >= log->size.spares / BEGIN_AT_OTHERS;
+}
+
+enum status store_make_room(struct store *store, struct store_rings need)
 {
     const struct store_log *log = &store->log;
 
-    ASSERT(blocks + spare > 0 && blocks + spare <= log->blocks);
-    if (blocks > 0 && log->end - log->start >= log->blocks / BEGIN_AT_PART) {
-        enum status status = step(store, PACE * blocks);
+    ASSERT(store_log_can_hold(log, need));
+    if (need.entries > 0 && round_is_due(log)) {
+        enum status status = step(store, PACE * (need.entries + 1));
 
         if (store->is_broken) {
             return status;
         }
     }
-    while (store_log_room(log) < blocks + spare) {
+    while (!store_log_has_room(log, need)) {
         TRY(step(store, 1));
     }
     return STATUS_OK;

@@ -8,8 +8,23 @@
 enum {
     RECORD_PREFIX_SIZE = SHA256_SIZE + 2 * sizeof(uint32_t), /* MAC, kind, size of the body */
     MARK_BODY_SIZE = sizeof(uint64_t) + STORE_SALT_SIZE,
-    WRITE_FIELDS_SIZE = 3 * sizeof(uint64_t), /* before the tags */
+    WRITE_FIELDS_SIZE = 4 * sizeof(uint64_t), /* before the tags */
+    /* A shorter log is for tests, whose few blocks have to fill chunks too. */
+    FULL_LOG_BLOCKS = 2 * STORE_WRITE_BLOCKS_MAX,
 };
+
+struct store_layout store_layout_of(uint64_t log_blocks)
+{
+    size_t chunk = log_blocks < FULL_LOG_BLOCKS ? STORE_CHUNK_BLOCKS_MIN : STORE_CHUNK_BLOCKS_MAX;
+    uint64_t spares = log_blocks * 3 / 4 / chunk;
+
+    return (struct store_layout){chunk, spares < STORE_SPARES_MAX ? spares : STORE_SPARES_MAX};
+}
+
+uint64_t store_home(const struct store_layout *layout, uint64_t block)
+{
+    return layout->spare_count * layout->chunk_blocks + block;
+}
 
 static bool begins_with_mac(struct view bytes, const struct digest *mac)
 {
@@ -71,7 +86,7 @@ static struct store_history read_history(struct reader *reader)
 struct digest store_head_mac(const struct store_keys *keys, const uint8_t *head)
 {
     const struct view pieces[] = {view_string("tccp-store-head"),
-                                  {head + SHA256_SIZE, STORE_HEAD_SIZE - SHA256_SIZE}};
+                                  {head + SHA256_SIZE, STORE_BLOCK_SIZE - SHA256_SIZE}};
 
     return hmac_sha256_list(secret_view(&keys->mac), pieces, ARRAY_SIZE(pieces));
 }
@@ -79,7 +94,7 @@ struct digest store_head_mac(const struct store_keys *keys, const uint8_t *head)
 void store_head_pack(const struct store_keys *keys, const struct store_head *head,
                      uint8_t *ret_block)
 {
-    struct writer writer = store_writer_at(ret_block + SHA256_SIZE, STORE_HEAD_SIZE - SHA256_SIZE);
+    struct writer writer = store_writer_at(ret_block + SHA256_SIZE, STORE_BLOCK_SIZE - SHA256_SIZE);
     struct digest mac;
 
     memset(ret_block, 0, STORE_BLOCK_SIZE);
@@ -89,6 +104,10 @@ void store_head_pack(const struct store_keys *keys, const struct store_head *hea
     writer_u64(&writer, head->position);
     write_history(&writer, &head->history);
     write_reference(&writer, &head->root);
+    writer_view(&writer, digest_view(&head->vouched));
+    for (size_t i = 0; i < store_layout_of(head->log_blocks).spare_count; i++) {
+        writer_u64(&writer, head->spares[i]);
+    }
     ASSERT(writer.status == STATUS_OK);
     mac = store_head_mac(keys, ret_block);
     memcpy(ret_block, mac.bytes, SHA256_SIZE);
@@ -98,7 +117,7 @@ enum status store_head_parse(const struct store_keys *keys, struct view block,
                              struct store_head *ret_head)
 {
     struct reader reader = reader_of(block);
-    struct view bytes = reader_view(&reader, STORE_HEAD_SIZE);
+    struct view bytes = reader_view(&reader, STORE_BLOCK_SIZE);
     struct digest mac;
 
     if (reader.bad) {
@@ -120,15 +139,46 @@ enum status store_head_parse(const struct store_keys *keys, struct view block,
     ret_head->root = read_reference(&reader);
     reader_require(&reader, ret_head->log_blocks >= STORE_LOG_BLOCKS_MIN &&
                                 ret_head->log_blocks <= STORE_LOG_BLOCKS_MAX);
+    reader_copy(&reader, ret_head->vouched.bytes, SHA256_SIZE);
+    for (size_t i = 0; i < store_layout_of(ret_head->log_blocks).spare_count; i++) {
+        ret_head->spares[i] = reader_u64(&reader);
+        reader_require(&reader, ret_head->spares[i] < STORE_PLACE_COUNT);
+    }
     reader_require(&reader, view_is_zero(reader_rest(&reader)));
     return reader_done(&reader) ? STATUS_OK : STATUS_MALFORMED;
 }
 
-size_t store_header_blocks(size_t block_count)
+void store_record_divide(struct store_record *record, const struct store_layout *layout)
 {
-    size_t size = RECORD_PREFIX_SIZE + WRITE_FIELDS_SIZE + block_count * AEAD_TAG_SIZE;
+    size_t chunk = layout->chunk_blocks, lead = (chunk - record->first_block % chunk) % chunk;
 
-    return (size + STORE_BLOCK_SIZE - 1) / STORE_BLOCK_SIZE;
+    ASSERT(record->block_count <= STORE_WRITE_BLOCKS_MAX);
+    record->lead_blocks = lead < record->block_count ? lead : record->block_count;
+    record->chunk_count = (record->block_count - record->lead_blocks) / chunk;
+    record->placed_blocks = record->chunk_count * chunk;
+}
+
+bool store_record_places(const struct store_record *record, size_t index)
+{
+    return index >= record->lead_blocks && index - record->lead_blocks < record->placed_blocks;
+}
+
+static size_t body_size(const struct store_record *record)
+{
+    return record->kind == STORE_RECORD_MARK
+               ? MARK_BODY_SIZE
+               : WRITE_FIELDS_SIZE + record->block_count * AEAD_TAG_SIZE +
+                     record->chunk_count * sizeof record->left[0];
+}
+
+size_t store_header_blocks(const struct store_record *record)
+{
+    return (RECORD_PREFIX_SIZE + body_size(record) + STORE_BLOCK_SIZE - 1) / STORE_BLOCK_SIZE;
+}
+
+size_t store_record_blocks(const struct store_record *record)
+{
+    return store_header_blocks(record) + record->block_count - record->placed_blocks;
 }
 
 enum status store_record_mac(const struct store_keys *keys, const struct digest *link,
@@ -150,24 +200,27 @@ enum status store_record_mac(const struct store_keys *keys, const struct digest 
 void store_record_pack(const struct store_keys *keys, const struct store_history *before,
                        struct store_record *record, uint8_t *ret_header)
 {
-    size_t size = store_header_blocks(record->block_count) * STORE_BLOCK_SIZE;
+    size_t size = store_header_blocks(record) * STORE_BLOCK_SIZE;
     struct writer writer = store_writer_at(ret_header + SHA256_SIZE, size - SHA256_SIZE);
     enum status status;
 
     memset(ret_header, 0, size);
     writer_u32(&writer, record->kind);
+    writer_u32(&writer, (uint32_t)body_size(record));
     switch (record->kind) {
     case STORE_RECORD_MARK:
-        writer_u32(&writer, MARK_BODY_SIZE);
         writer_u64(&writer, record->writer);
         writer_view(&writer, record->salt);
         break;
     case STORE_RECORD_WRITE:
-        writer_u32(&writer, (uint32_t)(WRITE_FIELDS_SIZE + record->tags.size));
         writer_u64(&writer, record->sequence);
         writer_u64(&writer, record->synced);
         writer_u64(&writer, record->first_block);
+        writer_u64(&writer, record->block_count);
         writer_view(&writer, record->tags);
+        for (size_t i = 0; i < record->chunk_count; i++) {
+            writer_u64(&writer, record->left[i]);
+        }
         break;
     }
     status = store_record_mac(keys, &before->link, (struct view){ret_header, size}, &record->mac);
@@ -184,23 +237,36 @@ static void read_mark(struct reader *body, const struct store_history *before,
     reader_require(body, record->writer > before->marked.number);
 }
 
-static void read_write(struct reader *body, const struct store_history *before,
-                       struct store_record *record)
+static void read_write(struct reader *body, const struct store_layout *layout,
+                       const struct store_history *before, struct store_record *record)
 {
+    uint64_t count;
+
     record->kind = STORE_RECORD_WRITE;
     record->sequence = read_number(body);
     record->synced = reader_u64(body);
     record->first_block = reader_u64(body);
-    record->block_count = body->left / AEAD_TAG_SIZE;
-    record->tags = reader_view(body, record->block_count * AEAD_TAG_SIZE);
+    count = reader_u64(body);
     reader_require(body, before->marked.number != 0 && record->sequence > before->sequence &&
                              record->synced <= before->sequence);
-    reader_require(body, record->block_count > 0 && record->block_count <= STORE_WRITE_BLOCKS_MAX &&
-                             record->first_block <= STORE_BLOCK_COUNT - record->block_count);
+    reader_require(body, count > 0 && count <= STORE_WRITE_BLOCKS_MAX &&
+                             record->first_block <= STORE_BLOCK_COUNT - count);
+    if (body->bad) {
+        return;
+    }
+    record->block_count = count;
+    store_record_divide(record, layout);
+    record->tags = reader_view(body, record->block_count * AEAD_TAG_SIZE);
+    for (size_t i = 0; i < record->chunk_count; i++) {
+        record->left[i] = reader_u64(body);
+        reader_require(body,
+                       record->left[i] < STORE_PLACE_COUNT || record->left[i] == STORE_NO_PLACE);
+    }
 }
 
-enum status store_record_parse(const struct store_keys *keys, const struct store_history *before,
-                               struct view bytes, struct store_record *ret_record)
+enum status store_record_parse(const struct store_keys *keys, const struct store_layout *layout,
+                               const struct store_history *before, struct view bytes,
+                               struct store_record *ret_record)
 {
     struct reader reader = reader_of(bytes), body;
     uint32_t kind;
@@ -216,57 +282,59 @@ enum status store_record_parse(const struct store_keys *keys, const struct store
     if (kind == STORE_RECORD_MARK) {
         read_mark(&body, before, ret_record);
     } else if (kind == STORE_RECORD_WRITE) {
-        read_write(&body, before, ret_record);
+        read_write(&body, layout, before, ret_record);
     } else {
         return STATUS_UNSUPPORTED;
     }
     return reader_done(&body) ? STATUS_OK : STATUS_MALFORMED;
 }
 
-static struct reader slot_reader(const uint8_t *page, size_t slot)
+static struct reader slot_reader(const uint8_t *page, size_t slot, size_t size)
 {
-    ASSERT(slot < STORE_PAGE_SLOTS);
-    return reader_of((struct view){page + slot * STORE_SLOT_SIZE, STORE_SLOT_SIZE});
+    ASSERT(slot < STORE_BLOCK_SIZE / size);
+    return reader_of((struct view){page + slot * size, size});
 }
 
-static struct writer slot_writer(uint8_t *page, size_t slot)
+static struct writer slot_writer(uint8_t *page, size_t slot, size_t size)
 {
-    ASSERT(slot < STORE_PAGE_SLOTS);
-    return store_writer_at(page + slot * STORE_SLOT_SIZE, STORE_SLOT_SIZE);
+    ASSERT(slot < STORE_BLOCK_SIZE / size);
+    return store_writer_at(page + slot * size, size);
 }
 
 struct store_seal store_page_seal(const uint8_t *page, size_t slot)
 {
-    struct reader reader = slot_reader(page, slot);
+    struct reader reader = slot_reader(page, slot, STORE_SEAL_SIZE);
     struct store_seal seal;
 
     reader_copy(&reader, seal.tag, sizeof seal.tag);
     reader_copy(&reader, seal.key.bytes, sizeof seal.key.bytes);
     seal.sequence = reader_u64(&reader);
+    seal.place = reader_u64(&reader);
     return seal;
 }
 
 void store_page_set_seal(uint8_t *page, size_t slot, const struct store_seal *seal)
 {
-    struct writer writer = slot_writer(page, slot);
+    struct writer writer = slot_writer(page, slot, STORE_SEAL_SIZE);
 
     writer_view(&writer, VIEW_OF_ARRAY(seal->tag));
     writer_view(&writer, VIEW_OF_ARRAY(seal->key.bytes));
     writer_u64(&writer, seal->sequence);
-    ASSERT(writer.size == STORE_SLOT_SIZE);
+    writer_u64(&writer, seal->place);
+    ASSERT(writer.size == STORE_SEAL_SIZE);
 }
 
 struct store_reference store_page_reference(const uint8_t *page, size_t slot)
 {
-    struct reader reader = slot_reader(page, slot);
+    struct reader reader = slot_reader(page, slot, STORE_REFERENCE_SIZE);
 
     return read_reference(&reader);
 }
 
 void store_page_set_reference(uint8_t *page, size_t slot, const struct store_reference *reference)
 {
-    struct writer writer = slot_writer(page, slot);
+    struct writer writer = slot_writer(page, slot, STORE_REFERENCE_SIZE);
 
     write_reference(&writer, reference);
-    ASSERT(writer.size == STORE_SLOT_SIZE);
+    ASSERT(writer.size == STORE_REFERENCE_SIZE);
 }

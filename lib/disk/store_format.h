@@ -6,18 +6,36 @@
 
 enum {
     STORE_VERSION = 1,
-    STORE_HEAD_SIZE = 512, /* bytes, with the MAC */
     STORE_HEAD_PLACES = 2, /* the first blocks of the file `tree` */
     STORE_LOG_BLOCKS_MIN = 16,
     STORE_LOG_BLOCKS_MAX = 65536,
     STORE_WRITE_BLOCKS_MAX = STORE_WRITE_SIZE_MAX / STORE_BLOCK_SIZE,
     STORE_HEADER_BLOCKS_MAX = 2, /* of a record */
-    STORE_SLOT_SIZE = 40,        /* bytes of a seal or a reference in a page */
-    STORE_PAGE_SLOTS = STORE_BLOCK_SIZE / STORE_SLOT_SIZE,
+    STORE_CHUNK_BLOCKS_MIN = 2,
+    STORE_CHUNK_BLOCKS_MAX = 16,
+    STORE_SPARES_MAX = 384,
+    STORE_SPARE_BLOCKS_MAX = STORE_SPARES_MAX * STORE_CHUNK_BLOCKS_MAX,
+    STORE_SEAL_SIZE = 48,      /* bytes */
+    STORE_REFERENCE_SIZE = 40, /* bytes */
+    STORE_LEAF_SLOTS = STORE_BLOCK_SIZE / STORE_SEAL_SIZE,
+    STORE_PAGE_SLOTS = STORE_BLOCK_SIZE / STORE_REFERENCE_SIZE, /* of those above the leaves */
 };
 #define STORE_BLOCK_COUNT (STORE_SIZE_MAX / STORE_BLOCK_SIZE)
+#define STORE_PLACE_COUNT (STORE_BLOCK_COUNT + STORE_SPARE_BLOCKS_MAX)
 /* Of sequences, positions and heads' numbers that are read, so that counting on never wraps. */
 #define STORE_NUMBER_MAX (UINT64_C(1) << 62)
+
+/*
+ * What follows from the log's length. A chunk is so many blocks, aligned, that have their places
+ * side by side. The file `data` begins with the first spares; then each block has its home.
+ */
+struct store_layout {
+    size_t chunk_blocks, spare_count;
+};
+
+struct store_layout store_layout_of(uint64_t log_blocks);
+/* A block's place until its chunk is written a second time. */
+uint64_t store_home(const struct store_layout *layout, uint64_t block);
 
 /* To a page of the tree. */
 struct store_reference {
@@ -32,6 +50,8 @@ struct store_head {
     uint64_t position; /* in the log, of the first record that is not applied */
     struct store_history history;
     struct store_reference root;
+    struct digest vouched; /* the MAC of a record in the log that was durable before this head */
+    uint64_t spares[STORE_SPARES_MAX]; /* free places of chunks, in the order of their use */
 };
 
 /* Fills a block. */
@@ -40,12 +60,12 @@ void store_head_pack(const struct store_keys *keys, const struct store_head *hea
 /* STATUS_NOT_FOUND: the MAC does not hold. STATUS_UNSUPPORTED, STATUS_MALFORMED: it does. */
 WARN_UNUSED enum status store_head_parse(const struct store_keys *keys, struct view block,
                                          struct store_head *ret_head);
-/* The MAC that belongs at the beginning of these STORE_HEAD_SIZE bytes. */
+/* The MAC that belongs at the beginning of this block. */
 struct digest store_head_mac(const struct store_keys *keys, const uint8_t *head);
 
 enum store_record_kind { STORE_RECORD_MARK = 1, STORE_RECORD_WRITE = 2 };
 
-/* A record's header. The ciphertext of a write's blocks follows it in the log. */
+/* A record's header. The blocks of a write that fill no chunk follow it in the log. */
 struct store_record {
     enum store_record_kind kind;
     struct digest mac;
@@ -54,19 +74,31 @@ struct store_record {
     struct view salt;
     /* Of a write: */
     uint64_t sequence;
-    uint64_t synced; /* the sequence up to which the log was durable before it */
+    uint64_t synced; /* the sequence up to which all was durable before it */
     uint64_t first_block;
     size_t block_count;
     struct view tags;
+    /* By store_record_divide(): the blocks before the first whole chunk, and those in such. */
+    size_t lead_blocks, placed_blocks, chunk_count;
+    /* The place that each chunk leaves for the next spare. */
+    uint64_t left[STORE_WRITE_BLOCKS_MAX / STORE_CHUNK_BLOCKS_MIN];
 };
+/* In `left`: nothing of the chunk was written before, and it goes to its home. */
+#define STORE_NO_PLACE UINT64_MAX
 
-/* Of a record with so many blocks of ciphertext. */
-size_t store_header_blocks(size_t block_count);
+/* Of a write that has its first block and a count of at most STORE_WRITE_BLOCKS_MAX. */
+void store_record_divide(struct store_record *record, const struct store_layout *layout);
+/* Whether its block of this index lies in a whole chunk, and so not in the log. */
+bool store_record_places(const struct store_record *record, size_t index);
+size_t store_header_blocks(const struct store_record *record);
+/* All that it takes in the log. */
+size_t store_record_blocks(const struct store_record *record);
 /* Fills the header's blocks, and the record's MAC. before: what the record follows. */
 void store_record_pack(const struct store_keys *keys, const struct store_history *before,
                        struct store_record *record, uint8_t *ret_header);
 /* bytes: what lies in the log from there on; the record points into them. Statuses as of a head. */
 WARN_UNUSED enum status store_record_parse(const struct store_keys *keys,
+                                           const struct store_layout *layout,
                                            const struct store_history *before, struct view bytes,
                                            struct store_record *ret_record);
 /* The MAC that belongs at the beginning of these bytes. STATUS_NOT_FOUND: they are too few. */

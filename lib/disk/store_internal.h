@@ -9,12 +9,21 @@ enum { STORE_BUFFER_BLOCKS = STORE_HEADER_BLOCKS_MAX + STORE_WRITE_BLOCKS_MAX };
 
 /* The applying of the records that the log had when it began (store_apply.c). */
 struct store_round {
-    enum { STORE_ROUND_NONE, STORE_ROUND_BLOCKS, STORE_ROUND_PAGES, STORE_ROUND_HEAD } phase;
-    struct store_head head; /* the next; its root is known in the last phase */
+    enum {
+        STORE_ROUND_NONE,
+        STORE_ROUND_VOUCH,
+        STORE_ROUND_BLOCKS,
+        STORE_ROUND_PAGES,
+        STORE_ROUND_HEAD
+    } phase;
+    struct store_head head; /* the next; its number and root are known in the last phase */
+    struct store_rings end; /* of its records */
     struct store_move {
-        uint64_t block, position;
-    } * moves; /* the latest version of each block, in the order of the blocks */
+        uint64_t block, entry;
+        uint64_t place; /* STORE_NO_PLACE: the tree has not been asked yet */
+    } * moves;          /* the latest version of each block, in the order of the blocks */
     size_t move_count, moved;
+    bool has_copied; /* to `data` */
 };
 
 struct store {
@@ -29,18 +38,40 @@ struct store {
     uint64_t spent;            /* the last sequence under which anything was encrypted */
     bool has_head;             /* the files are not empty */
     bool has_begun, is_broken;
-    bool is_unsynced;   /* the log has records that are not durable */
-    bool end_is_unsure; /* a write failed there, and may have left its record all the same */
+    bool is_unsynced;         /* the log has records that are not durable */
+    bool has_unsynced_chunks; /* some of these have chunks in `data` */
+    bool end_is_unsure;       /* a write failed there, and may have left its record all the same */
 };
+
+/* --- store.c --- */
 
 /* One that fails breaks the store. */
 WARN_UNUSED enum status store_sync(struct store *store, enum store_file file);
+/* Whether a read or write of these bytes can be tried at all. */
+WARN_UNUSED enum status store_check_request(const struct store *store, uint64_t offset,
+                                            size_t size);
+/* The buffer holds what follows the record in the log, after room for its header. */
+WARN_UNUSED enum status store_append(struct store *store, struct store_record *record);
+
+/* --- store_read.c --- */
+
+/* A block's latest version. If it has none, the sequence is 0. */
+WARN_UNUSED enum status store_locate(struct store *store, uint64_t block,
+                                     struct store_version *ret_version);
+/* A block's place under the head in force, whether it was written or not. */
+WARN_UNUSED enum status store_applied_place(struct store *store, uint64_t block,
+                                            uint64_t *ret_place);
+/* At most STORE_WRITE_BLOCKS_MAX. ret_data may be the store's buffer. */
+WARN_UNUSED enum status store_read_versions(struct store *store,
+                                            const struct store_version *versions, size_t count,
+                                            uint8_t *ret_data);
+
+/* --- store_apply.c --- */
 
 /* Writes and syncs it. */
 WARN_UNUSED enum status store_write_head(struct store *store, const struct store_head *head);
-/* Applies a part of the log that is in proportion to the blocks of a record, and more only if that
- * leaves no room for them and for `spare` others. Fails only if there is none, or the store breaks.
- */
-WARN_UNUSED enum status store_make_room(struct store *store, size_t blocks, size_t spare);
+/* Applies a part of the log that is in proportion to the entries that are needed, and more only if
+ * that leaves no room. Fails only if there is none, or the store breaks. */
+WARN_UNUSED enum status store_make_room(struct store *store, struct store_rings need);
 
 #endif

@@ -17,6 +17,7 @@ struct store_seal {
     uint8_t tag[AEAD_TAG_SIZE];
     struct store_key_id key;
     uint64_t sequence; /* of its write; 0: the block was never written */
+    uint64_t place;    /* the block of the file `data` that holds it */
 };
 
 struct store_keys {

@@ -7,9 +7,10 @@ enum status store_log_init(struct store_log *log, const struct store_files *file
                            const struct store_head *head)
 {
     log->files = files;
-    log->blocks = head->log_blocks;
-    log->entries = calloc(log->blocks, sizeof *log->entries);
-    log->buckets = calloc(log->blocks, sizeof *log->buckets);
+    log->layout = store_layout_of(head->log_blocks);
+    log->size = (struct store_rings){head->log_blocks, head->log_blocks, log->layout.spare_count};
+    log->entries = calloc(log->size.entries, sizeof *log->entries);
+    log->buckets = calloc(log->size.entries, sizeof *log->buckets);
     if (!log->entries || !log->buckets) {
         return STATUS_NO_MEMORY;
     }
@@ -25,17 +26,27 @@ void store_log_free(struct store_log *log)
 
 void store_log_rewind(struct store_log *log, const struct store_head *head)
 {
-    log->start = log->end = head->position;
+    log->start = log->end = (struct store_rings){.blocks = head->position};
     log->history = head->history;
-    memset(log->buckets, 0, log->blocks * sizeof *log->buckets);
+    memset(log->buckets, 0, log->size.entries * sizeof *log->buckets);
+    memcpy(log->spares, head->spares, log->size.spares * sizeof *log->spares);
+}
+
+void store_log_next_head(const struct store_log *log, struct store_head *ret_head)
+{
+    *ret_head = (struct store_head){
+        .log_blocks = log->size.blocks, .position = log->end.blocks, .history = log->history};
+    for (size_t i = 0; i < log->size.spares; i++) {
+        ret_head->spares[i] = log->spares[(log->end.spares + i) % log->size.spares];
+    }
 }
 
 /* How many of these blocks lie before the ring's end. */
 static size_t before_wrap(const struct store_log *log, uint64_t position, size_t count)
 {
-    uint64_t left = log->blocks - position % log->blocks;
+    uint64_t left = log->size.blocks - position % log->size.blocks;
 
-    ASSERT(count > 0 && count <= log->blocks);
+    ASSERT(count > 0 && count <= log->size.blocks);
     return count < left ? count : left;
 }
 
@@ -45,7 +56,7 @@ enum status store_log_read(const struct store_log *log, uint64_t position, uint8
     const struct store_files *files = log->files;
     size_t first = before_wrap(log, position, count);
 
-    TRY(files->read(files->argument, STORE_FILE_LOG, position % log->blocks * STORE_BLOCK_SIZE,
+    TRY(files->read(files->argument, STORE_FILE_LOG, position % log->size.blocks * STORE_BLOCK_SIZE,
                     ret_data, first * STORE_BLOCK_SIZE));
     if (first == count) {
         return STATUS_OK;
@@ -57,11 +68,12 @@ enum status store_log_read(const struct store_log *log, uint64_t position, uint8
 enum status store_log_write(const struct store_log *log, const uint8_t *data, size_t count)
 {
     const struct store_files *files = log->files;
-    size_t first = before_wrap(log, log->end, count);
+    size_t first = before_wrap(log, log->end.blocks, count);
 
-    ASSERT(count <= store_log_room(log));
-    TRY(files->write(files->argument, STORE_FILE_LOG, log->end % log->blocks * STORE_BLOCK_SIZE,
-                     data, first * STORE_BLOCK_SIZE));
+    ASSERT(store_log_has_room(log, (struct store_rings){.blocks = count}));
+    TRY(files->write(files->argument, STORE_FILE_LOG,
+                     log->end.blocks % log->size.blocks * STORE_BLOCK_SIZE, data,
+                     first * STORE_BLOCK_SIZE));
     if (first == count) {
         return STATUS_OK;
     }
@@ -69,85 +81,134 @@ enum status store_log_write(const struct store_log *log, const uint8_t *data, si
                         (count - first) * STORE_BLOCK_SIZE);
 }
 
-uint64_t store_log_room(const struct store_log *log)
+struct store_rings store_log_need(const struct store_record *record)
 {
-    return log->blocks - (log->end - log->start);
+    return (struct store_rings){store_record_blocks(record), record->block_count,
+                                record->chunk_count};
+}
+
+struct store_rings store_log_used(const struct store_log *log)
+{
+    return (struct store_rings){log->end.blocks - log->start.blocks,
+                                log->end.entries - log->start.entries,
+                                log->end.spares - log->start.spares};
+}
+
+bool store_log_can_hold(const struct store_log *log, struct store_rings need)
+{
+    return need.blocks <= log->size.blocks && need.entries <= log->size.entries &&
+           need.spares <= log->size.spares;
+}
+
+bool store_log_has_room(const struct store_log *log, struct store_rings need)
+{
+    struct store_rings used = store_log_used(log);
+
+    return store_log_can_hold(log, (struct store_rings){used.blocks + need.blocks,
+                                                        used.entries + need.entries,
+                                                        used.spares + need.spares});
+}
+
+void store_log_places(const struct store_log *log, const struct store_record *record,
+                      uint64_t *ret_places)
+{
+    uint64_t spare = log->end.spares, block = record->first_block + record->lead_blocks;
+
+    ASSERT(store_log_has_room(log, store_log_need(record)));
+    for (size_t i = 0; i < record->chunk_count; i++, block += log->layout.chunk_blocks) {
+        ret_places[i] = record->left[i] == STORE_NO_PLACE ? store_home(&log->layout, block)
+                                                          : log->spares[spare++ % log->size.spares];
+    }
 }
 
 /* Multiplied by 2^64 over the golden ratio, so that strides spread. */
 static uint64_t *bucket_of(const struct store_log *log, uint64_t block)
 {
-    return &log->buckets[(block * UINT64_C(0x9e3779b97f4a7c15) >> 32) % log->blocks];
+    return &log->buckets[(block * UINT64_C(0x9e3779b97f4a7c15) >> 32) % log->size.entries];
 }
 
-static struct store_log_entry *append_entry(struct store_log *log, uint64_t block)
+static struct store_version *append_version(struct store_log *log, uint64_t block)
 {
-    struct store_log_entry *entry = &log->entries[log->end % log->blocks];
+    struct store_log_entry *entry = &log->entries[log->end.entries % log->size.entries];
+    uint64_t *bucket = bucket_of(log, block);
 
-    ASSERT(store_log_room(log) > 0);
-    *entry = (struct store_log_entry){.block = block};
-    log->end++;
-    if (block != STORE_NO_BLOCK) {
-        entry->earlier = *bucket_of(log, block);
-        *bucket_of(log, block) = log->end;
+    *entry = (struct store_log_entry){
+        .version.block = block, .record = log->end.blocks, .earlier = *bucket};
+    *bucket = ++log->end.entries;
+    return &entry->version;
+}
+
+static void add_versions(struct store_log *log, const struct store_record *record)
+{
+    uint64_t places[ARRAY_SIZE(record->left)] = {0};
+    uint64_t position = log->end.blocks + store_header_blocks(record);
+    size_t chunk = log->layout.chunk_blocks, placed = 0;
+    struct reader tags = reader_of(record->tags);
+
+    store_log_places(log, record, places);
+    for (size_t i = 0; i < record->block_count; i++) {
+        struct store_version *version = append_version(log, record->first_block + i);
+
+        reader_copy(&tags, version->seal.tag, sizeof version->seal.tag);
+        version->seal.key = log->history.author.key;
+        version->seal.sequence = record->sequence;
+        if (store_record_places(record, i)) {
+            version->position = STORE_NO_POSITION;
+            version->seal.place = places[placed / chunk] + placed % chunk;
+            placed++;
+        } else {
+            version->position = position++;
+        }
     }
-    return entry;
+    for (size_t i = 0; i < record->chunk_count; i++) {
+        if (record->left[i] != STORE_NO_PLACE) {
+            log->spares[log->end.spares++ % log->size.spares] = record->left[i];
+        }
+    }
 }
 
 void store_log_add(struct store_log *log, const struct store_record *record)
 {
-    struct reader tags = reader_of(record->tags);
-
     switch (record->kind) {
     case STORE_RECORD_MARK:
         store_history_add_mark(&log->history, &record->mac, record->writer);
         break;
     case STORE_RECORD_WRITE:
         store_history_add_write(&log->history, &record->mac, record->sequence);
+        add_versions(log, record);
         break;
     }
-    for (size_t i = 0; i < store_header_blocks(record->block_count); i++) {
-        (void)append_entry(log, STORE_NO_BLOCK);
-    }
-    for (size_t i = 0; i < record->block_count; i++) {
-        struct store_seal *seal = &append_entry(log, record->first_block + i)->seal;
-
-        reader_copy(&tags, seal->tag, sizeof seal->tag);
-        seal->key = log->history.author.key;
-        seal->sequence = record->sequence;
-    }
+    log->end.blocks += store_record_blocks(record);
 }
 
-const struct store_log_entry *store_log_at(const struct store_log *log, uint64_t position)
+const struct store_log_entry *store_log_at(const struct store_log *log, uint64_t number)
 {
-    ASSERT(position >= log->start && position < log->end);
-    return &log->entries[position % log->blocks];
-}
-
-uint64_t store_log_record_of(const struct store_log *log, uint64_t position)
-{
-    uint64_t first = position, end = position;
-
-    while (store_log_at(log, first - 1)->block != STORE_NO_BLOCK) {
-        first--;
-    }
-    while (end < log->end && store_log_at(log, end)->block != STORE_NO_BLOCK) {
-        end++;
-    }
-    return first - store_header_blocks(end - first);
+    ASSERT(number >= log->start.entries && number < log->end.entries);
+    return &log->entries[number % log->size.entries];
 }
 
 /* Nothing is ever taken out of a bucket: its list ends where it passes the log's start. */
-bool store_log_find(const struct store_log *log, uint64_t block, uint64_t *ret_position)
+static const struct store_version *find(const struct store_log *log, uint64_t block,
+                                        bool only_placed)
 {
-    for (uint64_t after = *bucket_of(log, block); after > log->start;) {
+    for (uint64_t after = *bucket_of(log, block); after > log->start.entries;) {
         const struct store_log_entry *entry = store_log_at(log, after - 1);
 
-        if (entry->block == block) {
-            *ret_position = after - 1;
-            return true;
+        if (entry->version.block == block &&
+            (!only_placed || entry->version.position == STORE_NO_POSITION)) {
+            return &entry->version;
         }
         after = entry->earlier;
     }
-    return false;
+    return NULL;
+}
+
+const struct store_version *store_log_find(const struct store_log *log, uint64_t block)
+{
+    return find(log, block, false);
+}
+
+const struct store_version *store_log_find_placed(const struct store_log *log, uint64_t block)
+{
+    return find(log, block, true);
 }

@@ -30,6 +30,7 @@ static struct view buffer_blocks(const struct store *store, size_t first, size_t
 static enum status take_as_empty(struct store *store, uint64_t log_size)
 {
     uint64_t blocks = log_size == 0 ? USUAL_LOG_BLOCKS : log_size / STORE_BLOCK_SIZE;
+    struct store_layout layout;
 
     TRY(store->files.read(store->files.argument, STORE_FILE_LOG, 0, store->buffer,
                           STORE_BLOCK_SIZE));
@@ -37,6 +38,10 @@ static enum status take_as_empty(struct store *store, uint64_t log_size)
         return STATUS_UNTRUSTED;
     }
     store->head.log_blocks = smaller(larger(blocks, STORE_LOG_BLOCKS_MIN), STORE_LOG_BLOCKS_MAX);
+    layout = store_layout_of(store->head.log_blocks);
+    for (size_t i = 0; i < layout.spare_count; i++) {
+        store->head.spares[i] = i * layout.chunk_blocks;
+    }
     return STATUS_OK;
 }
 
@@ -75,68 +80,79 @@ static enum status follow_headers(struct store *store, const struct disk_state *
     size_t blocks = STORE_BUFFER_BLOCKS; /* of the record before */
 
     *ret_synced = log->history.sequence;
-    while (log->end < limit) {
-        uint64_t header_to = smaller(log->end + STORE_HEADER_BLOCKS_MAX, limit);
+    while (log->end.blocks < limit) {
+        uint64_t header_to = smaller(log->end.blocks + STORE_HEADER_BLOCKS_MAX, limit);
         struct store_record record;
         enum status status;
 
         if (header_to > read_to) {
-            read_from = log->end;
-            read_to = blocks > SHORT_RECORD_BLOCKS ? header_to
-                                                   : smaller(log->end + READ_AHEAD_BLOCKS, limit);
+            read_from = log->end.blocks;
+            read_to = blocks > SHORT_RECORD_BLOCKS
+                          ? header_to
+                          : smaller(log->end.blocks + READ_AHEAD_BLOCKS, limit);
             TRY(store_log_read(log, read_from, store->buffer, read_to - read_from));
         }
         status = store_record_parse(
-            &store->keys, &log->history,
-            buffer_blocks(store, log->end - read_from, header_to - log->end), &record);
+            &store->keys, &log->layout, &log->history,
+            buffer_blocks(store, log->end.blocks - read_from, header_to - log->end.blocks),
+            &record);
         if (status == STATUS_NOT_FOUND) {
             break;
         }
         TRY(status);
-        blocks = store_header_blocks(record.block_count) + record.block_count;
-        if (blocks > limit - log->end) {
+        blocks = store_record_blocks(&record);
+        if (!store_log_has_room(log, store_log_need(&record))) {
             return STATUS_MALFORMED;
         }
         store_log_add(log, &record);
         *ret_synced = larger(*ret_synced, record.synced);
-        if (record.kind == STORE_RECORD_MARK || store_history_is_at(&log->history, remembered)) {
+        if (record.kind == STORE_RECORD_MARK || digest_equal(&record.mac, &store->head.vouched) ||
+            store_history_is_at(&log->history, remembered)) {
             *ret_synced = log->history.sequence;
         }
     }
     return STATUS_OK;
 }
 
+/* Opens the blocks of the record that begins with this entry, and goes past them. */
+static enum status check_record(struct store *store, uint64_t *entry)
+{
+    const struct store_log *log = &store->log;
+    struct store_version versions[STORE_WRITE_BLOCKS_MAX];
+    uint64_t record = store_log_at(log, *entry)->record;
+    size_t count = 0;
+    enum status status;
+
+    do {
+        versions[count++] = store_log_at(log, (*entry)++)->version;
+    } while (*entry < log->end.entries && store_log_at(log, *entry)->record == record);
+    status = store_read_versions(store, versions, count, store->buffer);
+    secret_wipe(store->buffer, count * STORE_BLOCK_SIZE);
+    return status;
+}
+
 /* Where the first record after that sequence begins of which a block is not whole; else the end. */
 static enum status find_torn(struct store *store, uint64_t synced, uint64_t *ret_position)
 {
     const struct store_log *log = &store->log;
-    uint8_t plaintext[STORE_BLOCK_SIZE];
-    uint64_t read_from = 0, read_to = 0;
-    enum status status = STATUS_OK;
 
-    *ret_position = log->end;
-    for (uint64_t position = log->start; position < log->end && status == STATUS_OK; position++) {
-        const struct store_log_entry *entry = store_log_at(log, position);
+    for (uint64_t number = log->start.entries; number < log->end.entries;) {
+        const struct store_log_entry *entry = store_log_at(log, number);
+        enum status status;
 
-        if (entry->block == STORE_NO_BLOCK || entry->seal.sequence <= synced) {
+        if (entry->version.seal.sequence <= synced) {
+            number++;
             continue;
         }
-        if (position >= read_to) {
-            read_from = position;
-            read_to = smaller(position + STORE_BUFFER_BLOCKS, log->end);
-            status = store_log_read(log, read_from, store->buffer, read_to - read_from);
-            if (status != STATUS_OK) {
-                break;
-            }
-        }
-        status = store_keys_decrypt(&store->keys, entry->block, &entry->seal,
-                                    buffer_blocks(store, position - read_from, 1).data, plaintext);
+        status = check_record(store, &number);
         if (status == STATUS_UNTRUSTED) {
-            *ret_position = store_log_record_of(log, position);
+            *ret_position = entry->record;
+            return STATUS_OK;
         }
+        TRY(status);
     }
-    secret_wipe(plaintext, sizeof plaintext);
-    return *ret_position < log->end ? STATUS_OK : status;
+    *ret_position = log->end.blocks;
+    return STATUS_OK;
 }
 
 static enum status replay(struct store *store, const struct disk_state *remembered)
@@ -144,24 +160,41 @@ static enum status replay(struct store *store, const struct disk_state *remember
     struct store_log *log = &store->log;
     uint64_t synced, torn;
 
-    TRY(follow_headers(store, remembered, log->start + log->blocks, &synced));
+    TRY(follow_headers(store, remembered, log->start.blocks + log->size.blocks, &synced));
     TRY(find_torn(store, synced, &torn));
-    if (torn == log->end) {
+    if (torn == log->end.blocks) {
         return STATUS_OK;
     }
     store_log_rewind(log, &store->head);
     return follow_headers(store, remembered, torn, &synced);
 }
 
-/* One block through the whole tree: a file that is missing or another disk's is refused at once,
- * and not by the guest's first read. */
+/* The first block that the records have put into `data`; 0 if there is none. */
+static uint64_t first_placed(const struct store_log *log)
+{
+    for (uint64_t number = log->start.entries; number < log->end.entries; number++) {
+        const struct store_version *version = &store_log_at(log, number)->version;
+
+        if (version->position == STORE_NO_POSITION) {
+            return version->block;
+        }
+    }
+    return 0;
+}
+
+/* One block through the whole tree, if there is one yet: a file that is missing or another disk's
+ * is refused at once, and not by the guest's first read. */
 static enum status probe(struct store *store)
 {
     uint8_t plaintext[STORE_BLOCK_SIZE];
     uint64_t block;
     enum status status;
 
-    TRY(store_tree_first(store->tree, &block));
+    if (digest_is_zero(&store->head.root.digest)) {
+        block = first_placed(&store->log);
+    } else {
+        TRY(store_tree_first(store->tree, &block));
+    }
     status = store_read(store, block * STORE_BLOCK_SIZE, plaintext, sizeof plaintext);
     secret_wipe(plaintext, sizeof plaintext);
     return status;
@@ -179,6 +212,7 @@ static enum status load(struct store *store, const struct store_config *config,
                         struct refusal *ret_refusal)
 {
     /* A store that was killed may have left writes that can be read and are not yet durable. */
+    TRY(store_sync(store, STORE_FILE_DATA));
     TRY(store_sync(store, STORE_FILE_TREE));
     TRY(store_sync(store, STORE_FILE_LOG));
     TRY(changed_if_bad(find_head(store, config->log_size),

@@ -10,7 +10,7 @@ enum {
     CACHE_SETS = 251, /* a prime, so that strides spread */
     CACHE_WAYS = 4,
 };
-_Static_assert(UINT64_C(1) * SLOTS * SLOTS * SLOTS * SLOTS * SLOTS >= STORE_BLOCK_COUNT,
+_Static_assert(UINT64_C(1) * STORE_LEAF_SLOTS * SLOTS * SLOTS * SLOTS * SLOTS >= STORE_BLOCK_COUNT,
                "the levels must reach every block");
 
 struct page_name {
@@ -70,7 +70,7 @@ void store_tree_free(struct store_tree *tree)
 
 static struct page_name page_above(uint64_t block, unsigned level)
 {
-    struct page_name name = {level, block / SLOTS};
+    struct page_name name = {level, block / STORE_LEAF_SLOTS};
 
     for (unsigned i = 0; i < level; i++) {
         name.index /= SLOTS;
@@ -172,14 +172,14 @@ enum status store_tree_get(struct store_tree *tree, uint64_t block, struct store
         reference = store_page_reference(page, page_above(block, level - 1).index % SLOTS);
     }
     TRY(page_load(tree, page_above(block, 0), &reference, &page));
-    *ret_seal = store_page_seal(page, block % SLOTS);
-    return STATUS_OK;
+    *ret_seal = store_page_seal(page, block % STORE_LEAF_SLOTS);
+    return ret_seal->place < STORE_PLACE_COUNT ? STATUS_OK : STATUS_UNTRUSTED;
 }
 
-static size_t first_used_slot(const uint8_t *page)
+static size_t first_used_slot(const uint8_t *page, size_t size)
 {
-    for (size_t slot = 0; slot < SLOTS; slot++) {
-        if (!view_is_zero((struct view){page + slot * STORE_SLOT_SIZE, STORE_SLOT_SIZE})) {
+    for (size_t slot = 0; slot < STORE_BLOCK_SIZE / size; slot++) {
+        if (!view_is_zero((struct view){page + slot * size, size})) {
             return slot;
         }
     }
@@ -193,11 +193,11 @@ enum status store_tree_first(struct store_tree *tree, uint64_t *ret_block)
 
     for (unsigned level = LEVELS; level-- > 0;) {
         const uint8_t *page;
-        size_t slot;
+        size_t size = level == 0 ? STORE_SEAL_SIZE : STORE_REFERENCE_SIZE, slot;
 
         TRY(page_load(tree, (struct page_name){level, index}, &reference, &page));
-        slot = first_used_slot(page);
-        index = index * SLOTS + slot;
+        slot = first_used_slot(page, size);
+        index = index * (STORE_BLOCK_SIZE / size) + slot;
         if (level > 0) {
             reference = store_page_reference(page, slot);
         }
@@ -255,13 +255,13 @@ enum status store_tree_set(struct store_tree *tree, uint64_t block, const struct
         }
     }
     /* A page that was entered twice would be written over the place that is in force. */
-    ASSERT(block / SLOTS >= tree->next_leaf);
+    ASSERT(block / STORE_LEAF_SLOTS >= tree->next_leaf);
     for (unsigned level = LEVELS; level-- > 0;) {
         if (!tree->path[level].is_open) {
             TRY(path_enter(tree, page_above(block, level)));
         }
     }
-    store_page_set_seal(tree->path_pages[0], block % SLOTS, seal);
+    store_page_set_seal(tree->path_pages[0], block % STORE_LEAF_SLOTS, seal);
     return STATUS_OK;
 }
 

@@ -69,11 +69,11 @@ void disk_frame_pack(const struct disk_frame *frame, uint8_t ret_head[DISK_FRAME
 /* docs/STORE.md, "Files". */
 static uint64_t file_size_max(enum store_file file, uint64_t limit)
 {
-    const uint64_t leaves = limit / STORE_BLOCK_SIZE / STORE_PAGE_SLOTS + 1;
+    const uint64_t leaves = limit / STORE_BLOCK_SIZE / STORE_LEAF_SLOTS + 1;
 
     switch (file) {
     case STORE_FILE_DATA:
-        return limit;
+        return limit + (uint64_t)STORE_SPARE_BLOCKS_MAX * STORE_BLOCK_SIZE;
     case STORE_FILE_LEAVES:
         return leaves * PAGE_PLACES * STORE_BLOCK_SIZE;
     case STORE_FILE_TREE:

@@ -4,6 +4,7 @@
  * enemy keeps such copies, and mixes them. `test_store_property SEED` replays one run.
  */
 #include "lib/base/table.h"
+#include "lib/disk/store_format.h"
 #include "tests/support/store_folder.h"
 #include "tests/support/test.h"
 
@@ -41,10 +42,13 @@ struct memory {
 struct counts {
     uint64_t runs, cuts, begun, rounds, failed_writes, put_back, newer, older, changed;
     uint64_t mixed, mixed_taken, failed_reads, nonces;
+    uint64_t placed, copied;      /* blocks that came to `data` at once, and from the log */
+    uint64_t first_writes, moves; /* writes with whole chunks, all new or all written before */
 };
 
 struct world {
     uint64_t seed, chance, log_size, areas[AREAS];
+    uint64_t long_writes; /* so many in four are of a whole area, and use up the spares */
     struct counts *counts;
     struct store_folder folder;
     struct store *store; /* NULL: off */
@@ -129,8 +133,9 @@ static enum status read_blocks(struct world *world, struct store *store, size_t 
 /* Also in the version, whatever becomes of it. */
 static enum status write_blocks(struct world *world, struct store *store, struct version *version)
 {
-    size_t first = below(world, BLOCKS),
-           count = 1 + below(world, AREA_BLOCKS - first % AREA_BLOCKS);
+    bool is_long = below(world, 4) < world->long_writes;
+    size_t first = is_long ? below(world, AREAS) * AREA_BLOCKS : below(world, BLOCKS);
+    size_t count = is_long ? AREA_BLOCKS : 1 + below(world, AREA_BLOCKS - first % AREA_BLOCKS);
     uint8_t data[AREA_BLOCKS][STORE_BLOCK_SIZE];
 
     world->writes++;
@@ -291,27 +296,35 @@ static void cut_a_copy(struct world *world)
 }
 
 /* Plaintexts begin alike; ciphertexts do only under one key and nonce, and headers never. */
-static void note_streams(struct world *world, struct view data)
+static void note_stream(struct world *world, enum store_file file, struct view block)
 {
-    for (size_t at = 0; at < data.size; at += STORE_BLOCK_SIZE) {
-        struct bytes prefix;
+    const uint8_t *known = table_find(&world->streams, block.data);
+    struct bytes copy;
 
-        if (!view_is_zero((struct view){data.data + at, STORE_BLOCK_SIZE})) {
-            expect(world, !table_find(&world->streams, data.data + at));
-            assert_ok(bytes_copy((struct view){data.data + at, PREFIX_SIZE}, &prefix));
-            table_insert(&world->streams, prefix.data);
-            world->counts->nonces++;
-        }
+    if (known) {
+        expect(world, file == STORE_FILE_DATA && memcmp(known, block.data, block.size) == 0);
+        world->counts->copied++;
+        return;
     }
+    assert_ok(bytes_copy(block, &copy));
+    table_insert(&world->streams, copy.data);
+    world->counts->nonces++;
+    world->counts->placed += file == STORE_FILE_DATA;
 }
 
 static void watch(void *argument, enum store_file file, struct view data)
 {
     struct world *world = argument;
+    struct store_layout layout = store_layout_of(world->log_size / STORE_BLOCK_SIZE);
 
-    if (file == STORE_FILE_LOG) {
-        note_streams(world, data);
+    for (size_t at = 0; at < data.size; at += STORE_BLOCK_SIZE) {
+        struct view block = {data.data + at, STORE_BLOCK_SIZE};
+
+        if ((file == STORE_FILE_LOG || file == STORE_FILE_DATA) && !view_is_zero(block)) {
+            note_stream(world, file, block);
+        }
     }
+    expect(world, world->folder.files[STORE_FILE_DATA].count <= store_home(&layout, BLOCKS));
     world->counts->rounds += file == STORE_FILE_LEAVES && data.size == 0;
     cut_a_copy(world);
 }
@@ -407,9 +420,22 @@ static void note_flush(struct world *world)
     world->flushed = world->current;
 }
 
+static void count_chunks(struct world *world, const struct version *next)
+{
+    const struct version *before = &world->versions[world->current];
+    bool has_new = false, has_old = false;
+
+    for (size_t i = 0; i < BLOCKS; i++) {
+        has_new |= next->blocks[i] != before->blocks[i] && before->blocks[i] == 0;
+        has_old |= next->blocks[i] != before->blocks[i] && before->blocks[i] != 0;
+    }
+    world->counts->first_writes += !has_old;
+    world->counts->moves += !has_new;
+}
+
 static void guest_writes(struct world *world)
 {
-    uint64_t durable = store_state(world->store).sequence;
+    uint64_t durable = store_state(world->store).sequence, placed = world->counts->placed;
     size_t next = add_version(world, world->versions[world->current]);
     enum status status;
 
@@ -419,6 +445,9 @@ static void guest_writes(struct world *world)
         note_flush(world);
     }
     if (went_well(world, status)) {
+        if (world->counts->placed > placed) {
+            count_chunks(world, &world->versions[next]);
+        }
         world->current = next;
     } else {
         world->counts->failed_writes++;
@@ -588,13 +617,14 @@ static void enemy_puts_back(struct world *world)
     struct disk_state found;
     enum refusal_code code;
     OWN(store) struct store *store = open_or_accept(world, &older, &code, &found);
-    struct version seen;
+    struct version seen = {0};
 
-    expect(world, store != NULL);
-    seen = read_what_is_left(world, store);
-    expect(world, version_from(world, 0, &seen) != NULL);
-    expect(world, found.closed || is_allowed(world, &seen));
-    if (has_unreadable(&seen)) {
+    if (store) {
+        seen = read_what_is_left(world, store);
+        expect(world, version_from(world, 0, &seen) != NULL);
+        expect(world, found.closed || is_allowed(world, &seen));
+    }
+    if (!store || has_unreadable(&seen)) {
         /* Only of a write that is torn in this copy, and was remembered once it was whole. */
         expect(world, sequence_unaided(world, &older) < world->known.state.sequence);
         store_folder_free(&older);
@@ -678,10 +708,10 @@ static void run(uint64_t seed, struct counts *counts)
 {
     /* Each but the first lies across two pages of some level of the tree, or at the very end. */
     static const uint64_t areas[] = {4,
-                                     100,
-                                     202,
-                                     102 * 102 - 2,
-                                     102 * 102 * 102 - 1,
+                                     STORE_LEAF_SLOTS - 2,
+                                     2 * STORE_LEAF_SLOTS - 2,
+                                     STORE_LEAF_SLOTS * STORE_PAGE_SLOTS - 2,
+                                     STORE_LEAF_SLOTS * STORE_PAGE_SLOTS * STORE_PAGE_SLOTS - 1,
                                      STORE_SIZE_MAX / STORE_BLOCK_SIZE - AREA_BLOCKS};
     struct world *world = calloc(1, sizeof *world);
     size_t second;
@@ -690,6 +720,7 @@ static void run(uint64_t seed, struct counts *counts)
     world->seed = world->chance = seed;
     world->counts = counts;
     world->log_size = (16 + below(world, 24)) * STORE_BLOCK_SIZE;
+    world->long_writes = seed % 2 * (2 + below(world, 3));
     second = below(world, 2);
     world->areas[0] = 0;
     world->areas[1] = areas[second];
@@ -730,9 +761,14 @@ TEST(what_was_flushed_is_there_and_what_is_there_was_written)
            " failed writes, %" PRIu64 " coordinators put back, %" PRIu64 " mixed folders\n",
            counts.runs, counts.cuts, counts.rounds, counts.failed_writes, counts.put_back,
            counts.mixed);
+    printf("# %" PRIu64 " first writes and %" PRIu64 " overwrites of chunks, %" PRIu64
+           " blocks written once, %" PRIu64 " copied from the log\n",
+           counts.first_writes, counts.moves, counts.placed, counts.copied);
     /* The histories are worth something. */
     assert_true(counts.begun > counts.runs && counts.rounds > counts.runs);
     assert_true(counts.failed_writes > 0 && counts.put_back > 0 && counts.nonces > 0);
+    assert_true(counts.first_writes > counts.runs && counts.moves > counts.rounds);
+    assert_true(counts.copied > counts.rounds);
     assert_true(counts.older > 0 && counts.newer > 0 && counts.changed > 0);
     assert_true(counts.mixed_taken > 0 && counts.failed_reads > 0);
 }

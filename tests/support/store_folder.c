@@ -1,5 +1,7 @@
 #include "tests/support/store_folder.h"
 
+#include "lib/disk/store_format.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -214,7 +216,7 @@ static bool has_no_power(const struct store_folder *folder)
 static void check_aligned(uint64_t offset, const void *data, size_t size)
 {
     ASSERT(size > 0 && (offset | size | (uintptr_t)data) % STORE_BLOCK_SIZE == 0);
-    ASSERT(offset <= STORE_SIZE_MAX - size);
+    ASSERT(offset <= (STORE_PLACE_COUNT + STORE_CHUNK_BLOCKS_MAX) * STORE_BLOCK_SIZE - size);
 }
 
 static enum status folder_read(void *argument, enum store_file file, uint64_t offset,

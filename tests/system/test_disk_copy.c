@@ -618,11 +618,12 @@ TEST(a_source_writes_neither_beyond_the_limit_nor_to_other_files)
         struct disk_frame frame;
         enum status failure;
     } cases[] = {
-        {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, 0, DISK_IMAGE_OFFSET + disk_layer_limit(SIZE)},
+        {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, 0,
+          DISK_IMAGE_OFFSET + disk_layer_limit(SIZE) + 24 * MIB},
          STATUS_TOO_LARGE},
         {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, 0, -(uint64_t)BLOCK}, STATUS_TOO_LARGE},
         {{DISK_FRAME_DATA, STORE_FILE_LEAVES, BLOCK, 0, SIZE / 32}, STATUS_TOO_LARGE},
-        {{DISK_FRAME_DATA, STORE_FILE_TREE, BLOCK, 0, SIZE / 4096}, STATUS_TOO_LARGE},
+        {{DISK_FRAME_DATA, STORE_FILE_TREE, BLOCK, 0, SIZE / 2048}, STATUS_TOO_LARGE},
         {{DISK_FRAME_DATA, STORE_FILE_LOG, BLOCK, 0, 64 * MIB}, STATUS_TOO_LARGE},
         {{DISK_FRAME_DATA, STORE_FILE_DATA, BLOCK, SNAPSHOT_NUMBER, 0}, STATUS_CONFLICT},
         {{.kind = DISK_FRAME_WHOLE, .number = SNAPSHOT_NUMBER}, STATUS_CONFLICT},

@@ -105,6 +105,13 @@ static void push_out(void)
     }
 }
 
+static uint64_t home_of(uint64_t block)
+{
+    struct store_layout layout = store_layout_of(the.log_size / BLOCK);
+
+    return store_home(&layout, block);
+}
+
 static void keep_folder(void)
 {
     store_folder_free(&the.kept);
@@ -245,6 +252,17 @@ TEST(a_folder_that_lacks_a_file_is_refused)
     assert_ok(reopen(remembered));
 }
 
+TEST(a_folder_that_lacks_data_is_refused_before_the_first_round_too)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(8, 2, 1));
+    remembered = closed();
+    store_folder_truncate(&the.folder, STORE_FILE_DATA, 0);
+    assert_refused_as(remembered, REFUSAL_DISK_CHANGED);
+}
+
 TEST(files_of_another_key_are_not_taken_for_empty)
 {
     static const uint8_t other[STORE_KEY_SIZE] = {1};
@@ -261,14 +279,14 @@ TEST(a_changed_block_or_leaf_fails_its_own_reads)
 {
     start_empty();
     assert_ok(put(0, 3, 1));
-    assert_ok(put(STORE_PAGE_SLOTS, 1, 2));
+    assert_ok(put(STORE_LEAF_SLOTS, 1, 2));
     push_out();
-    store_folder_flip(&the.folder, STORE_FILE_DATA, BLOCK + 9);
+    store_folder_flip(&the.folder, STORE_FILE_DATA, home_of(1) * BLOCK + 9);
     store_folder_flip(&the.folder, STORE_FILE_LEAVES, 3 * BLOCK - 1);
     assert_ok(reopen(closed()));
     assert_status(get(1, 1), STATUS_UNTRUSTED);
     assert_true(view_is_zero((struct view){the.data, BLOCK}));
-    assert_status(get(STORE_PAGE_SLOTS, 1), STATUS_UNTRUSTED);
+    assert_status(get(STORE_LEAF_SLOTS, 1), STATUS_UNTRUSTED);
     assert_holds(2, 1, 1);
     assert_ok(begin(2));
     assert_ok(put(1, 1, 3));
@@ -292,21 +310,40 @@ TEST(a_changed_block_in_the_log_does_not_end_it_once_it_was_synced)
     assert_holds(3, 1, 3);
 }
 
-TEST(a_later_format_is_not_read)
+/* Of head 0, with one byte changed. */
+static void forge_head(size_t place, size_t at, uint8_t value)
 {
     struct store_keys keys = {0};
     uint8_t head[BLOCK];
     struct digest mac;
 
-    start_empty();
     memcpy(head, store_folder_get(&the.folder, STORE_FILE_TREE, 0), BLOCK);
-    head[SHA256_SIZE + 7]++;
+    head[at] = value;
     assert_ok(store_keys_init(&keys, VIEW_OF_ARRAY(key)));
     mac = store_head_mac(&keys, head);
     store_keys_free(&keys);
     memcpy(head, mac.bytes, SHA256_SIZE);
-    store_folder_put(&the.folder, STORE_FILE_TREE, 1, head);
+    store_folder_put(&the.folder, STORE_FILE_TREE, place, head);
+}
+
+TEST(a_later_format_is_not_read)
+{
+    start_empty();
+    forge_head(1, SHA256_SIZE + 7, STORE_VERSION + 1);
     assert_status(reopen(flushed()), STATUS_UNSUPPORTED);
+}
+
+TEST(a_spare_beyond_all_places_is_refused_even_with_the_key)
+{
+    enum { FIRST_SPARE_AT = 272 }; /* docs/STORE.md, "Files" */
+    struct disk_state remembered;
+
+    start_empty();
+    remembered = flushed();
+    forge_head(0, FIRST_SPARE_AT + 4, 1);
+    assert_ok(reopen(remembered));
+    forge_head(0, FIRST_SPARE_AT + 3, 3);
+    assert_refused_as(remembered, REFUSAL_DISK_CHANGED);
 }
 
 /* The next head would be written over it. */
@@ -327,8 +364,10 @@ TEST(records_that_no_store_writes_are_refused_even_with_the_key)
         {.kind = STORE_RECORD_WRITE, .sequence = 1, .block_count = 1, .synced = 1},
         {.kind = STORE_RECORD_WRITE, .sequence = 1, .block_count = 0},
         {.kind = STORE_RECORD_WRITE, .sequence = 1, .block_count = SMALL_LOG / BLOCK - 1},
+        {.kind = STORE_RECORD_WRITE, .sequence = 1, .block_count = 2, .left = {STORE_PLACE_COUNT}},
         {.kind = STORE_RECORD_WRITE, .sequence = 1, .block_count = 2, .first_block = UINT64_MAX},
     };
+    const struct store_layout layout = store_layout_of(SMALL_LOG / BLOCK);
     struct store_history before = {0};
     struct store_keys keys = {0};
     uint8_t header[BLOCK];
@@ -340,6 +379,7 @@ TEST(records_that_no_store_writes_are_refused_even_with_the_key)
         struct store_record record = records[i];
 
         record.tags = (struct view){the.data, record.block_count * AEAD_TAG_SIZE};
+        store_record_divide(&record, &layout);
         store_record_pack(&keys, &before, &record, header);
         store_folder_put(&the.folder, STORE_FILE_LOG, 1, header);
         assert_refused_as((struct disk_state){.writer = 1}, REFUSAL_DISK_CHANGED);
@@ -507,39 +547,134 @@ TEST(the_blocks_of_more_writers_than_ciphers_are_read)
     assert_holds(1, 2 * STORE_CIPHER_COUNT, 7);
 }
 
-TEST(a_flush_is_one_sync_and_closing_no_more)
+TEST(a_flush_is_one_sync_or_two_after_a_chunk_and_closing_no_more)
 {
     start_empty();
-    assert_ok(put(0, 1, 1));
-    the.folder.changes = 0;
-    assert_ok(store_flush(the.store));
-    assert_ok(store_close(the.store));
-    assert_int_equal(the.folder.changes, 1);
+    for (size_t i = 0; i < 3; i++) {
+        size_t count = 1 + i % 2;
+
+        assert_ok(put(0, count, 1));
+        the.folder.changes = 0;
+        assert_ok(store_flush(the.store));
+        assert_ok(store_close(the.store));
+        assert_int_equal(the.folder.changes, count);
+        store_go_on(the.store);
+    }
 }
 
-/* Headers have two blocks from 253 blocks on. */
-TEST(the_largest_writes_wrap_around_the_log_and_are_torn_as_a_whole)
+TEST(large_writes_are_written_once_and_take_no_more_than_the_spares)
+{
+    enum { BLOCKS = 12 * MIB / BLOCK, LEAD = 3 };
+
+    the.log_size = 8 * MIB;
+    start_empty();
+    for (uint8_t pass = 1; pass <= 3; pass++) {
+        /* The last pass begins and ends each write inside a chunk. */
+        size_t first = pass == 3 ? LEAD : 0;
+
+        the.folder.blocks_written = 0;
+        for (size_t block = first; block + 256 <= BLOCKS; block += 256) {
+            assert_ok(put(block, 256, pass));
+        }
+        assert_in_range(the.folder.blocks_written, BLOCKS - 256, BLOCKS * 11 / 10);
+        assert_in_range(the.folder.files[STORE_FILE_DATA].count, BLOCKS, home_of(BLOCKS));
+    }
+    assert_ok(reopen(closed()));
+    assert_holds(0, LEAD, 2);
+    for (size_t block = LEAD; block + 256 <= BLOCKS; block += 256) {
+        assert_holds(block, 256, 3);
+    }
+}
+
+/* Headers have two blocks from 245 blocks on. */
+TEST(the_largest_writes_are_torn_as_a_whole_in_the_log_or_in_data)
+{
+    the.log_size = 2 * MIB;
+    for (size_t i = 0; i < 2 * 14; i++) {
+        size_t count = STORE_WRITE_BLOCKS_MAX - i / 2;
+        enum store_file file = i % 2 ? STORE_FILE_LOG : STORE_FILE_DATA;
+        const struct folder_file *blocks = &the.folder.files[file];
+        struct disk_state remembered;
+
+        store_folder_free(&the.folder);
+        start_empty();
+        remembered = flushed();
+        assert_ok(put(1, count, 1));
+        assert_ok(reopen(remembered));
+        assert_holds(1, count, 1);
+        store_folder_flip(&the.folder, file, blocks->blocks[blocks->count - 1].index * BLOCK);
+        assert_ok(reopen(remembered));
+        assert_holds(1, count, 0);
+    }
+}
+
+static void cut_and_expect_block(void *remembered, UNUSED enum store_file file,
+                                 UNUSED struct view data)
+{
+    struct store_config config = {store_folder_files(&the.kept), VIEW_OF_ARRAY(key),
+                                  *(struct disk_state *)remembered, the.log_size};
+    uint8_t block[BLOCK];
+
+    for (size_t i = 0; i < 8; i++) {
+        OWN(store) struct store *store = NULL;
+
+        store_folder_free(&the.kept);
+        the.kept = store_folder_after_cut(&the.folder, &the.folder.chance);
+        assert_ok(store_open(&config, &store, &the.found, &the.refusal));
+        assert_ok(store_read(store, 0, block, BLOCK));
+        assert_int_equal(block[0], 2);
+    }
+}
+
+/* No record says that these two were flushed, and the round copies the second into the first. */
+TEST(a_chunk_that_a_round_writes_into_is_not_taken_for_torn)
 {
     struct disk_state remembered;
-    uint64_t end = 1;
 
-    the.log_size = 2 * MIB;
     start_empty();
-    for (size_t count = 251; count <= STORE_WRITE_BLOCKS_MAX; count++) {
-        assert_ok(put(count % 2 * 256, count, 1));
-        assert_ok(reopen(flushed()));
-        assert_ok(begin(count));
-        end += store_header_blocks(count) + count + 1;
-    }
-    assert_holds(0, 511, 1);
     remembered = flushed();
-    assert_ok(put(0, 256, 2));
-    store_folder_flip(&the.folder, STORE_FILE_LOG, (end + 257) % 512 * BLOCK);
-    assert_ok(reopen(remembered));
-    assert_holds(0, 511, 1);
-    assert_ok(begin(300));
-    assert_ok(reopen(flushed()));
-    assert_int_equal(store_state(the.store).writer, 300);
+    assert_ok(put(50, 1, 1));
+    assert_ok(put(50, 1, 1));
+    assert_ok(put(0, 2, 1));
+    assert_ok(put(0, 1, 2));
+    assert_ok(store_flush(the.store));
+    the.folder.watch = cut_and_expect_block;
+    the.folder.watch_argument = &remembered;
+    push_out();
+}
+
+TEST(chunks_that_a_killed_store_left_unsynced_outlive_the_next_power_cut)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(0, 2, 2));
+    assert_ok(reopen(store_state(the.store)));
+    remembered = store_state(the.store);
+    cut_and_expect_block(&remembered, STORE_FILE_DATA, (struct view){0});
+}
+
+/* The head in force leads to the places that they have left. */
+TEST(overwrites_wait_for_spares_while_no_round_can_end)
+{
+    struct store_layout layout = store_layout_of(4 * SMALL_LOG / BLOCK);
+    size_t count = 0;
+
+    the.log_size = 4 * SMALL_LOG;
+    start_empty();
+    assert_ok(put(0, 2, 1));
+    assert_ok(put(STORE_LEAF_SLOTS, 1, 1));
+    push_out();
+    assert_ok(put(STORE_LEAF_SLOTS, 1, 2));
+    assert_ok(reopen(closed()));
+    assert_ok(begin(2));
+    store_folder_flip(&the.folder, STORE_FILE_LEAVES, 2 * BLOCK);
+    store_folder_flip(&the.folder, STORE_FILE_LEAVES, 3 * BLOCK);
+    while (put(0, 2, 2) == STATUS_OK) {
+        count++;
+    }
+    assert_int_equal(count, layout.spare_count);
+    assert_holds(0, 2, 2);
 }
 
 /* Runs of every length, from records of every length, across leaves and the log's end. */
@@ -610,7 +745,7 @@ TEST(memory_is_small_at_first_and_bounded_however_much_is_read)
     the.log_size = MIB;
     start_empty();
     for (size_t i = 0; i < LEAVES; i++) {
-        assert_ok(put(i * STORE_PAGE_SLOTS, 1, (uint8_t)i));
+        assert_ok(put(i * STORE_LEAF_SLOTS, 1, (uint8_t)i));
     }
     remembered = closed();
     store_free(TAKE(the.store));
@@ -618,7 +753,7 @@ TEST(memory_is_small_at_first_and_bounded_however_much_is_read)
     assert_ok(reopen(remembered));
     assert_true(heap_in_use() <= before + 3 * MIB / 2);
     for (size_t i = 0; i < LEAVES; i++) {
-        assert_holds(i * STORE_PAGE_SLOTS, 1, (uint8_t)i);
+        assert_holds(i * STORE_LEAF_SLOTS, 1, (uint8_t)i);
     }
     assert_true(heap_in_use() <= before + 11 * MIB / 2);
 }
@@ -628,7 +763,7 @@ TEST(files_of_version_1_are_opened_and_written_on)
 {
     OWN(bytes) struct bytes image = vector_load("store/version-1.bin");
     struct reader reader = reader_of(bytes_view(&image));
-    struct disk_state remembered = {.writer = 5, .sequence = 14, .closed = true};
+    struct disk_state remembered = {.writer = 5, .sequence = 15, .closed = true};
 
     reader_copy(&reader, remembered.chain.bytes, SHA256_SIZE);
     store_folder_load(&the.folder, reader_rest(&reader));
@@ -640,10 +775,10 @@ TEST(files_of_version_1_are_opened_and_written_on)
         assert_holds(101, 2, 2);
         assert_holds(STORE_BLOCK_COUNT - 1, 1, 3);
         assert_holds(20000, 1, 4);
-        assert_holds(200, 1, 6);
+        assert_holds(199, 3, 6);
         assert_ok(begin(writer));
         for (size_t i = 0; i < 16; i++) {
-            assert_ok(put(300, 1, 7));
+            assert_ok(put(300, 1 + i % 2, 7));
         }
         assert_ok(reopen(closed()));
     }

@@ -1,0 +1,91 @@
+/* Finds the latest version of blocks, among the log's records or in the tree, and opens it. */
+#include "lib/disk/store_internal.h"
+
+#include <string.h>
+
+enum status store_locate(struct store *store, uint64_t block, struct store_version *ret_version)
+{
+    const struct store_version *recorded = store_log_find(&store->log, block);
+
+    if (recorded) {
+        *ret_version = *recorded;
+        return STATUS_OK;
+    }
+    *ret_version = (struct store_version){.block = block, .position = STORE_NO_POSITION};
+    return store_tree_get(store->tree, block, &ret_version->seal);
+}
+
+/* A chunk moves only when all its blocks are written, so one that never was is at home. */
+enum status store_applied_place(struct store *store, uint64_t block, uint64_t *ret_place)
+{
+    struct store_seal seal;
+
+    TRY(store_tree_get(store->tree, block, &seal));
+    *ret_place = seal.sequence == 0 ? store_home(&store->log.layout, block) : seal.place;
+    return STATUS_OK;
+}
+
+/* Whether the second is written, and lies right after the first in the same file. */
+static bool lies_after(const struct store_version *first, const struct store_version *second)
+{
+    if (first->position != STORE_NO_POSITION) {
+        return second->position == first->position + 1;
+    }
+    return second->position == STORE_NO_POSITION && second->seal.sequence != 0 &&
+           second->seal.place == first->seal.place + 1;
+}
+
+static enum status read_run(struct store *store, const struct store_version *first, size_t count,
+                            uint8_t *ret_ciphertext)
+{
+    if (first->position != STORE_NO_POSITION) {
+        return store_log_read(&store->log, first->position, ret_ciphertext, count);
+    }
+    return store->files.read(store->files.argument, STORE_FILE_DATA,
+                             first->seal.place * STORE_BLOCK_SIZE, ret_ciphertext,
+                             count * STORE_BLOCK_SIZE);
+}
+
+enum status store_read_versions(struct store *store, const struct store_version *versions,
+                                size_t count, uint8_t *ret_data)
+{
+    ASSERT(count <= STORE_WRITE_BLOCKS_MAX);
+    for (size_t at = 0, end; at < count; at = end) {
+        end = at + 1;
+        if (versions[at].seal.sequence == 0) {
+            memset(ret_data + at * STORE_BLOCK_SIZE, 0, STORE_BLOCK_SIZE);
+            continue;
+        }
+        while (end < count && lies_after(&versions[end - 1], &versions[end])) {
+            end++;
+        }
+        TRY(read_run(store, &versions[at], end - at, store->buffer + at * STORE_BLOCK_SIZE));
+        for (size_t i = at; i < end; i++) {
+            TRY(store_keys_decrypt(&store->keys, versions[i].block, &versions[i].seal,
+                                   store->buffer + i * STORE_BLOCK_SIZE,
+                                   ret_data + i * STORE_BLOCK_SIZE));
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status read_blocks(struct store *store, uint64_t block, size_t count, uint8_t *ret_data)
+{
+    struct store_version versions[STORE_WRITE_BLOCKS_MAX];
+
+    for (size_t i = 0; i < count; i++) {
+        TRY(store_locate(store, block + i, &versions[i]));
+    }
+    return store_read_versions(store, versions, count, ret_data);
+}
+
+enum status store_read(struct store *store, uint64_t offset, void *ret_data, size_t size)
+{
+    TRY(store_check_request(store, offset, size));
+    for (size_t done = 0, part; done < size; done += part) {
+        part = size - done < STORE_WRITE_SIZE_MAX ? size - done : STORE_WRITE_SIZE_MAX;
+        TRY(read_blocks(store, (offset + done) / STORE_BLOCK_SIZE, part / STORE_BLOCK_SIZE,
+                        (uint8_t *)ret_data + done));
+    }
+    return STATUS_OK;
+}
