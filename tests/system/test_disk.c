@@ -277,8 +277,8 @@ TEST(a_sync_that_fails_ends_the_store)
     char path[PATH_MAX];
     int error = 0;
 
-    /* It takes writes, and has no sync. The first one of `data` comes when the log is full. */
-    (void)snprintf(path, sizeof path, "%s/0.data", fixture->folder);
+    /* It takes writes, and has no sync. The first one of `leaves` ends a round. */
+    (void)snprintf(path, sizeof path, "%s/0.leaves", fixture->folder);
     assert_int_equal(symlink("/dev/zero", path), 0);
     (void)begin(fixture);
     for (unsigned i = 0; error == 0; i++) {
