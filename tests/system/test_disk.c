@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -227,11 +228,16 @@ TEST(a_write_beyond_the_limit_finds_no_space_until_the_disk_grows)
     assert_true(DISK_IMAGE_OFFSET + disk_layer_limit(DISK_SIZE_MAX) <= STORE_SIZE_MAX);
 }
 
+static void mounts_make_private(void)
+{
+    assert_int_equal(unshare(CLONE_NEWNS), 0);
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+}
+
 static void folder_resize(struct fixture *fixture, const char *options)
 {
     if (!fixture->is_mounted) {
-        assert_int_equal(unshare(CLONE_NEWNS), 0);
-        assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+        mounts_make_private();
     }
     assert_int_equal(
         mount("tmpfs", fixture->folder, "tmpfs", fixture->is_mounted ? MS_REMOUNT : 0, options), 0);
@@ -430,7 +436,8 @@ TEST(the_largest_disk_is_served_to_its_end)
 
 /* --- kills --- */
 
-enum { PLACE_COUNT = 16, PLACE_SIZE = 256 * 1024 };
+/* Most places begin and end inside a chunk, so that a write goes to both `log` and `data`. */
+enum { PLACE_COUNT = 16, PLACE_SIZE = 256 * 1024, PLACE_STEP = PLACE_SIZE + BLOCK };
 
 /* What each place was last filled with. */
 struct places {
@@ -443,7 +450,7 @@ static void places_check(struct test_store *store, struct places *places)
     static uint32_t data[PLACE_SIZE / sizeof(uint32_t)];
 
     for (unsigned i = 0; i < PLACE_COUNT; i++) {
-        assert_int_equal(test_store_ask(store, NBD_READ, AT + i * PLACE_SIZE, data, PLACE_SIZE), 0);
+        assert_int_equal(test_store_ask(store, NBD_READ, AT + i * PLACE_STEP, data, PLACE_SIZE), 0);
         assert_memory_equal(data, data + 1, PLACE_SIZE - sizeof data[0]);
         assert_in_range(data[0], places->flushed[i], places->sent[i]);
         places->flushed[i] = places->sent[i] = data[0];
@@ -464,7 +471,7 @@ static void places_write_until_the_end(struct test_store *store, struct places *
         for (size_t i = 0; i < ARRAY_SIZE(data); i++) {
             data[i] = places->last;
         }
-        error = test_store_ask(store, NBD_WRITE | fua, AT + place * PLACE_SIZE, data, PLACE_SIZE);
+        error = test_store_ask(store, NBD_WRITE | fua, AT + place * PLACE_STEP, data, PLACE_SIZE);
         if (error == 0 && fua) {
             memcpy(places->flushed, places->sent, sizeof places->flushed);
         }
@@ -483,15 +490,15 @@ static pid_t killer_start(pid_t victim, unsigned delay_us)
     return killer;
 }
 
-TEST(what_was_flushed_is_there_whenever_the_store_is_killed)
+static void kills_check(struct fixture *fixture, uint64_t count,
+                        void (*after_kill)(struct fixture *fixture))
 {
-    struct fixture *fixture = *state;
     struct test_store *store = &fixture->one;
-    unsigned seed = test_program.only_seed ? (unsigned)test_program.only_seed : 1;
+    unsigned seed = test_program.only_seed ? (unsigned)test_program.only_seed : (unsigned)count;
     struct disk_state remembered = untaken;
     struct places places = {0};
 
-    for (uint64_t writer = 1; writer <= (checks_all() ? 300 : 10); writer++) {
+    for (uint64_t writer = 1; writer <= count; writer++) {
         enum status status;
         pid_t killer;
 
@@ -507,5 +514,67 @@ TEST(what_was_flushed_is_there_whenever_the_store_is_killed)
         places_write_until_the_end(store, &places, &seed);
         assert_int_equal(waitpid(killer, NULL, 0), killer);
         kill_and_collect(store);
+        if (after_kill) {
+            after_kill(fixture);
+        }
     }
+}
+
+TEST(what_was_flushed_is_there_whenever_the_store_is_killed)
+{
+    kills_check(*state, checks_all() ? 300 : 10, NULL);
+}
+
+static void shell_in_folder(const struct fixture *fixture, const char *command)
+{
+    char line[PATH_MAX];
+
+    (void)snprintf(line, sizeof line, "cd '%s' && %s", fixture->folder, command);
+    assert_int_equal(system(line), 0);
+}
+
+/* Over the folder, in which the file of the file system lies. */
+static void image_mount(struct fixture *fixture)
+{
+    shell_in_folder(fixture, "mount -o loop image \"$PWD\"");
+    fixture->is_mounted = true;
+}
+
+/* The file system stops without writing its journal, and recovers when it is mounted again. */
+static void image_cut_off(struct fixture *fixture)
+{
+    const unsigned long shut_down = _IOR('X', 125, uint32_t); /* the same for ext4 and XFS */
+    const uint32_t without_flush = 2;
+    const int fd = open(fixture->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat own, parent;
+
+    assert_true(fstat(fd, &own) == 0 && fstatat(fd, "..", &parent, 0) == 0 &&
+                own.st_dev != parent.st_dev);
+    assert_int_equal(ioctl(fd, shut_down, &without_flush), 0);
+    (void)close(fd);
+    assert_int_equal(umount(fixture->folder), 0);
+    fixture->is_mounted = false;
+    image_mount(fixture);
+}
+
+/* Many short lives, since only new files have blocks whose allocation can be lost. */
+static void cuts_check(struct fixture *fixture, const char *make_file_system)
+{
+    mounts_make_private();
+    shell_in_folder(fixture, make_file_system);
+    image_mount(fixture);
+    for (unsigned disk = 0; disk < 10; disk++) {
+        shell_in_folder(fixture, "rm -f 0.* && touch 0.data 0.leaves 0.tree 0.log && sync -f .");
+        kills_check(fixture, 6 + disk, image_cut_off);
+    }
+}
+
+LONG_TEST(what_was_flushed_is_there_when_ext4_is_cut_off_after_the_kill)
+{
+    cuts_check(*state, "truncate -s 512M image && mkfs.ext4 -q -b 4096 image");
+}
+
+LONG_TEST(what_was_flushed_is_there_when_xfs_is_cut_off_after_the_kill)
+{
+    cuts_check(*state, "truncate -s 512M image && mkfs.xfs -q image");
 }
