@@ -6,9 +6,10 @@
  *     TOP_BUILDDIR=. [TMPDIR=FOLDER] [BENCH_MIB=128] [BENCH_ROUNDS=3] bench/disk
  *
  * Each round begins with empty disks and goes through the rows; one that writes ends with a flush.
- * It prints the medians, and the store's figure as a multiple of each other's. The store copies
- * from its log to its data later, so up to 32 MiB of a row's writes are paid for by the next row
- * that writes: take BENCH_MIB=2048 for figures to publish. No image lies below the disks.
+ * It prints the medians of the rounds, and the store's figure as a multiple of each other's. The
+ * store applies its log later, so up to 32 MiB of a row's writes are paid for by the next row that
+ * writes, and below 256 MiB its log still grows: take at least BENCH_MIB=512 for figures to
+ * publish. No image lies below the disks.
  */
 #include "bench/virtio_disk.h"
 #include "tests/support/disk_world.h"
@@ -33,23 +34,27 @@ enum { KIND_PLAIN, KIND_LUKS, KIND_STORE, KIND_COUNT };
 
 #define PASSPHRASE "bench"
 
-/* Large requests cover the disk in order, and are counted in MiB/s. Small ones land anywhere, and
- * are counted in microseconds a request. */
+/* Large requests cover the disk, and are counted in MiB/s. Small ones are counted in microseconds
+ * a request. */
 static const struct row {
     const char *name;
     uint32_t type, size;
     unsigned depth;
-    bool flushes_each;
+    enum { IN_ORDER, ANYWHERE } way;
+    enum { FLUSH_LAST, FLUSH_EACH, FLUSH_EACH_MEDIAN } flushes;
 } rows[] = {
-    {"first write, 1 MiB", VIRTIO_BLK_T_OUT, MIB, 8, false},
-    {"write, 1 MiB", VIRTIO_BLK_T_OUT, MIB, 8, false},
-    {"write, 64 KiB", VIRTIO_BLK_T_OUT, 64 * KIB, 8, false},
-    {"read, 1 MiB", VIRTIO_BLK_T_IN, MIB, 8, false},
-    {"read, 64 KiB", VIRTIO_BLK_T_IN, 64 * KIB, 8, false},
-    {"read, 4 KiB", VIRTIO_BLK_T_IN, 4 * KIB, 1, false},
-    {"read, 4 KiB, 16 at once", VIRTIO_BLK_T_IN, 4 * KIB, 16, false},
-    {"write, 4 KiB, 16 at once", VIRTIO_BLK_T_OUT, 4 * KIB, 16, false},
-    {"write and flush, 4 KiB", VIRTIO_BLK_T_OUT, 4 * KIB, 1, true},
+    {"first write, 1 MiB", VIRTIO_BLK_T_OUT, MIB, 8, IN_ORDER, FLUSH_LAST},
+    {"overwrite, 1 MiB", VIRTIO_BLK_T_OUT, MIB, 8, IN_ORDER, FLUSH_LAST},
+    {"overwrite, 64 KiB", VIRTIO_BLK_T_OUT, 64 * KIB, 8, IN_ORDER, FLUSH_LAST},
+    {"read, 1 MiB", VIRTIO_BLK_T_IN, MIB, 8, IN_ORDER, FLUSH_LAST},
+    {"read, 64 KiB", VIRTIO_BLK_T_IN, 64 * KIB, 8, IN_ORDER, FLUSH_LAST},
+    {"read, 4 KiB", VIRTIO_BLK_T_IN, 4 * KIB, 1, ANYWHERE, FLUSH_LAST},
+    {"read, 4 KiB, 16 at once", VIRTIO_BLK_T_IN, 4 * KIB, 16, ANYWHERE, FLUSH_LAST},
+    {"write, 4 KiB, 16 at once", VIRTIO_BLK_T_OUT, 4 * KIB, 16, ANYWHERE, FLUSH_LAST},
+    {"write and flush, 4 KiB", VIRTIO_BLK_T_OUT, 4 * KIB, 1, ANYWHERE, FLUSH_EACH},
+    {"the same, its median", VIRTIO_BLK_T_OUT, 4 * KIB, 1, ANYWHERE, FLUSH_EACH_MEDIAN},
+    {"overwrite, 64 KiB, random", VIRTIO_BLK_T_OUT, 64 * KIB, 8, ANYWHERE, FLUSH_LAST},
+    {"read, 1 MiB, after that", VIRTIO_BLK_T_IN, MIB, 8, IN_ORDER, FLUSH_LAST},
 };
 
 struct bench {
@@ -165,20 +170,39 @@ static void disks_close(struct bench *bench)
     disk_folder_remove(bench->folder);
 }
 
+static int figure_compare(const void *left, const void *right)
+{
+    const double one = *(const double *)left, other = *(const double *)right;
+
+    return (one > other) - (one < other);
+}
+
+static double median_of(double *figures, unsigned count)
+{
+    qsort(figures, count, sizeof *figures, figure_compare);
+    return figures[count / 2];
+}
+
 static double row_run(const struct bench *bench, const struct row *row, struct virtio_disk *disk)
 {
     const unsigned place_count = bench->mib * (MIB / row->size);
     const unsigned count = is_large(row) ? place_count : bench->mib * SMALL_COUNT_PER_MIB;
+    double *each_us = calloc(count + 1, sizeof *each_us), median_us, seconds;
     const uint64_t start_ns = uv_hrtime();
+    uint64_t last_ns = start_ns;
     unsigned seed = (unsigned)(row - rows);
-    double seconds;
 
+    assert_non_null(each_us);
     for (unsigned i = 0; i < count + row->depth; i++) {
         const unsigned slot = i < row->depth ? i : virtio_disk_wait(disk);
-        const uint64_t place = is_large(row) ? i : (unsigned)rand_r(&seed) % place_count;
+        const uint64_t place = row->way == IN_ORDER ? i : (unsigned)rand_r(&seed) % place_count;
 
-        if (row->flushes_each) {
+        if (row->flushes != FLUSH_LAST) {
+            const uint64_t before_ns = last_ns;
+
             flush(disk);
+            last_ns = uv_hrtime();
+            each_us[i] = (double)(last_ns - before_ns) / 1e3;
         }
         if (i < count) {
             virtio_disk_submit(disk, slot, row->type, place * row->size, row->size);
@@ -186,14 +210,12 @@ static double row_run(const struct bench *bench, const struct row *row, struct v
     }
     flush(disk);
     seconds = (double)(uv_hrtime() - start_ns) / 1e9;
+    median_us = median_of(each_us + 1, count);
+    free(each_us);
+    if (row->flushes == FLUSH_EACH_MEDIAN) {
+        return median_us;
+    }
     return is_large(row) ? bench->mib / seconds : seconds * 1e6 / count;
-}
-
-static int figure_compare(const void *left, const void *right)
-{
-    const double one = *(const double *)left, other = *(const double *)right;
-
-    return (one > other) - (one < other);
 }
 
 TEST(a_disk_that_lasts_beside_plain_qcow2_and_luks)
@@ -220,8 +242,7 @@ TEST(a_disk_that_lasts_beside_plain_qcow2_and_luks)
         double medians[KIND_COUNT];
 
         for (unsigned kind = 0; kind < KIND_COUNT; kind++) {
-            qsort(figures[i][kind], round_count, sizeof(double), figure_compare);
-            medians[kind] = figures[i][kind][round_count / 2];
+            medians[kind] = median_of(figures[i][kind], round_count);
         }
         (void)printf("%-26s %5s %8.1f %8.1f %8.1f %8.2f %8.2f\n", rows[i].name,
                      is_large(&rows[i]) ? "MiB/s" : "us", medians[KIND_PLAIN], medians[KIND_LUKS],
