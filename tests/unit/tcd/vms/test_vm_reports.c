@@ -143,6 +143,13 @@ void vm_snapshots_copying(struct vm_orders *orders, const struct vm *vm, const s
     fail();
 }
 
+void vm_exports_heard(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                      const Tccp__VmReport *report, const char *detail)
+{
+    (void)orders, (void)vm, (void)node, (void)report, (void)detail;
+    fail();
+}
+
 enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
                                     struct merkle_proof *ret_proof)
 {
