@@ -270,7 +270,7 @@ void export_copy_end(const struct cli *cli, struct cli_session *session, const T
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     bool is_told;
 
-    session_restart_timeout(session);
+    session_begin_anew(session);
     session_keep_refusals(session, true);
     is_told = !copy->is_asked_for || files_ask(session, vm, copy, true, &response) == EXIT_DONE;
     if (!is_told) {

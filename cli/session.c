@@ -396,6 +396,12 @@ void session_restart_timeout(struct cli_session *session)
                          TIMEOUT_REPEAT_MS);
 }
 
+void session_begin_anew(struct cli_session *session)
+{
+    session->server_session = session->number = 0;
+    session_restart_timeout(session);
+}
+
 static void on_interruption_poll(uv_timer_t *timer)
 {
     struct cli_session *session = timer->data;

@@ -59,6 +59,10 @@ const struct refusal *session_refusal_said(const struct cli_session *session);
 /* The time that cli->timeout_s says now begins anew. */
 void session_restart_timeout(struct cli_session *session);
 
+/* The same after long work, during which the coordinator may have forgotten the session of changes.
+ */
+void session_begin_anew(struct cli_session *session);
+
 /* For who holds signals back (interruptions_hold()): one that waits ends each question as a
  * failure. */
 void session_heed_interruptions(struct cli_session *session, bool heeds);
