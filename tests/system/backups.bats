@@ -59,8 +59,7 @@ snapshots_are() {
 
 # files_of SNAPSHOT: how the paths of web's begin.
 files_of() {
-    printf 'n2/state/disks/%s/%s' "$(vm_id web)" \
-        "$(customer vm snapshot list web -o json | jq -r ".[] | select(.name == \"$1\") | .number")"
+    printf 'n2/state/disks/%s/%s' "$(jq -r .vm made)" "$(jq -r ".[] | select(.name == \"$1\") | .number" snapshots)"
 }
 
 # refused EXIT_CODE WORDS ARGUMENTS...: of `vm export`, into the folder none.
@@ -78,7 +77,7 @@ plant() {
 
     eventually 30 n2 -- is_empty exports
     source=$(files_of "$1") target=$(files_of "$2")
-    planted=exports/$(vm_id web).export/${target##*/}
+    planted=exports/$(jq -r .vm made).export/${target##*/}
     mkdir exports/new
     for file in "$source".*; do
         cp --sparse=always "$file" "exports/new/${target##*/}.${file##*.}"
@@ -107,6 +106,7 @@ plant() {
 @test "exported files that are older, newer or changed are refused by name" {
     customer vm stop web --wait # It writes once more as it shuts down.
     customer vm snapshot create web late
+    customer vm snapshot list web -o json >snapshots
     plant late late
     refute grep -rlaF $MARK exports
     find "$planted".data "$planted".log -exec sh -c 'tr "\1-\377" "\2-\377\1" <"$1" >changed && cp changed "$1"' sh {} ';'
