@@ -119,9 +119,7 @@ static bool setup_is_served(const struct guest_machine *machine)
 
 bool guest_machine_is_served(const struct guest_machine *machine)
 {
-    return machine->memory_mib >= GUEST_MEMORY_MIB_MIN &&
-           machine->memory_mib <= GUEST_MEMORY_MIB_MAX && machine->vcpus >= 1 &&
-           machine->vcpus <= GUEST_VCPUS_MAX &&
+    return guest_size_is_served(machine->vcpus, machine->memory_mib * IMAGE_MEMORY_UNIT) &&
            (guest_machine_has_setup(machine)
                 ? setup_is_served(machine)
                 : machine->version <= GUEST_VERSION_FIRST && machine->card_count == 0 &&

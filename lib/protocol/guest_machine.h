@@ -15,6 +15,14 @@ enum {
     GUEST_MEMORY_MIB_MAX = 1024 * 1024,
     GUEST_VCPUS_MAX = 64,
 };
+/* Within those limits; memory_size: bytes, of whole MiB. */
+static inline bool guest_size_is_served(uint32_t vcpu_count, uint64_t memory_size)
+{
+    return vcpu_count >= 1 && vcpu_count <= GUEST_VCPUS_MAX &&
+           memory_size % IMAGE_MEMORY_UNIT == 0 &&
+           memory_size >= GUEST_MEMORY_MIB_MIN * IMAGE_MEMORY_UNIT &&
+           memory_size <= GUEST_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT;
+}
 
 /* Two options of QEMU. */
 struct guest_device {

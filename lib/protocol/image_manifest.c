@@ -57,9 +57,26 @@ static bool read_blob(const Tccp__Blob *message, struct image_blob *blob)
            message_digest(message->digest, &blob->digest) && !digest_is_zero(&blob->digest);
 }
 
+const char *image_manifest_set_size(struct image_manifest *manifest, uint32_t vcpu_count,
+                                    uint64_t memory_size)
+{
+    if (vcpu_count == 0 || vcpu_count > IMAGE_VCPU_COUNT_MAX) {
+        return "vcpu_count";
+    }
+    if (memory_size == 0 || memory_size > IMAGE_MEMORY_SIZE_MAX ||
+        memory_size % IMAGE_MEMORY_UNIT != 0) {
+        return "memory_size";
+    }
+    manifest->vcpu_count = vcpu_count;
+    manifest->memory_size = memory_size;
+    return NULL;
+}
+
 /* The field that is wrong, or NULL. */
 static const char *read_fields(const Tccp__ImageManifest *message, struct image_manifest *manifest)
 {
+    const char *field;
+
     if (message->format != FORMAT) {
         return "format";
     }
@@ -83,15 +100,10 @@ static const char *read_fields(const Tccp__ImageManifest *message, struct image_
          digest_is_zero(&manifest->kernel_profile))) {
         return "kernel_profile";
     }
-    if (message->vcpu_count == 0 || message->vcpu_count > IMAGE_VCPU_COUNT_MAX) {
-        return "vcpu_count";
+    field = image_manifest_set_size(manifest, message->vcpu_count, message->memory_size);
+    if (field) {
+        return field;
     }
-    manifest->vcpu_count = message->vcpu_count;
-    if (message->memory_size == 0 || message->memory_size > IMAGE_MEMORY_SIZE_MAX ||
-        message->memory_size % IMAGE_MEMORY_UNIT != 0) {
-        return "memory_size";
-    }
-    manifest->memory_size = message->memory_size;
     manifest->platform =
         (struct guest_platform){(enum guest_firmware)message->firmware,
                                 (enum cpu_level)message->cpu, (enum board_type)message->board};

@@ -30,6 +30,10 @@ struct image_manifest {
     struct guest_platform platform;
 };
 
+/* NULL, or the name of the field that no manifest can have; nothing is changed then. */
+WARN_UNUSED const char *image_manifest_set_size(struct image_manifest *manifest,
+                                                uint32_t vcpu_count, uint64_t memory_size);
+
 /* The document's bytes. STATUS_MALFORMED where image_manifest_parse() would refuse them. */
 WARN_UNUSED enum status image_manifest_build(const struct image_manifest *manifest,
                                              struct bytes *ret_document);

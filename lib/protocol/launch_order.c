@@ -120,6 +120,8 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     guest->message.n_cards = order->card_count;
     guest->message.allow = message_string(order->allow);
     guest->message.allow_number = order->allow_number;
+    guest->message.vcpu_count = order->vcpu_count;
+    guest->message.memory_size = order->memory_size;
     if (order->disk) {
         guest->message.disk = disk_order_to_message(order->disk, &guest->disk);
     }
@@ -197,6 +199,16 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
     return firewall_parse(message->allow, &guest->firewall, refusal);
 }
 
+static enum status read_size(const Tccp__GuestOrder *message, struct image_manifest *manifest,
+                             struct refusal *refusal)
+{
+    const char *field = image_manifest_set_size(
+        manifest, message->vcpu_count ? message->vcpu_count : manifest->vcpu_count,
+        message->memory_size ? message->memory_size : manifest->memory_size);
+
+    return field ? refuse(refusal, REFUSAL_MALFORMED, "launch order: %s", field) : STATUS_OK;
+}
+
 static enum status read_document(struct view document, struct launch_order *order,
                                  struct refusal *refusal)
 {
@@ -218,6 +230,7 @@ static enum status read_document(struct view document, struct launch_order *orde
     if (!message->guest) {
         return STATUS_OK;
     }
+    TRY(read_size(message->guest, &order->manifest, refusal));
     order->guest = calloc(1, sizeof *order->guest);
     return order->guest ? read_guest(message->guest, order->guest, refusal) : STATUS_NO_MEMORY;
 }

@@ -45,6 +45,8 @@ struct guest_order {
     const char *allow; /* a firewall's text */
     uint64_t allow_number;
     const struct disk_order *disk; /* NULL: its disk does not last */
+    uint32_t vcpu_count;           /* 0: the manifest's */
+    uint64_t memory_size;          /* bytes; likewise */
 };
 
 /* The same as a node reads it. The request is believed after launch_order_open(). */
@@ -76,7 +78,7 @@ WARN_UNUSED enum status launch_order_make(const struct order_content *content,
 struct launch_order {
     struct order_header header;
     struct bytes header_bytes, sealed, manifest_bytes;
-    struct image_manifest manifest;
+    struct image_manifest manifest; /* with the CPUs and memory that the order names */
     char image_location[REQUEST_LOCATION_LENGTH_MAX + 1];
     struct digest digest;        /* H(order), for Launched */
     struct ordered_guest *guest; /* NULL: of guest version 1 */

@@ -66,6 +66,7 @@
     X(VM_REBOOT_REQUESTED, "vm-reboot-requested", RESTS_GENERATION, BY_USER)                       \
     X(VM_REBOOTED, "vm-rebooted", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
     X(VM_ALLOWED, "vm-allowed", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(COPY_DESTROYED, "copy-destroyed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
     X(TOMBSTONES_PURGED, "tombstones-purged", 0, 0)                                                \
     X(MIGRATION_AUTHORIZED, "migration-authorized",                                                \
@@ -386,6 +387,8 @@ struct command {
             uint64_t reboot_number;          /* VM_REBOOTED */
             struct view last_words;          /* VM_STOPPED */
             struct firewall_text allow;      /* VM_ALLOWED */
+            uint32_t vcpu_count;             /* VM_RESIZED; 0: as it is */
+            uint64_t memory_size;            /* VM_RESIZED; likewise */
             struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */
             struct disk_state found;         /* DISK_ACCEPTED; closed: VM_STOPPED */
             uint64_t disk_size;              /* DISK_RESIZED; bytes */

@@ -1,6 +1,7 @@
 #include "tcd/core/guests.h"
 
 #include "lib/perimeter/era.h"
+#include "lib/protocol/guest_machine.h"
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/networks.h"
@@ -164,5 +165,28 @@ enum refusal_code guest_allow(struct registry *registry, const struct command *c
     vm->guest.allow_number = number_after(registry, vm->guest.allow_number);
     vm_note_aside(registry, vm);
     audit_text(registry, "allow", vm->guest.allow);
+    return REFUSAL_NONE;
+}
+
+/* Quota and room are the next start's to check: a VM that is stopped takes neither. */
+enum refusal_code guest_resize(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = vm_of_command(registry, command);
+    const uint32_t vcpu_count = command->vm.vcpu_count ? command->vm.vcpu_count : vm->vcpu_count;
+    const uint64_t memory_size =
+        command->vm.memory_size ? command->vm.memory_size : vm->memory_size;
+
+    if (!has_guest(vm)) {
+        return refuse_first_version(registry, "keeps the CPUs and memory of its image");
+    }
+    if (!guest_size_is_served(vcpu_count, memory_size)) {
+        return state_refuse(registry, REFUSAL_MALFORMED,
+                            "a VM has up to %d CPUs, and from %d to %d whole MiB", GUEST_VCPUS_MAX,
+                            GUEST_MEMORY_MIB_MIN, GUEST_MEMORY_MIB_MAX);
+    }
+    vm_set_size(registry, vm, vcpu_count, memory_size);
+    vm_note_aside(registry, vm);
+    audit_number(registry, "vcpus", vcpu_count);
+    audit_number(registry, "memory", memory_size);
     return REFUSAL_NONE;
 }

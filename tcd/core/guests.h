@@ -1,7 +1,7 @@
 /*
  * Internal to the core: what a VM of guest version 2 has beyond the others: its firewall, graceful
- * stops, reboots and last words. None of it changes who may run the VM, nor its generation. For a
- * VM of version 1 the commands are refused, and the other functions do nothing.
+ * stops, reboots, last words and a size of its own. None of it changes who may run the VM, nor its
+ * generation. For a VM of version 1 the commands are refused, and the other functions do nothing.
  */
 #ifndef TCCP_CORE_GUESTS_H
 #define TCCP_CORE_GUESTS_H
@@ -11,6 +11,7 @@
 enum refusal_code guest_request_reboot(struct registry *registry, const struct command *command);
 enum refusal_code guest_rebooted(struct registry *registry, const struct command *command);
 enum refusal_code guest_allow(struct registry *registry, const struct command *command);
+enum refusal_code guest_resize(struct registry *registry, const struct command *command);
 
 /* Before the VM has an owner; and into the leaf of its launch. */
 void guest_launch(struct registry *registry, struct vm *vm, const struct guest_launch *launch);

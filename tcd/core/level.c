@@ -30,6 +30,7 @@ static const struct {
     {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_REBOOT_REQUESTED, 4},
     {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_REBOOTED, 4},
     {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_ALLOWED, 4},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_RESIZED, 4},
     {&tccp__log__host_resources__descriptor, 5 /* guest_version */, 4},
     {&tccp__log__host_resources__descriptor, 6 /* cpu_level */, 4},
     {&tccp__log__host_resources__descriptor, 7 /* firmwares */, 4},

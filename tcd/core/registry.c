@@ -244,6 +244,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_REBOOT_REQUESTED] = guest_request_reboot,
     [COMMAND_VM_REBOOTED] = guest_rebooted,
     [COMMAND_VM_ALLOWED] = guest_allow,
+    [COMMAND_VM_RESIZED] = guest_resize,
     [COMMAND_COPY_DESTROYED] = vm_copy_destroyed,
     [COMMAND_TOMBSTONES_PURGED] = tombstones_purge,
     [COMMAND_MIGRATION_AUTHORIZED] = migration_authorize,

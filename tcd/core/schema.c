@@ -380,6 +380,10 @@ BODY(VM_REBOOTED, vm_rebooted,
 BODY(VM_ALLOWED, vm_allowed,
     DIGEST(vm, vm.vm),
     NONEMPTY_TEXT(allow, vm.allow.text));
+BODY(VM_RESIZED, vm_resized,
+    DIGEST(vm, vm.vm),
+    VALUE(vcpu_count, vm.vcpu_count),
+    VALUE(memory_size, vm.memory_size));
 BODY(COPY_DESTROYED, copy_destroyed,
     DIGEST(vm, vm.vm));
 BODY(TOMBSTONES_PURGED, tombstones_purged,

@@ -33,6 +33,7 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_REBOOT_REQUESTED] = IN(VM_RUNNING),
     [COMMAND_VM_REBOOTED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_PAUSED) | IN(VM_RESUMING),
     [COMMAND_VM_ALLOWED] = ~IN(VM_DELETED),
+    [COMMAND_VM_RESIZED] = IN(VM_STOPPED),
     [COMMAND_COPY_DESTROYED] =
         IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_PAUSED) | IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_MIGRATION_AUTHORIZED] = IN(VM_RUNNING),
@@ -263,6 +264,17 @@ void vm_set_peer(struct registry *registry, struct vm *vm, struct vm_place place
 {
     count_on(registry, vm->peer.node, REMOVED, vm->memory_size);
     vm->peer = place;
+    count_on(registry, vm->peer.node, ADDED, vm->memory_size);
+}
+
+void vm_set_size(struct registry *registry, struct vm *vm, uint32_t vcpu_count,
+                 uint64_t memory_size)
+{
+    count_on(registry, vm->peer.node, REMOVED, vm->memory_size);
+    count_owner(registry, vm, REMOVED);
+    vm->vcpu_count = vcpu_count;
+    vm->memory_size = memory_size;
+    count_owner(registry, vm, ADDED);
     count_on(registry, vm->peer.node, ADDED, vm->memory_size);
 }
 

@@ -51,6 +51,8 @@ void vm_set_peer(struct registry *registry, struct vm *vm, struct vm_place place
 void vm_uncount(struct registry *registry, const struct vm *vm);
 void vm_count(struct registry *registry, const struct vm *vm);
 /* Changes the state alone; keeps the nodes' counts. */
+void vm_set_size(struct registry *registry, struct vm *vm, uint32_t vcpu_count,
+                 uint64_t memory_size);
 void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state);
 /* The move of the command, a new generation (rule a), the leaf with what is common to all, and the
  * digest. */

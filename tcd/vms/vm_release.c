@@ -39,7 +39,9 @@ static struct guest_order guest_order_of(const struct registry *registry, const 
                                 .card_count = vm->guest.card_count,
                                 .allow = vm->guest.allow,
                                 .allow_number = vm->guest.allow_number,
-                                .disk = vm_disk_lasts(vm) ? disk : NULL};
+                                .disk = vm_disk_lasts(vm) ? disk : NULL,
+                                .vcpu_count = vm->vcpu_count,
+                                .memory_size = vm->memory_size};
 
     for (unsigned i = 0; i < order.card_count; i++) {
         order.cards[i] = registry_card(registry, &vm->guest.cards[i]);

@@ -82,6 +82,10 @@ static enum status order_pass(const struct vm_fixture *vm, const struct guest_or
     assert_int_equal(order.guest->firewall.rules[0].port_first, 443);
     assert_int_equal(order.guest->allow_number, 3);
     assert_memory_equal(order.guest->cards[0].mac, guest->cards[0].mac, MAC_SIZE);
+    assert_int_equal(order.manifest.vcpu_count,
+                     guest->vcpu_count ? guest->vcpu_count : vm->manifest.vcpu_count);
+    assert_int_equal(order.manifest.memory_size,
+                     guest->memory_size ? guest->memory_size : vm->manifest.memory_size);
     return STATUS_OK;
 }
 
@@ -158,6 +162,25 @@ TEST(a_node_takes_a_lasting_disk_only_where_the_customer_asked_for_one_and_then_
         assert_refused(order_pass(vm, &guest, &refusal), refusal, REFUSAL_MALFORMED);
     }
     guest.disk = &good;
+    assert_ok(order_pass(vm, &guest, &refusal));
+}
+
+TEST(a_node_takes_cpus_and_memory_from_the_order_within_the_limits_of_a_manifest)
+{
+    const struct vm_fixture *vm = *state;
+    OWN(guest_setup) struct guest_setup *setup = setup_of(vm, vm->cust_public);
+    OWN(bytes) struct bytes request = {0};
+    struct guest_order guest;
+    struct refusal refusal;
+
+    assert_ok(request_make(vm, setup, &vm->by_customer, &request));
+    guest = guest_of(&request);
+    guest.vcpu_count = IMAGE_VCPU_COUNT_MAX + 1;
+    assert_refused(order_pass(vm, &guest, &refusal), refusal, REFUSAL_MALFORMED);
+    guest.vcpu_count = vm->manifest.vcpu_count + 1;
+    guest.memory_size = vm->manifest.memory_size + 1;
+    assert_refused(order_pass(vm, &guest, &refusal), refusal, REFUSAL_MALFORMED);
+    guest.memory_size = vm->manifest.memory_size * 2;
     assert_ok(order_pass(vm, &guest, &refusal));
 }
 

@@ -1,5 +1,6 @@
 /* VMs of guest version 2: the second key, firewall, graceful stop, reboot and last words. */
 #include "lib/perimeter/era.h"
+#include "lib/protocol/guest_machine.h"
 #include "tcd/core/pending.h"
 #include "tests/support/guest_fixture.h"
 #include "tests/support/test.h"
@@ -62,6 +63,15 @@ static struct command allow(unsigned vm, const char *text)
     return command;
 }
 
+static struct command resize(unsigned vm, uint32_t vcpu_count, uint64_t memory_mib)
+{
+    struct command command = fixture_vm_command(&fixture, COMMAND_VM_RESIZED, vm);
+
+    command.vm.vcpu_count = vcpu_count;
+    command.vm.memory_size = memory_mib << 20;
+    return command;
+}
+
 static struct command rebooted(unsigned node, uint64_t number)
 {
     struct command command = fixture_vm_command_at(&fixture, COMMAND_VM_REBOOTED, GUEST, node);
@@ -120,6 +130,7 @@ TEST(below_its_level_nothing_of_it_is_applied)
             with_grace(COMMAND_VM_STOP_REQUESTED, PLAIN, 1),
             with_grace(COMMAND_VM_REBOOT_REQUESTED, PLAIN, 0),
             allow(PLAIN, "none"),
+            resize(PLAIN, 2, 64),
             ended(PLAIN, STOP_ENDED, "words"),
         };
 
@@ -155,6 +166,7 @@ TEST(the_second_key_does_all_that_the_first_did_and_a_third_nothing)
     assert_verdict_as(FIXTURE_OPERATOR, OF_GUEST(COMMAND_RESTART_AUTHORIZED), "no-placement");
     ONLY_BOB(OF_GUEST(COMMAND_RESTART_AUTHORIZED));
     fixture_must(&fixture, ended(GUEST, STOP_ENDED, ""));
+    ONLY_BOB(resize(GUEST, 2, 64));
     ONLY_BOB(OF_GUEST(COMMAND_VM_DELETED));
 }
 
@@ -195,6 +207,58 @@ TEST(after_a_recovery_no_number_is_one_that_a_node_has_heard)
     assert_int_equal(guest()->allow_number, era_floor(1) + 1);
     assert_verdict(allow(GUEST, "none"), "none");
     assert_int_equal(fixture_vm(&fixture, PLAIN)->guest.allow_number, 0);
+}
+
+/* --- CPUs and memory --- */
+
+TEST(only_an_owner_resizes_and_only_a_vm_that_is_stopped)
+{
+    assert_verdict(resize(GUEST, 2, 64), "wrong-state");
+    fixture_must(&fixture, ended(GUEST, STOP_ENDED, ""));
+    fixture_must(&fixture, ended(PLAIN, STOP_ENDED, ""));
+    assert_verdict(resize(PLAIN, 2, 64), "wrong-state");
+    assert_verdict_as(FIXTURE_OPERATOR, resize(GUEST, 2, 64), "not-authorized");
+    assert_verdict_as(FIXTURE_ALICE, resize(GUEST, 2, 64), "none");
+    assert_verdict_as(FIXTURE_ALICE, OF_GUEST(COMMAND_RESTART_AUTHORIZED), "none");
+    fixture_must(&fixture, ended(GUEST, STOP_LOST, ""));
+    assert_verdict(resize(GUEST, 2, 64), "wrong-state"); /* its node may still have it */
+}
+
+TEST(a_size_is_one_that_nodes_serve_and_what_is_not_named_stays)
+{
+    struct command odd;
+
+    fixture_must(&fixture, ended(GUEST, STOP_ENDED, ""));
+    assert_verdict(resize(GUEST, GUEST_VCPUS_MAX + 1, 64), "malformed");
+    assert_verdict(resize(GUEST, 1, GUEST_MEMORY_MIB_MIN - 1), "malformed");
+    assert_verdict(resize(GUEST, 1, GUEST_MEMORY_MIB_MAX + 1), "malformed");
+    odd = resize(GUEST, 1, 64);
+    odd.vm.memory_size++;
+    assert_verdict(odd, "malformed");
+    fixture_must(&fixture, resize(GUEST, 0, 64));
+    fixture_must(&fixture, resize(GUEST, 3, 0));
+    fixture_restore(&fixture);
+    assert_int_equal(fixture_vm(&fixture, GUEST)->vcpu_count, 3);
+    assert_int_equal(fixture_vm(&fixture, GUEST)->memory_size, 64 << 20);
+}
+
+TEST(the_new_size_counts_for_the_next_start_and_on_a_node_that_holds_an_old_copy)
+{
+    const uint64_t others = fixture_vm(&fixture, PLAIN)->memory_size;
+
+    fixture_must(&fixture, fixture_migration(&fixture, GUEST, 1));
+    fixture_must(&fixture,
+                 fixture_migration_command(&fixture, COMMAND_MIGRATION_ABORTED, GUEST, 0));
+    fixture_must(&fixture, ended(GUEST, STOP_ENDED, ""));
+    fixture_must(&fixture, resize(GUEST, 4, 64));
+    assert_int_equal(fixture_node(&fixture, 1)->memory_taken, 64 << 20);
+    fixture_must(&fixture, fixture_vm_command_at(&fixture, COMMAND_COPY_DESTROYED, GUEST, 1));
+    assert_int_equal(fixture_node(&fixture, 1)->memory_taken, 0);
+    fixture_must(&fixture, fixture_quota(&fixture, FIXTURE_ALICE, BOUND_VCPUS, 3));
+    assert_verdict_as(FIXTURE_ALICE, OF_GUEST(COMMAND_RESTART_AUTHORIZED), "quota");
+    fixture_must(&fixture, resize(GUEST, 2, 0));
+    assert_verdict_as(FIXTURE_ALICE, OF_GUEST(COMMAND_RESTART_AUTHORIZED), "none");
+    assert_int_equal(fixture_node(&fixture, 0)->memory_taken, others + (64 << 20));
 }
 
 /* --- stop --- */

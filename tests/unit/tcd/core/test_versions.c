@@ -40,6 +40,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_REBOOT_REQUESTED] = "generation",
     [COMMAND_VM_REBOOTED] = "registration generation",
     [COMMAND_VM_ALLOWED] = "generation",
+    [COMMAND_VM_RESIZED] = "generation",
     [COMMAND_VM_LOCATED] = "generation",
     [COMMAND_NODE_REGISTERED] = "manifest epoch policy",
     [COMMAND_RENEWAL_BATCH] = "epoch",
@@ -332,6 +333,17 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command = fixture_vm_command(fixture, kind, 1);
         command.vm.reboot_number = 1;
         strcpy(command.vm.allow.text, "none");
+        break;
+    case COMMAND_VM_RESIZED:
+        fixture_add_guests(fixture);
+        must(fixture, fixture_guest_launch(fixture, 1, 0));
+        fixture_bring_up(fixture, 1);
+        command = fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1);
+        command.vm.cause = STOP_ENDED;
+        must(fixture, command);
+        command = fixture_vm_command(fixture, kind, 1);
+        command.vm.vcpu_count = 2;
+        command.vm.memory_size = UINT64_C(1) << 30;
         break;
     case COMMAND_DISKS_OPENED:
     case COMMAND_DISKS_NOTED:
