@@ -104,6 +104,7 @@ enum exit_code vm_list(struct cli *cli);
 enum exit_code vm_get(struct cli *cli);
 enum exit_code vm_migrate(struct cli *cli);
 enum exit_code vm_allow(struct cli *cli);
+enum exit_code vm_resize(struct cli *cli);
 enum exit_code vm_reboot(struct cli *cli);
 enum exit_code vm_stop(struct cli *cli);
 enum exit_code vm_start(struct cli *cli);

@@ -7,10 +7,8 @@
 #include "cli/output.h"
 #include "cli/passphrase.h"
 #include "cli/settings.h"
-#include "cli/size_text.h"
 
 #include "lib/image/image_copy.h"
-#include "lib/protocol/guest_machine.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -68,25 +66,14 @@ static struct value *manifest_value(const struct image_manifest *manifest,
 
 static enum exit_code shape_read(const struct cli *cli, struct image_manifest *manifest)
 {
-    const char *vcpu = option_value(cli, "vcpu"), *memory = option_value(cli, "memory");
     const char *append = option_value(cli, "append");
-    const uint64_t least = GUEST_MEMORY_MIB_MIN * IMAGE_MEMORY_UNIT,
-                   most = GUEST_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT;
 
-    if (!option_value(cli, "out") || !vcpu || !memory) {
+    if (!option_value(cli, "out") || !option_value(cli, "vcpu") || !option_value(cli, "memory")) {
         return report_usage(cli, "--out, --vcpu and --memory are needed");
     }
-    if (option_count(cli, "vcpu", GUEST_VCPUS_MAX, &manifest->vcpu_count) != EXIT_DONE ||
+    if (machine_size_read(cli, &manifest->vcpu_count, &manifest->memory_size) != EXIT_DONE ||
         (append && typed_check(cli, "--append", TYPED_ASCII, append) != EXIT_DONE)) {
         return EXIT_USAGE;
-    }
-    if (size_parse(memory, &manifest->memory_size) != STATUS_OK ||
-        manifest->memory_size % IMAGE_MEMORY_UNIT != 0 || manifest->memory_size < least ||
-        manifest->memory_size > most) {
-        return report_usage(cli,
-                            "--memory takes a size in whole MiB such as 512M, not %s: a whole "
-                            "number with its unit, from %s to %s",
-                            memory, size_show(least).text, size_show(most).text);
     }
     if (!option_is_set(cli, "kernel") && (append || option_is_set(cli, "initrd"))) {
         return report_usage(cli, "--initrd and --append need --kernel");

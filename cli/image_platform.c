@@ -1,6 +1,28 @@
 #include "cli/image_platform.h"
 
+#include "cli/size_text.h"
+
+#include "lib/protocol/guest_machine.h"
+
 #include <strings.h>
+
+enum exit_code machine_size_read(const struct cli *cli, uint32_t *vcpu_count, uint64_t *memory_size)
+{
+    const char *memory = option_value(cli, "memory");
+
+    if (option_count(cli, "vcpu", GUEST_VCPUS_MAX, vcpu_count) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    if (memory &&
+        (size_parse(memory, memory_size) != STATUS_OK || !guest_size_is_served(1, *memory_size))) {
+        return report_usage(cli,
+                            "--memory takes a size in whole MiB such as 512M, not %s: a whole "
+                            "number with its unit, from %s to %s",
+                            memory, size_show(GUEST_MEMORY_MIB_MIN * IMAGE_MEMORY_UNIT).text,
+                            size_show(GUEST_MEMORY_MIB_MAX * IMAGE_MEMORY_UNIT).text);
+    }
+    return EXIT_DONE;
+}
 
 static bool firmware_of_word(const char *word, enum guest_firmware *ret_firmware)
 {

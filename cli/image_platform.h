@@ -1,5 +1,5 @@
-/* Firmware, processor and machine of an image: what `image seal` is told, and what the disk asks
- * for. */
+/* Size, firmware, processor and machine of an image: what `image seal` is told, and what the disk
+ * asks for. */
 #ifndef TCCP_CLI_IMAGE_PLATFORM_H
 #define TCCP_CLI_IMAGE_PLATFORM_H
 
@@ -8,6 +8,9 @@
 #include "lib/image/disk_image.h"
 #include "lib/protocol/guest_platform.h"
 
+/* --vcpu and --memory, in bytes. What is not given stays. */
+enum exit_code machine_size_read(const struct cli *cli, uint32_t *vcpu_count,
+                                 uint64_t *memory_size);
 /* --firmware, --cpu and --machine. */
 enum exit_code platform_options_read(const struct cli *cli, struct guest_platform *ret_platform);
 /* For a VM that boots from this disk: takes UEFI if no firmware was named and only that would start

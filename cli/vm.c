@@ -235,6 +235,11 @@ OPTIONS(vm_power_options) = {
     {"force", 0, NULL, "at once, without asking the guest"},
     OPTIONS_END,
 };
+OPTIONS(vm_resize_options) = {
+    {"memory", 0, "SIZE", "its memory, in whole MiB (512M, 4G)"},
+    {"vcpu", 0, "NUMBER", "its virtual processors"},
+    OPTIONS_END,
+};
 OPTIONS(vm_list_options) = {{"all", 'a', NULL, "deleted ones too"}, OPTIONS_END};
 
 const struct cli_command vm_commands[] = {
@@ -271,6 +276,10 @@ const struct cli_command vm_commands[] = {
      "its\n"
      "node has them in force.",
      NULL, vm_allow},
+    {"vm", "resize", "NAME|ID", 1, 1, "change the memory or CPUs of a stopped VM",
+     "For its next starts; what is not named stays. The start checks the quota, and needs a node\n"
+     "with room. Only its owners may ask. `vm disk resize` makes its disk larger.",
+     vm_resize_options, vm_resize},
     {"vm", "reboot", "NAME|ID", 1, 1, "reboot a VM; it keeps what it wrote",
      "Presses its power button, and resets it when it has shut down or the grace is over. With\n"
      "--wait until it was reset.",

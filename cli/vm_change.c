@@ -1,6 +1,7 @@
-/* `vm stop`, `start`, `reboot`, `allow` and `delete`. */
+/* `vm stop`, `start`, `reboot`, `allow`, `resize` and `delete`. */
 #include "cli/commands.h"
 #include "cli/guest_options.h"
+#include "cli/image_platform.h"
 #include "cli/perimeter.h"
 #include "cli/size_text.h"
 #include "cli/vm.h"
@@ -282,6 +283,49 @@ enum exit_code vm_allow(struct cli *cli)
              firewall_opens_tcp(&firewall, SSH_PORT) ? "" : "; ssh is not among it");
     }
     return exit_code;
+}
+
+/* --- memory and CPUs --- */
+
+enum exit_code vm_resize(struct cli *cli)
+{
+    static const char what[] = "resize the VM";
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmResize resize = TCCP__VM_RESIZE__INIT;
+    struct vm_subject subject;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = machine_size_read(cli, &resize.vcpu_count, &resize.memory_size);
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_RESIZE;
+    request.vm_resize = &resize;
+    if (exit_code == EXIT_DONE && resize.vcpu_count == 0 && resize.memory_size == 0) {
+        exit_code = report_usage(cli, "--memory or --vcpu is needed");
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    }
+    if (exit_code == EXIT_DONE && !vm_is_in(vm, "stopped")) {
+        exit_code = report(cli, exit_code_of(REFUSAL_WRONG_STATE),
+                           "stop it first: `tccpctl vm stop --wait`", "cannot %s: it is %s", what,
+                           vm->state);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            vm_change_listed(cli, session, what, vm, &request, &resize.vm, &subject, &response);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli, "%s has %s and %u vCPU from its next start on: `tccpctl vm start %s`", vm->name,
+         size_show(resize.memory_size ? resize.memory_size : vm->memory_size).text,
+         resize.vcpu_count ? resize.vcpu_count : vm->vcpu_count, argument_at(cli, 0));
+    return done_show(cli, response->done);
 }
 
 /* --- for good --- */

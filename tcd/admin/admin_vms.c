@@ -167,6 +167,20 @@ void admin_vm_allow(struct admin_call *call)
     admin_change_vm(call, vm, &command);
 }
 
+void admin_vm_resize(struct admin_call *call)
+{
+    const Tccp__VmResize *request = call->request->vm_resize;
+    const struct vm *vm =
+        admin_has_guests(call, "sizes of VMs") ? admin_find_vm(call, request->vm) : NULL;
+    struct command command = {.kind = COMMAND_VM_RESIZED};
+
+    if (vm) {
+        command.vm.vcpu_count = request->vcpu_count;
+        command.vm.memory_size = request->memory_size;
+        admin_change_vm(call, vm, &command);
+    }
+}
+
 /* --- one that the state does not know --- */
 
 struct destruction {
