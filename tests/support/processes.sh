@@ -162,20 +162,25 @@ wait_until()
     done
 }
 
-# Below the range from which the kernel takes ports for outgoing connections.
+# Below the range from which the kernel takes ports for outgoing connections. Nobody listens on the port of a member that
+# was killed and will come back, so the tests of one build take theirs in turn, from a counter that they share.
 free_ports()
-{
-    local count=$1 port listening tries=0
+(
+    local count=$1 first=15000 range=15000 counter=${TOP_BUILDDIR:-/nonexistent}/tests/last-port turn listening tries=0
 
-    listening=$(ss -Htln | awk '{ sub(/.*:/, "", $4); print $4 }')
+    { : >>"$counter"; } 2>/dev/null || counter=/dev/null
+    exec 9<>"$counter"
+    [ "$counter" = /dev/null ] || flock 9
+    read -r turn <&9 || turn=$RANDOM
+    listening=$(ss -Htln | awk '{ sub(/.*:/, "", $4); printf " %s ", $4 }')
     while [ "$count" -gt 0 ] && [ $tries -lt 1000 ]; do
         tries=$((tries + 1))
-        port=$((15000 + (RANDOM * 32768 + RANDOM) % 15000))
-        if ! grep -qx "$port" <<<"$listening"; then
-            printf '%s\n' "$port"
-            listening+=$'\n'$port
+        turn=$(((turn + 1) % range))
+        if [[ $listening != *" $((first + turn)) "* ]]; then
+            printf '%s\n' $((first + turn))
             count=$((count - 1))
         fi
     done
+    printf '%s\n' "$turn" >"$counter"
     [ "$count" = 0 ]
-}
+)

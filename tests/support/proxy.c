@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 enum { FLOW_MAX = 256, BUFFER_SIZE = 65536, POLL_MS = 20, UNKNOWN = PROXY_MEMBER_MAX };
-enum { FIRST_PORT = 15000, PORT_COUNT = 15000 };
+enum { FIRST_PORT = 10000, PORT_COUNT = 5000 }; /* below those of free_ports in processes.sh */
 
 struct flow {
     int outer, inner; /* -1: unused */

@@ -84,7 +84,7 @@ tests_support_secret_scan_LDADD = $(LINK_PROTOCOL)
 # Wall clocks that jump.
 TESTS += %D%/clock.bats
 check_DATA += tests/support/wall_clock.so
-CLEANFILES += tests/support/wall_clock.so
+CLEANFILES += tests/support/wall_clock.so tests/last-port
 tests/support/wall_clock.so: tests/support/wall_clock.c
 	$(AM_V_CC)$(MKDIR_P) tests/support && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
 check_PROGRAMS += tests/support/boot_log

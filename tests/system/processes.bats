@@ -76,3 +76,11 @@ teardown() {
     ports=$(free_ports 20)
     [ "$(sort -u <<<"$ports" | wc -l)" = 20 ]
 }
+
+@test "tests that run beside each other never get the same port, though nobody listens yet" {
+    local i
+
+    mkdir "$BATS_TEST_TMPDIR/tests"
+    ports=$(for ((i = 0; i < 4; i++)); do TOP_BUILDDIR=$BATS_TEST_TMPDIR free_ports 100 & done)
+    [ "$(sort -u <<<"$ports" | wc -l)" = 400 ]
+}
