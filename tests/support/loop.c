@@ -7,6 +7,7 @@ enum {
     /* A callback that runs before the loop begins to wait does not end that wait. So the deadline
      * ticks, also when it is over, and what a callback sets is looked at so often at least. */
     TICK_MS = 20,
+    SETTLE_TURNS = 32,
 };
 
 struct deadline {
@@ -65,6 +66,9 @@ void loop_for(uv_loop_t *loop, unsigned duration_ms)
     static const bool never = false;
 
     (void)loop_until(loop, &never, duration_ms);
+    for (unsigned i = 0; i < SETTLE_TURNS; i++) {
+        (void)uv_run(loop, UV_RUN_NOWAIT);
+    }
 }
 
 bool loop_finish(uv_loop_t *loop)

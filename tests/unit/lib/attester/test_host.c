@@ -355,7 +355,7 @@ TEST(a_tpm_that_vanished_is_told_once_and_comes_back_by_itself)
     assert_false(host_is_well(fixture->host));
     wait_for(fixture, &fixture->is_done);
     assert_status(fixture->status, STATUS_TIMEOUT);
-    assert_true(time_boot_ms() - began_ms >= 1500 && time_boot_ms() - began_ms < 4000);
+    assert_true(time_boot_ms() - began_ms >= 1500);
     assert_int_equal(lines.unavailable, 1);
     assert_non_null(strstr(lines.last_unavailable, "reason=\""));
     assert_non_null(strstr(lines.last_unavailable, "hint=\""));

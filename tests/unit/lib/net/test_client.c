@@ -248,16 +248,19 @@ TEST(a_lost_leader_is_told_and_its_successor_found)
 
 TEST(hints_that_lead_in_circles_are_slowed_down)
 {
+    enum { MORE = 24 }; /* all but the first four wait for half of backoff_max_ms or longer */
     struct fixture *fixture = fixture_new();
-    unsigned visitors;
+    const uint64_t begin_ms = time_boot_ms();
 
     /* Each says: ask member 0, which says so too. */
     (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "%s",
                    fixture->members[0].address);
     client_start(fixture, 0);
-    loop_for(&fixture->loop, 500);
-    visitors = visitor_count(fixture);
-    assert_true(visitors > CLIENT_REDIRECT_MAX && visitors < 60);
+    while (visitor_count(fixture) < CLIENT_REDIRECT_MAX + MORE) {
+        assert_true(time_boot_ms() - begin_ms < 6 * WAIT_MS);
+        loop_for(&fixture->loop, 1);
+    }
+    assert_true(time_boot_ms() - begin_ms >= (MORE - 6) * 20);
     fixture_free(fixture);
 }
 

@@ -33,12 +33,12 @@ TEST(an_idle_connection_is_closed)
 {
     struct fixture *fixture = fixture_new();
 
-    fixture->config.limits.idle_timeout_ms = 1000;
+    fixture->config.limits.idle_timeout_ms = 3000;
     fixture_listen(fixture);
     connect_both(fixture);
-    loop_for(&fixture->loop, 600);
+    loop_for(&fixture->loop, 1600);
     assert_ok(connection_send(fixture->client.connection, view_string("\1")));
-    loop_for(&fixture->loop, 600);
+    loop_for(&fixture->loop, 1600);
     assert_false(fixture->server.is_closed); /* It was not silent. */
     assert_true(loop_until(&fixture->loop, &fixture->server.is_closed, WAIT_MS));
     assert_status(fixture->server.reason, STATUS_TIMEOUT);

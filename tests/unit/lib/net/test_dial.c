@@ -152,6 +152,7 @@ TEST(silent_addresses_of_a_name_keep_nobody_from_the_others)
 {
     struct fixture *fixture = fixture_new();
     struct sockaddr_in name;
+    char address[32];
     uint16_t port;
     int sleeper, off, guest;
 
@@ -159,10 +160,12 @@ TEST(silent_addresses_of_a_name_keep_nobody_from_the_others)
         fixture_free(fixture);
         skip();
     }
-    fixture->config.address = "127.0.0.2:0";
+    /* The port is found at the address that all other tests use, too. */
+    sleeper = sleeper_new("127.0.0.1", 0, 1, &name);
+    port = ntohs(name.sin_port);
+    (void)snprintf(address, sizeof address, "127.0.0.2:%u", port);
+    fixture->config.address = address;
     fixture_listen(fixture);
-    port = listener_port(fixture->listener);
-    sleeper = sleeper_new("127.0.0.1", port, 1, &name);
     off = sleeper_new("127.0.0.3", port, 0, &name);
     guest = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(connect(guest, (struct sockaddr *)&name, sizeof name), 0);

@@ -165,9 +165,12 @@ TEST(handshakes_of_peers_that_went_are_forgotten)
     for (unsigned i = 0; i + 1 < PEER_COUNT; i++) {
         assert_int_equal(shutdown(fixture->fds[i], SHUT_WR), 0);
     }
-    loop_for(&fixture->loop, 500);
-    assert_int_equal(listener_connection_count(fixture->listener), 1);
-    assert_true(is_answered(fixture->fds[PEER_COUNT - 1]));
+    for (unsigned turns = 0; !is_answered(fixture->fds[PEER_COUNT - 1]) ||
+                             listener_connection_count(fixture->listener) != 1;
+         turns++) {
+        assert_true(turns < TURN_MAX);
+        loop_for(&fixture->loop, 1);
+    }
     /* Whoever was not served when it went was not served afterwards. */
     assert_false(is_answered(fixture->fds[PEER_COUNT - 2]));
     peers_end(fixture);

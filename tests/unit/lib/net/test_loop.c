@@ -17,6 +17,26 @@ static void ring(uv_timer_t *timer)
     *(bool *)timer->data = true;
 }
 
+static void count(uv_check_t *check)
+{
+    ++*(unsigned *)check->data;
+}
+
+TEST(what_was_under_way_has_its_turns_however_short_the_time_was)
+{
+    unsigned turns = 0;
+    uv_check_t check = {.data = &turns};
+    uv_loop_t loop;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(uv_check_init(&loop, &check), 0);
+    assert_int_equal(uv_check_start(&check, count), 0);
+    loop_for(&loop, 0);
+    assert_true(turns >= 10);
+    uv_close((uv_handle_t *)&check, NULL);
+    assert_true(loop_finish(&loop));
+}
+
 TEST(a_time_that_is_over_before_the_loop_waits_needs_no_other_event)
 {
     bool has_rung = false;

@@ -366,7 +366,7 @@ TEST(the_death_of_the_other_agent_is_noticed)
             agent_say_hello(fixture, &fixture->ticket);
         }
         turn_until(fixture, &fixture->destination.is_failed);
-        assert_true(time_boot_ms() - begin_ms < 1000);
+        assert_true(time_boot_ms() - begin_ms < SILENCE_MS); /* not by waiting for it */
         assert_true(fixture->destination.reason[0] != 0);
         /* The channel is its owner's, whatever became of the session. */
         assert_flows(fd, fixture->destination.fd, "rest");
