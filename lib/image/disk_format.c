@@ -92,7 +92,7 @@ static bool stands_at(struct view bytes, size_t offset, const char *magic, size_
 
 bool disk_has_boot_sector(struct view head)
 {
-    return stands_at(head, DISK_SECTOR_SIZE - 2, "\x55\xaa", 2) &&
+    return stands_at(head, DISK_FORMAT_SECTOR_SIZE - 2, "\x55\xaa", 2) &&
            /* A disk that only UEFI starts has a table here, and no program. */
            !view_is_zero((struct view){head.data, 440});
 }
@@ -105,7 +105,7 @@ bool disk_has_efi_partition(struct view head)
     struct reader reader = reader_of(head);
     uint64_t sector, count, entry_size;
 
-    if (!stands_at(head, DISK_SECTOR_SIZE - 2, "\x55\xaa", 2)) {
+    if (!stands_at(head, DISK_FORMAT_SECTOR_SIZE - 2, "\x55\xaa", 2)) {
         return false;
     }
     for (size_t i = 0; i < MBR_ENTRY_COUNT; i++) {
@@ -113,15 +113,15 @@ bool disk_has_efi_partition(struct view head)
             return true;
         }
     }
-    (void)reader_view(&reader, DISK_SECTOR_SIZE + GPT_TABLE_FIELDS);
+    (void)reader_view(&reader, DISK_FORMAT_SECTOR_SIZE + GPT_TABLE_FIELDS);
     sector = reader_u64_le(&reader);
     count = reader_u32_le(&reader);
     entry_size = reader_u32_le(&reader);
-    if (!stands_at(head, DISK_SECTOR_SIZE, "EFI PART", 8) || sector > head.size ||
+    if (!stands_at(head, DISK_FORMAT_SECTOR_SIZE, "EFI PART", 8) || sector > head.size ||
         entry_size < sizeof type) {
         return false;
     }
-    for (uint64_t i = 0, at = sector * DISK_SECTOR_SIZE; i < count && at < head.size;
+    for (uint64_t i = 0, at = sector * DISK_FORMAT_SECTOR_SIZE; i < count && at < head.size;
          i++, at += entry_size) {
         if (stands_at(head, at, type, sizeof type - 1)) {
             return true;
@@ -132,7 +132,7 @@ bool disk_has_efi_partition(struct view head)
 
 bool disk_is_kernel(struct view head)
 {
-    return stands_at(head, DISK_SECTOR_SIZE + 2, "HdrS", 4);
+    return stands_at(head, DISK_FORMAT_SECTOR_SIZE + 2, "HdrS", 4);
 }
 
 static enum status refuse_resting(struct refusal *ret_refusal)
@@ -200,13 +200,15 @@ static enum status vmdk_check(struct view head, struct refusal *ret_refusal)
     (void)reader_u64_le(&reader);
     offset = reader_u64_le(&reader);
     size = reader_u64_le(&reader);
-    if (reader.bad || offset == 0 || size == 0 || offset > DISK_HEAD_SIZE / DISK_SECTOR_SIZE ||
-        size > DISK_HEAD_SIZE / DISK_SECTOR_SIZE ||
-        (offset + size) * DISK_SECTOR_SIZE > head.size) {
+    if (reader.bad || offset == 0 || size == 0 ||
+        offset > DISK_HEAD_SIZE / DISK_FORMAT_SECTOR_SIZE ||
+        size > DISK_HEAD_SIZE / DISK_FORMAT_SECTOR_SIZE ||
+        (offset + size) * DISK_FORMAT_SECTOR_SIZE > head.size) {
         return refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE,
                       "a VMDK without a description: convert it first (qemu-img convert)");
     }
-    text = (struct view){head.data + offset * DISK_SECTOR_SIZE, size * DISK_SECTOR_SIZE};
+    text =
+        (struct view){head.data + offset * DISK_FORMAT_SECTOR_SIZE, size * DISK_FORMAT_SECTOR_SIZE};
     /* QEMU looks for a parent in the second sector, wherever the header says that the text is. */
     if (capacity == 0 || has_text(head, "parentFileNameHint") ||
         !has_text(text, "parentCID=ffffffff") ||
@@ -246,7 +248,7 @@ static bool is_text(struct view head)
             return false;
         }
     }
-    return head.size >= DISK_SECTOR_SIZE && memchr(head.data, '\n', head.size);
+    return head.size >= DISK_FORMAT_SECTOR_SIZE && memchr(head.data, '\n', head.size);
 }
 
 static enum status others_check(struct view head, struct refusal *ret_refusal)

@@ -12,7 +12,7 @@
 enum {
     DISK_HEAD_SIZE = 64 * 1024, /* that is looked at; less only of a shorter file */
     DISK_TAIL_SIZE = 512,
-    DISK_SECTOR_SIZE = 512,
+    DISK_FORMAT_SECTOR_SIZE = 512,
 };
 
 enum disk_format {

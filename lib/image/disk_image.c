@@ -37,10 +37,10 @@ enum status disk_image_inspect(int fd, const struct disk_claim *claim, bool may_
     }
     TRY(disk_format_detect(claim, head, (struct view){tail, (size_t)tail_size}, &ret_image->format,
                            ret_refusal));
-    if (ret_image->format == DISK_RAW && size % DISK_SECTOR_SIZE != 0) {
+    if (ret_image->format == DISK_RAW && size % DISK_FORMAT_SECTOR_SIZE != 0) {
         return refuse(ret_refusal, REFUSAL_NO_DISK_IMAGE,
                       "no disk: %" PRIu64 " bytes are no whole number of sectors of %d",
-                      (uint64_t)size, DISK_SECTOR_SIZE);
+                      (uint64_t)size, DISK_FORMAT_SECTOR_SIZE);
     }
     return STATUS_OK;
 }

@@ -139,7 +139,7 @@ TEST(a_parent_is_found_where_qemu_looks_for_it_and_not_only_where_the_header_poi
 
     vmdk_make(file, "parentFileNameHint=\"x\"\n");
     file->head[28] = 40;
-    put(&file->head[(size_t)40 * DISK_SECTOR_SIZE], harmless, sizeof harmless);
+    put(&file->head[(size_t)40 * DISK_FORMAT_SECTOR_SIZE], harmless, sizeof harmless);
     assert_no_disk(file, "rests on another file");
 }
 
