@@ -37,6 +37,7 @@ struct memory {
     struct disk_state state;
     size_t version;
     uint64_t generation;
+    bool is_base; /* it has no write of its writer yet */
 };
 
 struct counts {
@@ -194,12 +195,14 @@ static const struct version *version_from(const struct world *world, size_t firs
     return NULL;
 }
 
-/* What the coordinator's memory lets pass, whoever holds the files. */
+/* What the coordinator's memory lets pass, whoever holds the files. If it was put back it may name
+ * a writer twice, and only a remembered write tells the two apart. */
 static bool is_allowed(const struct world *world, const struct version *seen)
 {
     const struct memory *known = &world->known;
+    size_t first = known->is_base ? 0 : known->version + 1;
 
-    for (size_t i = known->version + 1; i < world->version_count && !known->state.closed; i++) {
+    for (size_t i = first; i < world->version_count && !known->state.closed; i++) {
         if (world->versions[i].writer == known->state.writer && shows(seen, &world->versions[i])) {
             return true;
         }
@@ -348,6 +351,8 @@ static void remember(struct world *world, struct disk_state state)
 {
     ASSERT(world->earlier_count < ARRAY_SIZE(world->earlier));
     world->earlier[world->earlier_count++] = world->known;
+    world->known.is_base = world->known.is_base && same_place(&state, &world->known.state) &&
+                           state.writer == world->known.state.writer;
     world->known.state = state;
     world->known.version = world->flushed;
     if (world->known.generation < state.writer) {
@@ -397,6 +402,7 @@ static void commit(struct world *world)
     state.writer = world->known.generation;
     state.closed = false;
     remember(world, state);
+    world->known.is_base = true;
     world->phase = COMMITTED;
 }
 
