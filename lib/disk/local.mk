@@ -10,6 +10,7 @@ lib_disk_libdisk_a_SOURCES = \
 	%D%/store_log.c %D%/store_log.h \
 	%D%/store_open.c \
 	%D%/store_read.c \
+	%D%/store_recent.c %D%/store_recent.h \
 	%D%/store_tree.c %D%/store_tree.h \
 	%D%/store_write.c
 LINK_DISK = lib/disk/libdisk.a $(LINK_CRYPTO)

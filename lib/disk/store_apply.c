@@ -140,8 +140,14 @@ static enum status copy_run(struct store *store, const struct store_move *moves,
 {
     for (size_t at = 0, near; at < count; at += near) {
         uint8_t *part = store->buffer + at * STORE_BLOCK_SIZE;
+        const uint8_t *recent = store_recent_find(&store->recent, &store->log, moves[at].entry);
         uint64_t first = position_of(store, &moves[at]);
 
+        if (recent) {
+            memcpy(part, recent, STORE_BLOCK_SIZE);
+            near = 1;
+            continue;
+        }
         near = count_near(store, &moves[at], count - at, STORE_BUFFER_BLOCKS - at);
         TRY(store_log_read(&store->log, first, part,
                            position_of(store, &moves[at + near - 1]) - first + 1));

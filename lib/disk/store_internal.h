@@ -2,7 +2,7 @@
 #ifndef TCCP_DISK_STORE_INTERNAL_H
 #define TCCP_DISK_STORE_INTERNAL_H
 
-#include "lib/disk/store_log.h"
+#include "lib/disk/store_recent.h"
 #include "lib/disk/store_tree.h"
 
 enum { STORE_BUFFER_BLOCKS = STORE_HEADER_BLOCKS_MAX + STORE_WRITE_BLOCKS_MAX };
@@ -31,6 +31,7 @@ struct store {
     struct store_keys keys;
     struct store_head head; /* in force */
     struct store_log log;
+    struct store_recent recent;
     struct store_tree *tree;
     struct store_round round;
     uint8_t *buffer;           /* STORE_BUFFER_BLOCKS, aligned; holds nothing between calls */

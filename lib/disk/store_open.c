@@ -259,6 +259,7 @@ void store_free(struct store *store)
         return;
     }
     store_tree_free(store->tree);
+    store_recent_free(&store->recent);
     store_log_free(&store->log);
     store_keys_free(&store->keys);
     free(store->round.moves);

@@ -82,7 +82,10 @@ static enum status write_record(struct store *store, struct store_record record,
     record.tags = (struct view){(const uint8_t *)tags, record.block_count * AEAD_TAG_SIZE};
     TRY(encrypt_blocks(store, &record, data, tags));
     TRY(write_chunks(store, &record));
-    return store_append(store, &record);
+    TRY(store_append(store, &record));
+    store_recent_add(&store->recent, &store->log, &record,
+                     store->buffer + store_header_blocks(&record) * STORE_BLOCK_SIZE);
+    return STATUS_OK;
 }
 
 enum status store_write(struct store *store, uint64_t offset, struct view data)

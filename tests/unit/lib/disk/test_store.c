@@ -728,6 +728,20 @@ TEST(no_write_waits_for_much_of_the_log_and_an_opening_reads_little)
     assert_in_range(the.folder.blocks_read, 1, 128);
 }
 
+TEST(rounds_do_not_read_the_short_writes_that_they_copy)
+{
+    uint64_t chance = 1;
+
+    the.log_size = 2 * MIB;
+    start_empty();
+    the.folder.reads = 0;
+    for (size_t i = 0; i < 1000; i++) {
+        assert_ok(put(chance_below(&chance, STORE_LEAF_SLOTS), 1, 1));
+    }
+    assert_int_equal(the.folder.reads, 0);
+    assert_holds(0, STORE_LEAF_SLOTS, 1);
+}
+
 static size_t heap_in_use(void)
 {
     struct mallinfo2 heap = mallinfo2();
