@@ -31,6 +31,7 @@ enum {
 struct version {
     uint32_t blocks[BLOCKS];
     uint64_t writer;
+    size_t origin; /* its own index, or that of the version which was closed as this one */
 };
 
 struct memory {
@@ -200,7 +201,7 @@ static const struct version *version_from(const struct world *world, size_t firs
 static bool is_allowed(const struct world *world, const struct version *seen)
 {
     const struct memory *known = &world->known;
-    size_t first = known->is_base ? 0 : known->version + 1;
+    size_t first = known->is_base ? 0 : world->versions[known->version].origin + 1;
 
     for (size_t i = first; i < world->version_count && !known->state.closed; i++) {
         if (world->versions[i].writer == known->state.writer && shows(seen, &world->versions[i])) {
@@ -213,6 +214,7 @@ static bool is_allowed(const struct world *world, const struct version *seen)
 static size_t add_version(struct world *world, struct version version)
 {
     ASSERT(world->version_count < VERSIONS_MAX);
+    version.origin = world->version_count;
     world->versions[world->version_count] = version;
     return world->version_count++;
 }
@@ -485,7 +487,11 @@ static void run_guest(struct world *world)
     } else if (choice < 19) {
         remember(world, store_state(world->store));
     } else if (went_well(world, store_close(world->store))) {
+        /* If it goes on, a copy from before can still bring the writes that failed since. */
+        size_t origin = world->versions[world->current].origin;
+
         world->current = world->flushed = add_version(world, world->versions[world->current]);
+        world->versions[world->current].origin = origin;
         world->phase = CLOSED;
         if (below(world, 4) != 0) {
             remember(world, store_state(world->store));
