@@ -81,9 +81,11 @@ static struct disk_text copying_remark(const Tccp__VmStatus *vm, const char *wha
 static struct disk_text restore_remark(const Tccp__VmStatus *vm)
 {
     const char *name = vm->disk ? vm->disk->restore : "";
+    const struct disk_text what =
+        text_make("its disk goes back to %s%s", *name ? "the snapshot " : "a snapshot", name);
 
-    return text_make("its disk goes back to %s%s%s", *name ? "the snapshot " : "a snapshot", name,
-                     strcmp(vm->state, "launching") == 0 ? "" : " at its next start");
+    return strcmp(vm->state, "launching") == 0 ? copying_remark(vm, what.text)
+                                               : text_make("%s at its next start", what.text);
 }
 
 bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark)

@@ -267,6 +267,8 @@ TEST(other_verbs_tell_of_snapshots_and_copies)
     expect(restoring, "snapshot cancel-restore", NULL, "look other", EXIT_DONE, "as it was");
     expect(restoring, "disk list", NULL, "look", EXIT_DONE, "\"restore\": \"monday\"");
     expect(restoring, "start", NULL, "look start", EXIT_DONE, "from the snapshot monday");
+    expect(STORY({"launching", "ready", "restoring", .is_restoring = true, .copied_size = MIB}),
+           "get", NULL, "look", EXIT_DONE, "the snapshot monday: 1M of 64M");
     expect(STORY(TAKING), "snapshot list", NULL, "look", EXIT_DONE, "\"3M of 64M\"");
     expect(STORY({"migrating", .condition = "moving", .copied_size = MIB}), "list", NULL, "look",
            EXIT_DONE, "its disk is being copied: 1M of 64M");
