@@ -86,14 +86,11 @@ static enum status order_check(const struct image_order *order, struct refusal *
 static enum status disk_get(const struct image_order *order, struct image_set *set,
                             struct refusal *ret_refusal)
 {
-    static const atomic_bool never;
     const struct disk_place place = {order->disk_folder, order->vm};
-    struct disk_copying copying = {.is_cancelled =
-                                       order->is_cancelled ? order->is_cancelled : &never};
 
     if (order->restore != 0) {
         const enum status status =
-            disk_folder_restore(&place, order->restore, &copying, ret_refusal);
+            disk_folder_restore(&place, order->restore, order->restoring, ret_refusal);
 
         if (status == STATUS_FULL || status == STATUS_IO) {
             return refuse(ret_refusal, REFUSAL_DISK_MISSING, "the snapshot cannot be copied: %s",

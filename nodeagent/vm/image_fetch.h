@@ -37,6 +37,7 @@ struct image_order {
     const char *disk_folder;   /* of a disk that lasts; NULL: it has an overlay */
     enum disk_opening disk_opening;
     uint64_t restore; /* the snapshot whose files take the disk's place first; 0: none */
+    struct disk_copying *restoring; /* of that */
 };
 
 /*

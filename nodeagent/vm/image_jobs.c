@@ -12,6 +12,7 @@ struct image_job {
     uv_thread_t thread;
     struct image_order order;
     atomic_bool is_cancelled, is_over;
+    struct disk_copying restoring;
     struct image_result result; /* the thread's, until is_over */
     void (*done)(void *argument, struct image_result *result);
     void *argument;
@@ -81,7 +82,8 @@ enum status image_job_start(struct image_jobs *jobs, const struct image_order *o
                               .done = done,
                               .argument = argument};
     job->order.cache = jobs->cache;
-    job->order.is_cancelled = &job->is_cancelled;
+    job->order.is_cancelled = job->restoring.is_cancelled = &job->is_cancelled;
+    job->order.restoring = &job->restoring;
     if (uv_thread_create_ex(&job->thread, &options, job_work, job) != 0) {
         free(job);
         return STATUS_NO_MEMORY;
@@ -94,6 +96,11 @@ enum status image_job_start(struct image_jobs *jobs, const struct image_order *o
 void image_job_cancel(struct image_job *job)
 {
     atomic_store(&job->is_cancelled, true);
+}
+
+const struct disk_copying *image_job_restoring(const struct image_job *job)
+{
+    return &job->restoring;
 }
 
 enum status image_jobs_open(uv_loop_t *loop, const struct image_cache_config *config,

@@ -27,11 +27,14 @@ WARN_UNUSED enum status image_jobs_open(struct uv_loop_s *loop,
 void image_jobs_close(struct image_jobs *jobs);
 
 /* done() runs once, on the loop, and the job is gone then. What the order points to has to last
- * until then; its cache and is_cancelled are set here. STATUS_BUSY beyond IMAGE_JOBS_MAX. */
+ * until then; its cache, is_cancelled and restoring are set here. STATUS_BUSY beyond
+ * IMAGE_JOBS_MAX. */
 WARN_UNUSED enum status image_job_start(struct image_jobs *jobs, const struct image_order *order,
                                         void (*done)(void *argument, struct image_result *result),
                                         void *argument, struct image_job **ret_job);
 /* done() follows soon: with STATUS_CLOSED, unless the job was as good as over. */
 void image_job_cancel(struct image_job *job);
+/* How far the order's snapshot is restored. */
+const struct disk_copying *image_job_restoring(const struct image_job *job);
 
 #endif

@@ -592,6 +592,7 @@ static enum status fetch_start(struct vm_entry *entry)
     entry_disk_fetch(entry, &order);
     TRY(image_job_start(entry->vms->image_jobs, &order, done_fetch, entry, &entry->fetch));
     entry->calls++;
+    entry_restore_follow(entry);
     return STATUS_OK;
 }
 

@@ -1,5 +1,5 @@
 /* A snapshot of a VM that runs: its store copies the files while the guest writes, and cuts the
- * copy off at a flush (docs/PROTOCOL.md, section 13). */
+ * copy off at a flush (docs/PROTOCOL.md, section 13). And the progress of one that is restored. */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/net/timer.h"
@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-enum { LOOK_MS = 50 };
+enum { LOOK_MS = 50, RESTORE_TELL_MS = 1000 };
 
 enum snapshot_phase {
     SNAPSHOT_PHASE_NONE,
@@ -202,8 +202,38 @@ void entry_snapshot_take(struct vm_entry *entry, const struct disk_task *task)
     }
 }
 
+static void on_restore_timer(void *argument)
+{
+    struct vm_entry *entry = argument;
+    const struct disk_task task = {.place.vm = entry->record.vm,
+                                   .generation = entry->record.generation,
+                                   .number = entry->disk->order.restore};
+
+    if (entry->fetch) {
+        const struct disk_copying *copying = image_job_restoring(entry->fetch);
+
+        vms_tell_copying(entry->vms, &task, atomic_load(&copying->copied_size),
+                         atomic_load(&copying->size));
+        timer_start(entry->disk->restore_timer, RESTORE_TELL_MS);
+    }
+}
+
+void entry_restore_follow(struct vm_entry *entry)
+{
+    struct entry_disk *disk = entry->disk;
+
+    if (disk && disk->order.restore != 0 &&
+        timer_new(entry->vms->config.loop, on_restore_timer, entry, &disk->restore_timer) ==
+            STATUS_OK) {
+        timer_start(disk->restore_timer, RESTORE_TELL_MS);
+    }
+}
+
 void entry_snapshot_free(struct vm_entry *entry)
 {
+    if (entry->disk->restore_timer) {
+        timer_free(TAKE(entry->disk->restore_timer));
+    }
     if (entry->disk->snapshot) {
         timer_free(entry->disk->snapshot->timer);
         free(TAKE(entry->disk->snapshot));

@@ -107,6 +107,7 @@ struct entry_disk {
     uint64_t run_generation; /* of the last of them */
     bool asks_state, asks_why;
     struct entry_snapshot *snapshot; /* vm_snapshot.c; NULL: none was asked for */
+    struct timer *restore_timer;     /* likewise */
 
     /* For the coordinator; zeroes: there is none. */
     struct disk_state opened, noted, told;
@@ -299,8 +300,10 @@ void entry_disk_event(struct vm_entry *entry, const char *name);
 bool entry_disk_close(struct vm_entry *entry);
 void entry_disk_free(struct vm_entry *entry);
 
-/* --- vm_snapshot.c: of a VM that runs; likewise --- */
+/* --- vm_snapshot.c; likewise --- */
 
+/* Its fetch has begun: the coordinator hears how far that has come with a restore. */
+void entry_restore_follow(struct vm_entry *entry);
 /* VM_ACTION_SNAPSHOT. */
 void entry_snapshot_take(struct vm_entry *entry, const struct disk_task *task);
 /* DISK_TASK_MAKE_FILES is done. files: with STATUS_OK; they stay the caller's. */

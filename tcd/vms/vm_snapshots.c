@@ -113,13 +113,20 @@ void vm_snapshots_tidied(struct vm_orders *orders, const struct vm *vm, const st
 
 /* --- progress --- */
 
-/* Is a copy being made? *ret_number is then that of its snapshot, or 0 for a migration. */
+static bool is_being_restored(const struct vm *vm)
+{
+    return vm->state == VM_LAUNCHING && snapshot_to_restore(vm);
+}
+
+/* Is a copy being made? *ret_number is then that of the snapshot that is restored or taken, or 0
+ * for a migration. */
 static bool is_being_copied(const struct vm *vm, uint64_t *ret_number)
 {
-    const struct vm_snapshot *wanted = snapshot_wanted(vm);
+    const struct vm_snapshot *snapshot =
+        is_being_restored(vm) ? snapshot_to_restore(vm) : snapshot_wanted(vm);
 
-    *ret_number = wanted ? wanted->number : 0;
-    return wanted || (vm->state == VM_MIGRATING && vm_disk_is_local(vm));
+    *ret_number = snapshot ? snapshot->number : 0;
+    return snapshot || (vm->state == VM_MIGRATING && vm_disk_is_local(vm));
 }
 
 const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders, const struct vm *vm)
@@ -147,8 +154,8 @@ void vm_snapshots_copying(struct vm_orders *orders, const struct vm *vm, const s
     uint64_t number;
 
     if (!is_being_copied(vm, &number) || report->number != number ||
-        !(number == 0 ? vm->owner.registration == node->registration.id
-                      : is_from_taker(vm, node, report))) {
+        !(number == 0 || is_being_restored(vm) ? vm->owner.registration == node->registration.id
+                                               : is_from_taker(vm, node, report))) {
         return;
     }
     news = &news_of(orders, vm)->copy;

@@ -318,9 +318,23 @@ survives() {
     eventually 30 n1 tc1 tc2 tc3 -- [ ! -e "$left" ]
 }
 
-@test "a restore brings back what the snapshot had, and no later row" {
+shows_restore() {
+    customer vm get web | grep -q 'back to the snapshot before-upgrade: [1-9].* of [1-9]'
+}
+
+@test "a restore shows its progress, and brings back what the snapshot had, and no later row" {
+    local restore
+
     run -5 perimeter_ctl vm snapshot restore web before-upgrade --yes
-    customer vm snapshot restore web before-upgrade --yes --wait
+    # The start stands still behind the copy, where it opens the image.
+    : >hold
+    process_start slow-disk "$TOP_BUILDDIR/tests/support/slow_folder" "$perimeter/$(node_of web)/state/images" nodeagent hold
+    eventually 30 slow-disk -- grep -qs '^fanotify ino' "/proc/$(process_pid slow-disk)"/fdinfo -r
+    customer vm snapshot restore web before-upgrade --yes --wait 3>&- &
+    restore=$!
+    eventually 60 n1 n2 -- shows_restore
+    process_end slow-disk
+    wait $restore
     boots_with web "$(cat snapshot.has)"
     [ "$rows" -lt "$(cat snapshot.lacks)" ]
 }

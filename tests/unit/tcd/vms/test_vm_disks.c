@@ -556,6 +556,32 @@ TEST(progress_counts_from_the_taker_for_the_present_attempt_and_never_exceeds_th
     assert_int_equal(vm_orders_copy_progress(world.orders, vm()).size, 0);
 }
 
+TEST(a_restore_has_the_progress_that_its_node_reports_however_long_it_takes)
+{
+    const struct disk_state last = fixture_disk_state(1, 5, true);
+    uint64_t generation;
+
+    bring_up();
+    (void)report(0, EVENT(ENDED), last);
+    (void)told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a");
+    (void)answer(0, EVENT(SNAPSHOT_TAKEN), 1, NULL);
+    (void)told_when_owner(COMMAND_SNAPSHOT_RESTORED, "a");
+    say_progress(0, 1, 7, 100);
+    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).size, 0);
+    (void)told_when_owner(COMMAND_RESTART_AUTHORIZED, "");
+    generation = vm()->generation;
+    for (uint64_t copied = 1; copied <= 100; copied++) {
+        (void)told_after(10 * 60 * 1000);
+        say_progress(0, 1, copied, 100);
+        say_progress(1, 1, 200, 200);
+        say_progress(0, 0, 200, 200);
+        assert_int_equal(vm_orders_copy_progress(world.orders, vm()).copied_size, copied);
+    }
+    assert_true(vm()->state == VM_LAUNCHING && vm()->generation == generation);
+    (void)report(0, EVENT(DISK_OPENED), vm()->disk.state);
+    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).size, 0);
+}
+
 /* --- exports --- */
 
 static void two_snapshots_take(void)
