@@ -19,7 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { SEED_COUNT = 60, LONG_SEED_COUNT = 1000, COMMAND_COUNT = 250, NODES = 3, VM = 1 };
+enum { SEED_COUNT = 60, LONG_SEED_COUNT = 4000, COMMAND_COUNT = 250, NODES = 3, VM = 1 };
 enum { LOCAL_NODE = NODES - 1 }; /* the others share a folder */
 
 enum { SHARED = NODES, FILES_MAX = 64 };
