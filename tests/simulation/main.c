@@ -60,6 +60,7 @@ static bool passes(unsigned replicas, uint64_t seed, struct broken broken, bool 
 
 static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
 {
+    uint64_t disk_steps = 0;
     unsigned failures = 0;
 
     for (uint64_t seed = first; seed <= last; seed++) {
@@ -67,7 +68,9 @@ static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool ver
             keep(replicas, seed);
             failures++;
         }
+        disk_steps += world.oracle.disk_steps;
     }
+    printf("# %llu commands about VMs whose disks last\n", (unsigned long long)disk_steps);
     return failures == 0;
 }
 

@@ -377,6 +377,9 @@ void oracle_applied(struct world *world, const struct replica *replica,
     uint64_t revision = registry_revision(replica->registry);
     struct digest digest = registry_digest(replica->registry);
     struct digest root = merkle_root(registry_audit(replica->registry));
+    const unsigned vm = command_kind_rests(command->kind) & RESTS_GENERATION
+                            ? world_vm_number(&command->vm.vm)
+                            : VM_MAX;
 
     if (revision >= HISTORY_MAX || revision > oracle->history_count + 1) {
         world_fail(world, "revision %llu is out of bounds", (unsigned long long)revision);
@@ -397,11 +400,8 @@ void oracle_applied(struct world *world, const struct replica *replica,
     oracle->history[revision] = digest;
     oracle->roots[revision] = root;
     oracle->repeats += outcome->repeated;
+    oracle->disk_steps += vm < VM_MAX && disk_lasts(vm);
     if (world->trace) {
-        unsigned vm = command_kind_rests(command->kind) & RESTS_GENERATION
-                          ? world_vm_number(&command->vm.vm)
-                          : VM_MAX;
-
         printf("# %6llu ms replica %u: %s: %s%s, VM %u, generation %llu, id %llu\n",
                (unsigned long long)world_now(world), replica->index,
                command_kind_name(command->kind),

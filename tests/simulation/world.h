@@ -251,6 +251,7 @@ struct oracle {
     struct stamp remembered[VM_MAX];
     uint64_t openings, handovers, acceptances, erasures;
     uint64_t snapshots, restores, moves, spares;
+    uint64_t disk_steps; /* commands about a VM whose disk lasts, accepted or refused */
     uint64_t withdrawals, evacuations;
     uint64_t releases, migrations, reverts, restarts, readoptions, refusals, repeats;
 };
