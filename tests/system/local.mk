@@ -116,9 +116,12 @@ tests_system_test_port_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_filter_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 
-# Only for ./check --all: the tests of cards on Debian's kernel, and four images that are built and booted.
-LONG_TESTS = %D%/test_port_kernel.sh %D%/ordinary_images.bats
+# Only for ./check --all: 500 kills around a disk, the tests of cards on Debian's kernel, and four images that are built
+# and booted.
+check_PROGRAMS += tests/support/recorder_watch
+LONG_TESTS = %D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats
 TESTS += $(LONG_TESTS)
+tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
 tests/system/quickstart.log: TEST_LIMIT_S = 2000
 tests/system/ordinary_images.log: TEST_LIMIT_S = 5400
