@@ -171,6 +171,19 @@ boot_id_is_not() {
     [ "$(in_web cat /sys/block/vda/size)" = $((20 << 21)) ]
 }
 
+@test "its backup is imported as a new instance, with what it wrote and its users' keys" {
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "one more emulated boot: ./check --all; backups.bats imports a small guest"
+    as_customer
+    in_web 'echo kept >written && sudo rm /etc/mark && sync'
+    tccpctl vm export web backup
+    tccpctl vm import backup --name web2
+    # Only under its own host key, and at its own address.
+    wait_until 600 tccpctl vm ssh debian@web2 -i id_ed25519 -F none -- -o BatchMode=yes \
+        '[ "$(hostname) $(cat written)" = "web2 kept" ] && test ! -e /etc/mark'
+    tccpctl vm stop web2 --force --wait
+    run -1 grep -rlaF $MARK backup
+}
+
 @test "it shuts down when it is stopped, and its user data was in no file of the perimeter" {
     as_customer
     tccpctl vm stop web --grace 10m --wait
