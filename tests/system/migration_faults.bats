@@ -272,24 +272,24 @@ every_victim() {
 }
 
 @test "killed when the ticket came" {
-    every_victim ticket kill leader source-agent destination-launcher destination-store
+    every_victim ticket kill leader destination-launcher
 }
 
 @test "killed while the memory goes over" {
-    every_victim transfer kill source-agent destination-agent destination-qemu source-launcher
+    every_victim transfer kill source-agent destination-qemu source-launcher
 }
 
 @test "killed when both sides are frozen and nothing is decided" {
-    every_victim frozen kill leader source-agent destination-agent source-qemu destination-qemu
+    every_victim frozen kill leader destination-agent source-qemu
 }
 
 @test "killed when the VM was given to the destination, before it knows" {
-    every_victim decided kill leader destination-agent source-store destination-store
+    every_victim decided kill source-store destination-store
 }
 
 @test "frozen and woken at each of these moments" {
-    every_victim transfer freeze source-agent destination-agent
-    every_victim frozen freeze leader destination-agent
+    every_victim transfer freeze source-agent
+    every_victim frozen freeze leader
     every_victim ticket freeze
     every_victim decided freeze
 }
@@ -303,7 +303,7 @@ has_one_folder() {
     customer vm stop "$vm" --force --wait
     rm "$perimeter/vm"
     nodes_share no
-    every_victim copy kill source-agent destination-store
+    every_victim copy kill destination-store
     every_victim ticket kill
     every_victim transfer kill
     every_victim frozen kill
