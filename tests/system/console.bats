@@ -146,6 +146,8 @@ terminal_shows() {
     terminal_shows 'never sent off'
     printf '\003' >&8
     terminal_shows '\^C'
+    # The guest's shell ends by that, and what is typed before the next one prompts is lost.
+    eventually 60 -- grep -qPaz '(?s)\^C.*guest# ' "$seen/terminal"
     # shellcheck disable=SC2016  # the guest's
     printf 'echo woke$((1 + 2))\r' >&8
     terminal_shows woke3
