@@ -69,7 +69,7 @@ TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
 TESTS += %D%/guest.bats %D%/console.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
-TESTS += %D%/disks.bats %D%/uefi_variables.bats
+TESTS += %D%/disks.bats
 TESTS += %D%/disks.bats
 # Export, import and copy.
 TESTS += %D%/backups.bats
@@ -119,7 +119,7 @@ tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 # Only for ./check --all: 500 kills around a disk, the tests of cards on Debian's kernel, and four images that are built
 # and booted.
 check_PROGRAMS += tests/support/recorder_watch
-LONG_TESTS = %D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats
+LONG_TESTS = %D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats
 TESTS += $(LONG_TESTS)
 tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
