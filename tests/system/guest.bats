@@ -274,13 +274,14 @@ END
     web '.last_lines[]' | grep -q 'guest: shutting down'
 }
 
-@test "it starts again with its address, its disk and more memory; when its QEMU is killed, its last lines are quoted" {
+@test "it starts again with its address, its disk and a new size; when its QEMU is killed, its last lines are quoted" {
     run -64 customer vm resize web
     run -64 customer vm resize web --memory 1K
-    customer vm resize web --memory 256M
+    customer vm resize web --memory 256M --vcpu 2
     customer vm start web --wait
     eventually 90 n1 n2 -- has_booted 5
     [ "$(guest_do 'grep MemTotal /proc/meminfo' | tr -dc 0-9)" -gt $((160 * 1024)) ]
+    [ "$(guest_do 'grep -c ^processor /proc/cpuinfo' | tr -dc 0-9)" = 2 ]
     run -1 customer vm resize web --vcpu 2
     [[ $output == *"stop it first"* ]]
     guest_do "echo $MARK >/dev/console"
