@@ -194,7 +194,7 @@ plant() {
 
 # How many lines of the nodes' and members' logs have this event.
 count_of() {
-    cat "$run"/n?.log "$run"/tc?.log | grep -c -- " $1 " || true
+    cat "$run"/n?.log "$run"/tc?.log | grep -c -- " $1 " || true # grep fails when it counts 0.
 }
 
 count_is_above() {
