@@ -435,6 +435,7 @@ enum status record_restore(struct registry *registry, const Tccp__Log__SnapshotR
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_REFERENCE_DATA:
         return reference_restore_data(registry, record->reference_data);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_END:
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SECOND_DISK:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND__NOT_SET:
     case _TCCP__LOG__SNAPSHOT_RECORD__KIND__CASE_IS_INT_SIZE:
         break;

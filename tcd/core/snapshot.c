@@ -198,6 +198,7 @@ static unsigned place_of(const Tccp__Log__SnapshotRecord *record)
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_NODE:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SESSION:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SEEN:
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SECOND_DISK:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND__NOT_SET:
     case _TCCP__LOG__SNAPSHOT_RECORD__KIND__CASE_IS_INT_SIZE:
         break;

@@ -237,6 +237,7 @@ static bool take_event(struct vm_orders *orders, const struct vm *vm, const stru
     case TCCP__VM_EVENT__VM_EVENT_EXPORT_FAILED:
         vm_exports_heard(orders, vm, node, report, detail);
         return true;
+    case TCCP__VM_EVENT__VM_EVENT_ATTACH_FAILED:
     case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
     case _TCCP__VM_EVENT_IS_INT_SIZE:
         break;
