@@ -10,6 +10,7 @@
 
 enum {
     DISK_SECTOR_SIZE = 512,
+    DISK_SLOT_COUNT = 8,          /* of one VM: 0 has its first disk, the others second disks */
     DISK_SNAPSHOT_COUNT_MAX = 16, /* of one disk */
     DISK_NOTE_COUNT_MAX = 1024,   /* in one DiskNotes */
 };

@@ -32,7 +32,10 @@ static struct digest channel_info(const char *tag, const struct scope *scope,
     struct canonical info = canonical_begin(tag, scope);
 
     canonical_field(&info, view_string(directions[receiver]));
-    canonical_field(&info, view_string(channels[channel]));
+    canonical_field(&info, view_string(channels[channel < CHANNEL_DISK ? channel : CHANNEL_DISK]));
+    if (channel > CHANNEL_DISK) {
+        canonical_number(&info, channel - CHANNEL_DISK);
+    }
     return canonical_hash(&info);
 }
 

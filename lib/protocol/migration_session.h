@@ -12,6 +12,7 @@
 
 #include "lib/base/canonical.h"
 #include "lib/base/secret.h"
+#include "lib/protocol/disk_state.h"
 #include "lib/protocol/migration_side.h"
 
 /* The session's application protocol. */
@@ -31,7 +32,16 @@ enum {
     MIGRATION_CHANNEL_GREETING_SIZE = MIGRATION_CHANNEL_MAGIC_SIZE + SHA256_SIZE,
 };
 
-enum migration_channel { CHANNEL_MEMORY, CHANNEL_DISK, CHANNEL_TPM };
+enum migration_channel {
+    CHANNEL_MEMORY,
+    CHANNEL_TPM,
+    CHANNEL_DISK, /* of slot 0; those of the other slots follow */
+    CHANNEL_COUNT = CHANNEL_DISK + DISK_SLOT_COUNT,
+};
+static inline enum migration_channel migration_disk_channel(unsigned slot)
+{
+    return (enum migration_channel)(CHANNEL_DISK + slot);
+}
 
 /* secret: K_S, of its size. Public: both sides report it, and the coordinator's decision names it.
  */

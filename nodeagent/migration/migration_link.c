@@ -65,8 +65,8 @@ struct migration_link {
     struct digest session;
     char reason[REASON_SIZE]; /* why the last attempt failed, or the link */
     struct console *console;
-    bool has_disk_channel;
-    int memory_fd, disk_fd; /* channels that are there and not handed on; else -1 */
+    unsigned disk_slots;
+    int fds[CHANNEL_COUNT]; /* channels that are there and not handed on; else -1 */
 
     /* source */
     char address[ADDRESS_TEXT_SIZE];
@@ -157,8 +157,10 @@ static void session_drop(struct migration_link *link, const char *reason)
     struct connection *connection = TAKE(link->connection);
 
     channel_give_up(link);
-    fd_close(&link->memory_fd);
-    fd_close(&link->disk_fd);
+    for (enum migration_channel channel = 0; channel < CHANNEL_COUNT; channel++) {
+        fd_close(&link->fds[channel]);
+        link->expected.has_token[channel] = false;
+    }
     migration_log_free(TAKE(link->log));
     if (migration_link_awaits_log(link)) {
         console_give_up(link->console);
@@ -167,9 +169,8 @@ static void session_drop(struct migration_link *link, const char *reason)
         connection_disown(connection);
         connection_abort(connection, STATUS_REFUSED, reason);
     }
-    link->expected.has_session = link->expected.has_token = link->expected.has_disk_token = false;
-    secret_wipe(&link->expected.disk_token, sizeof link->expected.disk_token);
-    secret_wipe(&link->expected.token, sizeof link->expected.token);
+    link->expected.has_session = false;
+    secret_wipe(link->expected.tokens, sizeof link->expected.tokens);
     /* The owner may use what it was given until it closes the link. */
     if (link->phase != LINK_READY) {
         secret_free(&link->secret);
@@ -247,38 +248,37 @@ static void ready(struct migration_link *link, int fd)
     link->callbacks.on_ready(link->argument, fd, secret_view(&secret), &session);
 }
 
-int migration_link_take_disk_channel(struct migration_link *link)
+int migration_link_take_disk_channel(struct migration_link *link, unsigned slot)
 {
-    return fd_take(&link->disk_fd);
+    return fd_take(&link->fds[migration_disk_channel(slot)]);
 }
 
-static bool lacks_disk_channel(const struct migration_link *link)
+static bool has_channel(const struct migration_link *link, enum migration_channel channel)
 {
-    return link->has_disk_channel && link->disk_fd < 0;
+    return channel < CHANNEL_DISK ? channel == CHANNEL_MEMORY
+                                  : (link->disk_slots >> (channel - CHANNEL_DISK) & 1) != 0;
 }
 
-static void channel_has_come(struct migration_link *link)
+/* That is still missing; the memory's is the last. */
+static enum migration_channel next_channel(const struct migration_link *link)
 {
-    ASSERT(link->phase == LINK_ANSWERED);
-    if (link->memory_fd >= 0 && !lacks_disk_channel(link)) {
-        ready(link, fd_take(&link->memory_fd));
+    for (enum migration_channel channel = CHANNEL_DISK; channel < CHANNEL_COUNT; channel++) {
+        if (has_channel(link, channel) && link->fds[channel] < 0) {
+            return channel;
+        }
     }
+    return CHANNEL_MEMORY;
 }
 
-static void on_channel(void *argument, int fd)
+static void on_channel(void *argument, enum migration_channel channel, int fd)
 {
     struct migration_link *link = argument;
 
-    link->memory_fd = fd;
-    channel_has_come(link);
-}
-
-static void on_disk_channel(void *argument, int fd)
-{
-    struct migration_link *link = argument;
-
-    link->disk_fd = fd;
-    channel_has_come(link);
+    ASSERT(link->phase == LINK_ANSWERED);
+    link->fds[channel] = fd;
+    if (link->fds[CHANNEL_MEMORY] >= 0 && next_channel(link) == CHANNEL_MEMORY) {
+        ready(link, fd_take(&link->fds[CHANNEL_MEMORY]));
+    }
 }
 
 static void token_of(const struct migration_link *link, enum migration_channel channel,
@@ -294,7 +294,7 @@ static enum status say_greeting(const struct migration_link *link, int fd)
     uint8_t greeting[MIGRATION_CHANNEL_GREETING_SIZE] = MIGRATION_CHANNEL_MAGIC;
     struct digest token;
 
-    token_of(link, lacks_disk_channel(link) ? CHANNEL_DISK : CHANNEL_MEMORY, &token);
+    token_of(link, next_channel(link), &token);
     memcpy(greeting + MIGRATION_CHANNEL_MAGIC_SIZE, token.bytes, sizeof token.bytes);
     return send(fd, greeting, sizeof greeting, MSG_NOSIGNAL) == sizeof greeting ? STATUS_OK
                                                                                 : STATUS_IO;
@@ -323,8 +323,8 @@ static void on_channel_connected(uv_connect_t *request, int error)
             (void)close(fd);
         }
         attempt_over(link, "the channel cannot be used");
-    } else if (lacks_disk_channel(link)) {
-        link->disk_fd = fd;
+    } else if (next_channel(link) != CHANNEL_MEMORY) {
+        link->fds[next_channel(link)] = fd;
         dial_channel(link);
     } else {
         ready(link, fd);
@@ -361,7 +361,7 @@ static void dial_channel(struct migration_link *link)
         return;
     }
     /* The memory's channel is silent while a disk is copied, and no firewall is to forget it. */
-    if (link->has_disk_channel) {
+    if (link->disk_slots != 0) {
         (void)uv_tcp_keepalive(&channel->socket.tcp, 1, KEEP_ALIVE_S);
     }
     link->phase = LINK_DIALING_CHANNEL;
@@ -517,10 +517,12 @@ static void on_session(void *argument, struct connection *connection,
         return;
     }
     /* Expected before it is asked for: the channel may come as soon as the answer is out. */
-    token_of(link, CHANNEL_MEMORY, &link->expected.token);
-    token_of(link, CHANNEL_DISK, &link->expected.disk_token);
-    link->expected.has_token = true;
-    link->expected.has_disk_token = link->has_disk_channel;
+    for (enum migration_channel channel = 0; channel < CHANNEL_COUNT; channel++) {
+        if (has_channel(link, channel)) {
+            token_of(link, channel, &link->expected.tokens[channel]);
+            link->expected.has_token[channel] = true;
+        }
+    }
     status = say_hello(link);
     if (status != STATUS_OK) {
         attempt_over(link, "the session cannot begin: %s", status_text(status));
@@ -609,8 +611,10 @@ static enum status link_new(const struct migration_link_config *config, enum mig
     if (!link) {
         return STATUS_NO_MEMORY;
     }
-    link->memory_fd = link->disk_fd = -1;
-    link->has_disk_channel = config->has_disk_channel;
+    for (enum migration_channel channel = 0; channel < CHANNEL_COUNT; channel++) {
+        link->fds[channel] = -1;
+    }
+    link->disk_slots = config->disk_slots;
     link->loop = config->loop;
     link->ticket = *config->ticket;
     link->side = side;
@@ -645,7 +649,6 @@ enum status migration_link_expect(struct migration_port *port,
                                                  .verify = verify_source,
                                                  .on_session = on_session,
                                                  .on_channel = on_channel,
-                                                 .on_disk_channel = on_disk_channel,
                                                  .on_dropped = on_dropped,
                                                  .argument = link};
     TRY(migration_port_expect(port, &link->expected));

@@ -1,7 +1,7 @@
 /*
  * The connection between two node agents for one migration, on either side (docs/PROTOCOL.md,
  * section 5): a session under both TKs, checked against the ticket, from which both come to one
- * K_S; and the memory channel, a socket for QEMU. A disk that goes along has a second channel.
+ * K_S; and the memory channel, a socket for QEMU. Each disk that goes along has a channel too.
  *
  *     source: dialing --> hello said --> channel dialed --> ready
  *     destination: expecting --> hello answered --> ready
@@ -45,7 +45,7 @@ struct migration_link_config {
     const struct private_key *tk_sign;
     /* Whose log goes along; outlives the link. NULL, at both ends, for a VM that has none. */
     struct console *console;
-    bool has_disk_channel; /* the same at both ends */
+    unsigned disk_slots; /* bit n: the disk in slot n goes along; the same at both ends */
     struct migration_link_callbacks callbacks;
     void *argument;
 };
@@ -63,8 +63,8 @@ WARN_UNUSED enum status migration_link_expect(struct migration_port *port,
 WARN_UNUSED enum status migration_link_dial(const struct migration_link_config *config,
                                             const char *address, struct migration_link **ret_link);
 
-/* From on_ready on, once: the disk's channel, like channel_fd; -1 where there is none. */
-int migration_link_take_disk_channel(struct migration_link *link);
+/* From on_ready on, once: the channel of a slot's disk, like channel_fd; -1 where there is none. */
+int migration_link_take_disk_channel(struct migration_link *link, unsigned slot);
 
 /* These three ignore NULL. Source: the guest is frozen for good, and the rest of its log goes. */
 void migration_link_finish_log(struct migration_link *link);

@@ -122,18 +122,17 @@ static void take_channel(struct stranger *stranger)
 {
     const struct view token = {stranger->greeting + MIGRATION_CHANNEL_MAGIC_SIZE, SHA256_SIZE};
     struct migration_expected *found = NULL;
-    bool is_disk = false;
+    enum migration_channel channel = CHANNEL_MEMORY;
     int fd;
 
     /* Against all of them, so that the time taken says nothing about any. */
     for (struct migration_expected *expected = stranger->port->expected; expected;
          expected = expected->next) {
-        if (expected->has_token && secret_equal(token, digest_view(&expected->token))) {
-            found = expected;
-        }
-        if (expected->has_disk_token && secret_equal(token, digest_view(&expected->disk_token))) {
-            found = expected;
-            is_disk = true;
+        for (enum migration_channel i = 0; i < CHANNEL_COUNT; i++) {
+            if (expected->has_token[i] && secret_equal(token, digest_view(&expected->tokens[i]))) {
+                found = expected;
+                channel = i;
+            }
         }
     }
     if (!found) {
@@ -148,13 +147,8 @@ static void take_channel(struct stranger *stranger)
     fd = stranger->fd;
     stranger->fd = -1;
     stranger_end(stranger);
-    if (is_disk) {
-        found->has_disk_token = false;
-        found->on_disk_channel(found->argument, fd);
-    } else {
-        found->has_token = false;
-        found->on_channel(found->argument, fd);
-    }
+    found->has_token[channel] = false;
+    found->on_channel(found->argument, channel, fd);
 }
 
 /* No byte beyond the greeting is read: those are QEMU's, or tccp-disk's. */

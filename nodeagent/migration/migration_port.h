@@ -12,6 +12,7 @@
 #include "lib/crypto/keys.h"
 #include "lib/net/connection.h"
 #include "lib/protocol/migration_hello.h"
+#include "lib/protocol/migration_session.h"
 
 struct migration_port;
 
@@ -50,20 +51,17 @@ struct migration_expected {
      * connection over (connection_hand_over). */
     void (*on_session)(void *argument, struct connection *connection,
                        const struct migration_hello *hello);
-    /* A channel with the token, ready for QEMU (see migration_channel_prepare()). The descriptor is
-     * the callee's. */
-    void (*on_channel)(void *argument, int fd);
+    /* A channel with its token, ready for QEMU or a store (see migration_channel_prepare()). They
+     * come in any order. The descriptor is the callee's. */
+    void (*on_channel)(void *argument, enum migration_channel channel, int fd);
     /* The port does not wait for it any more, and has forgotten it. */
     void (*on_dropped)(void *argument, const char *reason);
     void *argument;
 
     bool has_session; /* no second one is taken; set by the port, cleared by the owner */
-    bool has_token;   /* set by the owner, cleared by the port: a token serves once */
-    struct digest token;
-    /* The same for the channel of a disk that goes along; the two come in either order. */
-    void (*on_disk_channel)(void *argument, int fd);
-    bool has_disk_token;
-    struct digest disk_token;
+    /* Set by the owner, cleared by the port: a token serves once. */
+    bool has_token[CHANNEL_COUNT];
+    struct digest tokens[CHANNEL_COUNT];
     struct migration_expected *next; /* of the port */
 };
 

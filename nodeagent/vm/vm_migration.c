@@ -357,7 +357,7 @@ static enum status disk_begin(struct vm_entry *entry, struct view secret)
 
     TRY(migration_channel_key(&move->scope, secret, CHANNEL_DISK, SIDE_DESTINATION, &key));
     config.key = secret_view(&key);
-    config.channel_fd = migration_link_take_disk_channel(move->link);
+    config.channel_fd = migration_link_take_disk_channel(move->link, 0);
     status = disk_move_start(&config, &move->disk_move);
     if (status != STATUS_OK) {
         (void)close(config.channel_fd);
@@ -418,7 +418,7 @@ static struct migration_link_config link_config(struct vm_entry *entry,
         .certificate = identity->certificate,
         .tk_sign = identity->tk_sign,
         .console = entry->guest ? entry->guest->console : NULL,
-        .has_disk_channel = has_local_disk(entry),
+        .disk_slots = has_local_disk(entry),
         .callbacks = {on_link_ready, on_link_failed},
         .argument = entry,
     };

@@ -286,13 +286,13 @@ TEST(every_channel_and_direction_has_a_key_and_a_token_of_its_own)
     struct vm_fixture *vm = *state;
     struct scope scopes[] = {vm->scope, vm_other_perimeter(vm), vm_other_epoch(vm)};
     struct view secrets[] = {VIEW_OF_ARRAY(vm->nonce), VIEW_OF_ARRAY(vm->key)};
-    struct digest seen[128];
+    struct digest seen[6 * (1 + 2 * SIDE_COUNT * CHANNEL_COUNT)];
     size_t count = 0;
 
     for (size_t scope = 0; scope < ARRAY_SIZE(scopes); scope++) {
         for (size_t secret = 0; secret < ARRAY_SIZE(secrets); secret++) {
             seen[count++] = migration_session_id(&scopes[scope], secrets[secret]);
-            for (unsigned i = 0; i < 6; i++) {
+            for (unsigned i = 0; i < SIDE_COUNT * CHANNEL_COUNT; i++) {
                 OWN(secret) struct secret key = {0};
 
                 migration_channel_token(&scopes[scope], secrets[secret],

@@ -14,14 +14,14 @@ TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 
 /* --- a disk that goes along --- */
 
-static void link_with_disk(struct fixture *fixture, bool at_source, bool at_destination)
+static void link_with_disk(struct fixture *fixture, unsigned at_source, unsigned at_destination)
 {
     struct migration_link_config config = config_of(fixture, &fixture->destination);
 
-    config.has_disk_channel = at_destination;
+    config.disk_slots = at_destination;
     assert_ok(migration_link_expect(fixture->port, &config, &fixture->destination.link));
     config = config_of(fixture, &fixture->source);
-    config.has_disk_channel = at_source;
+    config.disk_slots = at_source;
     assert_ok(migration_link_dial(&config, fixture->address, &fixture->source.link));
     turn_until(fixture, &fixture->source.is_ready);
 }
@@ -35,20 +35,27 @@ static void assert_carries(int from, int to, char sent)
     assert_int_equal(received, sent);
 }
 
-TEST(a_disk_has_a_channel_of_its_own)
+TEST(each_disk_has_a_channel_of_its_own)
 {
+    const unsigned slots = 1 << 0 | 1 << 2 | 1 << (DISK_SLOT_COUNT - 1);
     struct fixture *fixture = fixture_new(state);
-    int from, to;
 
-    link_with_disk(fixture, true, true);
+    link_with_disk(fixture, slots, slots);
     turn_until(fixture, &fixture->destination.is_ready);
-    from = migration_link_take_disk_channel(fixture->source.link);
-    to = migration_link_take_disk_channel(fixture->destination.link);
-    assert_int_equal(migration_link_take_disk_channel(fixture->source.link), -1);
-    assert_carries(from, to, 'd');
+    for (unsigned slot = 0; slot < DISK_SLOT_COUNT; slot++) {
+        const int from = migration_link_take_disk_channel(fixture->source.link, slot);
+        const int to = migration_link_take_disk_channel(fixture->destination.link, slot);
+
+        assert_int_equal(migration_link_take_disk_channel(fixture->source.link, slot), -1);
+        if (slots >> slot & 1) {
+            assert_carries(from, to, (char)('0' + slot));
+            (void)close(from);
+            (void)close(to);
+        } else {
+            assert_true(from < 0 && to < 0);
+        }
+    }
     assert_carries(fixture->source.fd, fixture->destination.fd, 'm');
-    (void)close(from);
-    (void)close(to);
     fixture_free(fixture);
 }
 
@@ -56,9 +63,9 @@ TEST(a_destination_that_expects_no_disk_takes_no_channel_for_one)
 {
     struct fixture *fixture = fixture_new(state);
 
-    link_with_disk(fixture, true, false);
+    link_with_disk(fixture, 1, 0);
     turn_until(fixture, &fixture->destination.is_ready);
-    assert_int_equal(migration_link_take_disk_channel(fixture->destination.link), -1);
+    assert_int_equal(migration_link_take_disk_channel(fixture->destination.link, 0), -1);
     assert_carries(fixture->source.fd, fixture->destination.fd, 'm');
     fixture_free(fixture);
 }

@@ -48,10 +48,11 @@ static void on_session(void *argument, struct connection *connection,
     fail_msg("a session");
 }
 
-static void on_channel(void *argument, int fd)
+static void on_channel(void *argument, enum migration_channel channel, int fd)
 {
     struct waiting *waiting = argument;
 
+    assert_int_equal(channel, CHANNEL_MEMORY);
     waiting->has_channel = true;
     waiting->channels++;
     waiting->fd = fd;
@@ -70,7 +71,8 @@ static void wait_in(struct waiting *waiting, uint64_t migration, const char *tok
 {
     *waiting = (struct waiting){
         .expected = {migration, refuse_all, on_session, on_channel, on_dropped, waiting,
-                     .has_token = true, .token = sha256(view_string(token))},
+                     .has_token[CHANNEL_MEMORY] = true,
+                     .tokens[CHANNEL_MEMORY] = sha256(view_string(token))},
         .fd = -1,
     };
 }
@@ -246,9 +248,9 @@ TEST(no_token_serves_where_none_is_expected)
     uint8_t zeroes[MIGRATION_CHANNEL_GREETING_SIZE] = MIGRATION_CHANNEL_MAGIC, greeting[36];
 
     greeting_of("token", greeting);
-    fixture->waiting.expected.has_token = false;
+    fixture->waiting.expected.has_token[CHANNEL_MEMORY] = false;
     assert_shut_within(fixture, stranger(fixture, greeting, sizeof greeting), WAIT_MS / 10);
-    fixture->waiting.expected.token = (struct digest){{0}};
+    fixture->waiting.expected.tokens[CHANNEL_MEMORY] = (struct digest){{0}};
     assert_shut_within(fixture, stranger(fixture, zeroes, sizeof zeroes), WAIT_MS / 10);
     assert_false(fixture->waiting.has_channel);
 }
