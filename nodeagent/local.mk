@@ -113,6 +113,7 @@ noinst_LIBRARIES += nodeagent/libvm.a
 nodeagent_libvm_a_SOURCES = \
 	%D%/migration/migration.c %D%/migration/migration.h \
 	%D%/migration/migration_steps.c %D%/migration/migration_steps.h \
+	%D%/qemu/drive.c %D%/qemu/drive.h \
 	%D%/qemu/launcher_client.c %D%/qemu/launcher_client.h \
 	%D%/qemu/power.c %D%/qemu/power.h \
 	%D%/qemu/power_steps.c %D%/qemu/power_steps.h \

@@ -1,9 +1,11 @@
 #include "lib/protocol/guest_machine.h"
 
+#include "lib/protocol/disk_state.h"
+
 #include <stdio.h>
 #include <string.h>
 
-enum { CARD_ADDRESS_FIRST = 0x8 };
+enum { CARD_ADDRESS_FIRST = 0x8, DISK_ADDRESS_BASE = CARD_ADDRESS_FIRST + GUEST_CARD_COUNT_MAX };
 
 #define ENTROPY                                                                                    \
     "-device", "virtio-rng-pci,rng=entropy,addr=0x4", "-object", "rng-builtin,id=entropy"
@@ -169,6 +171,19 @@ struct card_device guest_machine_card(const struct guest_machine *machine, unsig
                    index, mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], card->mtu,
                    CARD_ADDRESS_FIRST + index);
     return device;
+}
+
+struct disk_address guest_machine_disk_address(const struct guest_machine *machine, unsigned slot)
+{
+    struct disk_address address;
+
+    ASSERT(slot > 0 && slot < DISK_SLOT_COUNT);
+    if (guest_platform_plugs_disks(&machine->platform)) {
+        (void)snprintf(address.text, sizeof address.text, "%#x", DISK_ADDRESS_BASE + slot);
+    } else {
+        (void)snprintf(address.text, sizeof address.text, "0x0.%u", slot);
+    }
+    return address;
 }
 
 static struct digest board_digest(const struct guest_board *board)

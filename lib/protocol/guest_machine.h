@@ -82,6 +82,19 @@ struct card_device {
 };
 struct card_device guest_machine_card(const struct guest_machine *machine, unsigned index);
 
+/* Where the second disk of a slot lies, on the bus of the first. The slot decides, so that it is
+ * the same at both ends of a migration. */
+struct disk_address {
+    char text[8];
+};
+struct disk_address guest_machine_disk_address(const struct guest_machine *machine, unsigned slot);
+/* On q35 second disks are further functions of the first disk's device. A guest looks for those
+ * only as it boots. */
+static inline bool guest_platform_plugs_disks(const struct guest_platform *platform)
+{
+    return platform->board != BOARD_Q35_7_2;
+}
+
 /* The "machine configuration" of docs/PROTOCOL.md, section 10: board, machine, kernel and initrd.
  */
 struct digest guest_machine_digest(const struct guest_board *board,

@@ -2,6 +2,7 @@
 
 #include "lib/base/text.h"
 #include "lib/net/timer.h"
+#include "nodeagent/qemu/drive.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -30,7 +31,7 @@ struct vm_handle {
     vm_on_done on_done;
     void *done_argument;
     struct question *questions; /* that wait for an answer */
-    bool tracks_memory;
+    bool tracks_memory, has_second_disks;
     struct timer *abandon_timer;
     uint64_t abandon_until_ms;
     struct question *abandon; /* who waits for it */
@@ -45,7 +46,9 @@ struct question {
     void (*on_status)(void *argument, enum status status, const char *state);
     void (*on_text)(void *argument, enum status status, struct view text);
     void (*on_size)(void *argument, enum status status, const char *error, uint64_t size);
-    uint64_t size; /* that a disk is to have */
+    unsigned slot;             /* of a disk, */
+    uint64_t size;             /* which is to be so large */
+    struct qmp_script *script; /* of a second disk */
     void *argument;
 };
 
@@ -206,6 +209,9 @@ void vm_close(struct vm_handle *vm)
 {
     if (vm) {
         qmp_script_cancel(vm->script);
+        for (struct question *question = vm->questions; question; question = question->next) {
+            qmp_script_cancel(question->script);
+        }
         qmp_close(vm->qmp);
         timer_free(vm->abandon_timer);
         while (vm->questions) {
@@ -370,54 +376,6 @@ static void script_add_image(struct qmp_script *script, const char *name, int fd
     qmp_script_add(script, "blockdev-add", arguments);
 }
 
-/* The same for a store: what it holds is a qcow2 in the clear. */
-static void script_add_store(struct qmp_script *script, int fd)
-{
-    struct qmp_arguments *arguments = qmp_arguments_new();
-
-    qmp_script_get_fd(script, fd, "store");
-    qmp_arguments_string(arguments, "node-name", "overlay-file");
-    qmp_arguments_string(arguments, "driver", "nbd");
-    qmp_arguments_string(arguments, "server.type", "fd");
-    qmp_arguments_string(arguments, "server.str", "store");
-    qmp_script_add(script, "blockdev-add", arguments);
-
-    arguments = qmp_arguments_new();
-    qmp_arguments_string(arguments, "node-name", "overlay");
-    qmp_arguments_string(arguments, "driver", "qcow2");
-    qmp_arguments_string(arguments, "file", "overlay-file");
-    qmp_arguments_string(arguments, "backing", "base");
-    qmp_script_add(script, "blockdev-add", arguments);
-}
-
-static void script_add_disk(struct qmp_script *script, const struct guest_machine *machine,
-                            bool has_store)
-{
-    const struct guest_board board = guest_machine_board(machine);
-    struct qmp_arguments *arguments = qmp_arguments_new();
-
-    qmp_arguments_string(arguments, "driver", board.disk_driver);
-    qmp_arguments_string(arguments, "id", "disk");
-    qmp_arguments_string(arguments, "drive", "overlay");
-    qmp_arguments_string(arguments, "addr", board.disk_address);
-    if (board.disk_bus) {
-        qmp_arguments_string(arguments, "bus", board.disk_bus);
-    }
-    if (has_store) {
-        qmp_arguments_string(arguments, "werror", "stop");
-        qmp_arguments_string(arguments, "rerror", "stop");
-    }
-    if (guest_machine_has_setup(machine)) {
-        /* After a kernel, which has 0. */
-        qmp_arguments_number(arguments, "bootindex", 1);
-    }
-    qmp_script_add(script, "device_add", arguments);
-    if (guest_machine_has_setup(machine)) {
-        /* Only at a reset does QEMU tell the firmware what to boot from, and give a port power. */
-        qmp_script_add(script, "system_reset", NULL);
-    }
-}
-
 void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int base_fd,
                   int overlay_fd, const struct vm_keys *keys, vm_on_done on_done, void *argument)
 {
@@ -436,14 +394,51 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
     script_add_image(script, "base", base_fd, FD_SET_IMAGE_BASE, SLOT_IMAGE_BASE, "key-base", NULL,
                      false);
     if (has_store) {
-        script_add_store(script, overlay_fd);
+        drive_script_open(script, 0, overlay_fd);
     } else {
         script_add_image(script, "overlay", overlay_fd, FD_SET_IMAGE_OVERLAY, SLOT_IMAGE_OVERLAY,
                          "key-overlay", "base", true);
     }
-    script_add_disk(script, machine, has_store);
+    drive_script_plug_first(script, machine, has_store, vm->has_second_disks);
     script_remove_keys(script);
     vm_run_script(vm, TAKE(script), on_done, argument);
+}
+
+static void disk_script_done(void *argument, enum status status, const char *error)
+{
+    const struct question question = question_take(argument);
+
+    question.on_done(question.argument, status, error);
+}
+
+static void disk_script_run(struct vm_handle *vm, struct qmp_script *script, vm_on_done on_done,
+                            void *argument)
+{
+    struct question *question = question_new(vm, argument);
+
+    question->on_done = on_done;
+    question->script = script;
+    qmp_script_run(script, vm->qmp, disk_script_done, question);
+}
+
+void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, vm_on_done on_done,
+                         void *argument)
+{
+    struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
+
+    drive_script_close(script, slot);
+    drive_script_open(script, slot, fd);
+    disk_script_run(vm, script, on_done, argument);
+}
+
+void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
+                         const char *name, vm_on_done on_done, void *argument)
+{
+    struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
+
+    vm->has_second_disks = true;
+    drive_script_plug_second(script, machine, slot, name);
+    disk_script_run(vm, script, on_done, argument);
 }
 
 void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument)
@@ -519,14 +514,14 @@ static void resize_answer(void *argument, const struct qmp_reply *reply)
 }
 
 /* Of the answer to query-block; 0: the disk is not in it. */
-static uint64_t disk_size_of(const struct qmp_value *drives)
+static uint64_t disk_size_of(const struct qmp_value *drives, unsigned slot)
 {
     for (size_t i = 0; i < qmp_value_count(drives, ""); i++) {
         const struct qmp_value *drive = qmp_value_item(drives, "", i);
         const char *name = qmp_value_string(drive, "inserted.node-name");
         int64_t size;
 
-        if (name && strcmp(name, "overlay") == 0 &&
+        if (name && strcmp(name, drive_name(slot).text) == 0 &&
             qmp_value_number(drive, "inserted.image.virtual-size", &size) && size > 0) {
             return (uint64_t)size;
         }
@@ -538,7 +533,8 @@ static uint64_t disk_size_of(const struct qmp_value *drives)
 static void drives_answer(void *argument, const struct qmp_reply *reply)
 {
     struct question *question = argument;
-    const uint64_t size = reply->status == STATUS_OK ? disk_size_of(reply->value) : 0;
+    const uint64_t size =
+        reply->status == STATUS_OK ? disk_size_of(reply->value, question->slot) : 0;
     struct qmp_arguments *arguments;
 
     if (reply->status == STATUS_OK && size == 0) {
@@ -548,14 +544,14 @@ static void drives_answer(void *argument, const struct qmp_reply *reply)
         resize_answer(question, reply);
     } else {
         arguments = qmp_arguments_new();
-        qmp_arguments_string(arguments, "node-name", "overlay");
+        qmp_arguments_string(arguments, "node-name", drive_name(question->slot).text);
         qmp_arguments_number(arguments, "size", (int64_t)question->size);
         qmp_execute(question->vm->qmp, "block_resize", arguments, -1, VM_COMMAND_TIMEOUT_MS,
                     resize_answer, question);
     }
 }
 
-void vm_grow_disk(struct vm_handle *vm, uint64_t size,
+void vm_grow_disk(struct vm_handle *vm, unsigned slot, uint64_t size,
                   void (*on_size)(void *argument, enum status status, const char *error,
                                   uint64_t size),
                   void *argument)
@@ -563,6 +559,7 @@ void vm_grow_disk(struct vm_handle *vm, uint64_t size,
     struct question *question = question_new(vm, argument);
 
     question->on_size = on_size;
+    question->slot = slot;
     question->size = size;
     qmp_execute(vm->qmp, "query-block", NULL, -1, VM_COMMAND_TIMEOUT_MS, drives_answer, question);
 }

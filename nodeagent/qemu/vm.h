@@ -61,6 +61,17 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
                   int overlay_fd, const struct vm_keys *keys, vm_on_done on_done, void *argument);
 
 /*
+ * A second disk, in two steps that wait for no other sequence. QEMU opens the store behind the
+ * socket `fd`, which stays the caller's, in the place of whatever it had open for that slot; it
+ * writes nothing. Then the guest gets it, with `name` as its serial number: at a start before
+ * vm_plug_disk(), later only where guest_platform_plugs_disks().
+ */
+void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, vm_on_done on_done,
+                         void *argument);
+void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
+                         const char *name, vm_on_done on_done, void *argument);
+
+/*
  * Lets the guest run: `cont`. keys are needed (not NULL) where its images were given away or have
  * not been taken over yet, that is after a migration, at both ends, aborted or not: QEMU opens
  * them again then. A guest that is down in the middle of a reboot (power.h) is reset first. Ends
@@ -72,8 +83,9 @@ void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done
 void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument);
 /* Lets a guest go on that was paused at an error of its disk; the request is made again. */
 void vm_retry_disk(struct vm_handle *vm);
-/* Makes the guest's disk so large, and never smaller; `size` in the answer is what it has then. */
-void vm_grow_disk(struct vm_handle *vm, uint64_t size,
+/* Makes a slot's disk so large, and never smaller; `size` in the answer is what it has then.
+ * STATUS_NOT_FOUND: the guest has none there. */
+void vm_grow_disk(struct vm_handle *vm, unsigned slot, uint64_t size,
                   void (*on_size)(void *argument, enum status status, const char *error,
                                   uint64_t size),
                   void *argument);

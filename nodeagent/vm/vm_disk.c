@@ -245,7 +245,7 @@ static void grow(struct vm_entry *entry)
 
     if (!disk->is_growing) {
         disk->is_growing = true;
-        vm_grow_disk(entry->vm, disk->order.size, on_grown, entry);
+        vm_grow_disk(entry->vm, 0, disk->order.size, on_grown, entry);
     }
 }
 

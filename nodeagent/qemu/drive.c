@@ -1,0 +1,101 @@
+#include "nodeagent/qemu/drive.h"
+
+#include <stdio.h>
+
+struct drive_name drive_name(unsigned slot)
+{
+    struct drive_name name = {"overlay"};
+
+    if (slot > 0) {
+        (void)snprintf(name.text, sizeof name.text, "second%u", slot);
+    }
+    return name;
+}
+
+void drive_script_open(struct qmp_script *script, unsigned slot, int fd)
+{
+    const struct drive_name name = drive_name(slot);
+    struct qmp_arguments *arguments = qmp_arguments_new();
+
+    qmp_script_get_fd(script, fd, name.text);
+    qmp_arguments_format(arguments, "node-name", "%s-file", name.text);
+    qmp_arguments_string(arguments, "driver", "nbd");
+    qmp_arguments_string(arguments, "server.type", "fd");
+    qmp_arguments_string(arguments, "server.str", name.text);
+    qmp_script_add(script, "blockdev-add", arguments);
+
+    arguments = qmp_arguments_new();
+    qmp_arguments_string(arguments, "node-name", name.text);
+    qmp_arguments_string(arguments, "driver", "qcow2");
+    qmp_arguments_format(arguments, "file", "%s-file", name.text);
+    if (slot == 0) {
+        qmp_arguments_string(arguments, "backing", "base");
+    } else {
+        qmp_arguments_null(arguments, "backing");
+    }
+    qmp_script_add(script, "blockdev-add", arguments);
+}
+
+void drive_script_close(struct qmp_script *script, unsigned slot)
+{
+    static const char *const suffixes[] = {"", "-file"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(suffixes); i++) {
+        struct qmp_arguments *arguments = qmp_arguments_new();
+
+        qmp_arguments_format(arguments, "node-name", "%s%s", drive_name(slot).text, suffixes[i]);
+        qmp_script_add_cleanup(script, "blockdev-del", arguments);
+    }
+}
+
+static struct qmp_arguments *device_of(const struct guest_board *board, unsigned slot,
+                                       bool has_store)
+{
+    struct qmp_arguments *arguments = qmp_arguments_new();
+
+    qmp_arguments_string(arguments, "driver", board->disk_driver);
+    qmp_arguments_string(arguments, "drive", drive_name(slot).text);
+    if (board->disk_bus) {
+        qmp_arguments_string(arguments, "bus", board->disk_bus);
+    }
+    if (has_store) {
+        qmp_arguments_string(arguments, "werror", "stop");
+        qmp_arguments_string(arguments, "rerror", "stop");
+    }
+    return arguments;
+}
+
+void drive_script_plug_first(struct qmp_script *script, const struct guest_machine *machine,
+                             bool has_store, bool has_second_disks)
+{
+    const struct guest_board board = guest_machine_board(machine);
+    struct qmp_arguments *arguments = device_of(&board, 0, has_store);
+
+    qmp_arguments_string(arguments, "id", "disk");
+    qmp_arguments_string(arguments, "addr", board.disk_address);
+    if (has_second_disks && !guest_platform_plugs_disks(&machine->platform)) {
+        qmp_arguments_flag(arguments, "multifunction", true);
+    }
+    if (guest_machine_has_setup(machine)) {
+        /* After a kernel, which has 0. */
+        qmp_arguments_number(arguments, "bootindex", 1);
+    }
+    qmp_script_add(script, "device_add", arguments);
+    if (guest_machine_has_setup(machine)) {
+        /* Only at a reset does QEMU tell the firmware what to boot from, and give a port power. */
+        qmp_script_add(script, "system_reset", NULL);
+    }
+}
+
+/* Without a bootindex: nothing is booted from it. */
+void drive_script_plug_second(struct qmp_script *script, const struct guest_machine *machine,
+                              unsigned slot, const char *serial)
+{
+    const struct guest_board board = guest_machine_board(machine);
+    struct qmp_arguments *arguments = device_of(&board, slot, true);
+
+    qmp_arguments_format(arguments, "id", "disk%u", slot);
+    qmp_arguments_string(arguments, "addr", guest_machine_disk_address(machine, slot).text);
+    qmp_arguments_string(arguments, "serial", serial);
+    qmp_script_add(script, "device_add", arguments);
+}

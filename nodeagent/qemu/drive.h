@@ -1,0 +1,28 @@
+/*
+ * A guest's disks in QEMU's words, as steps of a script: the nodes of a store, and the devices.
+ * Slot 0 is the first disk's, which rests on the node "base".
+ */
+#ifndef TCCP_NODEAGENT_DRIVE_H
+#define TCCP_NODEAGENT_DRIVE_H
+
+#include "lib/protocol/guest_machine.h"
+#include "nodeagent/qmp/qmp_script.h"
+
+/* Of the node that a slot's device has; BLOCK_IO_ERROR names it. */
+struct drive_name {
+    char text[24];
+};
+struct drive_name drive_name(unsigned slot);
+
+/* fd: a socket to a store that speaks NBD, and holds a qcow2 in the clear. */
+void drive_script_open(struct qmp_script *script, unsigned slot, int fd);
+/* Removes the slot's nodes, as far as they are there and no device has them. */
+void drive_script_close(struct qmp_script *script, unsigned slot);
+
+/* Resets a machine of guest version 2. has_second_disks: they were plugged before it. */
+void drive_script_plug_first(struct qmp_script *script, const struct guest_machine *machine,
+                             bool has_store, bool has_second_disks);
+void drive_script_plug_second(struct qmp_script *script, const struct guest_machine *machine,
+                              unsigned slot, const char *serial);
+
+#endif
