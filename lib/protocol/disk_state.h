@@ -10,7 +10,8 @@
 
 enum {
     DISK_SECTOR_SIZE = 512,
-    DISK_SLOT_COUNT = 8,          /* of one VM: 0 has its first disk, the others second disks */
+    DISK_SLOT_COUNT = 8, /* of one VM: 0 has its first disk, the others second disks */
+    SECOND_DISK_COUNT_MAX = DISK_SLOT_COUNT - 1,
     DISK_SNAPSHOT_COUNT_MAX = 16, /* of one disk */
     DISK_NOTE_COUNT_MAX = 1024,   /* in one DiskNotes */
 };
@@ -23,6 +24,27 @@ struct disk_state {
     struct digest chain; /* over all writes up to that one; zeroes before the first */
     bool closed;         /* the writer has written its last */
 };
+
+/* Of a VM's second disks; none comes twice. */
+struct second_disk_states {
+    unsigned count;
+    struct second_disk_state {
+        struct digest id;
+        struct disk_state state;
+    } at[SECOND_DISK_COUNT_MAX];
+};
+
+/* NULL: that disk is not among them. */
+static inline const struct disk_state *second_disk_state_of(const struct second_disk_states *states,
+                                                            const struct digest *id)
+{
+    for (unsigned i = 0; i < states->count; i++) {
+        if (digest_equal(&states->at[i].id, id)) {
+            return &states->at[i].state;
+        }
+    }
+    return NULL;
+}
 
 struct disk_order {
     struct disk_state state;

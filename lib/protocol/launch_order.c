@@ -1,8 +1,8 @@
 #include "lib/protocol/launch_order.h"
 
-#include "lib/protocol/disk_message.h"
 #include "lib/protocol/message.h"
 #include "lib/protocol/sealing.h"
+#include "lib/protocol/second_disk_message.h"
 
 #include "proto/vm.pb-c.h"
 
@@ -98,6 +98,7 @@ struct guest_message {
     struct bytes cards[GUEST_CARD_COUNT_MAX];
     ProtobufCBinaryData card_data[GUEST_CARD_COUNT_MAX];
     struct disk_order_message disk;
+    struct second_disk_orders_message second_disks;
 };
 
 static void guest_message_free(struct guest_message *guest)
@@ -125,6 +126,9 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     if (order->disk) {
         guest->message.disk = disk_order_to_message(order->disk, &guest->disk);
     }
+    guest->message.second_disks =
+        second_disk_orders_to_message(&order->second_disks, &guest->second_disks);
+    guest->message.n_second_disks = order->second_disks.count;
     return STATUS_OK;
 }
 
@@ -194,6 +198,11 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
     }
     if (message->disk && !disk_order_of_message(message->disk, &guest->disk)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch order: the disk");
+    }
+    if ((message->n_second_disks > 0 && !message->disk) ||
+        !second_disk_orders_of_message(message->second_disks, message->n_second_disks,
+                                       &guest->second_disks)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the second disks");
     }
     guest->allow_number = message->allow_number;
     return firewall_parse(message->allow, &guest->firewall, refusal);

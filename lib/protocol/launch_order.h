@@ -11,8 +11,8 @@
 #ifndef TCCP_PROTOCOL_LAUNCH_ORDER_H
 #define TCCP_PROTOCOL_LAUNCH_ORDER_H
 
-#include "lib/protocol/disk_state.h"
 #include "lib/protocol/launch_request.h"
+#include "lib/protocol/second_disk_order.h"
 
 enum {
     ORDER_ID_SIZE = 16,
@@ -44,9 +44,10 @@ struct guest_order {
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     const char *allow; /* a firewall's text */
     uint64_t allow_number;
-    const struct disk_order *disk; /* NULL: its disk does not last */
-    uint32_t vcpu_count;           /* 0: the manifest's */
-    uint64_t memory_size;          /* bytes; likewise */
+    const struct disk_order *disk;          /* NULL: its disk does not last */
+    uint32_t vcpu_count;                    /* 0: the manifest's */
+    uint64_t memory_size;                   /* bytes; likewise */
+    struct second_disk_orders second_disks; /* only with `disk` */
 };
 
 /* The same as a node reads it. The request is believed after launch_order_open(). */
@@ -56,7 +57,8 @@ struct ordered_guest {
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     struct firewall firewall;
     uint64_t allow_number;
-    struct disk_order disk; /* where the request says that it lasts */
+    struct disk_order disk;                 /* where the request says that it lasts */
+    struct second_disk_orders second_disks; /* only then; their boxes say whose they are */
 };
 
 struct order_content {

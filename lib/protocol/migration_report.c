@@ -1,13 +1,13 @@
 #include "lib/protocol/migration_report.h"
 
-#include "lib/protocol/disk_message.h"
 #include "lib/protocol/message.h"
+#include "lib/protocol/second_disk_message.h"
 
 #include "proto/vm.pb-c.h"
 
 #include <inttypes.h>
 
-enum { MIGRATION_REPORT_SIZE_MAX = 256, MIGRATION_DECISION_SIZE_MAX = 256 };
+enum { MIGRATION_REPORT_SIZE_MAX = 1024, MIGRATION_DECISION_SIZE_MAX = 256 };
 
 /* ---- the nodes' reports ---- */
 
@@ -16,6 +16,7 @@ enum status migration_report_make(const struct migration_report *report, const s
 {
     Tccp__MigrationReport message = TCCP__MIGRATION_REPORT__INIT;
     Tccp__DiskState disk;
+    struct second_disk_states_message second_disks;
     OWN(bytes) struct bytes document = {0};
 
     ASSERT(report->side < SIDE_COUNT);
@@ -29,6 +30,8 @@ enum status migration_report_make(const struct migration_report *report, const s
     if (report->disk.closed) {
         message.disk = disk_state_to_message(&report->disk, &disk);
     }
+    message.second_disks = second_disk_states_to_message(&report->second_disks, &second_disks);
+    message.n_second_disks = report->second_disks.count;
     TRY(protobuf_pack(&message.base, MIGRATION_REPORT_SIZE_MAX, &document));
     return signed_message_make(SIGNED_MIGRATION_REPORT, scope, bytes_view(&document), tk_sign,
                                ret_bytes);
@@ -53,6 +56,15 @@ static bool report_parse(struct view document, struct migration_report *report)
     report->migration = message->migration;
     report->generation = message->generation;
     report->disk = (struct disk_state){0};
+    if (!second_disk_states_of_message(message->second_disks, message->n_second_disks,
+                                       &report->second_disks)) {
+        return false;
+    }
+    for (unsigned i = 0; i < report->second_disks.count; i++) {
+        if (!message->disk || !report->second_disks.at[i].state.closed) {
+            return false;
+        }
+    }
     return !message->disk || (disk_state_of_message(message->disk, &report->disk) &&
                               report->disk.closed && report->side == SIDE_SOURCE);
 }

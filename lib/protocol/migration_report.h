@@ -13,8 +13,9 @@ struct migration_report {
     struct digest vm;
     uint64_t generation;
     struct digest session;
-    struct digest configuration; /* of the machine: both must name the same */
-    struct disk_state disk;      /* closed: of a source whose disk lasts; else zeroes */
+    struct digest configuration;            /* of the machine: both must name the same */
+    struct disk_state disk;                 /* closed: of a source whose disk lasts; else zeroes */
+    struct second_disk_states second_disks; /* closed; only with `disk` */
 };
 WARN_UNUSED enum status migration_report_make(const struct migration_report *report,
                                               const struct scope *scope,
