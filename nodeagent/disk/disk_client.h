@@ -2,6 +2,10 @@
  * The agent's end of the control socket of one VM's tccp-disk. Requests are answered in their
  * order, from the loop, and have no time limit: a store that its launcher has stopped answers when
  * it goes on. Answers to an earlier agent's requests are overlooked.
+ *
+ * A client speaks to one store: the first disk's, or a second disk's. All that follows holds for
+ * each store by itself, but the order of answers is one for all. A sync that fails in any of them
+ * ends tccp-disk.
  */
 #ifndef TCCP_NODEAGENT_DISK_CLIENT_H
 #define TCCP_NODEAGENT_DISK_CLIENT_H
@@ -12,20 +16,38 @@ struct disk_client;
 struct uv_loop_s;
 
 struct disk_answer {
-    struct disk_copy copy;         /* in every answer */
-    enum status status;            /* STATUS_CLOSED: tccp-disk has ended */
-    const struct refusal *refusal; /* with STATUS_REFUSED */
-    struct disk_state state;       /* with STATUS_OK; with a refusal what was found, or zeroes */
-    const char *problem;           /* why it fails QEMU's requests at present; "": it does not */
+    struct disk_copy copy;           /* in every answer */
+    enum status status;              /* STATUS_CLOSED: tccp-disk has ended */
+    const struct refusal *refusal;   /* with STATUS_REFUSED */
+    struct disk_state state;         /* with STATUS_OK; with a refusal what was found, or zeroes */
+    const char *problem;             /* why it fails QEMU's requests at present; "": it does not */
+    const struct disk_list *seconds; /* of disk_client_list() */
 };
 typedef void (*disk_on_answer)(void *argument, const struct disk_answer *answer);
 
-/* Takes `fd` when it succeeds. on_closed: tccp-disk has ended; after all answers. */
+/* The first disk's. Takes `fd` when it succeeds. on_closed: tccp-disk has ended; after all answers,
+ * also those to the clients of second disks. */
 WARN_UNUSED enum status disk_client_open(struct uv_loop_s *loop, int fd,
                                          void (*on_closed)(void *argument), void *argument,
                                          struct disk_client **ret_client);
-/* No callback comes after it; also from inside one. NULL is fine. */
+/*
+ * That of the second disk with this id, which is not zeroes, over the socket of `other`. It sends
+ * nothing: the store is made by disk_client_setup(), at any time, or an earlier agent has made it.
+ * Where there is none, requests get STATUS_NOT_READY; an eighth is refused (LIMIT).
+ */
+WARN_UNUSED enum status disk_client_open_second(struct disk_client *other, const struct digest *id,
+                                                struct disk_client **ret_client);
+/* No callback of this client comes after it; also from inside one. Its store stays. Clients are
+ * closed in any order, and the socket with the last. NULL is fine. */
 void disk_client_close(struct disk_client *client);
+
+/* Answers with the second disks that have a store. STATUS_UNSUPPORTED: this tccp-disk is of a
+ * release that serves only the first disk, and goes on doing so. */
+void disk_client_list(struct disk_client *client, disk_on_answer on_answer, void *argument);
+/* Of a second disk: flushes, gives up its copy, and lets go of its key, its files and QEMU's
+ * socket. Only a release before it closes the state. Fine where there is no store; on_answer may be
+ * NULL. */
+void disk_client_drop(struct disk_client *client, disk_on_answer on_answer, void *argument);
 
 struct disk_setup {
     struct view key;             /* vm_disk_key() */
@@ -78,8 +100,9 @@ void disk_client_cancel(struct disk_client *client, disk_on_answer on_answer, vo
  * bytes that serves once. Descriptors stay the caller's. A cancel forgets what was added.
  *
  * At the source disk_client_release() ends it, and answers when it has failed, or with
- * DISK_COPY_ARRIVED. The destination's store was set up for a migration, all its files are empty,
- * and it refuses to run (DISK_CHANGED) unless they have arrived.
+ * DISK_COPY_ARRIVED. Releases that are asked for in a row wait side by side; any other request
+ * waits for those before it. The destination's store was set up for a migration, all its files are
+ * empty, and it refuses to run (DISK_CHANGED) unless they have arrived.
  */
 void disk_client_add(struct disk_client *client, uint64_t number, const int files[STORE_FILE_COUNT],
                      disk_on_answer on_answer, void *argument);
@@ -88,7 +111,7 @@ void disk_client_send(struct disk_client *client, int fd, struct view key, disk_
 void disk_client_receive(struct disk_client *client, int fd, struct view key,
                          disk_on_answer on_answer, void *argument);
 
-/* No answer with this argument comes any more. */
+/* No answer to this client with this argument comes any more. */
 void disk_client_forget(struct disk_client *client, const void *argument);
 
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 enum { REFUSAL_NAME_SIZE = 64 };
+enum { KIND_OF_SECOND = 0x80 }; /* added to a request's kind: a disk's id follows the tag */
 
 static bool bool_read(struct reader *reader)
 {
@@ -69,6 +70,15 @@ static void copy_write(struct writer *writer, const struct disk_copy *copy)
     writer_u64(writer, copy->size);
 }
 
+static struct digest id_read(struct reader *reader)
+{
+    struct digest id = {0};
+
+    reader_copy(reader, id.bytes, sizeof id.bytes);
+    reader_require(reader, !digest_is_zero(&id));
+    return id;
+}
+
 unsigned disk_request_fd_count(enum disk_request_kind kind)
 {
     if (kind == DISK_REQUEST_SETUP) {
@@ -93,13 +103,18 @@ static bool kind_has_state(enum disk_request_kind kind)
 enum status disk_request_parse(struct view message, struct disk_request *ret_request)
 {
     struct reader reader = reader_of(message);
-    const uint8_t kind = reader_u8(&reader);
+    const uint8_t first_byte = reader_u8(&reader), kind = first_byte & (KIND_OF_SECOND - 1);
+    const bool is_of_second = first_byte & KIND_OF_SECOND;
     struct disk_request request = {.tag = reader_u64(&reader)};
 
-    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_RECEIVE) {
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_DROP ||
+        kind == (is_of_second ? DISK_REQUEST_LIST : DISK_REQUEST_DROP)) {
         return STATUS_MALFORMED;
     }
     request.kind = (enum disk_request_kind)kind;
+    if (is_of_second) {
+        request.disk = id_read(&reader);
+    }
     if (kind_has_state(request.kind)) {
         request.size = reader_u64(&reader);
         request.state = state_read(&reader);
@@ -134,10 +149,14 @@ enum status disk_request_encode(const struct disk_request *request, struct secre
     OWN(writer) struct writer writer = writer_new(DISK_CONTROL_SIZE_MAX);
     OWN(bytes) struct bytes head = {0};
     const bool has_key = kind_has_key(request->kind);
+    const bool is_of_second = !digest_is_zero(&request->disk);
 
     ASSERT(request->key.size == (has_key ? DISK_KEY_SIZE : 0));
-    writer_u8(&writer, (uint8_t)request->kind);
+    writer_u8(&writer, (uint8_t)(request->kind | (is_of_second ? KIND_OF_SECOND : 0)));
     writer_u64(&writer, request->tag);
+    if (is_of_second) {
+        writer_view(&writer, digest_view(&request->disk));
+    }
     if (kind_has_state(request->kind)) {
         writer_u64(&writer, request->size);
         state_write(&writer, &request->state);
@@ -174,6 +193,9 @@ enum status disk_reply_parse(struct view message, struct disk_reply *ret_reply)
         reply.refusal.code = refusal_of_name(name);
         reader_require(&reader, reply.refusal.code < REFUSAL_CODE_COUNT);
     }
+    while (!reader_done(&reader) && reply.seconds.count < DISK_SECOND_STORES_MAX) {
+        reply.seconds.ids[reply.seconds.count++] = id_read(&reader);
+    }
     if (!reader_done(&reader)) {
         return STATUS_MALFORMED;
     }
@@ -193,6 +215,9 @@ enum status disk_reply_encode(const struct disk_reply *reply, struct bytes *ret_
     if (reply->status == STATUS_REFUSED) {
         writer_sized16(&writer, view_string(refusal_name(reply->refusal.code)));
         writer_sized16(&writer, view_string(reply->refusal.detail));
+    }
+    for (unsigned i = 0; i < reply->seconds.count; i++) {
+        writer_view(&writer, digest_view(&reply->seconds.ids[i]));
     }
     return writer_take(&writer, ret_message);
 }

@@ -3,7 +3,8 @@
  * a datagram, integers big-endian. disk_client.h says what the requests do. PURE.
  *
  * A store runs as long as its VM, so either side may be of another release: these messages stay,
- * and a request that a store does not understand is answered with STATUS_MALFORMED.
+ * and a request that a store does not understand is answered with STATUS_MALFORMED. Only messages
+ * about second disks have bytes that a release without those does not know.
  */
 #ifndef TCCP_NODEAGENT_DISK_CONTROL_H
 #define TCCP_NODEAGENT_DISK_CONTROL_H
@@ -15,6 +16,7 @@ enum {
     DISK_CONTROL_SIZE_MAX = 1024, /* bytes, of a message */
     DISK_KEY_SIZE = 32,           /* bytes */
     DISK_PROBLEM_SIZE = 128,      /* characters, with the NUL */
+    DISK_SECOND_STORES_MAX = 7,   /* in one tccp-disk, beside that of the first disk */
     /* Beside a SETUP: the files in their order, then the socket to QEMU. */
     DISK_SETUP_FD_NBD = STORE_FILE_COUNT,
     DISK_SETUP_FD_COUNT,
@@ -32,6 +34,8 @@ enum disk_request_kind {
     DISK_REQUEST_ADD,
     DISK_REQUEST_SEND,
     DISK_REQUEST_RECEIVE,
+    DISK_REQUEST_LIST, /* never about a second disk */
+    DISK_REQUEST_DROP, /* always */
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);
@@ -39,6 +43,7 @@ unsigned disk_request_fd_count(enum disk_request_kind kind);
 struct disk_request {
     enum disk_request_kind kind;
     uint64_t tag;            /* returned with the reply */
+    struct digest disk;      /* the id of a second disk; zeroes: it is about the first */
     uint64_t size;           /* SETUP, RUN */
     struct disk_state state; /* SETUP, RUN */
     bool is_incoming;        /* SETUP: nothing is remembered, and `state` is zeroes */
@@ -59,6 +64,11 @@ struct disk_copy {
     uint64_t copied_size, size; /* bytes; both may rise */
 };
 
+struct disk_list {
+    unsigned count;
+    struct digest ids[DISK_SECOND_STORES_MAX];
+};
+
 struct disk_reply {
     uint64_t tag;
     enum status status;
@@ -66,6 +76,7 @@ struct disk_reply {
     struct disk_state state;
     struct disk_copy copy;
     char problem[DISK_PROBLEM_SIZE];
+    struct disk_list seconds; /* LIST */
 };
 
 /* STATUS_MALFORMED. The key points into `message`. */

@@ -1,4 +1,4 @@
-/* tccp-disk: one VM's disk, between QEMU and its files. docs/man/tccp-disk.8 */
+/* tccp-disk: one VM's disks, between QEMU and their files. docs/man/tccp-disk.8 */
 #include "nodeagent/disk/disk_filter.h"
 #include "nodeagent/disk/disk_server.h"
 #include "nodeagent/disk/disk_variables.h"
@@ -111,7 +111,7 @@ int main(int argc, char **argv)
         .options = option_list,
         .parser = option_parse,
         .args_doc = "VM",
-        .doc = "Encrypts and authenticates one VM's disk. tccp-launcher starts it."};
+        .doc = "Encrypts and authenticates one VM's disks. tccp-launcher starts it."};
     const int fds[] = {SANDBOX_FD_CONTROL, SANDBOX_FD_VARIABLES, QEMU_FD_FLASH_VARIABLES};
     const struct daemon_hardening hardening = {
         .secret_heap_size = SECRET_HEAP_SIZE, .keep_fds = fds, .keep_fd_count = ARRAY_SIZE(fds)};

@@ -59,9 +59,19 @@ void test_store_replace_client(struct test_store *store)
 void test_store_adopt(struct test_store *store, uv_loop_t *loop, int control_fd)
 {
     assert_true(control_fd >= 0);
-    *store = (struct test_store){
-        .loop = loop, .control_fd = control_fd, .nbd_fd = -1, .variables_fd = -1};
+    *store = (struct test_store){.loop = loop,
+                                 .control_fd = control_fd,
+                                 .nbd_fd = -1,
+                                 .variables_fd = -1,
+                                 .key = view_string(TEST_DISK_KEY)};
     test_store_replace_client(store);
+}
+
+void test_store_join(struct test_store *store, struct test_store *first, const struct digest *id)
+{
+    *store = (struct test_store){
+        .loop = first->loop, .control_fd = -1, .nbd_fd = -1, .variables_fd = -1, .key = first->key};
+    assert_ok(disk_client_open_second(first->client, id, &store->client));
 }
 
 /* In a child: under that number, past exec(). */
@@ -163,6 +173,7 @@ void test_store_on_answer(void *argument, const struct disk_answer *answer)
     store->refusal = *answer->refusal;
     store->state = answer->state;
     store->copy = answer->copy;
+    store->seconds = *answer->seconds;
     (void)snprintf(store->problem, sizeof store->problem, "%s", answer->problem);
 }
 
@@ -176,8 +187,7 @@ enum status test_store_wait(struct test_store *store)
 enum status test_store_setup(struct test_store *store, const char *folder, uint64_t size,
                              const struct disk_state *remembered)
 {
-    struct disk_setup setup = {
-        .key = view_string(TEST_DISK_KEY), .size = size, .remembered = remembered};
+    struct disk_setup setup = {.key = store->key, .size = size, .remembered = remembered};
     int ends[2];
 
     nbd_pair(ends);

@@ -24,6 +24,7 @@ struct test_store {
     int nbd_fd;       /* QEMU's end */
     int variables_fd; /* likewise, of one that was started with UEFI */
     struct disk_client *client;
+    struct view key; /* for its setup; TEST_DISK_KEY at first */
     bool is_closed;
     /* the last answer */
     bool is_answered;
@@ -32,6 +33,7 @@ struct test_store {
     struct disk_state state;
     struct disk_copy copy;
     char problem[DISK_PROBLEM_SIZE];
+    struct disk_list seconds;
 };
 
 /* Starts the program, without a launcher and its sandbox. */
@@ -40,6 +42,8 @@ void test_store_start(struct test_store *store, uv_loop_t *loop);
 void test_store_start_uefi(struct test_store *store, uv_loop_t *loop, struct view initial);
 /* For one that a launcher started. Takes the descriptor. */
 void test_store_adopt(struct test_store *store, uv_loop_t *loop, int control_fd);
+/* For a second disk in the process of `first`, which ends only when both are ended. */
+void test_store_join(struct test_store *store, struct test_store *first, const struct digest *id);
 /* As a new agent: whatever the old one has asked is still answered on the same socket. */
 void test_store_replace_client(struct test_store *store);
 /* Closes its sockets. Returns what waitpid() says of one that was started here. Twice is fine. */

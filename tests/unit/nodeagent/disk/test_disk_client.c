@@ -104,6 +104,71 @@ TEST(every_cut_of_a_message_and_a_size_that_no_disk_has_are_malformed)
     assert_status(disk_request_parse(secret_view(&first), &request), STATUS_MALFORMED);
 }
 
+static enum status reparse(struct disk_request request)
+{
+    OWN(secret) struct secret message = {0};
+
+    assert_ok(disk_request_encode(&request, &message));
+    return disk_request_parse(secret_view(&message), &request);
+}
+
+TEST(only_a_second_disk_is_dropped_and_none_has_an_id_of_zeroes)
+{
+    const uint8_t of_zeroes[1 + 8 + SHA256_SIZE] = {0x80 | DISK_REQUEST_NOTE};
+    struct disk_request request;
+
+    assert_ok(reparse((struct disk_request){.kind = DISK_REQUEST_DROP, .disk = {{1}}}));
+    assert_status(reparse((struct disk_request){.kind = DISK_REQUEST_DROP}), STATUS_MALFORMED);
+    assert_status(reparse((struct disk_request){.kind = DISK_REQUEST_LIST, .disk = {{1}}}),
+                  STATUS_MALFORMED);
+    assert_status(disk_request_parse(VIEW_OF_ARRAY(of_zeroes), &request), STATUS_MALFORMED);
+}
+
+TEST(a_reply_lists_no_more_disks_than_there_can_be)
+{
+    enum { HEAD_SIZE = 8 + 1 + 49 + 18 + 2 };
+    uint8_t data[HEAD_SIZE + (DISK_SECOND_STORES_MAX + 1) * SHA256_SIZE] = {0};
+    struct disk_reply reply;
+
+    memset(data + HEAD_SIZE, 1, sizeof data - HEAD_SIZE);
+    assert_ok(disk_reply_parse((struct view){data, sizeof data - SHA256_SIZE}, &reply));
+    assert_int_equal(reply.seconds.count, DISK_SECOND_STORES_MAX);
+    assert_status(disk_reply_parse(VIEW_OF_ARRAY(data), &reply), STATUS_MALFORMED);
+    assert_status(disk_reply_parse((struct view){data, HEAD_SIZE + 1}, &reply), STATUS_MALFORMED);
+}
+
+TEST(a_store_that_does_not_know_the_list_serves_only_the_first_disk)
+{
+    disk_client_list(agent.client, on_answer, NULL);
+    disk_client_note(agent.client, on_answer, NULL);
+    store_answer(STATUS_MALFORMED);
+    store_answer(STATUS_OK);
+    wait_for(2);
+    assert_status(agent.answers[0], STATUS_UNSUPPORTED);
+    assert_ok(agent.answers[1]);
+}
+
+TEST(a_client_outlives_the_others_and_gets_none_of_their_answers)
+{
+    struct disk_client *second;
+
+    assert_ok(disk_client_open_second(agent.client, &(struct digest){{1}}, &second));
+    disk_client_note(agent.client, on_answer, NULL);
+    disk_client_note(second, on_answer, NULL);
+    disk_client_note(second, on_answer, NULL);
+    disk_client_forget(agent.client, NULL);
+    disk_client_note(agent.client, on_answer, NULL);
+    disk_client_close(agent.client);
+    agent.client = second;
+    store_answer(STATUS_BUSY);
+    store_answer(STATUS_OK);
+    assert_int_equal(shutdown(agent.store_fd, SHUT_RDWR), 0);
+    wait_for(2);
+    assert_true(agent.count == 2 && !agent.is_closed);
+    assert_ok(agent.answers[0]);
+    assert_status(agent.answers[1], STATUS_CLOSED);
+}
+
 TEST(the_last_answer_of_a_store_counts_and_its_end_comes_after_all)
 {
     disk_client_release(agent.client, on_answer, NULL);
