@@ -2,6 +2,7 @@
 
 #include "lib/base/log.h"
 #include "lib/net/timer.h"
+#include "tcd/core/second_disks.h"
 #include "tcd/keys/credentials.h"
 #include "tcd/members/levels.h"
 #include "tcd/nodes/leases.h"
@@ -68,24 +69,39 @@ static void expire_manifest(struct tcd *tcd, const struct perimeter *perimeter, 
     propose(tcd->replica, &command, expiry_done, tcd);
 }
 
-/* Tickets of deleted VMs that no member takes any more need not be remembered. */
+static bool has_purgeable(const struct registry *registry, uint64_t horizon_s)
+{
+    const struct second_disk *second;
+    const struct vm *vm;
+    size_t vms = 0, disks = 0;
+
+    while ((vm = registry_vm_next(registry, &vms))) {
+        if (registry_vm_is_purgeable(registry, vm, horizon_s)) {
+            return true;
+        }
+    }
+    while ((second = registry_second_disk_next(registry, &disks))) {
+        if (registry_second_disk_is_purgeable(registry, second, horizon_s)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Tickets of deleted VMs that no member takes any more need not be remembered, nor disks that are
+ * erased. */
 static void purge_tombstones(struct tcd *tcd, uint64_t now_ms)
 {
     enum { INTERVAL_MS = 10 * 60 * 1000 };
     struct command command = {.kind = COMMAND_TOMBSTONES_PURGED,
                               .tombstones_purged = {time_wall_s() - CLOCK_SKEW_S}};
-    const struct vm *vm;
-    size_t cursor = 0;
 
     if (now_ms < tcd->purge_due_ms || !clock_is_steady(tcd, now_ms)) {
         return;
     }
     tcd->purge_due_ms = now_ms + INTERVAL_MS;
-    while ((vm = registry_vm_next(tcd_registry(tcd), &cursor))) {
-        if (registry_vm_is_purgeable(tcd_registry(tcd), vm, command.tombstones_purged.horizon_s)) {
-            propose(tcd->replica, &command, expiry_done, tcd);
-            return;
-        }
+    if (has_purgeable(tcd_registry(tcd), command.tombstones_purged.horizon_s)) {
+        propose(tcd->replica, &command, expiry_done, tcd);
     }
 }
 

@@ -89,8 +89,8 @@ static unsigned failed_snapshot_count(const struct vm *vm)
 {
     unsigned count = 0;
 
-    for (unsigned i = 0; i < vm->snapshots.count; i++) {
-        count += vm->snapshots.items[i].status == SNAPSHOT_FAILED;
+    for (unsigned i = 0; i < vm->disk.snapshots.count; i++) {
+        count += vm->disk.snapshots.items[i].status == SNAPSHOT_FAILED;
     }
     return count;
 }
@@ -101,10 +101,10 @@ static enum disk_condition condition_of_copies(const struct vm *vm)
     if (vm->state == VM_MIGRATING && vm_disk_is_local(vm)) {
         return CONDITION_MOVING;
     }
-    if (snapshot_to_restore(vm)) {
+    if (snapshot_to_restore(&vm->disk)) {
         return CONDITION_RESTORING;
     }
-    if (snapshot_wanted(vm)) {
+    if (snapshot_wanted(&vm->disk)) {
         return CONDITION_TAKING_SNAPSHOT;
     }
     return failed_snapshot_count(vm) > 0 ? CONDITION_SNAPSHOT_FAILED : CONDITION_NONE;
@@ -197,15 +197,15 @@ static void snapshot_describe(const struct vm_snapshot *snapshot, Tccp__Snapshot
 
 static void snapshots_describe(const struct vm *vm, struct disk_item *room)
 {
-    const struct vm_snapshot *restored = snapshot_to_restore(vm);
+    const struct vm_snapshot *restored = snapshot_to_restore(&vm->disk);
 
-    ASSERT(vm->snapshots.count <= ARRAY_SIZE(room->snapshots));
-    for (unsigned i = 0; i < vm->snapshots.count; i++) {
-        snapshot_describe(&vm->snapshots.items[i], &room->snapshots[i]);
+    ASSERT(vm->disk.snapshots.count <= ARRAY_SIZE(room->snapshots));
+    for (unsigned i = 0; i < vm->disk.snapshots.count; i++) {
+        snapshot_describe(&vm->disk.snapshots.items[i], &room->snapshots[i]);
         room->snapshot_pointers[i] = &room->snapshots[i];
     }
     room->message.snapshots = room->snapshot_pointers;
-    room->message.n_snapshots = vm->snapshots.count;
+    room->message.n_snapshots = vm->disk.snapshots.count;
     room->message.restore = protobuf_string(restored ? restored->name.text : "");
 }
 

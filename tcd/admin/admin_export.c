@@ -10,7 +10,7 @@ static void release(struct admin_call *call, const struct vm *vm, uint64_t numbe
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
-    vm_exports_release(call->session->tcd->vm_orders, vm, number);
+    vm_exports_release(call->session->tcd->vm_orders, &vm->disk, number);
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     admin_answer(call, &response);
@@ -25,7 +25,7 @@ static void ask(struct admin_call *call, const struct vm *vm, uint64_t number)
     struct refusal refusal;
     Tccp__DiskState state;
     enum status status =
-        vm_exports_ask(call->session->tcd->vm_orders, vm, number, &progress, &refusal);
+        vm_exports_ask(call->session->tcd->vm_orders, &vm->disk, number, &progress, &refusal);
 
     if (status == STATUS_REFUSED) {
         admin_refuse(call, &refusal);

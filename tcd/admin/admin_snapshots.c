@@ -19,7 +19,7 @@ static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData id)
 static enum status name_check(const struct vm *vm, const char *name, uint64_t number,
                               struct refusal *ret_refusal)
 {
-    const struct vm_snapshot *snapshot = snapshot_by_name(vm, name);
+    const struct vm_snapshot *snapshot = snapshot_by_name(&vm->disk, name);
     struct typed_fault fault;
 
     if (!typed_is_valid(TYPED_NAME, name, &fault)) {
@@ -77,7 +77,8 @@ void admin_vm_restore_cancel(struct admin_call *call)
 static enum status foresee_restore(const struct vm *vm, const char *name,
                                    struct refusal *ret_refusal)
 {
-    const struct vm_snapshot *snapshot = snapshot_by_name(vm, name), *wanted = snapshot_wanted(vm);
+    const struct vm_snapshot *snapshot = snapshot_by_name(&vm->disk, name),
+                             *wanted = snapshot_wanted(&vm->disk);
 
     if (!snapshot) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "it has no snapshot named %s", name);

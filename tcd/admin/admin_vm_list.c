@@ -42,7 +42,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
 {
     const struct admin_session *session = call->session;
     const struct guest_condition condition = vm_orders_guest(session->tcd->vm_orders, vm);
-    const struct copy_progress copy = vm_orders_copy_progress(session->tcd->vm_orders, vm);
+    const struct copy_progress copy = vm_orders_copy_progress(session->tcd->vm_orders, &vm->disk);
     const struct vm_guest *guest = &vm->guest;
 
     item->guest_version = vm->guest_version;

@@ -13,7 +13,7 @@ static uint64_t excess_of(size_t request_size)
 static struct account share_of(const struct vm *vm)
 {
     struct account share = {
-        .used = {[BOUND_VMS] = 1, [BOUND_DISK] = disk_footprint(vm)},
+        .used = {[BOUND_VMS] = 1, [BOUND_DISK] = disk_footprint(&vm->disk)},
         .request_excess_size = excess_of(vm->request.size),
         .last_words_size = vm->guest.last_words.size,
     };
@@ -30,18 +30,32 @@ static struct account share_of(const struct vm *vm)
     return share;
 }
 
+static struct account *account_open(struct registry *registry, const struct digest *customer)
+{
+    struct account *account = table_find(&registry->accounts, customer);
+
+    if (!account) {
+        account = state_alloc(1, sizeof *account);
+        account->customer = *customer;
+        table_insert(&registry->accounts, account);
+    }
+    return account;
+}
+
+static void account_close_if_empty(struct registry *registry, const struct account *account)
+{
+    if (account->used[BOUND_VMS] == 0 && account->second_disk_count == 0) {
+        free(table_remove(&registry->accounts, &account->customer));
+    }
+}
+
 void account_add(struct registry *registry, const struct vm *vm)
 {
     const struct name_use wanted = {.key = {vm->customer, vm->name}};
     const struct account share = share_of(vm);
-    struct account *account = table_find(&registry->accounts, &vm->customer);
+    struct account *account = account_open(registry, &vm->customer);
     struct name_use *name = table_find(&registry->vm_names, &wanted.key);
 
-    if (!account) {
-        account = state_alloc(1, sizeof *account);
-        account->customer = vm->customer;
-        table_insert(&registry->accounts, account);
-    }
     if (!name) {
         name = state_alloc(1, sizeof *name);
         *name = wanted;
@@ -55,7 +69,7 @@ void account_add(struct registry *registry, const struct vm *vm)
     account->last_words_size += share.last_words_size;
     registry->request_excess_size += share.request_excess_size;
     registry->last_words_size += share.last_words_size;
-    registry->disk_snapshot_count += vm->snapshots.count;
+    registry->disk_snapshot_count += vm->disk.snapshots.count;
 }
 
 void account_remove(struct registry *registry, const struct vm *vm)
@@ -73,13 +87,38 @@ void account_remove(struct registry *registry, const struct vm *vm)
     account->last_words_size -= share.last_words_size;
     registry->request_excess_size -= share.request_excess_size;
     registry->last_words_size -= share.last_words_size;
-    registry->disk_snapshot_count -= vm->snapshots.count;
-    if (account->used[BOUND_VMS] == 0) {
-        free(table_remove(&registry->accounts, &vm->customer));
-    }
+    registry->disk_snapshot_count -= vm->disk.snapshots.count;
+    account_close_if_empty(registry, account);
     if (--name->count == 0) {
         free(table_remove(&registry->vm_names, &wanted.key));
     }
+}
+
+_Static_assert(offsetof(struct second_disk, name) - offsetof(struct second_disk, customer) ==
+                   offsetof(struct owned_name, name),
+               "a second disk holds its key in the table by name");
+
+void account_add_disk(struct registry *registry, struct second_disk *second)
+{
+    struct account *account = account_open(registry, &second->customer);
+
+    account->second_disk_count++;
+    account->used[BOUND_DISK] += disk_footprint(&second->disk);
+    registry->disk_snapshot_count += second->disk.snapshots.count;
+    table_insert(&registry->second_disks_by_name, second);
+}
+
+void account_remove_disk(struct registry *registry, const struct second_disk *second)
+{
+    struct account *account = table_find(&registry->accounts, &second->customer);
+
+    ASSERT(account);
+    account->second_disk_count--;
+    account->used[BOUND_DISK] -= disk_footprint(&second->disk);
+    registry->disk_snapshot_count -= second->disk.snapshots.count;
+    account_close_if_empty(registry, account);
+    (void)table_remove(&registry->second_disks_by_name,
+                       &(struct owned_name){second->customer, second->name});
 }
 
 struct account registry_account(const struct registry *registry, const struct digest *customer)

@@ -1,5 +1,5 @@
 /*
- * What each customer's VMs take, and the names that they have. It follows from the VMs, is kept up
+ * What each customer's VMs and second disks take, and the names that they have. It follows from them, is kept up
  * to date as they change, and is in no snapshot. A VM counts for its customer, whoever holds its
  * second key.
  */
@@ -8,29 +8,34 @@
 
 #include "tcd/core/registry.h"
 
-/* Of a key that has VMs. Memory and vCPUs count unless a VM is stopped: one that is lost may come
+/* Of a key that has VMs or disks. Memory and vCPUs count unless a VM is stopped: one that is lost may come
  * back by itself. The others count until it is deleted. */
 struct account {
     struct digest customer;
     uint64_t used[BOUND_COUNT];
     uint64_t request_excess_size, last_words_size;
+    unsigned second_disk_count;
 };
-/* All zeroes where the key has no VM. */
+/* All zeroes where the key has neither. */
 struct account registry_account(const struct registry *registry, const struct digest *customer);
 
 /* --- internal to the core --- */
 
+struct owned_name {
+    struct digest customer;
+    struct core_name name;
+};
+
 struct name_use {
-    struct {
-        struct digest customer;
-        struct core_name name;
-    } key;
+    struct owned_name key;
     unsigned count; /* VMs from before LEVEL_GUESTS may share one */
 };
 
 /* Around every change of what is counted. */
 void account_add(struct registry *registry, const struct vm *vm);
 void account_remove(struct registry *registry, const struct vm *vm);
+void account_add_disk(struct registry *registry, struct second_disk *second);
+void account_remove_disk(struct registry *registry, const struct second_disk *second);
 
 /* Its name is free, and the state has room for its request. */
 WARN_UNUSED enum status account_check_launch(const struct registry *registry,

@@ -92,7 +92,13 @@
     X(SNAPSHOT_DELETED, "snapshot-deleted", RESTS_GENERATION, BY_CUSTOMER)                         \
     X(SNAPSHOT_RESTORED, "snapshot-restored", RESTS_GENERATION, BY_CUSTOMER)                       \
     X(RESTORE_CANCELLED, "restore-cancelled", RESTS_GENERATION, BY_CUSTOMER)                       \
-    X(DISK_TIDIED, "disk-tidied", RESTS_REGISTRATION | RESTS_GENERATION, 0)
+    X(DISK_TIDIED, "disk-tidied", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
+    X(DISK_ADDED, "disk-added", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(DISK_ATTACHED, "disk-attached", RESTS_GENERATION, BY_CUSTOMER)                               \
+    X(ATTACH_FAILED, "attach-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                    \
+    X(DISK_DETACHED, "disk-detached", RESTS_GENERATION, BY_CUSTOMER)                               \
+    X(DISK_REMOVED, "disk-removed", 0, BY_USER)                                                    \
+    X(SECOND_DISK_ERASED, "second-disk-erased", RESTS_REGISTRATION, 0)
 
 enum command_kind {
 #define X(kind, name, rests, roles) COMMAND_##kind,
@@ -188,6 +194,7 @@ struct host_resources {
     struct core_name *networks;
     char storage[NAME_LENGTH_MAX + 1]; /* the name of its shared folder */
     uint64_t disk_space;               /* bytes for its local disks together; 0: not counted */
+    bool second_disks;                 /* from LEVEL_SECOND_DISKS on: it runs VMs that have some */
 };
 
 enum ip_family { FAMILY_IP4, FAMILY_IP6, FAMILY_COUNT };
@@ -269,7 +276,7 @@ struct renewal {
 };
 
 struct disk_note {
-    struct digest vm;
+    struct digest disk;    /* id */
     uint64_t registration; /* that said so */
     struct disk_state state;
 };
@@ -371,15 +378,15 @@ struct command {
             uint64_t memory_size;
             struct guest_launch guest;
         } launch_authorized;
-        /* All the others that concern one VM; each uses what it needs. The vm stands first here
-         * and in launch_authorized. */
+        /* All the others that concern one VM or one disk; each uses what it needs. The vm stands
+         * first here and in launch_authorized. */
         struct {
             struct digest vm;
             uint8_t pseudonym[PSEUDONYM_SIZE];       /* RESTART, READOPTED, MIGRATION, REVERTED */
             bool destination;                        /* KEY_REISSUED */
             struct digest measurement, proof;        /* LAUNCHED */
             enum stop_cause cause;                   /* VM_STOPPED */
-            char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* STOPPED, MIGRATION, SNAPSHOT_FAILED */
+            char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* STOPPED, MIGRATION, ..._FAILED */
             struct digest source_nonce, destination_nonce; /* MIGRATION_AUTHORIZED */
             uint64_t lifetime_ms;
             uint64_t node, start_generation; /* VM_LOCATED */
@@ -391,9 +398,16 @@ struct command {
             uint64_t memory_size;            /* VM_RESIZED; likewise */
             struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */
             struct disk_state found;         /* DISK_ACCEPTED; closed: VM_STOPPED */
-            uint64_t disk_size;              /* DISK_RESIZED; bytes */
+            uint64_t disk_size;              /* DISK_RESIZED, DISK_ADDED; bytes */
             struct core_name snapshot;       /* SNAPSHOT_REQUESTED, _DELETED, _RESTORED */
             uint64_t snapshot_number;        /* SNAPSHOT_ASSIGNED, _TAKEN, _FAILED; DISK_TIDIED */
+            /* The second disk that is meant, by VM_STOPPED with `found`; zero: the first. */
+            struct digest disk_id;
+            uint64_t disk_generation;          /* DISKS_OPENED, ATTACH_FAILED, SECOND_DISK_ERASED */
+            struct second_disk_states seconds; /* beside `disk`: DISKS_OPENED, VM_STOPPED */
+            struct core_name disk_name;        /* DISK_ADDED */
+            struct view deed;                  /* DISK_ADDED */
+            struct view key_box;               /* DISK_ADDED, DISK_ATTACHED */
         } vm;
         struct {
             uint64_t migration;
@@ -401,6 +415,7 @@ struct command {
             struct digest session, configuration;    /* REPORTED */
             char reason[CORE_DETAIL_LENGTH_MAX + 1]; /* ABORTED */
             struct disk_state disk;                  /* REPORTED by a source whose disk lasts */
+            struct second_disk_states seconds;       /* likewise */
         } migration;
         struct {
             unsigned count;

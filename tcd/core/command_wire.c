@@ -1,6 +1,7 @@
 /* Commands to and from their bytes, by the layouts of schema.c, and what holds between fields. */
 #include "tcd/core/command.h"
 
+#include "lib/protocol/second_disk_name.h"
 #include "tcd/core/documents.h"
 #include "tcd/core/fields.h"
 #include "tcd/core/level.h"
@@ -100,6 +101,9 @@ static enum status body_finish(struct command *command)
         return malformed_unless(field_is_storage(command->host_reported.storage));
     case COMMAND_LAUNCH_AUTHORIZED:
         return malformed_unless(launch_is_possible(command));
+    case COMMAND_DISK_ADDED:
+        return malformed_unless(second_disk_name_is_valid(command->vm.disk_name.text) &&
+                                !digest_is_zero(&command->vm.disk_id));
     case COMMAND_NETWORK_ADDED:
         return malformed_unless(network_settings_check(&command->network_added, NULL) == STATUS_OK);
     }

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-const struct disk_leftover *leftover_on(const struct vm_disk *disk, uint64_t node)
+const struct disk_leftover *leftover_on(const struct disk *disk, uint64_t node)
 {
     for (unsigned i = 0; i < disk->leftover_count; i++) {
         if (disk->leftovers[i].node == node) {
@@ -19,7 +19,7 @@ const struct disk_leftover *leftover_on(const struct vm_disk *disk, uint64_t nod
     return NULL;
 }
 
-static void leftover_remove(struct vm_disk *disk, const struct disk_leftover *leftover)
+static void leftover_remove(struct disk *disk, const struct disk_leftover *leftover)
 {
     for (size_t i = (size_t)(leftover - disk->leftovers) + 1; i < disk->leftover_count; i++) {
         disk->leftovers[i - 1] = disk->leftovers[i];
@@ -27,11 +27,11 @@ static void leftover_remove(struct vm_disk *disk, const struct disk_leftover *le
     disk->leftovers[--disk->leftover_count] = (struct disk_leftover){0};
 }
 
-static void leftover_add(struct vm *vm, uint64_t node)
+static void leftover_add(struct disk *disk, uint64_t node)
 {
-    ASSERT(vm->disk.leftover_count < DISK_LEFTOVER_COUNT_MAX);
-    vm->disk.leftovers[vm->disk.leftover_count++] =
-        (struct disk_leftover){.node = node, .size = disk_footprint(vm)};
+    ASSERT(disk->leftover_count < DISK_LEFTOVER_COUNT_MAX);
+    disk->leftovers[disk->leftover_count++] =
+        (struct disk_leftover){.node = node, .size = disk_footprint(disk)};
 }
 
 /* --- erasing --- */
@@ -44,64 +44,64 @@ static bool is_out_of_reach(const struct registry *registry, const struct disk_l
 }
 
 /* While the node has a copy of the VM, that may be being filled, or be decided to run. */
-const struct node *leftover_eraser(const struct registry *registry, const struct vm *vm,
+const struct node *leftover_eraser(const struct registry *registry, const struct disk *disk,
                                    const struct disk_leftover *leftover)
 {
     const struct node *node = node_find(registry, leftover->node);
 
-    if (leftover->node == vm->peer.node || leftover->node == vm->disk.spare ||
+    if ((disk->vm && leftover->node == disk->vm->peer.node) || leftover->node == disk->spare ||
         is_out_of_reach(registry, leftover)) {
         return NULL;
     }
     return node->standing == NODE_GOOD && node->registration.live ? node : NULL;
 }
 
-bool leftovers_await_erasure(const struct registry *registry, const struct vm *vm)
+bool leftovers_await_erasure(const struct registry *registry, const struct disk *disk)
 {
-    for (unsigned i = 0; i < vm->disk.leftover_count; i++) {
-        if (!is_out_of_reach(registry, &vm->disk.leftovers[i])) {
+    for (unsigned i = 0; i < disk->leftover_count; i++) {
+        if (!is_out_of_reach(registry, &disk->leftovers[i])) {
             return true;
         }
     }
     return false;
 }
 
-enum refusal_code leftover_erased(struct registry *registry, struct vm *vm, const struct node *node)
+enum refusal_code leftover_erased(struct registry *registry, struct disk *disk, const struct node *node)
 {
-    const struct disk_leftover *leftover = leftover_on(&vm->disk, node->id);
+    const struct disk_leftover *leftover = leftover_on(disk, node->id);
 
-    if (!leftover_eraser(registry, vm, leftover)) {
+    if (!leftover_eraser(registry, disk, leftover)) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "node %s is not to erase them",
                             node->name.text);
     }
-    vm_uncount(registry, vm);
-    leftover_remove(&vm->disk, leftover);
-    vm_count(registry, vm);
-    vm_note_aside(registry, vm);
+    disk_uncount(registry, disk);
+    leftover_remove(disk, leftover);
+    disk_count(registry, disk);
+    disk_note_aside(registry, disk);
     audit_text(registry, "files", "leftover");
     return REFUSAL_NONE;
 }
 
-void leftovers_forget(struct registry *registry, struct vm *vm)
+void leftovers_forget(struct registry *registry, struct disk *disk)
 {
-    if (vm->disk.spare != 0) {
-        vm->disk.found = (struct disk_state){0};
+    if (disk->spare != 0) {
+        disk->found = (struct disk_state){0};
     }
-    vm_uncount(registry, vm);
-    memset(vm->disk.leftovers, 0, sizeof vm->disk.leftovers);
-    vm->disk.leftover_count = 0;
-    vm->disk.spare = 0;
-    vm_count(registry, vm);
+    disk_uncount(registry, disk);
+    memset(disk->leftovers, 0, sizeof disk->leftovers);
+    disk->leftover_count = 0;
+    disk->spare = 0;
+    disk_count(registry, disk);
 }
 
 /* --- moving --- */
 
 static const struct disk_leftover *find_out_of_reach(const struct registry *registry,
-                                                     const struct vm *vm)
+                                                     const struct disk *disk)
 {
-    for (unsigned i = 0; i < vm->disk.leftover_count; i++) {
-        if (is_out_of_reach(registry, &vm->disk.leftovers[i])) {
-            return &vm->disk.leftovers[i];
+    for (unsigned i = 0; i < disk->leftover_count; i++) {
+        if (is_out_of_reach(registry, &disk->leftovers[i])) {
+            return &disk->leftovers[i];
         }
     }
     return NULL;
@@ -109,47 +109,63 @@ static const struct disk_leftover *find_out_of_reach(const struct registry *regi
 
 enum refusal_code disk_move_check(struct registry *registry, const struct vm *vm)
 {
-    if (vm->disk.leftover_count == DISK_LEFTOVER_COUNT_MAX && !find_out_of_reach(registry, vm)) {
-        return state_refuse(registry, REFUSAL_LIMIT,
-                            "%d nodes have yet to erase what they have of its disk",
-                            DISK_LEFTOVER_COUNT_MAX);
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        if (disk->leftover_count == DISK_LEFTOVER_COUNT_MAX && !find_out_of_reach(registry, disk)) {
+            return state_refuse(registry, REFUSAL_LIMIT,
+                                "%d nodes have yet to erase what they have of its disk",
+                                DISK_LEFTOVER_COUNT_MAX);
+        }
     }
     return REFUSAL_NONE;
 }
 
 void disk_move_begin(struct registry *registry, struct vm *vm, const struct node *destination)
 {
-    if (!vm_disk_is_local(vm)) {
-        return;
+    struct disk *disk;
+    size_t cursor = 0;
+
+    while (vm_disk_is_local(vm) && (disk = vm_disk_next_to_change(vm, &cursor))) {
+        disk_uncount(registry, disk);
+        if (disk->leftover_count == DISK_LEFTOVER_COUNT_MAX) {
+            leftover_remove(disk, find_out_of_reach(registry, disk));
+        }
+        leftover_add(disk, destination->id);
+        disk_count(registry, disk);
+        disk_decide(registry, disk);
     }
-    vm_uncount(registry, vm);
-    if (vm->disk.leftover_count == DISK_LEFTOVER_COUNT_MAX) {
-        leftover_remove(&vm->disk, find_out_of_reach(registry, vm));
-    }
-    leftover_add(vm, destination->id);
-    vm_count(registry, vm);
 }
 
 void disk_move_to_owner(struct registry *registry, struct vm *vm)
 {
-    const struct disk_leftover *leftover = leftover_on(&vm->disk, vm->owner.node);
+    struct disk *disk;
+    size_t cursor = 0;
 
-    if (!vm_disk_is_local(vm)) {
-        return;
+    while (vm_disk_is_local(vm) && (disk = vm_disk_next_to_change(vm, &cursor))) {
+        const struct disk_leftover *leftover = leftover_on(disk, vm->owner.node);
+
+        ASSERT(leftover);
+        disk_uncount(registry, disk);
+        leftover_remove(disk, leftover);
+        leftover_add(disk, disk->node);
+        disk->spare = disk->node;
+        disk->node = vm->owner.node;
+        disk_count(registry, disk);
+        disk_decide(registry, disk);
+        snapshots_litter(disk);
     }
-    ASSERT(leftover);
-    vm_uncount(registry, vm);
-    leftover_remove(&vm->disk, leftover);
-    leftover_add(vm, vm->disk.node);
-    vm->disk.spare = vm->disk.node;
-    vm->disk.node = vm->owner.node;
-    vm_count(registry, vm);
-    snapshots_litter(vm);
 }
 
 void disk_move_settle(struct vm *vm)
 {
-    vm->disk.spare = 0;
+    struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        disk->spare = 0;
+    }
 }
 
 /* --- going back --- */
@@ -161,6 +177,9 @@ void disk_offer_spare(struct vm *vm)
     if (vm->disk.spare != 0) {
         vm->disk.found = vm->disk.state;
         vm->disk.found.closed = true;
+        for (unsigned i = 0; i < vm->second_count; i++) {
+            vm->seconds[i]->disk.found = (struct disk_state){0};
+        }
     }
 }
 
@@ -183,7 +202,7 @@ enum refusal_code disk_accept_spare(struct registry *registry, struct vm *vm)
                "its disk is the copy that its last migration left behind");
     vm_decide_stopped(registry, vm);
     vm->disk.found = (struct disk_state){0};
-    disk_audit(registry, vm);
+    disks_audit(registry, vm);
     audit_text(registry, "files", "leftover");
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
@@ -199,13 +218,15 @@ bool disk_spare_is_in_reach(const struct registry *registry, const struct vm *vm
 
 /* --- records --- */
 
-bool leftovers_are_consistent(const struct registry *registry, const struct vm *vm, uint64_t peer)
+bool leftovers_are_consistent(const struct registry *registry, const struct disk *disk, uint64_t peer)
 {
-    const struct vm_disk *disk = &vm->disk;
+    const struct vm *vm = disk->vm;
+    const bool has_two_copies = vm && (vm->state == VM_MIGRATING || vm->peer_complete);
 
-    if (!vm_disk_is_local(vm) || !vm->policy.may_migrate) {
+    /* A second disk may have moved with an earlier VM. */
+    if (!disk_is_local(disk) || (!disk->second && !vm->policy.may_migrate)) {
         return disk->leftover_count == 0 && disk->spare == 0 &&
-               !(vm_disk_is_local(vm) && (vm->state == VM_MIGRATING || vm->peer_complete));
+               !(disk_is_local(disk) && has_two_copies);
     }
     for (unsigned i = 0; i < disk->leftover_count; i++) {
         const struct disk_leftover *leftover = &disk->leftovers[i];
@@ -215,7 +236,7 @@ bool leftovers_are_consistent(const struct registry *registry, const struct vm *
             return false;
         }
     }
-    return (disk->spare == 0 || (leftover_on(disk, disk->spare) && vm->state != VM_RUNNING &&
+    return (disk->spare == 0 || (leftover_on(disk, disk->spare) && vm && vm->state != VM_RUNNING &&
                                  vm->state != VM_MIGRATING && vm->state != VM_DELETED)) &&
-           (leftover_on(disk, peer) || (vm->state != VM_MIGRATING && !vm->peer_complete));
+           (leftover_on(disk, peer) || !has_two_copies);
 }

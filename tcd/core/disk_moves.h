@@ -4,6 +4,7 @@
  * The disk is the files on the owner's node. Every other node that may have files of it has a
  * leftover: a destination from the authorisation on, a source from the decision on. A leftover
  * takes its space, keeps the VM from moving there, and is erased when nothing can go back to it.
+ * All disks of a VM move together, and go back together.
  */
 #ifndef TCCP_CORE_DISK_MOVES_H
 #define TCCP_CORE_DISK_MOVES_H
@@ -11,12 +12,12 @@
 #include "tcd/core/registry.h"
 
 /* NULL: the node has none of this disk. */
-const struct disk_leftover *leftover_on(const struct vm_disk *disk, uint64_t node);
+const struct disk_leftover *leftover_on(const struct disk *disk, uint64_t node);
 /* Its node, if that is to erase it now; else NULL. */
-const struct node *leftover_eraser(const struct registry *registry, const struct vm *vm,
+const struct node *leftover_eraser(const struct registry *registry, const struct disk *disk,
                                    const struct disk_leftover *leftover);
 /* Is there one whose node may yet come to erase it? */
-bool leftovers_await_erasure(const struct registry *registry, const struct vm *vm);
+bool leftovers_await_erasure(const struct registry *registry, const struct disk *disk);
 /* Is there a spare, on a node that may yet run the VM? */
 bool disk_spare_is_in_reach(const struct registry *registry, const struct vm *vm);
 
@@ -35,12 +36,12 @@ void disk_offer_spare(struct vm *vm);
 /* Their DISK_ACCEPTED, which names it. */
 enum refusal_code disk_accept_spare(struct registry *registry, struct vm *vm);
 /* DISK_ERASED from a node that has a leftover. */
-enum refusal_code leftover_erased(struct registry *registry, struct vm *vm,
+enum refusal_code leftover_erased(struct registry *registry, struct disk *disk,
                                   const struct node *node);
 /* A recovery: any of them may have become the disk since. */
-void leftovers_forget(struct registry *registry, struct vm *vm);
+void leftovers_forget(struct registry *registry, struct disk *disk);
 
 /* Of a record that is being restored, whose other copy is on that node. */
-bool leftovers_are_consistent(const struct registry *registry, const struct vm *vm, uint64_t peer);
+bool leftovers_are_consistent(const struct registry *registry, const struct disk *disk, uint64_t peer);
 
 #endif

@@ -7,6 +7,8 @@
 #include "tcd/core/disks.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/vms.h"
+#include "tcd/core/disk_erasure.h"
+#include "tcd/core/second_disks.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -21,53 +23,53 @@ const char *snapshot_status_name(enum snapshot_status status)
     return names[status];
 }
 
-static struct vm_snapshot *find_named(const struct vm *vm, const char *name)
+static struct vm_snapshot *find_named(const struct disk *disk, const char *name)
 {
-    for (unsigned i = 0; i < vm->snapshots.count; i++) {
-        if (strcmp(vm->snapshots.items[i].name.text, name) == 0) {
-            return &vm->snapshots.items[i];
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        if (strcmp(disk->snapshots.items[i].name.text, name) == 0) {
+            return &disk->snapshots.items[i];
         }
     }
     return NULL;
 }
 
 /* It has the highest number. */
-static struct vm_snapshot *find_wanted(const struct vm *vm)
+static struct vm_snapshot *find_wanted(const struct disk *disk)
 {
-    const struct vm_snapshots *all = &vm->snapshots;
+    const struct vm_snapshots *all = &disk->snapshots;
 
     return all->count > 0 && all->items[all->count - 1].status == SNAPSHOT_WANTED
                ? &all->items[all->count - 1]
                : NULL;
 }
 
-const struct vm_snapshot *snapshot_by_name(const struct vm *vm, const char *name)
+const struct vm_snapshot *snapshot_by_name(const struct disk *disk, const char *name)
 {
-    return find_named(vm, name);
+    return find_named(disk, name);
 }
 
-const struct vm_snapshot *snapshot_wanted(const struct vm *vm)
+const struct vm_snapshot *snapshot_wanted(const struct disk *disk)
 {
-    return find_wanted(vm);
+    return find_wanted(disk);
 }
 
-const struct vm_snapshot *snapshot_to_restore(const struct vm *vm)
+const struct vm_snapshot *snapshot_to_restore(const struct disk *disk)
 {
-    for (unsigned i = 0; i < vm->snapshots.count; i++) {
-        if (vm->snapshots.items[i].number == vm->snapshots.restore) {
-            return &vm->snapshots.items[i];
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        if (disk->snapshots.items[i].number == disk->snapshots.restore) {
+            return &disk->snapshots.items[i];
         }
     }
     return NULL;
 }
 
-uint64_t disk_footprint(const struct vm *vm)
+uint64_t disk_footprint(const struct disk *disk)
 {
-    uint64_t size = vm->guest.traits.disk_size;
+    uint64_t size = disk_size(disk);
 
-    for (unsigned i = 0; i < vm->snapshots.count; i++) {
-        if (vm->snapshots.items[i].status != SNAPSHOT_FAILED) {
-            size += vm->snapshots.items[i].size;
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        if (disk->snapshots.items[i].status != SNAPSHOT_FAILED) {
+            size += disk->snapshots.items[i].size;
         }
     }
     return size;
@@ -75,26 +77,17 @@ uint64_t disk_footprint(const struct vm *vm)
 
 /* --- numbers --- */
 
-static uint64_t number_take(const struct registry *registry, struct vm *vm)
+uint64_t snapshots_bound(const struct disk *disk)
 {
-    const uint64_t floor = era_floor(registry->perimeter.era);
-    struct vm_snapshots *all = &vm->snapshots;
+    const struct vm_snapshot *wanted = find_wanted(disk);
 
-    all->last_number = (all->last_number > floor ? all->last_number : floor) + 1;
-    return all->last_number;
-}
-
-uint64_t snapshots_bound(const struct vm *vm)
-{
-    const struct vm_snapshot *wanted = find_wanted(vm);
-
-    return wanted ? wanted->number : vm->snapshots.last_number + 1;
+    return wanted ? wanted->number : disk->snapshots.last_number + 1;
 }
 
 /* A number is left out, so that no answer to what a node was told before reaches the new bound. */
-void snapshots_litter(struct vm *vm)
+void snapshots_litter(struct disk *disk)
 {
-    struct vm_snapshots *all = &vm->snapshots;
+    struct vm_snapshots *all = &disk->snapshots;
 
     if (all->last_number != 0) {
         all->last_number++;
@@ -102,41 +95,57 @@ void snapshots_litter(struct vm *vm)
     }
 }
 
-bool snapshots_are_untidy(const struct vm *vm)
+bool snapshots_are_untidy(const struct disk *disk)
 {
-    const struct vm_snapshots *all = &vm->snapshots;
+    const struct vm_snapshots *all = &disk->snapshots;
 
-    return all->tidy_below < all->untidy_below && all->tidy_below < snapshots_bound(vm);
+    return all->tidy_below < all->untidy_below && all->tidy_below < snapshots_bound(disk);
 }
 
-static void attempt_begin(const struct registry *registry, struct vm *vm,
+static void attempt_begin(const struct registry *registry, struct disk *disk,
                           struct vm_snapshot *wanted, uint64_t taker)
 {
     const bool is_first = wanted->number == 0;
 
-    wanted->number = number_take(registry, vm);
+    disk->snapshots.last_number = state_number_after(registry, disk->snapshots.last_number);
+    wanted->number = disk->snapshots.last_number;
     wanted->taker = taker;
-    wanted->state = vm->disk.state;
+    wanted->state = disk->state;
     if (!is_first) {
-        vm->snapshots.untidy_below = wanted->number;
+        disk->snapshots.untidy_below = wanted->number;
     }
 }
 
-void snapshot_begin_anew(const struct registry *registry, struct vm *vm)
+void snapshot_begin_anew(const struct registry *registry, struct disk *disk)
 {
-    struct vm_snapshot *wanted = find_wanted(vm);
+    struct vm_snapshot *wanted = find_wanted(disk);
 
     if (wanted) {
-        attempt_begin(registry, vm, wanted, vm->owner.node);
+        attempt_begin(registry, disk, wanted, disk->vm->owner.node);
     }
 }
 
-void snapshot_grant(struct vm *vm)
+void snapshots_begin_anew(const struct registry *registry, struct vm *vm)
 {
-    struct vm_snapshot *wanted = find_wanted(vm);
+    struct disk *disk;
+    size_t cursor = 0;
 
-    if (wanted) {
-        wanted->state = vm->disk.state;
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        snapshot_begin_anew(registry, disk);
+    }
+}
+
+void snapshots_grant(struct vm *vm)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        struct vm_snapshot *wanted = find_wanted(disk);
+
+        if (wanted) {
+            wanted->state = disk->state;
+        }
     }
 }
 
@@ -149,20 +158,20 @@ static bool runs_on(const struct vm *vm, const struct node *node)
 }
 
 /* Of a VM that runs only its node has: its store may be writing them. */
-static bool may_handle(const struct vm *vm, const struct node *node)
+static bool may_handle(const struct disk *disk, const struct node *node)
 {
-    return disk_is_in_reach(vm, node) && (vm_has_ended(vm) || runs_on(vm, node));
+    return disk_is_in_reach(disk, node) && (vm_has_ended(disk->vm) || (runs_on(disk->vm, node) && !disk->is_opening));
 }
 
-static const struct node *find_handler(const struct registry *registry, const struct vm *vm,
+static const struct node *find_handler(const struct registry *registry, const struct disk *disk,
                                        uint64_t preferred)
 {
     const struct node *node = node_find(registry, preferred);
 
-    if (node && may_handle(vm, node)) {
+    if (node && may_handle(disk, node)) {
         return node;
     }
-    return vm_has_ended(vm) ? disk_find_node(registry, vm, vm->owner.node, disk_is_in_reach) : NULL;
+    return vm_has_ended(disk->vm) ? disk_find_node(registry, disk, disk->vm->owner.node, disk_is_in_reach) : NULL;
 }
 
 /* A copy that its node has lost sight of writes for as long as it holds its cards. */
@@ -171,33 +180,33 @@ static bool may_be_written_unseen(const struct registry *registry, const struct 
     return vm_has_ended(vm) && registry->time_s < vm->guest.cards_held_until_s;
 }
 
-const struct node *snapshot_taker(const struct registry *registry, const struct vm *vm)
+const struct node *snapshot_taker(const struct registry *registry, const struct disk *disk)
 {
-    const struct vm_snapshot *wanted = find_wanted(vm);
+    const struct vm_snapshot *wanted = find_wanted(disk);
 
-    return wanted && !may_be_written_unseen(registry, vm)
-               ? find_handler(registry, vm, wanted->taker)
+    return wanted && !may_be_written_unseen(registry, disk->vm)
+               ? find_handler(registry, disk, wanted->taker)
                : NULL;
 }
 
-const struct node *snapshots_tidier(const struct registry *registry, const struct vm *vm)
+const struct node *snapshots_tidier(const struct registry *registry, const struct disk *disk)
 {
-    return snapshots_are_untidy(vm) ? find_handler(registry, vm, vm->owner.node) : NULL;
+    return snapshots_are_untidy(disk) ? find_handler(registry, disk, disk->vm->owner.node) : NULL;
 }
 
-const struct node *snapshots_holder(const struct registry *registry, const struct vm *vm,
+const struct node *snapshots_holder(const struct registry *registry, const struct disk *disk,
                                     uint64_t preferred)
 {
-    return disk_find_node(registry, vm, vm_disk_is_local(vm) ? vm->disk.node : preferred,
+    return disk_find_node(registry, disk, disk_is_local(disk) ? disk->node : preferred,
                           disk_is_in_reach);
 }
 
 /* --- the list --- */
 
-static void snapshot_note(struct registry *registry, const struct vm *vm,
+static void snapshot_note(struct registry *registry, const struct disk *disk,
                           const struct vm_snapshot *snapshot)
 {
-    vm_note_aside(registry, vm);
+    disk_note_aside(registry, disk);
     audit_text(registry, "snapshot", snapshot->name.text);
     audit_number(registry, "number", snapshot->number);
 }
@@ -220,42 +229,45 @@ static struct vm_snapshot *list_append(struct vm_snapshots *all, struct vm_snaps
     return &all->items[all->count++];
 }
 
-void snapshots_forget(struct vm *vm)
+void snapshots_forget(struct disk *disk)
 {
-    free(vm->snapshots.items);
-    vm->snapshots = (struct vm_snapshots){0};
+    free(disk->snapshots.items);
+    disk->snapshots = (struct vm_snapshots){0};
 }
 
 /* --- taking --- */
 
-enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct vm *vm)
+enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct disk *disk)
 {
     return state_refuse(registry, REFUSAL_WRONG_STATE,
                         "its snapshot %s is being taken: wait for it, or delete it",
-                        find_wanted(vm)->name.text);
+                        find_wanted(disk)->name.text);
 }
 
-static enum refusal_code check_request(struct registry *registry, const struct vm *vm,
+static enum refusal_code check_request(struct registry *registry, const struct disk *disk,
                                        const struct vm_snapshot *namesake)
 {
     if (namesake && namesake->status != SNAPSHOT_FAILED) {
         return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "it has a snapshot named %s",
                             namesake->name.text);
     }
-    if (find_wanted(vm)) {
-        return snapshot_refuse_meanwhile(registry, vm);
+    if (find_wanted(disk)) {
+        return snapshot_refuse_meanwhile(registry, disk);
     }
-    if (vm->snapshots.restore != 0) {
+    if (disk_is_being_attached(disk)) {
+        return second_disk_refuse_meanwhile(registry, disk->second);
+    }
+    if (disk->snapshots.restore != 0) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk is to become the snapshot %s at its next start",
-                            snapshot_to_restore(vm)->name.text);
+                            snapshot_to_restore(disk)->name.text);
     }
     /* The disk may yet be the files of another node, which would lack the snapshot. */
-    if (vm_disk_is_local(vm) && (vm->disk.spare != 0 || vm->peer_complete)) {
+    if (disk_is_local(disk) && (disk->spare != 0 || disk->vm->peer_complete)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "it has not run since its last migration");
     }
-    if (!namesake && vm->snapshots.count == DISK_SNAPSHOT_COUNT_MAX) {
+    if (!namesake && disk->snapshots.count == DISK_SNAPSHOT_COUNT_MAX) {
         return state_refuse(registry, REFUSAL_LIMIT, "a VM has %d snapshots at most: delete one",
                             DISK_SNAPSHOT_COUNT_MAX);
     }
@@ -263,47 +275,49 @@ static enum refusal_code check_request(struct registry *registry, const struct v
         return state_refuse(registry, REFUSAL_LIMIT, "the coordinator keeps %d snapshots in all",
                             CORE_DISK_SNAPSHOT_COUNT_MAX);
     }
-    return disk_check_space(registry, vm, vm->guest.traits.disk_size);
+    return disk_check_space(registry, disk->vm, disk_size(disk));
 }
 
 enum refusal_code snapshot_request(struct registry *registry, const struct command *command)
 {
-    struct vm *vm = vm_of_command(registry, command);
-    struct vm_snapshot *snapshot = find_named(vm, command->vm.snapshot.text);
-    enum refusal_code verdict = disk_check_owners_word(registry, vm, command);
+    struct disk *disk = disk_of_command(registry, command);
+    struct vm_snapshot *snapshot;
+    enum refusal_code verdict = disk_check_owners_word(registry, command);
 
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_request(registry, vm, snapshot);
-    }
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    vm_uncount(registry, vm);
-    if (snapshot) {
-        list_remove(&vm->snapshots, snapshot);
+    snapshot = find_named(disk, command->vm.snapshot.text);
+    verdict = check_request(registry, disk, snapshot);
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
     }
-    snapshot = list_append(&vm->snapshots, (struct vm_snapshot){.name = command->vm.snapshot,
+    disk_uncount(registry, disk);
+    if (snapshot) {
+        list_remove(&disk->snapshots, snapshot);
+    }
+    snapshot = list_append(&disk->snapshots, (struct vm_snapshot){.name = command->vm.snapshot,
                                                                 .status = SNAPSHOT_WANTED,
-                                                                .size = vm->guest.traits.disk_size,
+                                                                .size = disk_size(disk),
                                                                 .time_s = registry->time_s});
-    vm_count(registry, vm);
-    attempt_begin(registry, vm, snapshot, vm->owner.node);
-    snapshot_note(registry, vm, snapshot);
+    disk_count(registry, disk);
+    attempt_begin(registry, disk, snapshot, disk->vm->owner.node);
+    snapshot_note(registry, disk, snapshot);
     return REFUSAL_NONE;
 }
 
 /* The command is about the present attempt, and rests on the node that can take the snapshot. */
-static enum refusal_code check_attempt(struct registry *registry, const struct vm *vm,
+static enum refusal_code check_attempt(struct registry *registry, const struct disk *disk,
                                        const struct command *command)
 {
-    const struct vm_snapshot *wanted = find_wanted(vm);
+    const struct vm_snapshot *wanted = disk ? find_wanted(disk) : NULL;
     const struct node *node = node_find_registration(registry, command->rests.registration);
 
     if (!wanted || wanted->number != command->vm.snapshot_number) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "snapshot %" PRIu64 " is not wanted",
                             command->vm.snapshot_number);
     }
-    if (node != snapshot_taker(registry, vm) ||
+    if (node != snapshot_taker(registry, disk) ||
         (node->id == wanted->taker) == (command->kind == COMMAND_SNAPSHOT_ASSIGNED)) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "that is not for node %s now",
                             node->name.text);
@@ -313,92 +327,95 @@ static enum refusal_code check_attempt(struct registry *registry, const struct v
 
 enum refusal_code snapshot_assign(struct registry *registry, const struct command *command)
 {
-    struct vm *vm = vm_of_command(registry, command);
-    struct vm_snapshot *wanted = find_wanted(vm);
-    const enum refusal_code verdict = check_attempt(registry, vm, command);
+    struct disk *disk = disk_of_command(registry, command);
+    struct vm_snapshot *wanted;
+    const enum refusal_code verdict = check_attempt(registry, disk, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
+    wanted = find_wanted(disk);
     ASSERT(wanted);
-    attempt_begin(registry, vm, wanted,
+    attempt_begin(registry, disk, wanted,
                   node_find_registration(registry, command->rests.registration)->id);
-    snapshot_note(registry, vm, wanted);
+    snapshot_note(registry, disk, wanted);
     return REFUSAL_NONE;
 }
 
-bool snapshot_may_be_cut_at(const struct registry *registry, const struct vm *vm,
+bool snapshot_may_be_cut_at(const struct registry *registry, const struct disk *disk,
                             const struct disk_state *cut)
 {
-    const struct vm_snapshot *wanted = find_wanted(vm);
+    const struct vm_snapshot *wanted = find_wanted(disk);
 
-    return wanted && cut->writer >= vm->disk.state.writer &&
+    return wanted && cut->writer >= disk->state.writer &&
            disk_state_ends(registry, cut, &wanted->state);
 }
 
 enum refusal_code snapshot_taken(struct registry *registry, const struct command *command)
 {
-    struct vm *vm = vm_of_command(registry, command);
-    struct vm_snapshot *snapshot = find_wanted(vm);
-    const enum refusal_code verdict = check_attempt(registry, vm, command);
+    struct disk *disk = disk_of_command(registry, command);
+    struct vm_snapshot *snapshot;
+    const enum refusal_code verdict = check_attempt(registry, disk, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    if (!vm_has_ended(vm) && !snapshot_may_be_cut_at(registry, vm, &command->vm.disk)) {
+    snapshot = find_wanted(disk);
+    if (!vm_has_ended(disk->vm) && !snapshot_may_be_cut_at(registry, disk, &command->vm.disk)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its writer has not closed the copy at write %" PRIu64 " or later",
                             snapshot->state.sequence);
     }
-    snapshot->state = vm_has_ended(vm) ? vm->disk.state : command->vm.disk;
+    snapshot->state = vm_has_ended(disk->vm) ? disk->state : command->vm.disk;
     snapshot->status = SNAPSHOT_READY;
     snapshot->taker = 0;
     snapshot->time_s = registry->time_s;
-    snapshot_note(registry, vm, snapshot);
+    snapshot_note(registry, disk, snapshot);
     disk_audit_state(registry, &snapshot->state);
     return REFUSAL_NONE;
 }
 
-void snapshot_give_up(struct registry *registry, struct vm *vm, const char *detail)
+void snapshot_give_up(struct registry *registry, struct disk *disk, const char *detail)
 {
-    struct vm_snapshot *snapshot = find_wanted(vm);
+    struct vm_snapshot *snapshot = find_wanted(disk);
 
     if (!snapshot) {
         return;
     }
-    vm_uncount(registry, vm);
+    disk_uncount(registry, disk);
     snapshot->status = SNAPSHOT_FAILED;
-    vm_count(registry, vm);
+    disk_count(registry, disk);
     snapshot->state = (struct disk_state){0};
     snapshot->taker = 0;
     snapshot->time_s = registry->time_s;
     state_text(snapshot->detail, sizeof snapshot->detail, detail);
-    snapshots_litter(vm);
+    snapshots_litter(disk);
 }
 
 enum refusal_code snapshot_failed(struct registry *registry, const struct command *command)
 {
-    struct vm *vm = vm_of_command(registry, command);
-    const struct vm_snapshot *snapshot = find_wanted(vm);
-    const enum refusal_code verdict = check_attempt(registry, vm, command);
+    struct disk *disk = disk_of_command(registry, command);
+    const struct vm_snapshot *snapshot;
+    const enum refusal_code verdict = check_attempt(registry, disk, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    snapshot_give_up(registry, vm, command->vm.detail);
-    snapshot_note(registry, vm, snapshot);
+    snapshot = find_wanted(disk);
+    snapshot_give_up(registry, disk, command->vm.detail);
+    snapshot_note(registry, disk, snapshot);
     audit_text(registry, "detail", snapshot->detail);
     return REFUSAL_NONE;
 }
 
 /* --- deleting --- */
 
-static enum refusal_code check_named(struct registry *registry, const struct vm *vm,
+static enum refusal_code check_named(struct registry *registry, const struct disk *disk,
                                      const struct command *command)
 {
-    const enum refusal_code verdict = disk_check_owners_word(registry, vm, command);
+    const enum refusal_code verdict = disk_check_owners_word(registry, command);
 
-    if (verdict == REFUSAL_NONE && !find_named(vm, command->vm.snapshot.text)) {
+    if (verdict == REFUSAL_NONE && !find_named(disk, command->vm.snapshot.text)) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "it has no snapshot named %s",
                             command->vm.snapshot.text);
     }
@@ -407,43 +424,44 @@ static enum refusal_code check_named(struct registry *registry, const struct vm 
 
 enum refusal_code snapshot_delete(struct registry *registry, const struct command *command)
 {
-    struct vm *vm = vm_of_command(registry, command);
-    struct vm_snapshot *snapshot = find_named(vm, command->vm.snapshot.text), deleted;
-    const enum refusal_code verdict = check_named(registry, vm, command);
+    struct disk *disk = disk_of_command(registry, command);
+    struct vm_snapshot *snapshot, deleted;
+    const enum refusal_code verdict = check_named(registry, disk, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    if (snapshot->number == vm->snapshots.restore) {
+    snapshot = find_named(disk, command->vm.snapshot.text);
+    if (snapshot->number == disk->snapshots.restore) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk is to become this snapshot at its next start");
     }
     deleted = *snapshot;
-    vm_uncount(registry, vm);
-    list_remove(&vm->snapshots, snapshot);
-    vm_count(registry, vm);
-    snapshots_litter(vm);
-    snapshot_note(registry, vm, &deleted);
+    disk_uncount(registry, disk);
+    list_remove(&disk->snapshots, snapshot);
+    disk_count(registry, disk);
+    snapshots_litter(disk);
+    snapshot_note(registry, disk, &deleted);
     return REFUSAL_NONE;
 }
 
 enum refusal_code snapshots_tidied(struct registry *registry, const struct command *command)
 {
-    struct vm *vm = vm_of_command(registry, command);
+    struct disk *disk = disk_of_command(registry, command);
     const struct node *node = node_find_registration(registry, command->rests.registration);
     const uint64_t bound = command->vm.snapshot_number;
 
-    if (!snapshots_are_untidy(vm) || bound <= vm->snapshots.tidy_below ||
-        bound > snapshots_bound(vm)) {
+    if (!disk || !snapshots_are_untidy(disk) || bound <= disk->snapshots.tidy_below ||
+        bound > snapshots_bound(disk)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "nothing was to be removed below %" PRIu64, bound);
     }
-    if (!may_handle(vm, node)) {
+    if (!may_handle(disk, node)) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "that is not for node %s now",
                             node->name.text);
     }
-    vm->snapshots.tidy_below = bound;
-    vm_note_aside(registry, vm);
+    disk->snapshots.tidy_below = bound;
+    disk_note_aside(registry, disk);
     audit_number(registry, "number", bound);
     return REFUSAL_NONE;
 }
@@ -451,131 +469,134 @@ enum refusal_code snapshots_tidied(struct registry *registry, const struct comma
 /* --- restoring --- */
 
 /* No memory fits the disk that is to come: no copy goes on, wherever one may turn up. */
-static void remember(struct registry *registry, struct vm *vm, struct disk_state state,
+static void remember(struct registry *registry, struct disk *disk, struct disk_state state,
                      const char *detail)
 {
-    const uint64_t former_sequence = vm->disk.state.sequence;
+    const uint64_t former_sequence = disk->state.sequence;
 
-    vm->disk.state = state;
-    vm->disk.found = (struct disk_state){0};
-    vm->missed_generation = 0;
-    state_text(vm->detail, sizeof vm->detail, detail);
-    vm_decide_stopped(registry, vm);
-    disk_offer_spare(vm);
-    disk_audit(registry, vm);
+    disk->state = state;
+    disk->found = (struct disk_state){0};
+    disk->vm->missed_generation = 0;
+    state_text(disk->vm->detail, sizeof disk->vm->detail, detail);
+    vm_decide_stopped(registry, disk->vm);
+    disk_offer_spare(disk->vm);
+    disk_audit_id(registry, disk);
+    disk_audit_state(registry, &disk->state);
     audit_number(registry, "former-sequence", former_sequence);
 }
 
 enum refusal_code snapshot_restore(struct registry *registry, const struct command *command)
 {
-    struct vm *vm = vm_of_command(registry, command);
-    const struct vm_snapshot *snapshot = find_named(vm, command->vm.snapshot.text);
-    const enum refusal_code verdict = check_named(registry, vm, command);
+    struct disk *disk = disk_of_command(registry, command);
+    const struct vm_snapshot *snapshot;
+    const enum refusal_code verdict = check_named(registry, disk, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
+    snapshot = find_named(disk, command->vm.snapshot.text);
     if (snapshot->status != SNAPSHOT_READY) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "the snapshot %s",
                             snapshot->status == SNAPSHOT_WANTED ? "is not taken yet"
                                                                 : "has failed");
     }
     /* That one is meant to keep what this would overwrite. */
-    if (find_wanted(vm)) {
-        return snapshot_refuse_meanwhile(registry, vm);
+    if (find_wanted(disk)) {
+        return snapshot_refuse_meanwhile(registry, disk);
     }
-    if (vm->snapshots.restore == 0) {
-        vm->snapshots.before_restore = vm->disk.state;
+    if (disk->snapshots.restore == 0) {
+        disk->snapshots.before_restore = disk->state;
     }
-    vm->snapshots.restore = snapshot->number;
-    remember(registry, vm, snapshot->state, "its disk becomes a snapshot's at its next start");
+    disk->snapshots.restore = snapshot->number;
+    remember(registry, disk, snapshot->state, "its disk becomes a snapshot's at its next start");
     audit_text(registry, "snapshot", snapshot->name.text);
     audit_number(registry, "number", snapshot->number);
-    digest_touch_vm(registry, vm);
+    digest_touch_vm(registry, disk->vm);
     return REFUSAL_NONE;
 }
 
-void restore_end(struct vm *vm)
+void restore_end(struct disk *disk)
 {
-    vm->snapshots.restore = 0;
-    vm->snapshots.before_restore = (struct disk_state){0};
+    disk->snapshots.restore = 0;
+    disk->snapshots.before_restore = (struct disk_state){0};
 }
 
 /* Else a snapshot whose files are gone would keep the VM from a disk that is whole. */
 enum refusal_code restore_cancel(struct registry *registry, const struct command *command)
 {
-    struct vm *vm = vm_of_command(registry, command);
-    const struct disk_state former = vm->snapshots.before_restore;
-    const enum refusal_code verdict = disk_check_owners_word(registry, vm, command);
+    struct disk *disk = disk_of_command(registry, command);
+    struct disk_state former;
+    const enum refusal_code verdict = disk_check_owners_word(registry, command);
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    if (vm->snapshots.restore == 0) {
+    if (disk->snapshots.restore == 0) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "no snapshot is to be restored");
     }
-    restore_end(vm);
-    remember(registry, vm, former, "the restore of a snapshot was cancelled");
-    digest_touch_vm(registry, vm);
+    former = disk->snapshots.before_restore;
+    restore_end(disk);
+    remember(registry, disk, former, "the restore of a snapshot was cancelled");
+    digest_touch_vm(registry, disk->vm);
     return REFUSAL_NONE;
 }
 
 /* Either may have been carried out long ago. A disk that is not the snapshot's is then refused, and
  * its owner decides. */
-void snapshots_doubt(struct registry *registry, struct vm *vm)
+void snapshots_doubt(struct registry *registry, struct disk *disk)
 {
-    snapshot_give_up(registry, vm, "the coordinator was recovered");
-    if (vm->snapshots.restore != 0) {
-        vm->disk.state.closed = vm->disk.state.writer != 0;
-        restore_end(vm);
+    snapshot_give_up(registry, disk, "the coordinator was recovered");
+    if (disk->snapshots.restore != 0) {
+        disk->state.closed = disk->state.writer != 0;
+        restore_end(disk);
     }
 }
 
 /* --- records --- */
 
-static bool item_is_consistent(const struct registry *registry, const struct vm *vm,
+static bool item_is_consistent(const struct registry *registry, const struct disk *disk,
                                const struct vm_snapshot *snapshot)
 {
     const bool is_wanted = snapshot->status == SNAPSHOT_WANTED;
 
-    return snapshot == find_named(vm, snapshot->name.text) &&
-           (snapshot == vm->snapshots.items || snapshot[-1].number < snapshot->number) &&
-           snapshot->number <= vm->snapshots.last_number && disk_size_is_good(snapshot->size) &&
-           snapshot->size <= vm->guest.traits.disk_size &&
-           disk_state_is_possible(&snapshot->state) && snapshot->state.writer <= vm->generation &&
-           is_wanted == (snapshot == find_wanted(vm)) && is_wanted == (snapshot->taker != 0) &&
+    return snapshot == find_named(disk, snapshot->name.text) &&
+           (snapshot == disk->snapshots.items || snapshot[-1].number < snapshot->number) &&
+           snapshot->number <= disk->snapshots.last_number && disk_size_is_good(snapshot->size) &&
+           snapshot->size <= disk_size(disk) &&
+           disk_state_is_possible(&snapshot->state) && snapshot->state.writer <= disk_generation(disk) &&
+           is_wanted == (snapshot == find_wanted(disk)) && is_wanted == (snapshot->taker != 0) &&
            snapshot->taker < registry->next_node &&
            (snapshot->status == SNAPSHOT_FAILED || snapshot->detail[0] == '\0');
 }
 
-static bool restore_is_consistent(const struct vm *vm)
+static bool restore_is_consistent(const struct disk *disk)
 {
-    const struct vm_snapshot *snapshot = snapshot_to_restore(vm);
-    const struct disk_state *former = &vm->snapshots.before_restore;
+    const struct vm_snapshot *snapshot = snapshot_to_restore(disk);
+    const struct disk_state *former = &disk->snapshots.before_restore;
 
-    if (!disk_state_is_possible(former) || former->writer > vm->generation) {
+    if (!disk_state_is_possible(former) || former->writer > disk_generation(disk)) {
         return false;
     }
-    if (vm->snapshots.restore == 0) {
+    if (disk->snapshots.restore == 0) {
         return former->writer == 0 && !former->closed;
     }
-    return snapshot && snapshot->status == SNAPSHOT_READY && !find_wanted(vm) &&
-           (vm_has_ended(vm) || vm->disk.is_opening) && !vm->peer_complete;
+    return snapshot && snapshot->status == SNAPSHOT_READY && !find_wanted(disk) &&
+           (!disk->vm || ((vm_has_ended(disk->vm) || disk->vm->disk.is_opening) && !disk->vm->peer_complete));
 }
 
-bool snapshots_are_consistent(const struct registry *registry, const struct vm *vm)
+bool snapshots_are_consistent(const struct registry *registry, const struct disk *disk)
 {
-    const struct vm_snapshots *all = &vm->snapshots;
+    const struct vm_snapshots *all = &disk->snapshots;
 
     for (unsigned i = 0; i < all->count; i++) {
-        if (!item_is_consistent(registry, vm, &all->items[i])) {
+        if (!item_is_consistent(registry, disk, &all->items[i])) {
             return false;
         }
     }
-    return vm_disk_lasts(vm) && vm->state != VM_DELETED && all->last_number != 0 &&
+    return (disk->second || vm_disk_lasts(disk->vm)) && !disk_is_deleted(disk) && all->last_number != 0 &&
            era_of(all->last_number) <= registry->perimeter.era &&
-           all->untidy_below <= all->last_number + 1 && all->tidy_below <= snapshots_bound(vm) &&
+           all->untidy_below <= all->last_number + 1 && all->tidy_below <= snapshots_bound(disk) &&
            registry->disk_snapshot_count + all->count <= CORE_DISK_SNAPSHOT_COUNT_MAX &&
-           (!find_wanted(vm) || (vm->state != VM_MIGRATING && vm->disk.spare == 0)) &&
-           restore_is_consistent(vm);
+           (!find_wanted(disk) || (disk->vm && disk->vm->state != VM_MIGRATING && disk->spare == 0)) &&
+           restore_is_consistent(disk);
 }

@@ -5,6 +5,8 @@
  * A number stands for one attempt of one node at one generation, and is never given again. So
  * whoever is late writes to files that never count, and files below the number that is being taken
  * are either a ready snapshot's or will never be one's.
+ *
+ * A second disk keeps its snapshots while it is detached, and nothing is done with them meanwhile.
  */
 #ifndef TCCP_CORE_DISK_SNAPSHOTS_H
 #define TCCP_CORE_DISK_SNAPSHOTS_H
@@ -12,30 +14,30 @@
 #include "tcd/core/registry.h"
 
 /* NULL: it has no such one. */
-const struct vm_snapshot *snapshot_by_name(const struct vm *vm, const char *name);
-const struct vm_snapshot *snapshot_wanted(const struct vm *vm);
+const struct vm_snapshot *snapshot_by_name(const struct disk *disk, const char *name);
+const struct vm_snapshot *snapshot_wanted(const struct disk *disk);
 /* The one whose files take the disk's place at the next start. */
-const struct vm_snapshot *snapshot_to_restore(const struct vm *vm);
+const struct vm_snapshot *snapshot_to_restore(const struct disk *disk);
 
 /* Bytes that the disk and its snapshots count for, against a quota and a node's space. */
-uint64_t disk_footprint(const struct vm *vm);
+uint64_t disk_footprint(const struct disk *disk);
 
 /* The node that can take the wanted snapshot now; NULL: it has to wait. One that is not its `taker`
  * needs SNAPSHOT_ASSIGNED first. May look at all nodes. */
-const struct node *snapshot_taker(const struct registry *registry, const struct vm *vm);
+const struct node *snapshot_taker(const struct registry *registry, const struct disk *disk);
 /* Could the store of the VM, which runs, have cut the wanted snapshot off in this state? */
-bool snapshot_may_be_cut_at(const struct registry *registry, const struct vm *vm,
+bool snapshot_may_be_cut_at(const struct registry *registry, const struct disk *disk,
                             const struct disk_state *cut);
 
 /* Files below this number are a ready snapshot's, or never will be. */
-uint64_t snapshots_bound(const struct vm *vm);
+uint64_t snapshots_bound(const struct disk *disk);
 /* Are there files below it that nobody needs? */
-bool snapshots_are_untidy(const struct vm *vm);
+bool snapshots_are_untidy(const struct disk *disk);
 /* The node that is to remove them now; NULL: none can, or there are none. May look at all nodes. */
-const struct node *snapshots_tidier(const struct registry *registry, const struct vm *vm);
+const struct node *snapshots_tidier(const struct registry *registry, const struct disk *disk);
 /* A node that reaches the files of those that are ready: the preferred one (an id) if it does.
  * NULL: none. May look at all nodes. */
-const struct node *snapshots_holder(const struct registry *registry, const struct vm *vm,
+const struct node *snapshots_holder(const struct registry *registry, const struct disk *disk,
                                     uint64_t preferred);
 
 /* --- internal to the core --- */
@@ -49,25 +51,27 @@ enum refusal_code snapshot_restore(struct registry *registry, const struct comma
 enum refusal_code restore_cancel(struct registry *registry, const struct command *command);
 enum refusal_code snapshots_tidied(struct registry *registry, const struct command *command);
 /* For what has to wait for the wanted one. */
-enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct vm *vm);
+enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct disk *disk);
 
 /* Each is the part of another command, and does nothing where there is nothing to do. The VM's
  * generation, or the remembered state, has become another: */
-void snapshot_begin_anew(const struct registry *registry, struct vm *vm);
+void snapshot_begin_anew(const struct registry *registry, struct disk *disk);
+/* ... for all of its disks. */
+void snapshots_begin_anew(const struct registry *registry, struct vm *vm);
 /* Its owner is granted the VM: what it takes is not older than what is remembered now. */
-void snapshot_grant(struct vm *vm);
+void snapshots_grant(struct vm *vm);
 /* The wanted one fails. */
-void snapshot_give_up(struct registry *registry, struct vm *vm, const char *detail);
+void snapshot_give_up(struct registry *registry, struct disk *disk, const char *detail);
 /* The folder may hold files that nobody needs, whatever was tidied before. */
-void snapshots_litter(struct vm *vm);
+void snapshots_litter(struct disk *disk);
 /* The disk was opened, and is what it is. */
-void restore_end(struct vm *vm);
+void restore_end(struct disk *disk);
 /* A recovery. */
-void snapshots_doubt(struct registry *registry, struct vm *vm);
-/* Of a VM that has no owner any more. */
-void snapshots_forget(struct vm *vm);
+void snapshots_doubt(struct registry *registry, struct disk *disk);
+/* Of a disk that is deleted, and counts no more. */
+void snapshots_forget(struct disk *disk);
 
 /* Of a record that is being restored. */
-bool snapshots_are_consistent(const struct registry *registry, const struct vm *vm);
+bool snapshots_are_consistent(const struct registry *registry, const struct disk *disk);
 
 #endif

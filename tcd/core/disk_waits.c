@@ -21,12 +21,26 @@ PRINTF_LIKE(1, 2) static struct disk_wait say(const char *format, ...)
     return wait;
 }
 
-static struct disk_wait of_refused_disk(const struct vm *vm)
+static const struct disk *find_refused(const struct vm *vm)
 {
-    return say("its disk was found at write %" PRIu64 ", and write %" PRIu64 " is remembered: have "
-               "the right files put back and use `vm start %s`, or take these as its owner with "
-               "`vm disk accept %s`",
-               vm->disk.found.sequence, vm->disk.state.sequence, vm->name.text, vm->name.text);
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    do {
+        disk = vm_disk_next(vm, &cursor);
+    } while (disk && !disk->found.closed);
+    return disk;
+}
+
+static struct disk_wait of_refused_disk(const struct disk *disk)
+{
+    const char *vm = disk->vm->name.text, *name = disk->second ? disk->second->name.text : "";
+
+    return say("its disk%s%s was found at write %" PRIu64 ", and write %" PRIu64 " is remembered: "
+               "have the right files put back and use `vm start %s`, or take these as its owner "
+               "with `vm disk accept %s%s%s`",
+               disk->second ? " " : "", name, disk->found.sequence, disk->state.sequence, vm, vm,
+               disk->second ? " --disk " : "", name);
 }
 
 /* What follows once nothing is in the way. */
@@ -73,6 +87,7 @@ struct disk_wait disk_waits_for(const struct registry *registry, const struct vm
                                 bool names_nodes)
 {
     const struct placement_demand demand = placement_demand_of(vm, NULL);
+    const struct disk *refused = find_refused(vm);
 
     if (!vm_disk_lasts(vm) || (vm->state != VM_STOPPED && vm->state != VM_LOST)) {
         return (struct disk_wait){""};
@@ -83,8 +98,8 @@ struct disk_wait disk_waits_for(const struct registry *registry, const struct vm
     if (vm->disk.found.closed && disk_spare_is_in_reach(registry, vm)) {
         return of_moved_disk(vm);
     }
-    if (vm->disk.found.closed && vm->disk.spare == 0) {
-        return of_refused_disk(vm);
+    if (refused && vm->disk.spare == 0) {
+        return of_refused_disk(refused);
     }
     if (!placement_pick(registry, &demand, 0)) {
         return vm_disk_is_local(vm)

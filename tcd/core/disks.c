@@ -5,37 +5,27 @@
 #include "tcd/core/digest.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
-#include "tcd/core/fields.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/quotas.h"
-#include "tcd/core/recovery.h"
+#include "tcd/core/second_disks.h"
 #include "tcd/core/vms.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-bool vm_disk_lasts(const struct vm *vm)
+struct disk_order disk_order_of(const struct disk *disk)
 {
-    return vm->guest.traits.disk_lasts;
-}
+    const struct vm_snapshots *snapshots = &disk->snapshots;
+    struct disk_order order = {.state = disk->state, .size = disk_size(disk)};
 
-bool vm_disk_is_local(const struct vm *vm)
-{
-    return vm_disk_lasts(vm) && vm->disk.storage[0] == '\0';
-}
-
-struct disk_order disk_order_of(const struct vm *vm)
-{
-    struct disk_order order = {.state = vm->disk.state, .size = vm->guest.traits.disk_size};
-
-    memcpy(order.storage, vm->disk.storage, sizeof order.storage);
-    for (unsigned i = 0; i < vm->snapshots.count; i++) {
-        if (vm->snapshots.items[i].status == SNAPSHOT_READY) {
-            order.snapshots[order.snapshot_count++] = vm->snapshots.items[i].number;
+    memcpy(order.storage, disk->storage, sizeof order.storage);
+    for (unsigned i = 0; i < snapshots->count; i++) {
+        if (snapshots->items[i].status == SNAPSHOT_READY) {
+            order.snapshots[order.snapshot_count++] = snapshots->items[i].number;
         }
     }
-    order.restore = vm->snapshots.restore;
+    order.restore = snapshots->restore;
     return order;
 }
 
@@ -52,9 +42,9 @@ static bool same_writes(const struct disk_state *one, const struct disk_state *o
     return one->sequence == other->sequence && digest_equal(&one->chain, &other->chain);
 }
 
-bool disk_may_open_as(const struct vm *vm, const struct disk_state *opened)
+bool disk_may_open_as(const struct disk *disk, const struct disk_state *opened)
 {
-    const struct disk_state *remembered = &vm->disk.state;
+    const struct disk_state *remembered = &disk->state;
 
     return disk_state_is_possible(opened) &&
            (same_writes(opened, remembered) || (!remembered->closed && remembered->writer != 0 &&
@@ -71,9 +61,9 @@ static bool is_later(const struct registry *registry, const struct disk_state *s
                                                     era_of(said->writer) < registry->perimeter.era;
 }
 
-static bool is_being_written(const struct vm *vm)
+static bool is_being_written(const struct disk *disk)
 {
-    return vm_disk_lasts(vm) && !vm->disk.is_opening && !vm->disk.state.closed;
+    return vm_disk_lasts(disk->vm) && !disk->is_opening && !disk->state.closed;
 }
 
 bool disk_state_ends(const struct registry *registry, const struct disk_state *said,
@@ -85,33 +75,25 @@ bool disk_state_ends(const struct registry *registry, const struct disk_state *s
 }
 
 /* Could the writer have closed the disk so? */
-static bool is_last_state(const struct registry *registry, const struct vm *vm,
+static bool is_last_state(const struct registry *registry, const struct disk *disk,
                           const struct disk_state *said)
 {
-    return is_being_written(vm) && disk_state_ends(registry, said, &vm->disk.state);
+    return said && is_being_written(disk) && disk_state_ends(registry, said, &disk->state);
 }
 
-void disk_audit_state(struct registry *registry, const struct disk_state *state)
+/* What a node has said of this disk, among those of its VM; NULL: nothing. */
+static const struct disk_state *said_of(const struct disk *disk, const struct disk_state *first,
+                                        const struct second_disk_states *seconds)
 {
-    audit_number(registry, "disk-writer", state->writer);
-    audit_number(registry, "disk-sequence", state->sequence);
-    audit_digest(registry, "disk-chain", &state->chain);
-}
-
-void disk_audit(struct registry *registry, const struct vm *vm)
-{
-    disk_audit_state(registry, &vm->disk.state);
-}
-
-static enum refusal_code refuse_ephemeral(struct registry *registry)
-{
-    return state_refuse(registry, REFUSAL_WRONG_STATE, "its disk does not last");
+    return disk->second ? second_disk_state_of(seconds, &disk->id) : first;
 }
 
 /* --- a run, from its start to its end --- */
 
 void disk_launch(struct vm *vm, const struct node *node)
 {
+    vm->disk.id = vm->id;
+    vm->disk.vm = vm;
     if (!vm_disk_lasts(vm)) {
         return;
     }
@@ -123,35 +105,87 @@ void disk_launch(struct vm *vm, const struct node *node)
     vm->disk.is_opening = true;
 }
 
-void disk_restart(struct vm *vm)
+void disk_restart(const struct registry *registry, struct vm *vm)
 {
-    vm->disk.is_opening = vm_disk_lasts(vm);
+    struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        disk->is_opening = true;
+        disk_decide(registry, disk);
+    }
 }
 
+bool disks_may_open_as(const struct vm *vm, const struct command *command)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        const struct disk_state *opened = said_of(disk, &command->vm.disk, &command->vm.seconds);
+
+        if (!opened || !disk_may_open_as(disk, opened)) {
+            return false;
+        }
+    }
+    return command->vm.seconds.count == vm->second_count;
+}
+
+static void take_opening(struct disk *disk, const struct disk_state *opened)
+{
+    disk->state = (struct disk_state){
+        .writer = disk_generation(disk), .sequence = opened->sequence, .chain = opened->chain};
+    disk->is_opening = false;
+    restore_end(disk);
+}
+
+static enum refusal_code check_opening(struct registry *registry, const struct disk *disk,
+                                       const struct command *command)
+{
+    const struct disk_state *opened = &command->vm.disk;
+
+    if (!disk || !(disk->second ? second_disk_awaits(disk, command->vm.disk_generation)
+                                : disk->is_opening)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "no opening is waited for");
+    }
+    if (!disk_may_open_as(disk, opened)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "write %" PRIu64 " does not continue the remembered write %" PRIu64,
+                            opened->sequence, disk->state.sequence);
+    }
+    if (!disk->second && !disks_may_open_as(disk->vm, command)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "its second disks were not opened as they are remembered");
+    }
+    return REFUSAL_NONE;
+}
+
+/* All disks of a start at once: the spare of a move is given up for all of them, or for none. */
 enum refusal_code disk_opened(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
-    const struct disk_state *opened = &command->vm.disk;
+    struct disk *disk = disk_of_command(registry, command);
     enum refusal_code verdict = vm_check_owner(registry, vm, command);
+    size_t cursor = 0;
 
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_opening(registry, disk, command);
+    }
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    if (!vm->disk.is_opening) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE, "no opening is waited for");
+    if (disk->second) {
+        take_opening(disk, &command->vm.disk);
+        disk_note_aside(registry, disk);
+        disk_audit_state(registry, &disk->state);
+        return REFUSAL_NONE;
     }
-    if (!disk_may_open_as(vm, opened)) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE,
-                            "write %" PRIu64 " does not continue the remembered write %" PRIu64,
-                            opened->sequence, vm->disk.state.sequence);
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        take_opening(disk, said_of(disk, &command->vm.disk, &command->vm.seconds));
     }
-    vm->disk.state = (struct disk_state){
-        .writer = vm->generation, .sequence = opened->sequence, .chain = opened->chain};
-    vm->disk.is_opening = false;
-    restore_end(vm);
     disk_move_settle(vm);
     vm_note_aside(registry, vm);
-    disk_audit(registry, vm);
+    disks_audit(registry, vm);
     return REFUSAL_NONE;
 }
 
@@ -163,15 +197,23 @@ void disk_grant(struct vm *vm)
     }
 }
 
-bool disk_readopt(struct vm *vm)
+bool disk_readopt(const struct registry *registry, struct vm *vm)
 {
-    vm->disk.is_opening |= vm->disk.state.closed;
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        if (disk->state.closed && !disk->is_opening) {
+            disk_restart(registry, vm);
+        }
+    }
     return vm->disk.is_opening;
 }
 
 enum refusal_code disk_check_note(const struct registry *registry, const struct disk_note *note)
 {
-    const struct vm *vm = registry_vm(registry, &note->vm);
+    const struct disk *disk = registry_disk(registry, &note->disk);
+    const struct vm *vm = disk ? disk->vm : NULL;
     const struct node *node = node_find_registration(registry, note->registration);
 
     if (!vm) {
@@ -183,13 +225,13 @@ enum refusal_code disk_check_note(const struct registry *registry, const struct 
     if (!node->registration.live) {
         return REFUSAL_NO_LEASE;
     }
-    if (!is_being_written(vm) || vm_has_ended(vm)) {
+    if (!is_being_written(disk) || vm_has_ended(vm)) {
         return REFUSAL_WRONG_STATE;
     }
     if (!disk_state_is_possible(&note->state)) {
         return REFUSAL_MALFORMED;
     }
-    return is_later(registry, &note->state, &vm->disk.state) ? REFUSAL_NONE : REFUSAL_STALE_VERSION;
+    return is_later(registry, &note->state, &disk->state) ? REFUSAL_NONE : REFUSAL_STALE_VERSION;
 }
 
 enum refusal_code disks_noted(struct registry *registry, const struct command *command)
@@ -204,11 +246,13 @@ enum refusal_code disks_noted(struct registry *registry, const struct command *c
 
         registry->items[i] = disk_check_note(registry, note);
         if (registry->items[i] == REFUSAL_NONE) {
-            struct vm *vm = table_find(&registry->vms, &note->vm);
+            struct second_disk *second = table_find(&registry->second_disks, &note->disk);
+            struct vm *vm = second ? second->disk.vm : table_find(&registry->vms, &note->disk);
+            struct disk *disk = second ? &second->disk : &vm->disk;
 
             /* Only the end of a run and the report of a migration close a disk. */
-            vm->disk.state = note->state;
-            vm->disk.state.closed = false;
+            disk->state = note->state;
+            disk->state.closed = false;
             vm->peer_complete = false;
             disk_move_settle(vm);
             digest_touch_vm(registry, vm);
@@ -220,19 +264,27 @@ enum refusal_code disks_noted(struct registry *registry, const struct command *c
 bool disk_stopped(const struct registry *registry, struct vm *vm, const struct node *node,
                   const struct command *command)
 {
-    const struct disk_state *last = &command->vm.disk, *found = &command->vm.found;
-    const bool has_closed = is_last_state(registry, vm, last);
+    const struct disk_state *found = &command->vm.found;
+    struct disk *refused = disk_of_command(registry, command), *disk;
+    bool has_closed = false;
+    size_t cursor = 0;
 
-    if (has_closed) {
-        vm->peer_complete &= same_writes(last, &vm->disk.state);
-        vm->disk.state = *last;
-        disk_move_settle(vm);
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        const struct disk_state *last = said_of(disk, &command->vm.disk, &command->vm.seconds);
+
+        if (is_last_state(registry, disk, last)) {
+            vm->peer_complete &= same_writes(last, &disk->state);
+            disk->state = *last;
+            disk_move_settle(vm);
+            has_closed = true;
+        }
     }
     /* An owner is not asked to believe a node that nobody else does. A writer to come would keep
      * the next ones from the files. */
     if (vm_disk_lasts(vm) && command->vm.cause == STOP_FAILED && node->standing == NODE_GOOD &&
-        found->closed && disk_state_is_possible(found) && found->writer <= vm->generation) {
-        vm->disk.found = *found;
+        refused && found->closed && disk_state_is_possible(found) &&
+        found->writer <= disk_generation(refused)) {
+        refused->found = *found;
     }
     /* This registration has shown its inventory: the next start need not wait for another. */
     if (vm_disk_lasts(vm) && command->vm.cause == STOP_LOST) {
@@ -241,85 +293,133 @@ bool disk_stopped(const struct registry *registry, struct vm *vm, const struct n
     return has_closed;
 }
 
-void disk_locate(struct vm *vm)
+void disk_locate(struct registry *registry, struct vm *vm)
 {
-    if (vm_disk_is_local(vm)) {
-        vm->disk.node = vm->owner.node;
+    struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        if (disk_is_local(disk)) {
+            disk_uncount(registry, disk);
+            disk->node = vm->owner.node;
+            disk_count(registry, disk);
+        }
+        disk->is_opening = false;
+        disk->state.closed = false;
     }
-    vm->disk.is_opening = false;
-    vm->disk.state.closed = false;
 }
 
 void disk_follow_state(struct vm *vm)
 {
-    if (vm->state != VM_STOPPED && vm->state != VM_LOST) {
-        vm->disk.found = (struct disk_state){0};
+    struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        if (vm->state != VM_STOPPED && vm->state != VM_LOST) {
+            disk->found = (struct disk_state){0};
+        }
+        if (vm->state == VM_STOPPED || vm->state == VM_DELETED) {
+            disk->is_opening = false;
+        }
     }
     if (vm->state == VM_RUNNING || vm->state == VM_DELETED) {
         disk_move_settle(vm);
-    }
-    if (vm->state == VM_STOPPED || vm->state == VM_DELETED) {
-        vm->disk.is_opening = false;
     }
 }
 
 /* --- migrations --- */
 
 enum refusal_code disk_release(struct registry *registry, struct vm *vm,
-                               const struct disk_state *released)
+                               const struct command *command)
 {
-    if (!vm_disk_lasts(vm)) {
-        return REFUSAL_NONE;
+    const struct disk_state *first = &command->migration.disk;
+    const struct second_disk_states *seconds = &command->migration.seconds;
+    struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        if (!is_last_state(registry, disk, said_of(disk, first, seconds))) {
+            return state_refuse(registry, REFUSAL_WRONG_STATE,
+                                "the source has not closed the disk at write %" PRIu64 " or later",
+                                disk->state.sequence);
+        }
     }
-    if (!is_last_state(registry, vm, released)) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE,
-                            "the source has not closed the disk at write %" PRIu64 " or later",
-                            vm->disk.state.sequence);
+    if (seconds->count != vm->second_count) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "the source has other second disks");
     }
-    vm->disk.state = *released;
+    cursor = 0;
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        disk->state = *said_of(disk, first, seconds);
+    }
     return REFUSAL_NONE;
 }
 
 void disk_hand_over(struct registry *registry, struct vm *vm)
 {
-    if (vm_disk_lasts(vm)) {
-        vm->disk.state.writer = vm->generation;
-        vm->disk.state.closed = false;
-        vm->disk.is_opening = false;
-        disk_audit(registry, vm);
+    struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        disk_decide(registry, disk);
+        disk->state.writer = disk_generation(disk);
+        disk->state.closed = false;
+        disk->is_opening = false;
     }
+    disks_audit(registry, vm);
 }
 
 /* Without the source's report nobody knows which writes the destination's memory has seen. */
 void disk_migration_aborted(struct vm *vm)
 {
-    if (vm_disk_lasts(vm)) {
-        vm->disk.state.closed = false;
+    struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        disk->state.closed = false;
         vm->peer_complete &= vm->reported[SIDE_SOURCE];
     }
 }
 
 /* --- what owners ask for --- */
 
-enum refusal_code disk_check_owners_word(struct registry *registry, const struct vm *vm,
-                                         const struct command *command)
+enum refusal_code disks_check_owner(struct registry *registry, const struct vm *vm,
+                                    const struct command *command)
 {
     if (!vm_is_owned_by(vm, &command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "only its owners decide on its disk");
     }
-    return vm_disk_lasts(vm) ? REFUSAL_NONE : refuse_ephemeral(registry);
+    return vm_disk_lasts(vm)
+               ? REFUSAL_NONE
+               : state_refuse(registry, REFUSAL_WRONG_STATE, "its disk does not last");
+}
+
+enum refusal_code disk_check_owners_word(struct registry *registry, const struct command *command)
+{
+    const struct vm *vm = vm_of_command(registry, command);
+    const struct disk *disk = disk_of_command(registry, command);
+    const enum refusal_code verdict = disks_check_owner(registry, vm, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (!disk) {
+        return state_refuse(registry, REFUSAL_NOT_FOUND, "no such disk is attached to it");
+    }
+    return disk->second ? second_disk_check_owner(registry, disk->second, command) : REFUSAL_NONE;
 }
 
 enum refusal_code disk_accept(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
-    const struct disk_state *found = &vm->disk.found, *named = &command->vm.found;
-    const uint64_t former_sequence = vm->disk.state.sequence;
-    enum refusal_code verdict = disk_check_owners_word(registry, vm, command);
+    struct disk *disk = disk_of_command(registry, command);
+    const struct disk_state *found, *named = &command->vm.found;
+    const enum refusal_code verdict = disk_check_owners_word(registry, command);
+    uint64_t former_sequence;
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
+    found = &disk->found;
     if (!found->closed) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its last start found no other state of its disk");
@@ -331,12 +431,13 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
     if (vm->disk.spare != 0) {
         return disk_accept_spare(registry, vm);
     }
-    vm->disk.state = TAKE(vm->disk.found);
-    snapshot_begin_anew(registry, vm);
+    former_sequence = disk->state.sequence;
+    disk->state = TAKE(disk->found);
+    snapshot_begin_anew(registry, disk);
     vm->peer_complete = false;
     state_text(vm->detail, sizeof vm->detail, "its disk was accepted as it was found");
-    vm_note_aside(registry, vm);
-    disk_audit(registry, vm);
+    disk_note_aside(registry, disk);
+    disk_audit_state(registry, &disk->state);
     audit_number(registry, "former-sequence", former_sequence);
     return REFUSAL_NONE;
 }
@@ -359,147 +460,52 @@ enum refusal_code disk_check_space(struct registry *registry, const struct vm *v
     return REFUSAL_NONE;
 }
 
-static enum refusal_code check_resize(struct registry *registry, const struct vm *vm, uint64_t size)
+enum refusal_code disk_check_size(struct registry *registry, uint64_t size)
 {
-    const uint64_t former = vm->guest.traits.disk_size;
-
     if (!disk_size_is_good(size)) {
         return state_refuse(registry, REFUSAL_MALFORMED,
                             "a disk has whole sectors of %d bytes, and %" PRIu64 " TiB at most",
                             DISK_SECTOR_SIZE, DISK_SIZE_MAX >> 40);
+    }
+    return REFUSAL_NONE;
+}
+
+static enum refusal_code check_resize(struct registry *registry, const struct disk *disk,
+                                      uint64_t size)
+{
+    const uint64_t former = disk_size(disk);
+    const enum refusal_code verdict = disk_check_size(registry, size);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
     }
     if (size < former) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk has %" PRIu64 " bytes, and never becomes smaller", former);
     }
     /* It counts for the size that the disk had when it was asked for. */
-    if (snapshot_wanted(vm)) {
-        return snapshot_refuse_meanwhile(registry, vm);
+    if (snapshot_wanted(disk)) {
+        return snapshot_refuse_meanwhile(registry, disk);
     }
-    return disk_check_space(registry, vm, size - former);
+    return disk_check_space(registry, disk->vm, size - former);
 }
 
 enum refusal_code disk_resize(struct registry *registry, const struct command *command)
 {
-    struct vm *vm = vm_of_command(registry, command);
-    enum refusal_code verdict = disk_check_owners_word(registry, vm, command);
+    struct disk *disk = disk_of_command(registry, command);
+    enum refusal_code verdict = disk_check_owners_word(registry, command);
 
     if (verdict == REFUSAL_NONE) {
-        verdict = check_resize(registry, vm, command->vm.disk_size);
+        verdict = check_resize(registry, disk, command->vm.disk_size);
     }
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    vm_uncount(registry, vm);
-    vm->guest.traits.disk_size = command->vm.disk_size;
-    vm_count(registry, vm);
-    vm_note_aside(registry, vm);
-    audit_number(registry, "disk-size", vm->guest.traits.disk_size);
+    disk_uncount(registry, disk);
+    *(disk->second ? &disk->second->size : &disk->vm->guest.traits.disk_size) =
+        command->vm.disk_size;
+    disk_count(registry, disk);
+    disk_note_aside(registry, disk);
+    audit_number(registry, "disk-size", disk_size(disk));
     return REFUSAL_NONE;
-}
-
-/* --- erasing --- */
-
-void disk_delete(struct vm *vm)
-{
-    if (vm_disk_lasts(vm)) {
-        vm->disk.node = vm->owner.node;
-        vm->disk.is_to_erase = true;
-    }
-}
-
-static bool may_ever_reach(const struct vm *vm, const struct node *node)
-{
-    return node->in_manifest && node->standing != NODE_REVOKED &&
-           (vm_disk_is_local(vm) ? node->id == vm->disk.node
-                                 : strcmp(node->host.storage, vm->disk.storage) == 0);
-}
-
-bool disk_is_in_reach(const struct vm *vm, const struct node *node)
-{
-    return may_ever_reach(vm, node) && node->standing == NODE_GOOD && node->registration.live;
-}
-
-const struct node *disk_find_node(const struct registry *registry, const struct vm *vm,
-                                  uint64_t preferred,
-                                  bool (*fits)(const struct vm *, const struct node *))
-{
-    const struct node *node = node_find(registry, preferred);
-    size_t cursor = 0;
-
-    if (node && fits(vm, node)) {
-        return node;
-    }
-    while (!vm_disk_is_local(vm) && (node = registry_node_next(registry, &cursor))) {
-        if (fits(vm, node)) {
-            return node;
-        }
-    }
-    return NULL;
-}
-
-/* The node that had the VM last, before any other. */
-const struct node *disk_eraser(const struct registry *registry, const struct vm *vm)
-{
-    return vm->disk.is_to_erase ? disk_find_node(registry, vm, vm->disk.node, disk_is_in_reach)
-                                : NULL;
-}
-
-bool disk_awaits_erasure(const struct registry *registry, const struct vm *vm)
-{
-    return (vm->disk.is_to_erase && disk_find_node(registry, vm, vm->disk.node, may_ever_reach)) ||
-           leftovers_await_erasure(registry, vm);
-}
-
-enum refusal_code disk_erased(struct registry *registry, const struct command *command)
-{
-    struct vm *vm = vm_of_command(registry, command);
-    const struct node *node = node_find_registration(registry, command->rests.registration);
-
-    if (leftover_on(&vm->disk, node->id)) {
-        return leftover_erased(registry, vm, node);
-    }
-    if (!vm->disk.is_to_erase) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE, "no files of it are to be erased there");
-    }
-    if (!disk_is_in_reach(vm, node)) {
-        return state_refuse(registry, REFUSAL_REGISTRATION, "node %s is not to erase them",
-                            node->name.text);
-    }
-    vm->disk.is_to_erase = false;
-    vm_note_aside(registry, vm);
-    return REFUSAL_NONE;
-}
-
-/* --- records --- */
-
-static bool place_is_consistent(const struct registry *registry, const struct vm *vm,
-                                uint64_t owner)
-{
-    const struct vm_disk *disk = &vm->disk;
-
-    if (!field_is_storage(disk->storage) || (disk->storage[0] && !vm->policy.may_migrate)) {
-        return false;
-    }
-    if (vm->state == VM_DELETED) {
-        return disk->node != 0 && disk->node < registry->next_node;
-    }
-    return !disk->is_to_erase && disk->node == (vm_disk_is_local(vm) ? owner : 0);
-}
-
-bool disk_is_consistent(const struct registry *registry, const struct vm *vm, uint64_t owner)
-{
-    const struct vm_disk *disk = &vm->disk;
-    const bool is_in_doubt = vm->state == VM_RESUMING && recovery_doubts(registry, vm);
-    const bool may_be_closed = vm_has_ended(vm) || disk->is_opening || is_in_doubt ||
-                               (vm->state == VM_MIGRATING && vm->reported[SIDE_SOURCE]);
-
-    return disk_size_is_good(vm->guest.traits.disk_size) &&
-           place_is_consistent(registry, vm, owner) && disk_state_is_possible(&disk->state) &&
-           disk_state_is_possible(&disk->found) && disk->state.writer <= vm->generation &&
-           disk->found.writer <= vm->generation && (!disk->state.closed || may_be_closed) &&
-           (!disk->is_opening || vm->state == VM_LAUNCHING || vm->state == VM_LOST ||
-            is_in_doubt) &&
-           (disk->found.closed ? vm->state == VM_STOPPED || vm->state == VM_LOST
-                               : disk->found.writer == 0);
 }

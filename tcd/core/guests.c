@@ -1,6 +1,5 @@
 #include "tcd/core/guests.h"
 
-#include "lib/perimeter/era.h"
 #include "lib/protocol/guest_machine.h"
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
@@ -16,14 +15,6 @@ enum { UNSEEN_MARGIN_S = 600 };
 static bool has_guest(const struct vm *vm)
 {
     return vm->guest_version >= GUEST_VERSION_SETUP;
-}
-
-/* Higher than any that a node has heard, also of members that were lost. */
-static uint64_t number_after(const struct registry *registry, uint64_t number)
-{
-    const uint64_t floor = era_floor(registry->perimeter.era);
-
-    return (number > floor ? number : floor) + 1;
 }
 
 static void set_allow(struct vm_guest *guest, const struct firewall_text *allow)
@@ -106,7 +97,7 @@ void guest_stopped(struct registry *registry, struct vm *vm, const struct node *
 void guest_doubt(const struct registry *registry, struct vm *vm)
 {
     if (has_guest(vm)) {
-        vm->guest.allow_number = number_after(registry, vm->guest.allow_number);
+        vm->guest.allow_number = state_number_after(registry, vm->guest.allow_number);
         vm->guest.reboot_requested = false;
     }
 }
@@ -131,7 +122,7 @@ enum refusal_code guest_request_reboot(struct registry *registry, const struct c
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is to be stopped");
     }
     vm->guest.reboot_requested = true;
-    vm->guest.reboot_number = number_after(registry, vm->guest.reboot_number);
+    vm->guest.reboot_number = state_number_after(registry, vm->guest.reboot_number);
     vm->guest.reboot_grace_ms = command->vm.grace_ms;
     vm_note_aside(registry, vm);
     return REFUSAL_NONE;
@@ -162,7 +153,7 @@ enum refusal_code guest_allow(struct registry *registry, const struct command *c
         return refuse_first_version(registry, "has no network card");
     }
     set_allow(&vm->guest, &command->vm.allow);
-    vm->guest.allow_number = number_after(registry, vm->guest.allow_number);
+    vm->guest.allow_number = state_number_after(registry, vm->guest.allow_number);
     vm_note_aside(registry, vm);
     audit_text(registry, "allow", vm->guest.allow);
     return REFUSAL_NONE;

@@ -8,7 +8,9 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/command_weight.c \
 	%D%/command_wire.c \
 	%D%/digest.c %D%/digest.h \
+	%D%/disk_erasure.c %D%/disk_erasure.h \
 	%D%/disk_moves.c %D%/disk_moves.h \
+	%D%/disk_records.c \
 	%D%/disk_snapshots.c %D%/disk_snapshots.h \
 	%D%/disk_waits.c \
 	%D%/disks.c %D%/disks.h \
@@ -36,6 +38,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/responses.c %D%/responses.h \
 	%D%/rests.c %D%/rests.h \
 	%D%/schema.c %D%/schema.h \
+	%D%/second_disks.c %D%/second_disks.h \
 	%D%/sessions.c %D%/sessions.h \
 	%D%/snapshot.c %D%/snapshot.h \
 	%D%/state.h \

@@ -8,6 +8,7 @@
 #include "tcd/core/nodes.h"
 #include "tcd/core/responses.h"
 #include "tcd/core/vms.h"
+#include "tcd/core/second_disks.h"
 
 #include <string.h>
 
@@ -38,6 +39,35 @@ static enum refusal_code check_source(struct registry *registry, const struct vm
     return REFUSAL_NONE;
 }
 
+static enum refusal_code check_disks_at_rest(struct registry *registry, const struct vm *vm)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        if (snapshot_wanted(disk)) {
+            return snapshot_refuse_meanwhile(registry, disk);
+        }
+        if (disk_is_being_attached(disk)) {
+            return second_disk_refuse_meanwhile(registry, disk->second);
+        }
+    }
+    return REFUSAL_NONE;
+}
+
+/* A VM that flees its node does not wait for what its disks have begun. */
+static void interrupt_disks(struct registry *registry, struct vm *vm)
+{
+    static const char why[] = "the VM had to leave its node";
+    struct disk *disk;
+    size_t cursor = 0;
+
+    second_disks_give_up_attaching(registry, vm, why);
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        snapshot_give_up(registry, disk, why);
+    }
+}
+
 static enum refusal_code check_authorize(struct registry *registry, const struct vm *vm,
                                          const struct command *command)
 {
@@ -53,8 +83,9 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
     if (!vm->policy.may_migrate) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "its policy forbids migration");
     }
-    if (snapshot_wanted(vm) && !digest_is_zero(&command->actor)) {
-        return snapshot_refuse_meanwhile(registry, vm);
+    if (!digest_is_zero(&command->actor) &&
+        (verdict = check_disks_at_rest(registry, vm)) != REFUSAL_NONE) {
+        return verdict;
     }
     if (vm->stop_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is to be stopped");
@@ -95,7 +126,7 @@ enum refusal_code migration_authorize(struct registry *registry, const struct co
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    snapshot_give_up(registry, vm, "the VM had to leave its node");
+    interrupt_disks(registry, vm);
     disk_move_begin(registry, vm, destination);
     vm_set_peer(registry, vm, (struct vm_place){destination->id, destination->registration.id});
     vm->peer_complete = false;
@@ -151,7 +182,7 @@ enum refusal_code migration_report(struct registry *registry, const struct comma
         }
     }
     if (side == SIDE_SOURCE &&
-        (verdict = disk_release(registry, vm, &command->migration.disk)) != REFUSAL_NONE) {
+        (verdict = disk_release(registry, vm, command)) != REFUSAL_NONE) {
         return verdict;
     }
     vm->session = command->migration.session;

@@ -6,6 +6,7 @@
 #include "tcd/core/placement.h"
 #include "tcd/core/recovery.h"
 #include "tcd/core/responses.h"
+#include "tcd/core/disk_erasure.h"
 
 const char *pending_kind_name(enum pending_kind kind)
 {
@@ -38,6 +39,7 @@ const char *pending_kind_name(enum pending_kind kind)
 
 struct list {
     const struct vm *vm;
+    const struct disk *disk;
     struct pending *items;
     size_t count;
 };
@@ -48,10 +50,11 @@ static void add(struct list *list, enum pending_kind kind, const struct node *no
     list->items[list->count++] = (struct pending){
         .kind = kind,
         .vm = list->vm,
+        .disk = list->disk,
         .node = node,
         .registration = node->registration.id,
-        .generation = list->vm->generation,
-        .migration = list->vm->migration,
+        .generation = list->vm ? list->vm->generation : 0,
+        .migration = list->vm ? list->vm->migration : 0,
     };
 }
 
@@ -204,6 +207,19 @@ bool pending_is_to_restart(const struct registry *registry, const struct vm *vm)
            !(peer && peer->registration.live);
 }
 
+static bool has_work_on_snapshots(const struct vm *vm)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        if (snapshot_wanted(disk) || snapshots_are_untidy(disk)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool pending_seeks_place(const struct registry *registry, const struct vm *vm)
 {
     const struct node *owner = registry_node(registry, vm->owner.node);
@@ -214,7 +230,7 @@ bool pending_seeks_place(const struct registry *registry, const struct vm *vm)
     return (vm->state == VM_RUNNING && vm->policy.on_quarantine == ON_QUARANTINE_MIGRATE && owner &&
             owner->standing == NODE_QUARANTINED) ||
            (owner && pending_is_to_restart(registry, vm)) || vm->disk.is_to_erase ||
-           (vm_has_ended(vm) && (snapshot_wanted(vm) || snapshots_are_untidy(vm)));
+           (vm_has_ended(vm) && has_work_on_snapshots(vm));
 }
 
 static void of_lost(const struct registry *registry, const struct node *owner,
@@ -236,26 +252,47 @@ static void of_lost(const struct registry *registry, const struct node *owner,
     }
 }
 
-/* What makes room comes first. */
-static void of_files(const struct registry *registry, struct list *list)
+static void of_erasure(const struct registry *registry, struct list *list)
 {
-    const struct vm *vm = list->vm;
+    const struct disk *disk = list->disk;
     const struct node *node;
 
-    if ((node = disk_eraser(registry, vm))) {
+    if ((node = disk_eraser(registry, disk))) {
         add(list, PENDING_ERASE, node);
     }
-    for (unsigned i = 0; i < vm->disk.leftover_count; i++) {
-        if ((node = leftover_eraser(registry, vm, &vm->disk.leftovers[i]))) {
+    for (unsigned i = 0; i < disk->leftover_count; i++) {
+        if ((node = leftover_eraser(registry, disk, &disk->leftovers[i]))) {
             add(list, PENDING_ERASE, node);
         }
     }
-    if ((node = snapshots_tidier(registry, vm))) {
-        add(list, PENDING_TIDY, node);
+}
+
+/* What makes room comes first. */
+static void of_files(const struct registry *registry, struct list *list)
+{
+    const struct node *node;
+    size_t cursor = 0;
+
+    while ((list->disk = vm_disk_next(list->vm, &cursor))) {
+        of_erasure(registry, list);
+        if ((node = snapshots_tidier(registry, list->disk))) {
+            add(list, PENDING_TIDY, node);
+        }
+        if ((node = snapshot_taker(registry, list->disk))) {
+            add(list,
+                node->id == snapshot_wanted(list->disk)->taker ? PENDING_SNAPSHOT : PENDING_ASSIGN,
+                node);
+        }
     }
-    if ((node = snapshot_taker(registry, vm))) {
-        add(list, node->id == snapshot_wanted(vm)->taker ? PENDING_SNAPSHOT : PENDING_ASSIGN, node);
-    }
+}
+
+size_t pending_of_detached(const struct registry *registry, const struct disk *disk,
+                           struct pending ret_pending[PENDING_COUNT_MAX])
+{
+    struct list list = {.disk = disk, .items = ret_pending};
+
+    of_erasure(registry, &list);
+    return list.count;
 }
 
 /* Not while a decision about the other copy may still be made: rule (c). */

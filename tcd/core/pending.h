@@ -29,7 +29,7 @@ enum pending_kind {
     PENDING_PAUSE,    /* have `node` freeze it: its grant was withdrawn */
     PENDING_RESTART,  /* it was lost with its node, and its policy has it started anew: propose
                          RESTART_AUTHORIZED to `node` */
-    PENDING_ERASE,    /* it is deleted, or `node` has a leftover: have it erase the files, then
+    PENDING_ERASE,    /* `disk` is deleted, or `node` has a leftover: have it erase the files, then
                          DISK_ERASED */
     PENDING_SNAPSHOT, /* have `node` take the wanted one, then SNAPSHOT_TAKEN or SNAPSHOT_FAILED */
     PENDING_ASSIGN,   /* the node that was to take it cannot: propose SNAPSHOT_ASSIGNED to `node` */
@@ -41,13 +41,15 @@ const char *pending_kind_name(enum pending_kind kind);
 struct pending {
     enum pending_kind kind;
     const struct vm *vm;
+    const struct disk *disk; /* ERASE, SNAPSHOT, ASSIGN, TIDY */
     const struct node *node;
     uint64_t registration; /* of the node, that this is for; messages name it */
     uint64_t generation;
     uint64_t migration; /* 0: none */
 };
 
-enum { PENDING_COUNT_MAX = 6 + DISK_LEFTOVER_COUNT_MAX }; /* for one VM */
+/* For one VM with all its disks. */
+enum { PENDING_COUNT_MAX = 3 + DISK_SLOT_COUNT * (3 + DISK_LEFTOVER_COUNT_MAX) };
 
 /* Is it to be started anew, by itself? Not while another copy is within reach, which
  * may take its place or is to be destroyed, and never after a start that failed. */
@@ -64,6 +66,9 @@ bool pending_seeks_place(const struct registry *registry, const struct vm *vm);
 /* What is pending for one VM; the number of entries filled. */
 size_t pending_of_vm(const struct registry *registry, const struct vm *vm,
                      struct pending ret_pending[PENDING_COUNT_MAX]);
+/* The same for a second disk that is detached or removed: only PENDING_ERASE, without a VM. */
+size_t pending_of_detached(const struct registry *registry, const struct disk *disk,
+                           struct pending ret_pending[PENDING_COUNT_MAX]);
 
 /*
  * What becomes of a copy that a node says it holds (its inventory), whose launcher met

@@ -16,14 +16,19 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .runs_on = runs_on,
                                       .guest_version = vm->guest_version,
                                       .platform = vm->guest.traits.platform,
-                                      .network_count = vm->guest.card_count};
+                                      .network_count = vm->guest.card_count,
+.has_second_disks = vm->second_count > 0};
+    const struct disk *disk;
+    size_t cursor = 0;
 
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = vm->guest.cards[i].network.text;
     }
     if (vm_disk_is_local(vm) && runs_on) {
-        demand.moving_disk = &vm->disk;
-        demand.moving_size = disk_footprint(vm);
+        demand.moving = vm;
+        while ((disk = vm_disk_next(vm, &cursor))) {
+            demand.moving_size += disk_footprint(disk);
+        }
     } else if (vm_disk_is_local(vm)) {
         demand.disk_node = vm->disk.node;
         demand.disk_node_until_s = UINT64_MAX;
@@ -128,6 +133,9 @@ static enum objection guest_objection(const struct host_resources *host,
     if (host->guest_version < demand->guest_version) {
         return OBJECTION_RELEASE;
     }
+    if (demand->has_second_disks && !host->second_disks) {
+        return OBJECTION_SECOND_DISKS;
+    }
     /* The BIOS comes with QEMU. */
     if (demand->platform.firmware != FIRMWARE_BIOS &&
         (host->firmwares & 1U << demand->platform.firmware) == 0) {
@@ -165,10 +173,23 @@ bool placement_shares_disk(const struct node *node, const struct launch_policy *
 /* A local disk stays one wherever it goes. */
 static uint64_t space_needed(const struct node *node, const struct placement_demand *demand)
 {
-    if (demand->moving_disk) {
+    if (demand->moving) {
         return demand->moving_size;
     }
     return placement_shares_disk(node, demand->policy) ? 0 : demand->new_disk_size;
+}
+
+static bool has_leftover_on(const struct vm *vm, const struct node *node)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        if (leftover_on(disk, node->id)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool is_bound(const struct registry *registry, const struct placement_demand *demand)
@@ -202,7 +223,7 @@ enum objection placement_objection(const struct registry *registry, const struct
     if (demand->storage && strcmp(node->host.storage, demand->storage) != 0) {
         return OBJECTION_STORAGE;
     }
-    if (demand->moving_disk && leftover_on(demand->moving_disk, node->id)) {
+    if (demand->moving && has_leftover_on(demand->moving, node)) {
         return OBJECTION_LEFTOVER;
     }
     if (placement_disk_space_left(node) < space_needed(node, demand)) {
@@ -304,6 +325,7 @@ static void write_objectors(struct writer *writer, const struct placement_demand
         [OBJECTION_IDLE] = "without a tccp-launcher, and so without VMs",
         [OBJECTION_CORDONED] = "cordoned",
         [OBJECTION_RELEASE] = "of a release without networks, consoles and boot data",
+        [OBJECTION_SECOND_DISKS] = "of a release without second disks",
         [OBJECTION_FIRMWARE] = "without the firmware",
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",

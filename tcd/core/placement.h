@@ -19,9 +19,10 @@ struct placement_demand {
     const char *storage;    /* the shared folder that it lies in */
     /* No node but this one before that time: the disk lies there, or may still be written there. */
     uint64_t disk_node, disk_node_until_s;
-    /* A local one that moves along, and its bytes with those of its snapshots. */
-    const struct vm_disk *moving_disk;
+    /* The VM whose local disks move along, and their bytes with those of their snapshots. */
+    const struct vm *moving;
     uint64_t moving_size;
+    bool has_second_disks;
 };
 /* Both point into what they are made of. */
 struct placement_demand placement_demand_of_launch(const struct command *launch);
@@ -40,6 +41,7 @@ enum objection {
     OBJECTION_IDLE,           /* it runs no VMs at all */
     OBJECTION_CORDONED,       /* no new VMs */
     OBJECTION_RELEASE,        /* it does not run VMs of that guest version */
+    OBJECTION_SECOND_DISKS, /* ... or VMs that have some */
     OBJECTION_FIRMWARE,
     OBJECTION_CPU_LEVEL,
     OBJECTION_NETWORK,    /* it lacks one of them */

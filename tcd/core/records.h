@@ -134,7 +134,7 @@ struct node {
     struct host_resources host;
     unsigned vm_count;     /* owned, or a copy of which lies there */
     uint64_t memory_taken; /* bytes, by VMs and copies that have not ended */
-    uint64_t disk_taken;   /* bytes, by local disks, snapshots and leftovers of VMs not deleted */
+    uint64_t disk_taken;   /* bytes, by local disks not deleted, their snapshots and leftovers */
 };
 enum node_state node_state(const struct node *node);
 
@@ -177,21 +177,6 @@ struct disk_leftover {
     uint64_t size; /* bytes that it counts for there */
 };
 
-/* Of a disk that lasts (disks.h); else all zeroes. Its size is among the guest's traits. */
-struct vm_disk {
-    char storage[NAME_LENGTH_MAX + 1]; /* the shared folder's name; "": it is local */
-    uint64_t node; /* id, of a local one; of any deleted VM's, the node that had it last */
-    struct disk_state state; /* the remembered one */
-    bool is_opening;         /* the last start has no DISKS_OPENED yet, and so no grant */
-    struct disk_state found; /* where it is closed: the last start was refused this one */
-    bool is_to_erase;        /* the VM is deleted, and no node has said that its files are gone */
-    unsigned leftover_count;
-    struct disk_leftover leftovers[DISK_LEFTOVER_COUNT_MAX];
-    /* The node of the leftover that was the disk until it moved, for as long as no store has opened
-     * it on its new node; 0: none. It is kept, and `found` offers it to the VM's owners. */
-    uint64_t spare;
-};
-
 enum snapshot_status { SNAPSHOT_WANTED, SNAPSHOT_READY, SNAPSHOT_FAILED, SNAPSHOT_STATUS_COUNT };
 const char *snapshot_status_name(enum snapshot_status status); /* "wanted", "ready", "failed" */
 
@@ -207,7 +192,7 @@ struct vm_snapshot {
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it failed */
 };
 
-/* Of a VM's disk (disk_snapshots.h); all zeroes until the first is asked for. */
+/* Of a disk (disk_snapshots.h); all zeroes until the first is asked for. */
 struct vm_snapshots {
     unsigned count;
     struct vm_snapshot *items; /* by rising number */
@@ -218,6 +203,55 @@ struct vm_snapshots {
         restore; /* number of the one that the disk is to become, until it is opened; 0: none */
     struct disk_state before_restore; /* what was remembered until then */
 };
+
+/* A disk that lasts (disks.h), the first of a VM or a second one. Of a first one that does not last
+ * there is nothing but `id` and `vm`. */
+struct disk {
+    struct digest id;                  /* of a first one, its VM's */
+    struct vm *vm;                     /* NULL: it is detached */
+    struct second_disk *second;        /* that it is part of; NULL: it is a first one */
+    char storage[NAME_LENGTH_MAX + 1]; /* the shared folder's name; "": it is local */
+    uint64_t node; /* id, of a local one; of any deleted VM's first, the node that had it last */
+    struct disk_state state; /* the remembered one */
+    bool is_opening;         /* it was started or attached, and has no DISKS_OPENED yet */
+    struct disk_state found; /* where it is closed: the last start was refused this one */
+    bool is_to_erase;        /* it is deleted, and no node has said that its files are gone */
+    unsigned leftover_count;
+    struct disk_leftover leftovers[DISK_LEFTOVER_COUNT_MAX];
+    /* The node of the leftover that was the disk until it moved, for as long as no store has opened
+     * it on its new node; 0: none. It is kept, and the `found` of the VM's first disk offers it to
+     * the VM's owners. All disks of a VM have the same. */
+    uint64_t spare;
+    struct vm_snapshots snapshots;
+};
+
+/* A disk that outlives its VM (second_disks.h). */
+struct second_disk {
+    struct disk disk;
+    struct digest customer; /* key id; with the name, which follows, the key of a table */
+    struct core_name name;
+    struct digest second_key; /* key id; zero: none */
+    struct bytes deed;        /* its key, for its owners; empty: it was removed */
+    uint64_t size;            /* bytes */
+    uint64_t generation;      /* raised by every decision on who has its files; its writers' */
+    struct digest vm;         /* id; these three while it is attached */
+    uint32_t slot;            /* in the machine, from 1 */
+    struct bytes key_box;     /* its key, under K_VM */
+    uint64_t held_until_s;    /* a copy of its last VM that nobody sees may write it so long */
+    uint64_t changed_at_s;    /* when it was attached, detached or removed */
+    char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
+};
+bool second_disk_is_owned_by(const struct second_disk *second, const struct digest *key_id);
+bool second_disk_is_removed(const struct second_disk *second);
+
+uint64_t disk_size(const struct disk *disk); /* bytes */
+bool disk_is_local(const struct disk *disk);
+/* With its VM, or removed. */
+bool disk_is_deleted(const struct disk *disk);
+/* Its VM's for a first one. */
+uint64_t disk_generation(const struct disk *disk);
+/* It was attached to a VM that ran, and is not opened yet. */
+bool disk_is_being_attached(const struct disk *disk);
 
 enum vm_state {
     VM_LAUNCHING, /* its key was released, the node has not reported yet */
@@ -277,8 +311,9 @@ struct vm {
 
     uint32_t guest_version; /* GUEST_VERSION_FIRST or GUEST_VERSION_SETUP */
     struct vm_guest guest;
-    struct vm_disk disk;
-    struct vm_snapshots snapshots;
+    struct disk disk;
+    unsigned second_count;
+    struct second_disk *seconds[SECOND_DISK_COUNT_MAX]; /* by rising slot */
 };
 
 /* Is this the key of its customer, or its second key? */
@@ -290,5 +325,9 @@ bool vm_was_cut_off(const struct vm *vm);
 /* What it writes outlives a stop; ... and lies on its node, not in a shared folder. */
 bool vm_disk_lasts(const struct vm *vm);
 bool vm_disk_is_local(const struct vm *vm);
+/* Its disks that last: the first, then the others by slot. Starts with *cursor = 0. */
+const struct disk *vm_disk_next(const struct vm *vm, size_t *cursor);
+/* The first for an id of zeroes, else a second one that is attached to it, or NULL. */
+const struct disk *vm_disk_by_id(const struct vm *vm, const struct digest *id);
 
 #endif

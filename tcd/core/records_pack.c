@@ -154,6 +154,13 @@ struct bytes record_of_vm(const struct vm *vm, bool with_request)
     return PACK(VM, vm, message);
 }
 
+struct bytes record_of_second_disk(const struct second_disk *second)
+{
+    OWN(draft) struct draft draft = {0};
+
+    return PACK(SECOND_DISK, second_disk, message_of(second_disk_record_layout(), second, &draft));
+}
+
 struct bytes record_of_reference(const struct reference_blob *reference)
 {
     Tccp__Log__ReferenceRecord message = TCCP__LOG__REFERENCE_RECORD__INIT;

@@ -15,6 +15,7 @@
 #include "tcd/core/sessions.h"
 #include "tcd/core/users.h"
 #include "tcd/core/vms.h"
+#include "tcd/core/second_disks.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,7 @@ DEFINE_OWN_POINTER(user, free)
 DEFINE_OWN_POINTER(node, node_free)
 DEFINE_OWN_POINTER(session, session_free)
 DEFINE_OWN_POINTER(vm, vm_free)
+DEFINE_OWN_POINTER(second_disk, second_disk_free)
 DEFINE_OWN_POINTER(network, free)
 DEFINE_OWN_POINTER(quota, free)
 
@@ -346,6 +348,8 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
     vm->reported[SIDE_SOURCE] = (message->reported & 1U) != 0;
     vm->reported[SIDE_DESTINATION] = (message->reported & 2U) != 0;
     vm->guest_version = message->guest ? GUEST_VERSION_SETUP : GUEST_VERSION_FIRST;
+    vm->disk.id = vm->id;
+    vm->disk.vm = vm;
     /* It lies nowhere until it is put there below, so that the nodes count it. */
     owner = TAKE(vm->owner);
     peer = TAKE(vm->peer);
@@ -354,15 +358,38 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
         vm_disk_lasts(vm) != (message->disk != NULL) ||
-        (message->disk && !disk_is_consistent(registry, vm, owner.node)) ||
-        !leftovers_are_consistent(registry, vm, peer.node) ||
-        (message->snapshots && !snapshots_are_consistent(registry, vm)) ||
+        (message->disk && !disk_is_consistent(registry, &vm->disk, owner.node)) ||
+        !leftovers_are_consistent(registry, &vm->disk, peer.node) ||
+        (message->snapshots && !snapshots_are_consistent(registry, &vm->disk)) ||
         !cards_restore(registry, &vm->guest)) {
         return STATUS_MALFORMED;
     }
     vm_set_owner(registry, vm, owner);
     vm_set_peer(registry, vm, peer);
     table_insert(&registry->vms, TAKE(vm));
+    return STATUS_OK;
+}
+
+static enum status restore_second_disk(struct registry *registry,
+                                       const Tccp__Log__SecondDiskRecord *message)
+{
+    OWN(second_disk) struct second_disk *second = calloc(1, sizeof *second);
+    struct disk *disk;
+
+    if (!second) {
+        return STATUS_NO_MEMORY;
+    }
+    TRY(layout_read(second_disk_record_layout(), &message->base, second));
+    disk = &second->disk;
+    disk->second = second;
+    disk->vm = digest_is_zero(&second->vm) ? NULL : table_find(&registry->vms, &second->vm);
+    if (!second_disk_is_consistent(registry, second) ||
+        !disk_is_consistent(registry, disk, disk->vm ? disk->vm->owner.node : 0) ||
+        !leftovers_are_consistent(registry, disk, disk->vm ? disk->vm->peer.node : 0) ||
+        (message->snapshots && !snapshots_are_consistent(registry, disk))) {
+        return STATUS_MALFORMED;
+    }
+    second_disk_insert(registry, TAKE(second));
     return STATUS_OK;
 }
 
@@ -430,12 +457,13 @@ enum status record_restore(struct registry *registry, const Tccp__Log__SnapshotR
         return restore_quota(registry, record->quota);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_VM:
         return restore_vm(registry, record->vm);
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SECOND_DISK:
+        return restore_second_disk(registry, record->second_disk);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_REFERENCE:
         return reference_restore(registry, record->reference);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_REFERENCE_DATA:
         return reference_restore_data(registry, record->reference_data);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_END:
-    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SECOND_DISK:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND__NOT_SET:
     case _TCCP__LOG__SNAPSHOT_RECORD__KIND__CASE_IS_INT_SIZE:
         break;

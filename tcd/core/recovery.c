@@ -10,6 +10,7 @@
 #include "tcd/core/operations.h"
 #include "tcd/core/sessions.h"
 #include "tcd/core/vms.h"
+#include "tcd/core/second_disks.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -120,13 +121,34 @@ static void leases_end(struct registry *registry)
     }
 }
 
+static void disk_doubt(struct registry *registry, struct disk *disk)
+{
+    snapshots_doubt(registry, disk);
+    leftovers_forget(registry, disk);
+}
+
+/* Attached or not: any of them may have had writers that are forgotten. */
+static void second_disks_doubt(struct registry *registry)
+{
+    struct second_disk *second;
+    size_t cursor = 0;
+
+    while ((second = table_next(&registry->second_disks, &cursor))) {
+        if (!second_disk_is_removed(second)) {
+            disk_doubt(registry, &second->disk);
+            disk_decide(registry, &second->disk);
+            digest_touch_second_disk(registry, second);
+        }
+    }
+}
+
 /* Its generation stays: that is what copies are measured by. */
 static void vm_doubt(struct registry *registry, struct vm *vm)
 {
     operations_forget(registry, vm);
     guest_doubt(registry, vm);
-    snapshots_doubt(registry, vm);
-    leftovers_forget(registry, vm);
+    second_disks_give_up_attaching(registry, vm, "the coordinator was recovered");
+    disk_doubt(registry, &vm->disk);
     vm->lost_with_node = false;
     if (vm->state != VM_STOPPED && vm->state != VM_LOST) {
         vm_set_state(registry, vm, VM_RESUMING);
@@ -168,6 +190,7 @@ enum refusal_code recovery_apply(struct registry *registry, const struct command
             vm_doubt(registry, vm);
         }
     }
+    second_disks_doubt(registry);
     audit_begin(registry);
     audit_number(registry, "era", perimeter->era);
     audit_text(registry, "member", command->recovered.member.text);
@@ -201,7 +224,7 @@ static enum vm_state vm_find(struct registry *registry, struct vm *vm,
         era_of(command->vm.start_generation) < registry->perimeter.era) {
         vm->start_generation = command->vm.start_generation;
     }
-    disk_locate(vm);
+    disk_locate(registry, vm);
     state_text(vm->detail, sizeof vm->detail, "");
     return VM_RESUMING;
 }

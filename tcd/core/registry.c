@@ -1,5 +1,6 @@
 #include "tcd/core/registry.h"
 
+#include "lib/perimeter/era.h"
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
@@ -19,6 +20,8 @@
 #include "tcd/core/sessions.h"
 #include "tcd/core/users.h"
 #include "tcd/core/vms.h"
+#include "tcd/core/second_disks.h"
+#include "tcd/core/disk_erasure.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -59,6 +62,13 @@ bool state_name(const char *text, struct core_name *ret_name)
     }
     memcpy(ret_name->text, text, length);
     return true;
+}
+
+uint64_t state_number_after(const struct registry *registry, uint64_t number)
+{
+    const uint64_t floor = era_floor(registry->perimeter.era);
+
+    return (number > floor ? number : floor) + 1;
 }
 
 enum refusal_code state_refuse(struct registry *registry, enum refusal_code code,
@@ -110,6 +120,9 @@ struct registry *registry_new(void)
     TABLE_INIT(&registry->cards_by_address[FAMILY_IP6], struct vm_card, addresses[FAMILY_IP6]);
     TABLE_INIT(&registry->accounts, struct account, customer);
     TABLE_INIT(&registry->vm_names, struct name_use, key);
+    TABLE_INIT(&registry->second_disks, struct second_disk, disk.id);
+    table_init(&registry->second_disks_by_name, sizeof(struct owned_name),
+               offsetof(struct second_disk, customer));
     return registry;
 }
 
@@ -144,6 +157,11 @@ static void free_vm(void *record)
     vm_free(record);
 }
 
+static void free_second_disk(void *record)
+{
+    second_disk_free(record);
+}
+
 void registry_free(struct registry *registry)
 {
     if (!registry) {
@@ -158,6 +176,8 @@ void registry_free(struct registry *registry)
     table_free(&registry->cards_by_mac);
     table_free(&registry->cards_by_address[FAMILY_IP4]);
     table_free(&registry->cards_by_address[FAMILY_IP6]);
+    table_free(&registry->second_disks_by_name);
+    table_free_with(&registry->second_disks, free_second_disk);
     table_free_with(&registry->networks, free);
     table_free_with(&registry->quotas, free);
     table_free_with(&registry->accounts, free);
@@ -266,6 +286,12 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_SNAPSHOT_RESTORED] = snapshot_restore,
     [COMMAND_RESTORE_CANCELLED] = restore_cancel,
     [COMMAND_DISK_TIDIED] = snapshots_tidied,
+    [COMMAND_DISK_ADDED] = second_disk_add,
+    [COMMAND_DISK_ATTACHED] = second_disk_attach,
+    [COMMAND_ATTACH_FAILED] = second_disk_not_attached,
+    [COMMAND_DISK_DETACHED] = second_disk_detach,
+    [COMMAND_DISK_REMOVED] = second_disk_remove,
+    [COMMAND_SECOND_DISK_ERASED] = second_disk_erased,
 };
 
 static enum refusal_code check_level(struct registry *registry, const struct command *command)

@@ -65,7 +65,7 @@ static bool host_is_empty(const void *part)
 
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
-           !host->storage[0] && !host->disk_space;
+           !host->storage[0] && !host->disk_space && !host->second_disks;
 }
 
 static bool subnet_is_empty(const void *part)
@@ -99,7 +99,7 @@ static bool disk_state_is_empty(const void *part)
 
 static bool disk_is_empty(const void *part)
 {
-    const struct vm_disk *disk = part;
+    const struct disk *disk = part;
 
     return !disk->storage[0] && !disk->node;
 }
@@ -140,7 +140,8 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE_IN(firmwares, firmwares, 0, (1U << FIRMWARE_COUNT) - 1),
     NAME_LIST(networks, networks, network_count, CORE_HOST_NETWORK_COUNT_MAX),
     TEXT(storage, storage),
-    VALUE(disk_space, disk_space));
+    VALUE(disk_space, disk_space),
+    VALUE(second_disks, second_disks));
 
 static LAYOUT(subnet, struct subnet,
     IP_ADDRESS(first, range.first),
@@ -229,9 +230,16 @@ static LAYOUT(renewal, struct renewal,
     OPTIONAL_PART(progress, progress, appraisal_progress, NULL));
 
 static LAYOUT(disk_note, struct disk_note,
-    DIGEST(vm, vm),
+    DIGEST(vm, disk),
     VALUE(registration, registration),
     PART(state, state, disk_state));
+
+static LAYOUT(second_disk_state, struct second_disk_state,
+    DIGEST(id, id),
+    PART(state, state, disk_state));
+
+#define SECOND_STATES(m)                                                                           \
+    PART_LIST(second_disks, m.at, m.count, second_disk_state, 0, SECOND_DISK_COUNT_MAX)
 
 static LAYOUT(guest_launch, struct guest_launch,
     PART(traits, traits, guest_traits),
@@ -354,7 +362,9 @@ BODY(VM_STOPPED, vm_stopped,
     TEXT(detail, vm.detail),
     VIEW(last_words, vm.last_words, 0, CORE_LAST_WORDS_SIZE_MAX),
     OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty),
-    OPTIONAL_PART(found, vm.found, disk_state, disk_state_is_empty));
+    OPTIONAL_PART(found, vm.found, disk_state, disk_state_is_empty),
+    SECOND_STATES(vm.seconds),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(VM_FENCED, vm_fenced,
     DIGEST(vm, vm.vm));
 BODY(VM_DELETED, vm_deleted,
@@ -401,7 +411,8 @@ BODY(MIGRATION_REPORTED, migration_reported,
     ENUM(role, migration.side, sides),
     DIGEST(session, migration.session),
     DIGEST(configuration, migration.configuration),
-    OPTIONAL_PART(disk, migration.disk, disk_state, disk_state_is_empty));
+    OPTIONAL_PART(disk, migration.disk, disk_state, disk_state_is_empty),
+    SECOND_STATES(migration.seconds));
 BODY(MIGRATION_DONE, migration_done,
     VALUE(migration, migration.migration));
 BODY(MIGRATION_ABORTED, migration_aborted,
@@ -415,43 +426,81 @@ BODY(OWNERSHIP_REVERTED, ownership_reverted,
 
 BODY(DISKS_OPENED, disks_opened,
     DIGEST(vm, vm.vm),
-    PART(disk, vm.disk, disk_state));
+    PART(disk, vm.disk, disk_state),
+    SECOND_STATES(vm.seconds),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id),
+    VALUE(disk_generation, vm.disk_generation));
 BODY(DISKS_NOTED, disks_noted,
     PART_LIST(notes, disks_noted.items, disks_noted.count, disk_note, 1, CORE_DISK_NOTE_COUNT_MAX));
 BODY(DISK_ACCEPTED, disk_accepted,
     DIGEST(vm, vm.vm),
-    PART(found, vm.found, disk_state));
+    PART(found, vm.found, disk_state),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(DISK_RESIZED, disk_resized,
     DIGEST(vm, vm.vm),
-    VALUE(size, vm.disk_size));
+    VALUE(size, vm.disk_size),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(DISK_ERASED, disk_erased,
     DIGEST(vm, vm.vm));
 
 BODY(SNAPSHOT_REQUESTED, snapshot_named,
     DIGEST(vm, vm.vm),
-    NAME(name, vm.snapshot));
+    NAME(name, vm.snapshot),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(SNAPSHOT_ASSIGNED, snapshot_numbered,
     DIGEST(vm, vm.vm),
-    VALUE(number, vm.snapshot_number));
+    VALUE(number, vm.snapshot_number),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(SNAPSHOT_TAKEN, snapshot_taken,
     DIGEST(vm, vm.vm),
     VALUE(number, vm.snapshot_number),
-    OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty));
+    OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(SNAPSHOT_FAILED, snapshot_failed,
     DIGEST(vm, vm.vm),
     VALUE(number, vm.snapshot_number),
-    TEXT(detail, vm.detail));
+    TEXT(detail, vm.detail),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(SNAPSHOT_DELETED, snapshot_named,
     DIGEST(vm, vm.vm),
-    NAME(name, vm.snapshot));
+    NAME(name, vm.snapshot),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(SNAPSHOT_RESTORED, snapshot_named,
     DIGEST(vm, vm.vm),
-    NAME(name, vm.snapshot));
+    NAME(name, vm.snapshot),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(RESTORE_CANCELLED, restore_cancelled,
-    DIGEST(vm, vm.vm));
+    DIGEST(vm, vm.vm),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
 BODY(DISK_TIDIED, snapshot_numbered,
     DIGEST(vm, vm.vm),
-    VALUE(number, vm.snapshot_number));
+    VALUE(number, vm.snapshot_number),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+
+BODY(DISK_ADDED, disk_added,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id),
+    NAME(name, vm.disk_name),
+    VALUE(size, vm.disk_size),
+    VIEW(deed, vm.deed, 1, CORE_DEED_SIZE_MAX),
+    VIEW(key_box, vm.key_box, CORE_KEY_BOX_SIZE, CORE_KEY_BOX_SIZE));
+BODY(DISK_ATTACHED, disk_attached,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id),
+    VIEW(key_box, vm.key_box, CORE_KEY_BOX_SIZE, CORE_KEY_BOX_SIZE));
+BODY(ATTACH_FAILED, attach_failed,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id),
+    VALUE(disk_generation, vm.disk_generation),
+    TEXT(detail, vm.detail));
+BODY(DISK_DETACHED, disk_detached,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id));
+BODY(DISK_REMOVED, disk_removed,
+    DIGEST(disk_id, vm.disk_id));
+BODY(SECOND_DISK_ERASED, second_disk_erased,
+    DIGEST(disk_id, vm.disk_id),
+    VALUE(disk_generation, vm.disk_generation));
 
 const struct command_body command_bodies[COMMAND_KIND_COUNT] = {
 #define X(kind, name, rests, roles) {TCCP__LOG__COMMAND__KIND_##kind, kind##_layout},
@@ -589,7 +638,7 @@ static LAYOUT(disk_leftover, struct disk_leftover,
     VALUE_IN(node, node, 1, UINT64_MAX),
     VALUE_IN(size, size, 1, (DISK_SNAPSHOT_COUNT_MAX + 1) * DISK_SIZE_MAX));
 
-static LAYOUT(disk_record, struct vm_disk,
+static LAYOUT(disk_record, struct disk,
     TEXT(storage, storage),
     VALUE(node, node),
     OPTIONAL_PART(state, state, disk_state, disk_state_is_empty),
@@ -655,7 +704,24 @@ LAYOUT(vm_record, struct vm,
     VALUE(last_migration_done, last_migration_done),
     OPTIONAL_PART(guest, guest, guest_record, guest_is_empty),
     OPTIONAL_PART(disk, disk, disk_record, disk_is_empty),
-    OPTIONAL_PART(snapshots, snapshots, disk_snapshots, snapshots_are_empty));
+    OPTIONAL_PART(snapshots, disk.snapshots, disk_snapshots, snapshots_are_empty));
+
+LAYOUT(second_disk_record, struct second_disk,
+    DIGEST(id, disk.id),
+    NAME(name, name),
+    DIGEST(customer, customer),
+    OPTIONAL_DIGEST(second_key, second_key),
+    BYTES(deed, deed, 0, CORE_DEED_SIZE_MAX),
+    VALUE(size, size),
+    VALUE_IN(generation, generation, 1, UINT64_MAX),
+    PART(disk, disk, disk_record),
+    OPTIONAL_PART(snapshots, disk.snapshots, disk_snapshots, snapshots_are_empty),
+    OPTIONAL_DIGEST(vm, vm),
+    VALUE_IN(slot, slot, 0, SECOND_DISK_COUNT_MAX),
+    BYTES(key_box, key_box, 0, CORE_KEY_BOX_SIZE),
+    VALUE(held_until_s, held_until_s),
+    VALUE(changed_at_s, changed_at_s),
+    TEXT(detail, detail));
 
 LAYOUT(network_record, struct network,
     PART(settings, settings, network_settings),

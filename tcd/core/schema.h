@@ -26,6 +26,7 @@ const struct layout *registration_layout(void); /* the rest of a NodeRecord, if 
 const struct layout *session_record_layout(void);
 const struct layout *result_record_layout(void);
 const struct layout *vm_record_layout(void);
+const struct layout *second_disk_record_layout(void);
 const struct layout *network_record_layout(void);
 const struct layout *quota_layout(void);
 

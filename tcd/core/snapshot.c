@@ -108,6 +108,7 @@ static void add_records(struct sink *sink, const struct registry *registry,
     ADD_ALL(&registry->networks, network, record_of_network(record));
     ADD_ALL(&registry->quotas, quota, record_of_quota(record));
     ADD_ALL(&registry->vms, vm, record_of_vm(record, true));
+    ADD_ALL(&registry->second_disks, second_disk, record_of_second_disk(record));
     add_references(sink, &registry->references, snapshot);
     digest = sha256_final(&sink->hash);
     add_unhashed(sink, record_of_end(sink->count + 1, &digest));
@@ -174,7 +175,7 @@ struct source {
     struct sha256 hash;
 };
 
-enum { PLACE_NETWORK = 1000, PLACE_QUOTA, PLACE_VM, PLACE_DATA, PLACE_END };
+enum { PLACE_NETWORK = 1000, PLACE_QUOTA, PLACE_VM, PLACE_SECOND_DISK, PLACE_DATA, PLACE_END };
 
 /* The order of the kinds: the first ones in that of their fields. Data follow their reference. */
 static unsigned place_of(const Tccp__Log__SnapshotRecord *record)
@@ -186,6 +187,8 @@ static unsigned place_of(const Tccp__Log__SnapshotRecord *record)
         return PLACE_QUOTA;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_VM:
         return PLACE_VM;
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SECOND_DISK:
+        return PLACE_SECOND_DISK;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_END:
         return PLACE_END;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_REFERENCE:
@@ -198,7 +201,6 @@ static unsigned place_of(const Tccp__Log__SnapshotRecord *record)
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_NODE:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SESSION:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SEEN:
-    case TCCP__LOG__SNAPSHOT_RECORD__KIND_SECOND_DISK:
     case TCCP__LOG__SNAPSHOT_RECORD__KIND__NOT_SET:
     case _TCCP__LOG__SNAPSHOT_RECORD__KIND__CASE_IS_INT_SIZE:
         break;

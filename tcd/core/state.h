@@ -35,10 +35,11 @@ struct registry {
     uint64_t reference_bytes; /* their sizes, of incomplete ones too */
     struct table networks, networks_by_number;
     struct table quotas;
+    struct table second_disks;
 
-    /* Follows from the VMs. */
+    /* Follows from the VMs and the second disks. */
     struct table cards_by_mac, cards_by_address[FAMILY_COUNT];
-    struct table accounts, vm_names;
+    struct table accounts, vm_names, second_disks_by_name;
     uint64_t request_excess_size, last_words_size, disk_snapshot_count;
 
     /* Of a snapshot that is being restored: the set whose data are to come. */
@@ -71,6 +72,9 @@ PRINTF_LIKE(3, 4)
 enum refusal_code state_refuse(struct registry *registry, enum refusal_code code,
                                const char *format, ...);
 enum refusal_code state_refuse_as(struct registry *registry, const struct refusal *refusal);
+
+/* Higher than any that a node has heard, also of members that were lost. */
+uint64_t state_number_after(const struct registry *registry, uint64_t number);
 
 /* malloc and calloc that abort: see registry.h. */
 void *state_alloc(size_t count, size_t size);

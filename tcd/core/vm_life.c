@@ -15,6 +15,8 @@
 #include "tcd/core/placement.h"
 #include "tcd/core/quotas.h"
 #include "tcd/core/responses.h"
+#include "tcd/core/second_disks.h"
+#include "tcd/core/disk_erasure.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,6 +86,9 @@ static enum refusal_code check_launch(struct registry *registry, const struct no
         return state_refuse(
             registry, former->state == VM_DELETED ? REFUSAL_TOMBSTONE : REFUSAL_ALREADY_EXISTS,
             "the VM is %s", vm_state_name(former->state));
+    }
+    if (registry_second_disk(registry, &command->launch_authorized.vm)) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "a disk has that id");
     }
     if (command->launch_authorized.ticket_expiry_s <= registry->tombstone_horizon_s) {
         return state_refuse(registry, REFUSAL_TICKET_EXPIRED, "tombstones are kept since then");
@@ -203,7 +208,7 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
     vm->release_count++;
     restart_note(registry, vm, command);
-    disk_restart(vm);
+    disk_restart(registry, vm);
     vm_decide(registry, vm, VM_LAUNCHING);
     vm->start_generation = vm->generation;
     if (vm->detail[0]) {
@@ -338,7 +343,7 @@ enum refusal_code vm_stopped(struct registry *registry, const struct command *co
     guest_stopped(registry, vm, node, command);
     audit_text(registry, "detail", vm->detail);
     if (has_closed) {
-        disk_audit(registry, vm);
+        disks_audit(registry, vm);
     }
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
@@ -368,11 +373,16 @@ enum refusal_code vm_fence(struct registry *registry, const struct command *comm
 enum refusal_code vm_delete(struct registry *registry, const struct command *command)
 {
     struct vm *vm = checked_vm(registry, command);
+    const enum refusal_code verdict = second_disks_check_parting(registry, vm);
 
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    second_disks_outlive(registry, vm);
     disk_delete(vm);
     vm_set_owner(registry, vm, (struct vm_place){0});
     vm_set_peer(registry, vm, (struct vm_place){0});
-    snapshots_forget(vm);
+    snapshots_forget(&vm->disk);
     vm->peer_complete = false;
     vm->lost_with_node = false;
     bytes_free(&vm->request);
@@ -407,7 +417,7 @@ enum refusal_code vm_readopt(struct registry *registry, const struct command *co
     if (vm->state == VM_PAUSED || (vm->state == VM_LOST && registry_level(registry) >= 2)) {
         state_text(vm->detail, sizeof vm->detail, "");
     }
-    if (disk_readopt(vm)) {
+    if (disk_readopt(registry, vm)) {
         vm_decide(registry, vm, VM_LAUNCHING);
     } else {
         vm_decide(registry, vm,
@@ -440,7 +450,7 @@ enum refusal_code vm_grant(struct registry *registry, const struct command *comm
         return state_refuse(registry, REFUSAL_WRONG_STATE, "its disk is not opened yet");
     }
     disk_grant(vm);
-    snapshot_grant(vm);
+    snapshots_grant(vm);
     vm->granted_generation = vm->generation;
     vm_note(registry, vm, vm->state);
     digest_touch_vm(registry, vm);
@@ -467,7 +477,7 @@ bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *
                               uint64_t horizon_s)
 {
     return vm->state == VM_DELETED && vm->ticket_expiry_s <= horizon_s &&
-           vm->guest.cards_held_until_s <= horizon_s && !disk_awaits_erasure(registry, vm);
+           vm->guest.cards_held_until_s <= horizon_s && !disk_awaits_erasure(registry, &vm->disk);
 }
 
 enum refusal_code tombstones_purge(struct registry *registry, const struct command *command)
@@ -487,6 +497,7 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
             vm_free(vm);
         }
     }
+    second_disks_purge(registry, horizon_s);
     audit_begin(registry);
     audit_number(registry, "horizon", horizon_s);
     return REFUSAL_NONE;

@@ -54,6 +54,11 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_SNAPSHOT_RESTORED] = IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_RESTORE_CANCELLED] = IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_DISK_TIDIED] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
+    /* Where these three cannot be, they say what to do first. */
+    [COMMAND_DISK_ADDED] = ~IN(VM_DELETED),
+    [COMMAND_DISK_ATTACHED] = ~IN(VM_DELETED),
+    [COMMAND_DISK_DETACHED] = ~IN(VM_DELETED),
+    [COMMAND_ATTACH_FAILED] = IN(VM_RUNNING),
 };
 
 /* ... and from level 2 on (tcd/core/level.h). */
@@ -64,6 +69,11 @@ static const unsigned vm_moves_later[COMMAND_KIND_COUNT] = {
 /* ... and where its disk lasts, unless a recovery has lost track of it. */
 static const unsigned vm_moves_lasting[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_STOP_REQUESTED] = IN(VM_LOST),
+};
+
+/* ... and where it has second disks. */
+static const unsigned vm_moves_seconds[COMMAND_KIND_COUNT] = {
+    [COMMAND_DISKS_OPENED] = IN(VM_RUNNING),
 };
 
 const char *vm_state_name(enum vm_state state)
@@ -122,13 +132,14 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
     const unsigned later = registry_level(registry) >= 2 ? vm_moves_later[kind] : 0;
     const unsigned lasting =
         vm_disk_lasts(vm) && !recovery_seeks(registry, vm) ? vm_moves_lasting[kind] : 0;
+    const unsigned seconds = vm->second_count > 0 ? vm_moves_seconds[kind] : 0;
 
     if (recovery_doubts(registry, vm) && kind != COMMAND_VM_LOCATED &&
         kind != COMMAND_VM_STOP_REQUESTED && kind != COMMAND_VM_ALLOWED) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "the coordinator was recovered, and still looks for the VM");
     }
-    if (((vm_moves[kind] | later | lasting) & IN(vm->state)) == 0) {
+    if (((vm_moves[kind] | later | lasting | seconds) & IN(vm->state)) == 0) {
         return state_refuse(registry,
                             vm->state == VM_DELETED ? REFUSAL_TOMBSTONE : REFUSAL_WRONG_STATE,
                             "the VM is %s", vm_state_name(vm->state));
@@ -163,6 +174,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_STORAGE:
     case OBJECTION_LEFTOVER:
     case OBJECTION_RELEASE:
+    case OBJECTION_SECOND_DISKS:
     case OBJECTION_FIRMWARE:
     case OBJECTION_CPU_LEVEL:
     case OBJECTION_NETWORK:
@@ -195,8 +207,6 @@ bool vm_was_cut_off(const struct vm *vm)
            (vm->state == VM_STOPPED && vm->disk.state.writer != 0 && !vm->disk.state.closed);
 }
 
-enum change { ADDED, REMOVED };
-
 static void count_on(const struct registry *registry, uint64_t node_id, enum change change,
                      uint64_t memory_size)
 {
@@ -216,17 +226,6 @@ static void count_on(const struct registry *registry, uint64_t node_id, enum cha
     }
 }
 
-/* A node that has nothing but a leftover may have been forgotten. */
-static void count_files(const struct registry *registry, uint64_t node_id, enum change change,
-                        uint64_t size)
-{
-    struct node *node = node_find(registry, node_id);
-
-    if (node) {
-        node->disk_taken = change == ADDED ? node->disk_taken + size : node->disk_taken - size;
-    }
-}
-
 /* A VM has an owner from its launch to its deletion: so long it counts for its customer, too. */
 static void count_owner(struct registry *registry, const struct vm *vm, enum change change)
 {
@@ -234,12 +233,7 @@ static void count_owner(struct registry *registry, const struct vm *vm, enum cha
         return;
     }
     count_on(registry, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size);
-    if (vm_disk_is_local(vm)) {
-        count_files(registry, vm->owner.node, change, disk_footprint(vm));
-    }
-    for (unsigned i = 0; i < vm->disk.leftover_count; i++) {
-        count_files(registry, vm->disk.leftovers[i].node, change, vm->disk.leftovers[i].size);
-    }
+    disk_count_files(registry, &vm->disk, vm->owner.node, change);
     (change == ADDED ? account_add : account_remove)(registry, vm);
 }
 
@@ -317,10 +311,8 @@ void vm_note_aside(struct registry *registry, const struct vm *vm)
 
 void vm_decide(struct registry *registry, struct vm *vm, enum vm_state state)
 {
-    const uint64_t floor = era_floor(registry->perimeter.era);
-
-    vm->generation = (vm->generation > floor ? vm->generation : floor) + 1;
-    snapshot_begin_anew(registry, vm);
+    vm->generation = state_number_after(registry, vm->generation);
+    snapshots_begin_anew(registry, vm);
     vm_note(registry, vm, state);
 }
 
@@ -337,7 +329,7 @@ void vm_free(struct vm *vm)
     bytes_free(&vm->guest.last_words);
     free(vm->guest.cards);
     free(vm->guest.allow);
-    free(vm->snapshots.items);
+    free(vm->disk.snapshots.items);
     free(vm);
 }
 

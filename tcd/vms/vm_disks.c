@@ -5,14 +5,17 @@
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/protocol/disk_message.h"
+#include "lib/protocol/second_disk_message.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disks.h"
+#include "tcd/core/second_disks.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/state/proposals.h"
 #include "tcd/vms/vm_orders_internal.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     DISK_NOTES_SIZE_MAX = DISK_NOTE_COUNT_MAX * 128, /* bytes of one DiskNotes */
@@ -20,44 +23,180 @@ enum {
     PROPOSE_AGAIN_MS = 1000,
 };
 
+_Static_assert((int)CORE_KEY_BOX_SIZE == (int)DISK_KEY_BOX_SIZE &&
+                   (int)CORE_DEED_SIZE_MAX == (int)DISK_DEED_SIZE_MAX,
+               "the state keeps what owners send");
+
+struct disk_news *vm_disks_news(struct vm_orders *orders, const struct disk *disk)
+{
+    struct disk_news *news = table_find(&orders->disks, &disk->id);
+
+    if (!news) {
+        news = calloc(1, sizeof *news);
+        ASSERT(news);
+        news->disk = disk->id;
+        table_insert(&orders->disks, news);
+    }
+    return news;
+}
+
+bool vm_disks_is_gone(const struct disk *disk)
+{
+    return disk_is_deleted(disk) && !disk->is_to_erase && disk->leftover_count == 0;
+}
+
+void vm_disks_clear(struct vm_orders *orders)
+{
+    struct disk_news *news;
+
+    while ((news = table_first(&orders->disks))) {
+        free(table_remove(&orders->disks, &news->disk));
+    }
+}
+
+void vm_disks_propose(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                      struct command *command)
+{
+    if (disk->second) {
+        command->vm.disk_id = disk->id;
+        command->vm.disk_generation = disk_generation(disk);
+    }
+    vm_orders_propose(orders, disk->vm, node, command);
+}
+
 /* --- to the node --- */
 
-enum status vm_disks_tell(struct vm_orders *orders, const struct vm *vm, const struct node *node,
-                          Tccp__VmAction action, uint64_t number)
+static struct second_disk_order second_order_of(const struct second_disk *second)
 {
-    const struct disk_order order = disk_order_of(vm);
-    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
-    struct disk_order_message room;
+    struct second_disk_order order = {.id = second->disk.id,
+                                      .slot = second->slot,
+                                      .order = disk_order_of(&second->disk),
+                                      .opening = second->disk.is_opening ? second->generation : 0};
 
-    message.generation = vm->generation;
-    message.action = action;
-    message.number = number;
-    message.disk = disk_order_to_message(&order, &room);
-    return vm_orders_send_command(orders, &vm->id, node, &message);
+    memcpy(order.name, second->name.text, SECOND_DISK_NAME_LENGTH_MAX);
+    memcpy(order.key_box, second->key_box.data, sizeof order.key_box);
+    return order;
 }
 
-static struct erasure_news *erasure_of(struct vm_orders *orders, const struct vm *vm,
+struct second_disk_orders vm_disks_second_orders(const struct vm *vm)
+{
+    struct second_disk_orders all = {.count = vm->second_count};
+
+    for (unsigned i = 0; i < all.count; i++) {
+        all.at[i] = second_order_of(vm->seconds[i]);
+    }
+    return all;
+}
+
+/* To whom a command about disks is addressed, and what it says of them. */
+struct disk_command {
+    const struct digest *id;
+    uint64_t generation, number;
+    Tccp__VmAction action;
+    const struct disk *disk; /* NULL: none */
+    struct second_disk_orders seconds;
+};
+
+static enum status send_command(struct vm_orders *orders, const struct node *node,
+                                const struct disk_command *command)
+{
+    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
+    struct second_disk_orders_message seconds_room;
+    struct disk_order_message room;
+    struct disk_order order;
+
+    message.generation = command->generation;
+    message.action = command->action;
+    message.number = command->number;
+    if (command->disk) {
+        order = disk_order_of(command->disk);
+        message.disk = disk_order_to_message(&order, &room);
+    }
+    message.n_second_disks = command->seconds.count;
+    message.second_disks = second_disk_orders_to_message(&command->seconds, &seconds_room);
+    return vm_orders_send_command(orders, command->id, node, &message);
+}
+
+enum status vm_disks_tell_all(struct vm_orders *orders, const struct vm *vm,
+                              const struct node *node)
+{
+    return send_command(orders, node,
+                        &(struct disk_command){.id = &vm->id,
+                                               .generation = vm->generation,
+                                               .action = TCCP__VM_ACTION__VM_ACTION_DISK,
+                                               .disk = &vm->disk,
+                                               .seconds = vm_disks_second_orders(vm)});
+}
+
+void vm_disks_tell(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                   Tccp__VmAction action, uint64_t number)
+{
+    struct disk_command command = {.id = &disk->vm->id,
+                                   .generation = disk->vm->generation,
+                                   .action = action,
+                                   .number = number};
+
+    if (disk->second) {
+        command.seconds.at[command.seconds.count++] = second_order_of(disk->second);
+    } else {
+        command.disk = disk;
+    }
+    (void)send_command(orders, node, &command);
+}
+
+static struct erasure_news *erasure_of(struct vm_orders *orders, const struct disk *disk,
                                        const struct node *node)
 {
-    const struct disk_leftover *leftover = leftover_on(&vm->disk, node->id);
+    const struct disk_leftover *leftover = leftover_on(disk, node->id);
 
-    return &vm_orders_state(orders, &vm->id)
-                ->disk.erasures[leftover ? leftover - vm->disk.leftovers : DISK_LEFTOVER_COUNT_MAX];
+    return &vm_disks_news(orders, disk)
+                ->erasures[leftover ? leftover - disk->leftovers : DISK_LEFTOVER_COUNT_MAX];
 }
 
-void vm_disks_erase(struct vm_orders *orders, const struct vm *vm, const struct node *node)
+void vm_disks_erase(struct vm_orders *orders, const struct disk *disk, const struct node *node)
 {
     if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
-        vm_orders_is_due_for(orders, vm, &erasure_of(orders, vm, node)->told, node->id,
-                             ERASE_AGAIN_MS)) {
-        (void)vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_ERASE, 0);
+        vm_orders_is_due_for(orders, disk_generation(disk), &erasure_of(orders, disk, node)->told,
+                             node->id, ERASE_AGAIN_MS)) {
+        (void)send_command(orders, node,
+                           &(struct disk_command){.id = &disk->id,
+                                                  .generation = disk_generation(disk),
+                                                  .action = TCCP__VM_ACTION__VM_ACTION_ERASE,
+                                                  .disk = disk});
+    }
+}
+
+static void erase_detached(struct vm_orders *orders)
+{
+    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct second_disk *second;
+    size_t cursor = 0;
+
+    while ((second = registry_second_disk_next(registry, &cursor))) {
+        struct pending pending[PENDING_COUNT_MAX];
+        const size_t count =
+            second->disk.vm ? 0 : pending_of_detached(registry, &second->disk, pending);
+
+        for (size_t i = 0; i < count; i++) {
+            vm_disks_erase(orders, &second->disk, pending[i].node);
+        }
     }
 }
 
 /* --- reports --- */
 
-void vm_disks_opened(struct vm_orders *orders, const struct vm *vm, const struct node *node,
-                     const Tccp__VmReport *report)
+const struct disk *vm_disks_named(const struct vm *vm, const Tccp__VmReport *report)
+{
+    struct digest id = {{0}};
+
+    return report->disk_id.len == 0 ||
+                   digest_of_view(protobuf_view(report->disk_id), &id) == STATUS_OK
+               ? vm_disk_by_id(vm, &id)
+               : NULL;
+}
+
+static void take_start(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                       const Tccp__VmReport *report)
 {
     struct command opened = {.kind = COMMAND_DISKS_OPENED};
     struct command failed = {
@@ -66,12 +205,10 @@ void vm_disks_opened(struct vm_orders *orders, const struct vm *vm, const struct
                .detail = "its node opened another disk than the one that is remembered"},
     };
 
-    if (!vm->disk.is_opening || vm->state != VM_LAUNCHING ||
-        vm->owner.registration != node->registration.id) {
-        return; /* It is said again whenever the order comes again. */
-    }
     if (disk_state_of_message(report->disk, &opened.vm.disk) &&
-        disk_may_open_as(vm, &opened.vm.disk)) {
+        second_disk_states_of_message(report->second_disks, report->n_second_disks,
+                                      &opened.vm.seconds) &&
+        disks_may_open_as(vm, &opened)) {
         vm_orders_propose(orders, vm, node, &opened);
         return;
     }
@@ -80,37 +217,99 @@ void vm_disks_opened(struct vm_orders *orders, const struct vm *vm, const struct
     vm_orders_propose(orders, vm, node, &failed);
 }
 
-void vm_disks_erased(struct vm_orders *orders, const struct vm *vm, const struct node *node)
+static bool answers_attachment(const struct disk *disk, const struct node *node,
+                               const Tccp__VmReport *report)
 {
-    if ((vm->disk.is_to_erase || leftover_on(&vm->disk, node->id)) &&
-        vm_orders_is_due_for(orders, vm, &erasure_of(orders, vm, node)->decided, node->id,
-                             PROPOSE_AGAIN_MS)) {
-        vm_orders_propose(orders, vm, node, &(struct command){.kind = COMMAND_DISK_ERASED});
+    return disk->vm->owner.registration == node->registration.id &&
+           second_disk_awaits(disk, report->number);
+}
+
+/* What is not waited for is said again whenever the order comes again. */
+void vm_disks_opened(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                     const Tccp__VmReport *report)
+{
+    struct command opened = {.kind = COMMAND_DISKS_OPENED};
+    const struct vm *vm = disk->vm;
+
+    if (!disk->second) {
+        if (disk->is_opening && vm->state == VM_LAUNCHING &&
+            vm->owner.registration == node->registration.id) {
+            take_start(orders, vm, node, report);
+        }
+    } else if (!disk_state_of_message(report->disk, &opened.vm.disk) ||
+               !disk_may_open_as(disk, &opened.vm.disk)) {
+        vm_disks_not_attached(orders, disk, node, report,
+                              "its node opened another disk than the one that is remembered");
+    } else if (answers_attachment(disk, node, report)) {
+        vm_disks_propose(orders, disk, node, &opened);
+    }
+}
+
+void vm_disks_not_attached(struct vm_orders *orders, const struct disk *disk,
+                           const struct node *node, const Tccp__VmReport *report,
+                           const char *detail)
+{
+    struct command command = {.kind = COMMAND_ATTACH_FAILED};
+
+    if (answers_attachment(disk, node, report)) {
+        (void)snprintf(command.vm.detail, sizeof command.vm.detail, "%s", detail);
+        vm_disks_propose(orders, disk, node, &command);
+    }
+}
+
+void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const struct node *node)
+{
+    struct command command = {
+        .kind = COMMAND_SECOND_DISK_ERASED,
+        .vm = {.disk_id = disk->id, .disk_generation = disk_generation(disk)}};
+
+    if (!(disk->is_to_erase || leftover_on(disk, node->id)) ||
+        !vm_orders_is_due_for(orders, disk_generation(disk),
+                              &erasure_of(orders, disk, node)->decided, node->id,
+                              PROPOSE_AGAIN_MS)) {
+        return;
+    }
+    if (disk->second) {
+        registry_rest_on_node(node, &command.rests);
+        propose(orders->tcd->replica, &command, vm_orders_ignore_outcome, NULL);
+    } else {
+        vm_orders_propose(orders, disk->vm, node, &(struct command){.kind = COMMAND_DISK_ERASED});
     }
 }
 
 /* A state that is none does not cost the report. */
 void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command)
 {
-    if (vm_disk_lasts(vm)) {
-        (void)disk_state_of_message(report->disk, &command->vm.disk);
-        (void)disk_state_of_message(report->found, &command->vm.found);
+    const struct disk *refused = vm_disks_named(vm, report);
+
+    if (!vm_disk_lasts(vm)) {
+        return;
+    }
+    (void)disk_state_of_message(report->disk, &command->vm.disk);
+    if (vm->second_count > 0) {
+        (void)second_disk_states_of_message(report->second_disks, report->n_second_disks,
+                                            &command->vm.seconds);
+    }
+    if (refused && disk_state_of_message(report->found, &command->vm.found) && refused->second) {
+        command->vm.disk_id = refused->id;
     }
 }
 
 /* --- notes --- */
 
-/* One for each VM is kept, so a node fills no more memory, and no more of the log, by saying more.
+/* One for each disk is kept, so a node fills no more memory, and no more of the log, by saying
+ * more.
  */
 static void take_note(struct vm_orders *orders, const struct node *node,
                       const Tccp__DiskNote *message)
 {
     struct disk_note note = {.registration = node->registration.id};
 
-    if (digest_of_view(protobuf_view(message->vm), &note.vm) == STATUS_OK &&
+    if (digest_of_view(protobuf_view(message->vm), &note.disk) == STATUS_OK &&
         disk_state_of_message(message->state, &note.state) &&
         disk_check_note(tcd_registry(orders->tcd), &note) == REFUSAL_NONE) {
-        struct disk_news *news = &vm_orders_state(orders, &note.vm)->disk;
+        struct disk_news *news =
+            vm_disks_news(orders, registry_disk(tcd_registry(orders->tcd), &note.disk));
 
         news->note = note;
         news->noted_ms = 0;
@@ -156,19 +355,26 @@ static void propose_notes(struct vm_orders *orders, struct command *batch)
 void vm_disks_tick(struct vm_orders *orders)
 {
     struct command batch = {.kind = COMMAND_DISKS_NOTED};
-    struct order_state *state;
+    struct disk_news *news;
     size_t cursor = 0;
 
-    while ((state = table_next(&orders->table, &cursor))) {
-        if (!note_is_due(orders, &state->disk)) {
+    erase_detached(orders);
+    while ((news = table_next(&orders->disks, &cursor))) {
+        const struct disk *disk = registry_disk(tcd_registry(orders->tcd), &news->disk);
+
+        if (!disk || vm_disks_is_gone(disk)) {
+            free(table_remove(&orders->disks, &news->disk));
+            continue;
+        }
+        if (!note_is_due(orders, news)) {
             continue;
         }
         if (!batch.disks_noted.items) {
             batch.disks_noted.items =
-                reallocarray(NULL, CORE_DISK_NOTE_COUNT_MAX, sizeof state->disk.note);
+                reallocarray(NULL, CORE_DISK_NOTE_COUNT_MAX, sizeof news->note);
             ASSERT(batch.disks_noted.items);
         }
-        batch.disks_noted.items[batch.disks_noted.count++] = state->disk.note;
+        batch.disks_noted.items[batch.disks_noted.count++] = news->note;
         if (batch.disks_noted.count == CORE_DISK_NOTE_COUNT_MAX) {
             propose_notes(orders, &batch);
         }

@@ -13,28 +13,28 @@ enum {
     ABANDONED_MS = 5000, /* without a question; what its node has said may not hold any more */
 };
 
-static struct export_news *news_of(struct vm_orders *orders, const struct vm *vm)
+static struct export_news *news_of(struct vm_orders *orders, const struct disk *disk)
 {
-    return &vm_orders_state(orders, &vm->id)->disk.export;
+    return &vm_disks_news(orders, disk)->export;
 }
 
-static const struct vm_snapshot *find_ready(const struct vm *vm, uint64_t number)
+static const struct vm_snapshot *find_ready(const struct disk *disk, uint64_t number)
 {
-    for (unsigned i = 0; i < vm->snapshots.count; i++) {
-        if (vm->snapshots.items[i].number == number &&
-            vm->snapshots.items[i].status == SNAPSHOT_READY) {
-            return &vm->snapshots.items[i];
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        if (disk->snapshots.items[i].number == number &&
+            disk->snapshots.items[i].status == SNAPSHOT_READY) {
+            return &disk->snapshots.items[i];
         }
     }
     return NULL;
 }
 
 /* Agents of earlier releases know neither disks nor these commands. */
-static const struct node *find_exporter(struct vm_orders *orders, const struct vm *vm)
+static const struct node *find_exporter(struct vm_orders *orders, const struct disk *disk)
 {
-    const uint64_t before = news_of(orders, vm)->node;
+    const uint64_t before = news_of(orders, disk)->node;
     const struct node *node =
-        snapshots_holder(tcd_registry(orders->tcd), vm, before ? before : vm->owner.node);
+        snapshots_holder(tcd_registry(orders->tcd), disk, before ? before : disk->vm->owner.node);
 
     return node && node->host.guest_version >= GUEST_VERSION_SETUP &&
                    node_server_reaches(orders->tcd->node_server, node->registration.id)
@@ -42,10 +42,10 @@ static const struct node *find_exporter(struct vm_orders *orders, const struct v
                : NULL;
 }
 
-enum status vm_exports_ask(struct vm_orders *orders, const struct vm *vm, uint64_t number,
+enum status vm_exports_ask(struct vm_orders *orders, const struct disk *disk, uint64_t number,
                            struct export_progress *ret_progress, struct refusal *ret_refusal)
 {
-    const struct vm_snapshot *snapshot = find_ready(vm, number);
+    const struct vm_snapshot *snapshot = find_ready(disk, number);
     struct export_news *news;
     const struct node *node;
     bool is_asked_for;
@@ -54,9 +54,9 @@ enum status vm_exports_ask(struct vm_orders *orders, const struct vm *vm, uint64
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "that snapshot is gone, or not ready");
     }
     *ret_progress = (struct export_progress){"", "", .state = snapshot->state};
-    news = news_of(orders, vm);
-    node = find_exporter(orders, vm);
-    is_asked_for = orders->now_ms - news->asked_ms < ABANDONED_MS && find_ready(vm, news->number);
+    news = news_of(orders, disk);
+    node = find_exporter(orders, disk);
+    is_asked_for = orders->now_ms - news->asked_ms < ABANDONED_MS && find_ready(disk, news->number);
     if (!node || (is_asked_for && news->number != number)) {
         ret_progress->waits_for =
             node ? "another export of the VM" : "a good node that reaches its disk";
@@ -65,7 +65,7 @@ enum status vm_exports_ask(struct vm_orders *orders, const struct vm *vm, uint64
     if (!is_asked_for || news->node != node->id) {
         *news = (struct export_news){.number = number, .node = node->id};
         log_event(LOG_NOTICE, "export-asked", "vm=%s snapshot=%s node=%s",
-                  hex_short(digest_view(&vm->id)).text, snapshot->name.text, node->name.text);
+                  hex_short(digest_view(&disk->vm->id)).text, snapshot->name.text, node->name.text);
     }
     news->asked_ms = orders->now_ms;
     if (news->has_failed) {
@@ -73,30 +73,30 @@ enum status vm_exports_ask(struct vm_orders *orders, const struct vm *vm, uint64
         return refuse(ret_refusal, REFUSAL_EXPORT, "%s", news->text);
     }
     if (!news->text[0] && vm_orders_is_due(orders, &news->told_ms, EXPORT_AGAIN_MS)) {
-        (void)vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_EXPORT, number);
+        vm_disks_tell(orders, disk, node, TCCP__VM_ACTION__VM_ACTION_EXPORT, number);
     }
     ret_progress->folder = news->text;
     ret_progress->copy = news->progress;
     return STATUS_OK;
 }
 
-void vm_exports_release(struct vm_orders *orders, const struct vm *vm, uint64_t number)
+void vm_exports_release(struct vm_orders *orders, const struct disk *disk, uint64_t number)
 {
-    const struct node *node = find_ready(vm, number) ? find_exporter(orders, vm) : NULL;
+    const struct node *node = find_ready(disk, number) ? find_exporter(orders, disk) : NULL;
 
     if (!node) {
         return;
     }
-    (void)vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_UNEXPORT, number);
-    if (news_of(orders, vm)->number == number) {
-        news_of(orders, vm)->number = 0;
+    vm_disks_tell(orders, disk, node, TCCP__VM_ACTION__VM_ACTION_UNEXPORT, number);
+    if (news_of(orders, disk)->number == number) {
+        news_of(orders, disk)->number = 0;
     }
 }
 
-void vm_exports_heard(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+void vm_exports_heard(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                       const Tccp__VmReport *report, const char *detail)
 {
-    struct export_news *news = news_of(orders, vm);
+    struct export_news *news = news_of(orders, disk);
 
     if (news->node != node->id || news->number != report->number) {
         return;

@@ -16,11 +16,12 @@ struct export_progress {
     struct disk_state state; /* the snapshot's */
 };
 
-/* Of the snapshot with that number. Refusals: NOT_FOUND; EXPORT, once for each failure. */
-WARN_UNUSED enum status vm_exports_ask(struct vm_orders *orders, const struct vm *vm,
+/* Of the snapshot with that number, of a disk that is attached. Refusals: NOT_FOUND; EXPORT, once
+ * for each failure. */
+WARN_UNUSED enum status vm_exports_ask(struct vm_orders *orders, const struct disk *disk,
                                        uint64_t number, struct export_progress *ret_progress,
                                        struct refusal *ret_refusal);
 /* Has the copy removed, if its node can be told now. Otherwise it goes by its age. */
-void vm_exports_release(struct vm_orders *orders, const struct vm *vm, uint64_t number);
+void vm_exports_release(struct vm_orders *orders, const struct disk *disk, uint64_t number);
 
 #endif

@@ -4,11 +4,10 @@
  */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "lib/protocol/disk_message.h"
-#include "tcd/core/disks.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/vms/vm_orders_internal.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 enum { GUEST_STATUS_SIZE_MAX = 8192, REPEAT_MS = 2000, PROPOSE_AGAIN_MS = 200 };
@@ -30,19 +29,48 @@ static bool is_allow_pending(const struct vm *vm, const struct guest_news *news)
              news->allow_number == vm->guest.allow_number);
 }
 
-/* One that does not run yet is told before its grant. */
-static bool is_growth_pending(const struct vm *vm, const struct guest_news *news)
+static struct disk_in_guest disk_in_guest_of(const struct guest_news *news, const struct disk *disk)
 {
-    return vm_disk_lasts(vm) && vm->state == VM_RUNNING &&
-           vm->granted_generation == vm->generation &&
-           !(news && news->disk_size >= vm->guest.traits.disk_size);
+    for (unsigned i = 0; news && i < news->disk_count; i++) {
+        if (digest_equal(&news->disks[i].id, &disk->id)) {
+            return (struct disk_in_guest){news->disks[i].size, news->disks[i].problem};
+        }
+    }
+    return (struct disk_in_guest){0, ""};
+}
+
+/* Its node holds other disks than the state has attached, or smaller ones. One that does not run
+ * yet is told before its grant. */
+static bool are_disks_pending(const struct vm *vm, const struct guest_news *news)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    if (!vm_disk_lasts(vm) || vm->state != VM_RUNNING || vm->granted_generation != vm->generation) {
+        return false;
+    }
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        if (disk->is_opening || disk_in_guest_of(news, disk).size < disk_size(disk)) {
+            return true;
+        }
+    }
+    return !news || news->disk_count != 1 + vm->second_count;
+}
+
+struct disk_in_guest vm_orders_disk(const struct vm_orders *orders, const struct disk *disk)
+{
+    const struct vm *vm = disk->vm;
+    const bool is_in_use =
+        vm && vm_disk_lasts(vm) && !vm_has_ended(vm) && !disk_is_being_attached(disk);
+
+    return disk_in_guest_of(is_in_use ? news_of(orders, vm) : NULL, disk);
 }
 
 struct guest_condition vm_orders_guest(const struct vm_orders *orders, const struct vm *vm)
 {
     const bool has_news = vm->guest_version >= GUEST_VERSION_SETUP && vm->state != VM_DELETED;
     const struct guest_news *news = has_news ? news_of(orders, vm) : NULL;
-    const bool has_disk = news && vm_disk_lasts(vm) && !vm_has_ended(vm);
+    const struct disk_in_guest first = vm_orders_disk(orders, &vm->disk);
 
     return (struct guest_condition){
         .is_allow_pending = is_allow_pending(vm, news),
@@ -50,8 +78,8 @@ struct guest_condition vm_orders_guest(const struct vm_orders *orders, const str
         .problem = news && !vm_has_ended(vm) ? news->problem : "",
         .last_words = bytes_view(news && vm->guest.last_words.size == 0 ? &news->last_words
                                                                         : &vm->guest.last_words),
-        .disk_size = has_disk ? news->disk_size : 0,
-        .disk_problem = has_disk ? news->disk_problem : "",
+        .disk_size = first.size,
+        .disk_problem = first.problem,
     };
 }
 
@@ -61,7 +89,7 @@ static void tell(struct vm_orders *orders, const struct vm *vm, const struct nod
                  struct told_number *told, uint64_t number, Tccp__VmCommand *message)
 {
     if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
-        vm_orders_is_due_for(orders, vm, told, number, REPEAT_MS)) {
+        vm_orders_is_due_for(orders, vm->generation, told, number, REPEAT_MS)) {
         message->generation = vm->generation;
         (void)vm_orders_send_command(orders, &vm->id, node, message);
     }
@@ -77,16 +105,27 @@ void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct 
     tell(orders, vm, node, &news->told_stop, message.grace_ms, &message);
 }
 
-static void tell_size(struct vm_orders *orders, const struct vm *vm, const struct node *node,
-                      struct guest_news *news)
+/* Another whenever a disk comes, goes, is opened or grows: its node then hears of that at once. */
+static uint64_t disks_fingerprint(const struct vm *vm)
 {
-    const struct disk_order order = disk_order_of(vm);
-    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
-    struct disk_order_message room;
+    const struct disk *disk;
+    uint64_t sum = 0;
+    size_t cursor = 0;
 
-    message.action = TCCP__VM_ACTION__VM_ACTION_DISK;
-    message.disk = disk_order_to_message(&order, &room);
-    tell(orders, vm, node, &news->told_size, order.size, &message);
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        sum += disk_size(disk) + 2 * disk_generation(disk) + disk->is_opening;
+    }
+    return sum;
+}
+
+static void tell_disks(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                       struct guest_news *news)
+{
+    if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+        vm_orders_is_due_for(orders, vm->generation, &news->told_disks, disks_fingerprint(vm),
+                             REPEAT_MS)) {
+        (void)vm_disks_tell_all(orders, vm, node);
+    }
 }
 
 void vm_guests_look(struct vm_orders *orders, const struct vm *vm)
@@ -111,8 +150,8 @@ void vm_guests_look(struct vm_orders *orders, const struct vm *vm)
         allow.allow = guest->allow;
         tell(orders, vm, node, &news->told_allow, allow.number, &allow);
     }
-    if (is_growth_pending(vm, news_of(orders, vm))) {
-        tell_size(orders, vm, node, news);
+    if (are_disks_pending(vm, news_of(orders, vm))) {
+        tell_disks(orders, vm, node, news);
     }
     if (guest->reboot_requested && vm->state == VM_RUNNING) {
         reboot.action = TCCP__VM_ACTION__VM_ACTION_REBOOT;
@@ -135,6 +174,27 @@ static void take_problem(const char *source, char problem[GUEST_PROBLEM_LENGTH_M
     problem[length] = '\0';
 }
 
+static void take_disks(const struct vm *vm, const Tccp__GuestStatus *message,
+                       struct guest_news *news)
+{
+    free(news->disks);
+    news->disks = calloc(1 + message->n_second_disks, sizeof *news->disks);
+    ASSERT(news->disks);
+    news->disks[0] = (struct disk_sighting){.id = vm->id, .size = message->disk_size};
+    take_problem(message->disk_problem, news->disks[0].problem);
+    news->disk_count = 1;
+    for (size_t i = 0; i < message->n_second_disks; i++) {
+        const Tccp__SecondDiskStatus *item = message->second_disks[i];
+        struct disk_sighting *sighting = &news->disks[news->disk_count];
+
+        if (digest_of_view(protobuf_view(item->id), &sighting->id) == STATUS_OK) {
+            sighting->size = item->size;
+            take_problem(item->problem, sighting->problem);
+            news->disk_count++;
+        }
+    }
+}
+
 static void take_news(const struct vm *vm, const Tccp__GuestStatus *message,
                       struct guest_news *news)
 {
@@ -146,8 +206,7 @@ static void take_news(const struct vm *vm, const Tccp__GuestStatus *message,
     news->generation = message->generation;
     news->allow_number = message->allow_number;
     take_problem(message->problem, news->problem);
-    news->disk_size = message->disk_size;
-    take_problem(message->disk_problem, news->disk_problem);
+    take_disks(vm, message, news);
     /* A node to which it has moved knows nothing of an earlier panic. */
     if (message->panicked_at_s != 0) {
         news->panicked_at_s = message->panicked_at_s;
@@ -165,6 +224,7 @@ static const struct vm *subject_of(const struct vm_orders *orders, const struct 
     struct digest id;
 
     if (message && message->last_words.len <= CORE_LAST_WORDS_SIZE_MAX &&
+        message->n_second_disks <= SECOND_DISK_COUNT_MAX &&
         digest_of_view(protobuf_view(message->vm), &id) == STATUS_OK) {
         vm = registry_vm(tcd_registry(orders->tcd), &id);
     }

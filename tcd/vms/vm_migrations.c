@@ -118,7 +118,7 @@ static const char *abort_reason(const struct registry *registry, const struct vm
 
 static bool disk_is_stalled(const struct vm_orders *orders, const struct vm *vm)
 {
-    const struct copy_news *copy = vm_snapshots_copy_news(orders, vm);
+    const struct copy_news *copy = vm_snapshots_copy_news(orders, &vm->disk);
 
     return copy && copy->progress.copied_size < copy->progress.size &&
            copy->heard_ms - copy->advanced_ms > STALL_MAX_MS;
@@ -129,7 +129,7 @@ static bool takes_too_long(const struct vm_orders *orders, struct order_state *s
                            const struct vm *vm)
 {
     uint64_t memory_mib = vm->memory_size / (1024 * 1024), since_ms;
-    const struct copy_news *copy = vm_snapshots_copy_news(orders, vm);
+    const struct copy_news *copy = vm_snapshots_copy_news(orders, &vm->disk);
 
     if (state->migration != vm->migration) {
         state->migration = vm->migration;
@@ -208,7 +208,7 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
         } else if (vm_orders_is_due(orders, &state->told_ms, TICKET_REPEAT_MS)) {
             /* Which snapshots go along. */
             if (vm_disk_is_local(vm)) {
-                (void)vm_disks_tell(orders, vm, pending->node, TCCP__VM_ACTION__VM_ACTION_DISK, 0);
+                (void)vm_disks_tell_all(orders, vm, pending->node);
             }
             send_ticket(orders, vm, pending->node);
         }
@@ -360,6 +360,10 @@ static enum status take_report(struct vm_orders *orders, const struct node *node
     command.migration.configuration = report.configuration;
     if (vm_disk_lasts(vm)) {
         command.migration.disk = report.disk;
+    }
+    /* Below that level no entry of the log may name one. */
+    if (registry_level(tcd_registry(orders->tcd)) >= LEVEL_SECOND_DISKS) {
+        command.migration.seconds = report.second_disks;
     }
     if (!vm->reported[command.migration.side] &&
         vm_orders_is_due(orders, &vm_orders_state(orders, &vm->id)->reported_ms[report.side],

@@ -25,6 +25,7 @@ enum {
     RESTART_REST_MS = 60000,              /* between two new starts of one VM, at first ... */
     RESTART_REST_MAX_MS = 60 * 60 * 1000, /* ... and at last */
     FENCE_MARGIN_MS = 10000, /* what the launcher takes from SIGSTOP to SIGKILL, and more */
+    COMMAND_MESSAGE_SIZE_MAX = DISK_SLOT_COUNT * 1024 + FIREWALL_TEXT_LENGTH_MAX, /* bytes */
 };
 
 enum status vm_orders_new(struct tcd *tcd, struct vm_orders **ret_orders)
@@ -36,6 +37,7 @@ enum status vm_orders_new(struct tcd *tcd, struct vm_orders **ret_orders)
     }
     orders->tcd = tcd;
     TABLE_INIT(&orders->table, struct order_state, vm);
+    TABLE_INIT(&orders->disks, struct disk_news, disk);
     TABLE_INIT(&orders->obligations, struct obligation, registration);
     TABLE_INIT(&orders->unknown, struct unknown_vm, copy);
     vm_hosts_init(orders);
@@ -49,6 +51,7 @@ static void state_free(struct order_state *state)
     bytes_free(&state->measurement);
     bytes_free(&state->leaf);
     bytes_free(&state->guest.last_words);
+    free(state->guest.disks);
     free(state->sightings);
     free(state);
 }
@@ -61,6 +64,7 @@ static void clear(struct vm_orders *orders)
     while ((state = table_next(&orders->table, &cursor))) {
         state_free(table_remove(&orders->table, &state->vm));
     }
+    vm_disks_clear(orders);
 }
 
 static void obligations_clear(struct vm_orders *orders)
@@ -82,6 +86,7 @@ void vm_orders_free(struct vm_orders *orders)
         vm_hosts_clear(orders, STATUS_BUSY);
         vm_search_clear(orders);
         table_free(&orders->table);
+        table_free(&orders->disks);
         table_free(&orders->hosts);
         table_free(&orders->shown);
         table_free(&orders->obligations);
@@ -257,7 +262,7 @@ static void send_grant(struct vm_orders *orders, const struct vm *vm, const stru
 
     /* No guest runs before its store knows as which writer. */
     if (status == STATUS_OK && vm_disk_lasts(vm)) {
-        status = vm_disks_tell(orders, vm, node, TCCP__VM_ACTION__VM_ACTION_DISK, 0);
+        status = vm_disks_tell_all(orders, vm, node);
     }
     if (status == STATUS_OK) {
         status = node_server_send(tcd->node_server, node->registration.id,
@@ -299,7 +304,7 @@ enum status vm_orders_send_command(struct vm_orders *orders, const struct digest
     enum status status;
 
     message->vm = protobuf_data(digest_view(vm));
-    status = protobuf_pack(&message->base, 1024 + FIREWALL_TEXT_LENGTH_MAX, &bytes);
+    status = protobuf_pack(&message->base, COMMAND_MESSAGE_SIZE_MAX, &bytes);
     if (status == STATUS_OK) {
         status = node_server_send(orders->tcd->node_server, node->registration.id,
                                   TCCP__NODE_MESSAGE_KIND__VM_COMMAND, bytes_view(&bytes));
@@ -329,11 +334,11 @@ bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_
     return true;
 }
 
-bool vm_orders_is_due_for(const struct vm_orders *orders, const struct vm *vm,
+bool vm_orders_is_due_for(const struct vm_orders *orders, uint64_t generation,
                           struct told_number *told, uint64_t number, uint64_t interval_ms)
 {
-    if (told->number != number || told->generation != vm->generation) {
-        *told = (struct told_number){.number = number, .generation = vm->generation};
+    if (told->number != number || told->generation != generation) {
+        *told = (struct told_number){.number = number, .generation = generation};
     }
     return vm_orders_is_due(orders, &told->at_ms, interval_ms);
 }
@@ -506,16 +511,16 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
         restart(orders, state, vm, node);
         break;
     case PENDING_ERASE:
-        vm_disks_erase(orders, vm, node);
+        vm_disks_erase(orders, pending->disk, node);
         break;
     case PENDING_SNAPSHOT:
-        vm_snapshots_take(orders, vm, node);
+        vm_snapshots_take(orders, pending->disk, node);
         break;
     case PENDING_ASSIGN:
-        vm_snapshots_assign(orders, vm, node);
+        vm_snapshots_assign(orders, pending->disk, node);
         break;
     case PENDING_TIDY:
-        vm_snapshots_tidy(orders, vm, node);
+        vm_snapshots_tidy(orders, pending->disk, node);
         break;
     case PENDING_READOPT: /* by the node's inventory */
     case PENDING_KIND_COUNT:
@@ -539,8 +544,7 @@ static void forget_deleted(struct vm_orders *orders)
     while ((state = table_next(&orders->table, &cursor))) {
         const struct vm *vm = registry_vm(registry, &state->vm);
 
-        if (!vm ||
-            (vm->state == VM_DELETED && !vm->disk.is_to_erase && vm->disk.leftover_count == 0)) {
+        if (!vm || vm_disks_is_gone(&vm->disk)) {
             state_free(table_remove(&orders->table, &state->vm));
         }
     }

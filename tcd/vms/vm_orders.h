@@ -65,18 +65,27 @@ struct guest_condition {
     uint64_t panicked_at_s; /* since its last start; 0: it did not */
     const char *problem;    /* with its cards; "": none */
     struct view last_words; /* sealed under K_VM */
-    /* Of a disk that lasts, while the VM has not ended. */
-    uint64_t disk_size;       /* bytes, as the guest sees it; 0: not known */
-    const char *disk_problem; /* why the guest waits for it; "": it does not */
+    /* Of its first disk, as vm_orders_disk() has them. */
+    uint64_t disk_size;
+    const char *disk_problem;
 };
 struct guest_condition vm_orders_guest(const struct vm_orders *orders, const struct vm *vm);
 
-/* How far the copy has come that is being made of a VM's disk: for its wanted snapshot, or for the
- * migration of a local one. Zeroes until its node has told this leader. orders may be NULL. */
+/* Likewise, how a guest sees a disk that lasts, while its VM has not ended. */
+struct disk_in_guest {
+    uint64_t size;       /* bytes; 0: not known, or the guest does not have it yet */
+    const char *problem; /* why the guest waits for it; "": it does not */
+};
+struct disk_in_guest vm_orders_disk(const struct vm_orders *orders, const struct disk *disk);
+
+/* How far the copy has come that is being made of a disk: for its wanted snapshot, or for the
+ * migration of local ones, which the first has for all. Zeroes until its node has told this leader.
+ * orders may be NULL. */
 struct copy_progress {
     uint64_t copied_size, size; /* bytes; both may rise, and the first is never the greater */
 };
-struct copy_progress vm_orders_copy_progress(const struct vm_orders *orders, const struct vm *vm);
+struct copy_progress vm_orders_copy_progress(const struct vm_orders *orders,
+                                             const struct disk *disk);
 
 /* Is the state about to learn what a node runs? Then `done` is called at the next tick, or with a
  * failure when the leadership ends before. */

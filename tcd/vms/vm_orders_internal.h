@@ -11,6 +11,7 @@
 #include "lib/protocol/launch_proof.h"
 #include "lib/protocol/launched.h"
 #include "lib/protocol/migration_ticket.h"
+#include "lib/protocol/second_disk_order.h"
 #include "tcd/core/pending.h"
 #include "tcd/core/recovery.h"
 #include "tcd/vms/vm_orders.h"
@@ -24,15 +25,21 @@ struct told_number {
     uint64_t number, generation, at_ms;
 };
 
+struct disk_sighting {
+    struct digest id;
+    uint64_t size;
+    char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
+};
+
 /* What the owner's node said last of a guest, and what it was told. */
 struct guest_news {
     uint64_t start_generation, generation; /* that it is about */
     uint64_t allow_number, panicked_at_s;
     struct bytes last_words;
     char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
-    uint64_t disk_size;
-    char disk_problem[GUEST_PROBLEM_LENGTH_MAX + 1];
-    struct told_number told_allow, told_reboot, told_stop, told_size;
+    unsigned disk_count;
+    struct disk_sighting *disks; /* the first, then the second ones that its node holds */
+    struct told_number told_allow, told_reboot, told_stop, told_disks;
     uint64_t rebooted_ms; /* when that was proposed last */
 };
 
@@ -50,7 +57,9 @@ struct export_news {
     char text[DISK_EXPORT_PATH_LENGTH_MAX + 1]; /* why; else the folder, once the files are there */
 };
 
+/* What this leader knows of a disk beside the state. */
 struct disk_news {
+    struct digest disk;    /* key */
     struct disk_note note; /* that the state has yet to take; all zeroes: none */
     uint64_t noted_ms;     /* when that was proposed last */
     /* By the node's id: for each leftover, and at last for the disk itself. */
@@ -87,7 +96,6 @@ struct order_state {
     struct merkle_proof inclusion;
     bool has_proof;
     struct guest_news guest;
-    struct disk_news disk;
 };
 
 /* A registration of a bad node that is still to hear of its VMs. */
@@ -98,6 +106,7 @@ struct obligation {
 struct vm_orders {
     struct tcd *tcd;
     struct table table;
+    struct table disks;       /* of struct disk_news */
     struct table obligations; /* as of the last tick */
     struct table unknown;     /* of struct unknown_vm */
     uint64_t now_ms;          /* of the last tick */
@@ -121,8 +130,8 @@ void vm_orders_log_failure(const char *event, const struct digest *vm, enum stat
                            const struct refusal *refusal);
 /* Now, or not again before the interval is over. */
 bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_t interval_ms);
-/* The same; but at once where the number or the VM's generation is another than the last time. */
-bool vm_orders_is_due_for(const struct vm_orders *orders, const struct vm *vm,
+/* The same; but at once where the number or the generation is another than the last time. */
+bool vm_orders_is_due_for(const struct vm_orders *orders, uint64_t generation,
                           struct told_number *told, uint64_t number, uint64_t interval_ms);
 /* After so long without a renewal no grant lets the VM run: the lease, D, the drift of a clock, and
  * the time to kill. */
@@ -190,48 +199,70 @@ void vm_hosts_clear(struct vm_orders *orders, enum status status);
 
 /* --- vm_guests.c --- */
 
-/* Tells its node of a reboot, a firewall or a disk's size that is still to come. */
+/* Tells its node of a reboot, a firewall, a disk or its size that is still to come. */
 void vm_guests_look(struct vm_orders *orders, const struct vm *vm);
 /* PENDING_STOP. */
 void vm_guests_stop(struct vm_orders *orders, const struct vm *vm, const struct node *node);
 
 /* --- vm_disks.c --- */
 
-/* VM_ACTION_DISK, _ERASE and those about snapshots, with what the state remembers of the disk. */
-enum status vm_disks_tell(struct vm_orders *orders, const struct vm *vm, const struct node *node,
-                          Tccp__VmAction action, uint64_t number);
+/* What is known of this disk; made where there was nothing. */
+struct disk_news *vm_disks_news(struct vm_orders *orders, const struct disk *disk);
+/* It is deleted, and no files of it are left to erase. */
+bool vm_disks_is_gone(const struct disk *disk);
+void vm_disks_clear(struct vm_orders *orders);
+/* What a node is told of the VM's second disks. */
+struct second_disk_orders vm_disks_second_orders(const struct vm *vm);
+/* VM_ACTION_DISK, with what the state remembers of all of its disks. */
+enum status vm_disks_tell_all(struct vm_orders *orders, const struct vm *vm,
+                              const struct node *node);
+/* An action about snapshots, with what the state remembers of this disk, which is attached. */
+void vm_disks_tell(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                   Tccp__VmAction action, uint64_t number);
+/* vm_orders_propose() of a command about this disk, which is attached. */
+void vm_disks_propose(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                      struct command *command);
 /* PENDING_ERASE. */
-void vm_disks_erase(struct vm_orders *orders, const struct vm *vm, const struct node *node);
-/* DISK_OPENED and DISK_ERASED, of the VM's present generation. */
-void vm_disks_opened(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+void vm_disks_erase(struct vm_orders *orders, const struct disk *disk, const struct node *node);
+/* The disk of this VM that a report is about; NULL: it has no such one. */
+const struct disk *vm_disks_named(const struct vm *vm, const Tccp__VmReport *report);
+/* DISK_OPENED and ATTACH_FAILED, of the VM's present generation. */
+void vm_disks_opened(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                      const Tccp__VmReport *report);
-void vm_disks_erased(struct vm_orders *orders, const struct vm *vm, const struct node *node);
-/* What ENDED or FAILED says of the disk, into its VM_STOPPED. */
+void vm_disks_not_attached(struct vm_orders *orders, const struct disk *disk,
+                           const struct node *node, const Tccp__VmReport *report,
+                           const char *detail);
+/* DISK_ERASED, of the disk's present generation. */
+void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const struct node *node);
+/* What ENDED or FAILED says of the disks, into its VM_STOPPED. */
 void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command);
-/* Proposes the notes that the state does not have yet. */
+/* Has the files of detached disks erased, and proposes the notes that the state does not have yet.
+ */
 void vm_disks_tick(struct vm_orders *orders);
 
 /* --- vm_snapshots.c --- */
 
 /* PENDING_SNAPSHOT, PENDING_ASSIGN, PENDING_TIDY. */
-void vm_snapshots_take(struct vm_orders *orders, const struct vm *vm, const struct node *node);
-void vm_snapshots_assign(struct vm_orders *orders, const struct vm *vm, const struct node *node);
-void vm_snapshots_tidy(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+void vm_snapshots_take(struct vm_orders *orders, const struct disk *disk, const struct node *node);
+void vm_snapshots_assign(struct vm_orders *orders, const struct disk *disk,
+                         const struct node *node);
+void vm_snapshots_tidy(struct vm_orders *orders, const struct disk *disk, const struct node *node);
 /* Of the VM's present generation: SNAPSHOT_TAKEN or SNAPSHOT_FAILED, with its detail as the state
  * takes it; DISK_TIDIED; DISK_COPYING. */
-void vm_snapshots_ended(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+void vm_snapshots_ended(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                         const Tccp__VmReport *report, const char *detail);
-void vm_snapshots_tidied(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+void vm_snapshots_tidied(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                          const Tccp__VmReport *report);
-void vm_snapshots_copying(struct vm_orders *orders, const struct vm *vm, const struct node *node,
-                          const Tccp__VmReport *report);
+void vm_snapshots_copying(struct vm_orders *orders, const struct disk *disk,
+                          const struct node *node, const Tccp__VmReport *report);
 /* Of the copy that is being made; NULL: nothing was heard of one. */
-const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders, const struct vm *vm);
+const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders,
+                                               const struct disk *disk);
 
 /* --- vm_exports.c --- */
 
 /* EXPORTING, EXPORTED or EXPORT_FAILED, with its detail made fit for people. */
-void vm_exports_heard(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+void vm_exports_heard(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                       const Tccp__VmReport *report, const char *detail);
 
 /* --- vm_migrations.c --- */

@@ -41,7 +41,8 @@ static struct guest_order guest_order_of(const struct registry *registry, const 
                                 .allow_number = vm->guest.allow_number,
                                 .disk = vm_disk_lasts(vm) ? disk : NULL,
                                 .vcpu_count = vm->vcpu_count,
-                                .memory_size = vm->memory_size};
+                                .memory_size = vm->memory_size,
+                                .second_disks = vm_disks_second_orders(vm)};
 
     for (unsigned i = 0; i < order.card_count; i++) {
         order.cards[i] = registry_card(registry, &vm->guest.cards[i]);
@@ -55,7 +56,7 @@ static enum status make_order(const struct release *release, const struct vm *vm
 {
     const struct tcd *tcd = release->orders->tcd;
     struct signer signer = vm_orders_signer(tcd);
-    const struct disk_order disk = disk_order_of(vm);
+    const struct disk_order disk = disk_order_of(&vm->disk);
     const struct guest_order guest = guest_order_of(tcd_registry(tcd), vm, &disk);
     struct order_content content = {
         .header = {.vm = vm->id,

@@ -3,6 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/protocol/launch_request.h"
+#include "tcd/core/disks.h"
 #include "tcd/core/pending.h"
 #include "tcd/state/proposals.h"
 #include "tcd/vms/vm_orders_internal.h"
@@ -192,12 +193,17 @@ static void take_end(struct vm_orders *orders, const struct vm *vm, const struct
 }
 
 /* Of the VM's present generation; the state machine decides whether this registration may say so.
- * False: there is no such event. */
+ * False: there is no such event, or no such disk. */
 static bool take_event(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                        const Tccp__VmReport *report)
 {
+    const struct disk *disk = vm_disks_named(vm, report);
     char detail[CORE_DETAIL_LENGTH_MAX + 1];
 
+    /* An end counts whatever disk it blames. */
+    if (!disk && report->event != TCCP__VM_EVENT__VM_EVENT_FAILED) {
+        return false;
+    }
     take_detail(report->detail, detail, sizeof detail);
     switch (report->event) {
     case TCCP__VM_EVENT__VM_EVENT_RESUMED:
@@ -217,27 +223,27 @@ static bool take_event(struct vm_orders *orders, const struct vm *vm, const stru
         vm_migrations_failed(orders, node, vm, detail);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_OPENED:
-        vm_disks_opened(orders, vm, node, report);
+        vm_disks_opened(orders, disk, node, report);
         return true;
-    case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED:
-        vm_disks_erased(orders, vm, node);
+    case TCCP__VM_EVENT__VM_EVENT_ATTACH_FAILED:
+        vm_disks_not_attached(orders, disk, node, report, detail);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_COPYING:
-        vm_snapshots_copying(orders, vm, node, report);
+        vm_snapshots_copying(orders, disk, node, report);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_TAKEN:
     case TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_FAILED:
-        vm_snapshots_ended(orders, vm, node, report, detail);
+        vm_snapshots_ended(orders, disk, node, report, detail);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_TIDIED:
-        vm_snapshots_tidied(orders, vm, node, report);
+        vm_snapshots_tidied(orders, disk, node, report);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_EXPORTING:
     case TCCP__VM_EVENT__VM_EVENT_EXPORTED:
     case TCCP__VM_EVENT__VM_EVENT_EXPORT_FAILED:
-        vm_exports_heard(orders, vm, node, report, detail);
+        vm_exports_heard(orders, disk, node, report, detail);
         return true;
-    case TCCP__VM_EVENT__VM_EVENT_ATTACH_FAILED:
+    case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED: /* of a disk, which may have no VM */
     case TCCP__VM_EVENT__VM_EVENT_UNSPECIFIED:
     case _TCCP__VM_EVENT_IS_INT_SIZE:
         break;
@@ -249,11 +255,13 @@ void vm_orders_report(struct vm_orders *orders, const struct node *node, struct 
 {
     Tccp__VmReport *report = (Tccp__VmReport *)protobuf_unpack(&tccp__vm_report__descriptor,
                                                                message, VM_REPORT_SIZE_MAX);
+    const struct disk *disk = NULL;
     const struct vm *vm = NULL;
     struct digest id = {{0}};
 
     if (report && digest_of_view(protobuf_view(report->vm), &id) == STATUS_OK) {
         vm = registry_vm(tcd_registry(orders->tcd), &id);
+        disk = registry_disk(tcd_registry(orders->tcd), &id);
     }
     if (report && !vm &&
         (report->event == TCCP__VM_EVENT__VM_EVENT_DESTROYED ||
@@ -261,7 +269,11 @@ void vm_orders_report(struct vm_orders *orders, const struct node *node, struct 
          report->event == TCCP__VM_EVENT__VM_EVENT_FAILED)) {
         vm_unknown_gone(orders, &id, node);
     }
-    if (!vm || report->generation != vm->generation || !take_event(orders, vm, node, report)) {
+    if (disk && report->event == TCCP__VM_EVENT__VM_EVENT_DISK_ERASED &&
+        report->generation == disk_generation(disk)) {
+        vm_disks_erased(orders, disk, node);
+    } else if (!vm || report->generation != vm->generation ||
+               !take_event(orders, vm, node, report)) {
         log_event(LOG_NOTICE, "vm-report-ignored", "node=%s", node->name.text);
     }
     if (report) {

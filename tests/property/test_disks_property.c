@@ -130,15 +130,16 @@ static enum command_kind any_kind(struct run *run)
         return kind;
     }
     if (vm_has_ended(vm) && !owner->registration.live && draw(run, 4) != 0) {
-        return snapshot_wanted(vm) ? COMMAND_SNAPSHOT_ASSIGNED : COMMAND_SNAPSHOT_REQUESTED;
+        return snapshot_wanted(&vm->disk) ? COMMAND_SNAPSHOT_ASSIGNED : COMMAND_SNAPSHOT_REQUESTED;
     }
-    if (snapshot_wanted(vm) && draw(run, 3) == 0) {
+    if (snapshot_wanted(&vm->disk) && draw(run, 3) == 0) {
         return draw(run, 4) == 0 ? COMMAND_SNAPSHOT_FAILED : COMMAND_SNAPSHOT_TAKEN;
     }
-    if (vm_has_ended(vm) && vm->snapshots.count > 0 && draw(run, 6) == 0) {
-        return vm->snapshots.restore == 0 ? COMMAND_SNAPSHOT_RESTORED : COMMAND_RESTORE_CANCELLED;
+    if (vm_has_ended(vm) && vm->disk.snapshots.count > 0 && draw(run, 6) == 0) {
+        return vm->disk.snapshots.restore == 0 ? COMMAND_SNAPSHOT_RESTORED
+                                               : COMMAND_RESTORE_CANCELLED;
     }
-    if (snapshots_are_untidy(vm) && draw(run, 10) == 0) {
+    if (snapshots_are_untidy(&vm->disk) && draw(run, 10) == 0) {
         return COMMAND_DISK_TIDIED;
     }
     if (vm->disk.leftover_count > 0 && draw(run, 6) == 0) {
@@ -173,7 +174,7 @@ static struct command any_of_vm(struct run *run, enum command_kind kind, unsigne
     }
     command = fixture_vm_command_at(&run->fixture, kind, VM, node);
     command.vm.snapshot = (struct core_name){{(char)('a' + draw(run, 2))}};
-    command.vm.snapshot_number = snapshots_bound(vm) - (draw(run, 6) == 0);
+    command.vm.snapshot_number = snapshots_bound(&vm->disk) - (draw(run, 6) == 0);
     if (command_kind_roles(kind) != 0 && draw(run, 5) != 0) {
         command.actor = fixture_key_id(actors[draw(run, ARRAY_SIZE(actors))]);
     }
@@ -244,7 +245,7 @@ static bool folder_has(const struct folder *folder, uint64_t number)
 /* Without those below the bound that are not ready. */
 static struct folder folder_tidied(const struct folder *folder, const struct vm *vm, uint64_t bound)
 {
-    const struct disk_order order = disk_order_of(vm);
+    const struct disk_order order = disk_order_of(&vm->disk);
     struct folder tidied = {.disk = folder->disk};
 
     for (unsigned i = 0; i < folder->count; i++) {
@@ -268,12 +269,13 @@ static void do_pending(struct run *run)
         if (pending[i].kind == PENDING_ERASE) {
             *folder = (struct folder){0};
         } else if (pending[i].kind == PENDING_TIDY) {
-            *folder = folder_tidied(folder, vm, snapshots_bound(vm));
+            *folder = folder_tidied(folder, vm, snapshots_bound(&vm->disk));
         } else if (pending[i].kind == PENDING_SNAPSHOT &&
-                   !folder_has(folder, snapshot_wanted(vm)->number)) {
+                   !folder_has(folder, snapshot_wanted(&vm->disk)->number)) {
             assert_true(folder->count < FILES_MAX &&
-                        snapshot_wanted(vm)->number > run->last_number);
-            run->last_number = folder->snapshots[folder->count++] = snapshot_wanted(vm)->number;
+                        snapshot_wanted(&vm->disk)->number > run->last_number);
+            run->last_number = folder->snapshots[folder->count++] =
+                snapshot_wanted(&vm->disk)->number;
         }
     }
 }
@@ -305,27 +307,27 @@ static void follow_files(struct run *run, const struct command *command, const s
 static void check_files(struct run *run)
 {
     const struct vm *vm = vm_of(run);
-    const struct disk_order order = disk_order_of(vm);
+    const struct disk_order order = disk_order_of(&vm->disk);
     const struct folder *own = folder_of(run, vm->owner.node);
 
     assert_int_equal(own->disk, run->newest);
     for (unsigned i = 0; i < order.snapshot_count; i++) {
         assert_true(folder_has(own, order.snapshots[i]));
     }
-    if (vm->snapshots.tidy_below >= vm->snapshots.untidy_below && !run->was_recovered) {
-        assert_int_equal(folder_tidied(own, vm, snapshots_bound(vm)).count, own->count);
+    if (vm->disk.snapshots.tidy_below >= vm->disk.snapshots.untidy_below && !run->was_recovered) {
+        assert_int_equal(folder_tidied(own, vm, snapshots_bound(&vm->disk)).count, own->count);
     }
     for (unsigned i = 0; i < NODES; i++) {
         const struct node *node = fixture_node(&run->fixture, i);
         const struct disk_leftover *leftover = leftover_on(&vm->disk, node->id);
 
-        assert_int_equal(node->disk_taken, node->id == vm->disk.node ? disk_footprint(vm)
+        assert_int_equal(node->disk_taken, node->id == vm->disk.node ? disk_footprint(&vm->disk)
                                            : leftover                ? leftover->size
                                                                      : 0);
         assert_true(run->folders[i].disk == 0 || node->disk_taken > 0 || run->was_recovered);
     }
     assert_int_equal(registry_account(run->fixture.registry, &vm->customer).used[BOUND_DISK],
-                     disk_footprint(vm));
+                     disk_footprint(&vm->disk));
 }
 
 /* --- what holds --- */
@@ -350,12 +352,12 @@ static void check_memory(const struct run *run, const struct command *command,
     }
     if (command->kind == COMMAND_SNAPSHOT_RESTORED) {
         const struct vm_snapshot *snapshot =
-            snapshot_by_name(vm_of(run), command->vm.snapshot.text);
+            snapshot_by_name(&vm_of(run)->disk, command->vm.snapshot.text);
 
         assert_true(is->sequence == snapshot->state.sequence &&
                     is->closed == snapshot->state.closed &&
                     digest_equal(&is->chain, &snapshot->state.chain));
-        assert_int_equal(disk_order_of(vm_of(run)).restore, snapshot->number);
+        assert_int_equal(disk_order_of(&vm_of(run)->disk).restore, snapshot->number);
     }
     if (is_owners_word(command->kind)) {
         return;
@@ -419,10 +421,10 @@ static void step(struct run *run)
     check_files(run);
     assert_int_equal(disk_waits_for(run->fixture.registry, vm, false).text[0] != '\0',
                      vm_has_ended(vm));
-    assert_null(disk_eraser(run->fixture.registry, vm));
+    assert_null(disk_eraser(run->fixture.registry, &vm->disk));
     assert_true(disk_is_consistent(run->fixture.registry, vm, vm->owner.node));
     assert_true(leftovers_are_consistent(run->fixture.registry, vm, vm->peer.node));
-    assert_true(vm->snapshots.last_number == 0 ||
+    assert_true(vm->disk.snapshots.last_number == 0 ||
                 snapshots_are_consistent(run->fixture.registry, vm));
     if (draw(run, 16) == 0) {
         fixture_restore(&run->fixture);

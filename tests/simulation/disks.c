@@ -201,11 +201,11 @@ static void owner_minds_snapshots(struct world *world, struct replica *replica, 
     command.vm.snapshot.text[0] += (char)world_draw(world, SNAPSHOT_NAME_COUNT);
     if (draw < 2) {
         command.kind = COMMAND_SNAPSHOT_DELETED;
-    } else if (vm->snapshots.restore != 0) {
+    } else if (vm->disk.snapshots.restore != 0) {
         command.kind = COMMAND_RESTORE_CANCELLED;
-    } else if (draw < 6 && vm_has_ended(vm) && vm->snapshots.count > 0) {
+    } else if (draw < 6 && vm_has_ended(vm) && vm->disk.snapshots.count > 0) {
         command.kind = COMMAND_SNAPSHOT_RESTORED;
-        command.vm.snapshot = vm->snapshots.items[0].name;
+        command.vm.snapshot = vm->disk.snapshots.items[0].name;
     }
     owner_proposes(world, replica, vm, &command);
 }

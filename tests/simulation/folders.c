@@ -42,8 +42,8 @@ void folders_check(struct world *world, const struct registry *registry, const s
 {
     const unsigned number = world_vm_number(&vm->id);
 
-    for (unsigned i = 0; i < vm->snapshots.count; i++) {
-        const struct vm_snapshot *snapshot = &vm->snapshots.items[i];
+    for (unsigned i = 0; i < vm->disk.snapshots.count; i++) {
+        const struct vm_snapshot *snapshot = &vm->disk.snapshots.items[i];
 
         if (snapshot->status == SNAPSHOT_READY &&
             !snapshot_in(folder_of(world, world_host_number(registry, vm->owner.node), number),
@@ -87,8 +87,8 @@ static bool is_tidy(const struct folder *folder, const struct vm *vm)
     for (unsigned i = 0; i < SNAPSHOT_FILES_MAX; i++) {
         count += folder->snapshots[i].number != 0;
     }
-    for (unsigned i = 0; i < vm->snapshots.count; i++) {
-        count -= vm->snapshots.items[i].status == SNAPSHOT_READY;
+    for (unsigned i = 0; i < vm->disk.snapshots.count; i++) {
+        count -= vm->disk.snapshots.items[i].status == SNAPSHOT_READY;
     }
     return count == 0;
 }
@@ -112,7 +112,7 @@ bool folders_are_tidy(const struct world *world, const struct registry *registry
             return false;
         }
     }
-    return !snapshot_wanted(vm) && !leftovers_await_erasure(registry, vm);
+    return !snapshot_wanted(&vm->disk) && !leftovers_await_erasure(registry, vm);
 }
 
 /* ---- what agents do ---- */

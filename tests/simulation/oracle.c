@@ -299,7 +299,7 @@ static void follow_owners_word(struct world *world, const struct command *comman
     }
     oracle->remembered[vm] = disk_stamp_of(&record->disk.state);
     oracle->has_given_up[vm] = true;
-    oracle->restore[vm] = record->snapshots.restore;
+    oracle->restore[vm] = record->disk.snapshots.restore;
     oracle->acceptances += command->kind == COMMAND_DISK_ACCEPTED;
     oracle->spares += command->kind == COMMAND_DISK_ACCEPTED && record->disk.spare != 0;
     /* A start may have overwritten the disk already. */
@@ -508,7 +508,7 @@ static bool vm_is_settled(const struct world *world, const struct registry *regi
         return false;
     }
     if (vm_disk_lasts(vm) && vm->state != VM_RUNNING) {
-        return vm->state == VM_DELETED && running == 0 && !disk_awaits_erasure(registry, vm);
+        return vm->state == VM_DELETED && running == 0 && !disk_awaits_erasure(registry, &vm->disk);
     }
     switch (vm->state) {
     case VM_RUNNING:

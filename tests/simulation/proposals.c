@@ -37,13 +37,13 @@ static struct command begin_vm(const struct world *world, const struct replica *
 
 static void name_snapshots(const struct vm *vm, struct message *message)
 {
-    const struct disk_order order = disk_order_of(vm);
+    const struct disk_order order = disk_order_of(&vm->disk);
 
     for (unsigned i = 0; i < order.snapshot_count; i++) {
         message->ready[i] = (uint32_t)order.snapshots[i];
     }
     message->restore = (uint32_t)order.restore;
-    message->number = snapshots_bound(vm);
+    message->number = snapshots_bound(&vm->disk);
 }
 
 static void tell(struct world *world, const struct replica *replica, enum message_kind kind,
@@ -426,7 +426,7 @@ static void do_pending(struct world *world, struct replica *replica, const struc
         break;
     case PENDING_ASSIGN:
         command.kind = COMMAND_SNAPSHOT_ASSIGNED;
-        command.vm.snapshot_number = snapshot_wanted(vm)->number;
+        command.vm.snapshot_number = snapshot_wanted(&vm->disk)->number;
         replica_propose(replica, &command, NULL);
         break;
     case PENDING_TIDY:

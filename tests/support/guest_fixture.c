@@ -107,7 +107,7 @@ struct command fixture_snapshot_command(const struct fixture *fixture, enum comm
         command.actor = fixture_key_id(FIXTURE_ALICE);
     }
     strcpy(command.vm.snapshot.text, name);
-    command.vm.snapshot_number = snapshots_bound(fixture_vm(fixture, vm));
+    command.vm.snapshot_number = snapshots_bound(&fixture_vm(fixture, vm)->disk);
     return command;
 }
 

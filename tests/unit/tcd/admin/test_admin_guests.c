@@ -576,7 +576,7 @@ static uint64_t snapshot_end(unsigned vm, enum command_kind kind)
     const struct vm *of = fixture_vm(&world.core, vm);
     struct command command = fixture_vm_command(&world.core, kind, vm);
 
-    command.vm.snapshot_number = snapshot_wanted(of)->number;
+    command.vm.snapshot_number = snapshot_wanted(&of->disk)->number;
     if (kind == COMMAND_SNAPSHOT_TAKEN) {
         command.vm.disk = (struct disk_state){of->disk.state.writer, 40, {{40}}, true};
     } else {
@@ -644,7 +644,7 @@ TEST(only_the_snapshot_that_was_shown_is_restored_or_deleted)
     assert_string_equal(restore(vm, "a", number + 1, false), "wrong-state");
     assert_string_equal(delete_snapshot(vm, "a", number + 1), "wrong-state");
     assert_string_equal(restore(vm, "a", number, true), "none");
-    assert_null(snapshot_to_restore(vm));
+    assert_null(snapshot_to_restore(&vm->disk));
     assert_string_equal(restore(vm, "a", number, false), "none");
     assert_string_equal(condition_of(1), "restoring");
     assert_string_equal(world.response->vms->vms[0]->disk->restore, "a");
@@ -653,7 +653,7 @@ TEST(only_the_snapshot_that_was_shown_is_restored_or_deleted)
                             &(Tccp__AdminRequest){.vm_restore_cancel = &cancel}),
                         "none");
     assert_string_equal(delete_snapshot(vm, "a", number), "none");
-    assert_int_equal(vm->snapshots.count, 0);
+    assert_int_equal(vm->disk.snapshots.count, 0);
 }
 
 TEST(no_other_customer_exports_a_vm_or_ends_its_export)

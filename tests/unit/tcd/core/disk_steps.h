@@ -87,7 +87,7 @@ static inline struct disk_state by(uint64_t writer, struct disk_state state)
 
 static inline void assert_remembered(struct disk_state expected)
 {
-    const struct disk_state state = disk_order_of(vm()).state;
+    const struct disk_state state = disk_order_of(&vm()->disk).state;
 
     assert_int_equal(state.writer, expected.writer);
     assert_int_equal(state.sequence, expected.sequence);
@@ -260,10 +260,10 @@ static inline void assert_malformed(void (*contradict)(struct vm *record, unsign
         OWN(bytes) struct bytes bytes = {0};
         OWN(registry) struct registry *restored = NULL;
 
-        for (unsigned i = 0; i < good.snapshots.count; i++) {
-            items[i] = good.snapshots.items[i];
+        for (unsigned i = 0; i < good.disk.snapshots.count; i++) {
+            items[i] = good.disk.snapshots.items[i];
         }
-        record->snapshots.items = items;
+        record->disk.snapshots.items = items;
         contradict(record, way);
         assert_ok(registry_snapshot(fixture.registry, &bytes));
         *record = good;

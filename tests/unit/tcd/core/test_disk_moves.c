@@ -75,7 +75,7 @@ TEST(the_destination_needs_space_for_disk_and_snapshots_which_is_taken_at_once)
     assert_done(fixture_migration(&fixture, VM, DESTINATION));
     fixture_restore(&fixture);
     assert_true(disks_on(SOURCE) == 2 && disks_on(DESTINATION) == 2);
-    assert_int_equal(disk_order_of(vm()).snapshot_count, 1);
+    assert_int_equal(disk_order_of(&vm()->disk).snapshot_count, 1);
     assert_verdict_as(FIXTURE_ALICE, resizing(2 * FIXTURE_DISK_SIZE), "wrong-state");
 }
 
@@ -277,7 +277,7 @@ TEST(the_spare_is_still_offered_after_a_restore_and_its_folder_is_tidied_when_it
     fence(DESTINATION);
     assert_done(ABOUT(SNAPSHOT_RESTORED, "a"));
     assert_verdict_as(FIXTURE_ALICE, acceptance(vm()->disk.found), "none");
-    assert_int_equal(disk_order_of(vm()).restore, 1);
+    assert_int_equal(disk_order_of(&vm()->disk).restore, 1);
     assert_pending("tidy@2");
 }
 
@@ -333,7 +333,7 @@ TEST(a_recovery_withdraws_the_offer_of_a_spare)
 /* Of a VM that migrates. */
 static void contradict(struct vm *record, unsigned way)
 {
-    struct vm_disk *disk = &record->disk;
+    struct disk *disk = &record->disk;
 
     disk->leftovers[1] = disk->leftovers[0];
     switch (way) {

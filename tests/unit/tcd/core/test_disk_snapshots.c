@@ -13,7 +13,7 @@ TESTS_HAVE(.before_each = start, .after_each = stop);
 
 static const struct vm_snapshot *named(const char *name)
 {
-    return snapshot_by_name(vm(), name);
+    return snapshot_by_name(&vm()->disk, name);
 }
 
 static struct command taken(unsigned node, struct disk_state cut)
@@ -99,7 +99,7 @@ TEST(a_vm_has_sixteen_at_most_and_the_coordinator_a_limit_of_its_own)
     for (char name[] = "a"; name[0] < 'a' + DISK_SNAPSHOT_COUNT_MAX; name[0]++) {
         take(name, SHARING);
     }
-    assert_int_equal(disk_order_of(vm()).snapshot_count, DISK_SNAPSHOT_COUNT_MAX);
+    assert_int_equal(disk_order_of(&vm()->disk).snapshot_count, DISK_SNAPSHOT_COUNT_MAX);
     assert_verdict(ABOUT(SNAPSHOT_REQUESTED, "z"), "limit");
     assert_done(ABOUT(SNAPSHOT_DELETED, "c"));
     assert_int_equal(fixture.registry->disk_snapshot_count, DISK_SNAPSHOT_COUNT_MAX - 1);
@@ -129,7 +129,7 @@ TEST(those_of_a_local_disk_take_the_space_of_its_node_until_the_vm_is_deleted)
     assert_verdict(ABOUT(SNAPSHOT_REQUESTED, "c"), "no-placement");
     fixture_delete(&fixture, VM);
     assert_int_equal(fixture_node(&fixture, ALONE)->disk_taken, 0);
-    assert_true(vm()->snapshots.count == 0 && fixture.registry->disk_snapshot_count == 0);
+    assert_true(vm()->disk.snapshots.count == 0 && fixture.registry->disk_snapshot_count == 0);
     assert_pending("erase@2");
 }
 
@@ -144,9 +144,9 @@ TEST(a_failed_one_keeps_its_name_and_reason_until_it_is_asked_for_again)
     assert_done(failed);
     assert_string_equal(named("a")->detail, "full");
     assert_pending("tidy@2");
-    assert_int_equal(disk_order_of(vm()).snapshot_count, 0);
+    assert_int_equal(disk_order_of(&vm()->disk).snapshot_count, 0);
     take("a", ALONE);
-    assert_true(vm()->snapshots.count == 1 && named("a")->number > failed.vm.snapshot_number);
+    assert_true(vm()->disk.snapshots.count == 1 && named("a")->number > failed.vm.snapshot_number);
 }
 
 TEST(nothing_is_resized_or_moved_on_request_while_one_is_wanted_nor_asked_for_while_it_moves)
@@ -274,10 +274,10 @@ TEST(no_bad_node_takes_it_and_none_while_a_copy_may_write_unseen)
     assert_verdict(taken(ALONE, closed_at(WRITTEN)), "registration");
     fixture_register(&fixture, ALONE);
     assert_done(end_of(STOP_FAILED, (struct disk_state){0}));
-    assert_null(snapshot_taker(fixture.registry, vm()));
+    assert_null(snapshot_taker(fixture.registry, &vm()->disk));
     later.time_s = vm()->guest.cards_held_until_s;
     assert_done(later);
-    assert_non_null(snapshot_taker(fixture.registry, vm()));
+    assert_non_null(snapshot_taker(fixture.registry, &vm()->disk));
 }
 
 /* --- tidying --- */
@@ -290,7 +290,7 @@ TEST(files_are_removed_below_the_wanted_number_until_a_node_that_reaches_them_sa
     assert_verdict(SAID_BY(ALONE, DISK_TIDIED), "wrong-state");
     assert_done(ABOUT(SNAPSHOT_DELETED, "a"));
     assert_done(ABOUT(SNAPSHOT_REQUESTED, "b"));
-    assert_int_equal(snapshots_bound(vm()), named("b")->number);
+    assert_int_equal(snapshots_bound(&vm()->disk), named("b")->number);
     beyond = SAID_BY(ALONE, DISK_TIDIED);
     beyond.vm.snapshot_number++;
     assert_verdict(beyond, "wrong-state");
@@ -346,14 +346,14 @@ TEST(a_restored_disk_opens_only_as_the_snapshot_which_the_order_names_until_then
     assert_verdict_as(FIXTURE_ALICE, resizing(2 * FIXTURE_DISK_SIZE), "none");
     assert_done(ABOUT(SNAPSHOT_RESTORED, "a"));
     assert_remembered(closed_at(WRITTEN));
-    assert_int_equal(disk_order_of(vm()).size, 2 * FIXTURE_DISK_SIZE);
+    assert_int_equal(disk_order_of(&vm()->disk).size, 2 * FIXTURE_DISK_SIZE);
     assert_string_equal(start_on(ALONE), "none");
     assert_done(gone());
     assert_string_equal(start_on(ALONE), "none");
-    assert_int_equal(disk_order_of(vm()).restore, named("a")->number);
+    assert_int_equal(disk_order_of(&vm()->disk).restore, named("a")->number);
     assert_verdict(opened(at(2 * WRITTEN)), "wrong-state");
     assert_done(opened(at(WRITTEN)));
-    assert_int_equal(disk_order_of(vm()).restore, 0);
+    assert_int_equal(disk_order_of(&vm()->disk).restore, 0);
     assert_done(ABOUT(SNAPSHOT_DELETED, "a"));
 }
 
@@ -393,7 +393,7 @@ TEST(what_a_start_finds_in_its_files_may_be_accepted)
     assert_string_equal(start_on(ALONE), "none");
     assert_done(refused(closed_at(3)));
     assert_verdict_as(FIXTURE_ALICE, acceptance(closed_at(3)), "none");
-    assert_int_equal(disk_order_of(vm()).restore, named("a")->number);
+    assert_int_equal(disk_order_of(&vm()->disk).restore, named("a")->number);
     assert_string_equal(start_on(ALONE), "none");
     assert_done(opened(at(3)));
 }
@@ -409,7 +409,7 @@ TEST(a_restore_that_no_start_has_completed_can_be_cancelled)
     assert_done(end_of(STOP_FAILED, (struct disk_state){0}));
     assert_done(ABOUT(RESTORE_CANCELLED, ""));
     assert_remembered(closed_at(2 * WRITTEN));
-    assert_int_equal(disk_order_of(vm()).restore, 0);
+    assert_int_equal(disk_order_of(&vm()->disk).restore, 0);
 }
 
 /* --- after a recovery --- */
@@ -437,7 +437,7 @@ TEST(a_recovery_ends_a_restore_and_no_other_disk_than_the_snapshots_opens_unaske
     take("a", ALONE);
     assert_done(ABOUT(SNAPSHOT_RESTORED, "a"));
     assert_done(fixture_recovery(&fixture));
-    assert_int_equal(disk_order_of(vm()).restore, 0);
+    assert_int_equal(disk_order_of(&vm()->disk).restore, 0);
     assert_remembered(closed_at(WRITTEN));
 }
 
@@ -470,7 +470,7 @@ TEST(no_copy_that_turns_up_after_a_recovery_goes_on_after_a_restore)
 /* Of a running VM with a ready one and a wanted one. */
 static void contradict(struct vm *record, unsigned way)
 {
-    struct vm_snapshots *all = &record->snapshots;
+    struct vm_snapshots *all = &record->disk.snapshots;
     struct vm_snapshot *ready = &all->items[0], *wanted = &all->items[1];
 
     switch (way) {

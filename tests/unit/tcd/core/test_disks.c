@@ -83,8 +83,8 @@ TEST(a_disk_is_shared_where_its_vm_may_migrate_and_its_node_has_a_folder)
     assert_done(fixture_lasting_launch(&fixture, OTHER_VM, ALONE));
     assert_true(vm_disk_is_local(fixture_vm(&fixture, OTHER_VM)));
     assert_done(fixture_lasting_launch(&fixture, VM, SHARING));
-    assert_string_equal(disk_order_of(vm()).storage, "nas");
-    assert_int_equal(disk_order_of(vm()).size, FIXTURE_DISK_SIZE);
+    assert_string_equal(disk_order_of(&vm()->disk).storage, "nas");
+    assert_int_equal(disk_order_of(&vm()->disk).size, FIXTURE_DISK_SIZE);
     assert_remembered((struct disk_state){0});
 }
 
@@ -287,7 +287,7 @@ TEST(a_late_note_counts_neither_after_the_end_nor_before_the_next_opening)
 
 TEST(a_bad_note_costs_no_other)
 {
-    struct disk_note notes[2] = {{.vm = fixture_digest("vm", 99)}};
+    struct disk_note notes[2] = {{.disk = fixture_digest("vm", 99)}};
 
     run_on(ALONE);
     notes[1] = (struct disk_note){vm()->id, vm()->owner.registration, at(WRITTEN + 1)};
@@ -550,7 +550,7 @@ TEST(only_an_owner_resizes_and_only_to_a_good_size_that_is_no_smaller)
     assert_verdict_as(FIXTURE_ALICE, resizing(FIXTURE_DISK_SIZE + 1), "malformed");
     assert_verdict_as(FIXTURE_ALICE, resizing(DISK_SIZE_MAX + 512), "malformed");
     assert_verdict_as(FIXTURE_ALICE, resizing(DISK_SIZE_MAX), "none");
-    assert_int_equal(disk_order_of(vm()).size, DISK_SIZE_MAX);
+    assert_int_equal(disk_order_of(&vm()->disk).size, DISK_SIZE_MAX);
     assert_done(fixture_migration(&fixture, VM, ALSO_SHARING));
     assert_verdict_as(FIXTURE_ALICE, resizing(DISK_SIZE_MAX), "wrong-state");
 }
@@ -819,14 +819,14 @@ TEST(no_source_is_chosen_whose_destination_may_have_written_whatever_the_policy_
 
 static void contradict(struct vm *record, unsigned way)
 {
-    struct vm_disk *disk = &record->disk;
+    struct disk *disk = &record->disk;
 
     switch (way) {
     case 0:
         record->guest.traits.disk_lasts = false;
         break;
     case 1:
-        *disk = (struct vm_disk){0};
+        *disk = (struct disk){0};
         break;
     case 2:
         record->guest.traits.disk_size++;

@@ -489,7 +489,7 @@ static void say_progress(unsigned node, uint64_t number, uint64_t copied_size, u
 
 static const struct vm_snapshot *snapshot_a(void)
 {
-    return snapshot_by_name(vm(), "a");
+    return snapshot_by_name(&vm()->disk, "a");
 }
 
 TEST(a_snapshot_is_ordered_at_once_and_again_until_its_taker_reports_its_number)
@@ -549,11 +549,11 @@ TEST(progress_counts_from_the_taker_for_the_present_attempt_and_never_exceeds_th
     say_progress(0, 1, 7, 5);
     say_progress(1, 1, 8, 9);
     say_progress(0, 0, 8, 9);
-    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).copied_size, 7);
-    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).size, 7);
-    assert_int_equal(vm_orders_copy_progress(NULL, vm()).size, 0);
+    assert_int_equal(vm_orders_copy_progress(world.orders, &vm()->disk).copied_size, 7);
+    assert_int_equal(vm_orders_copy_progress(world.orders, &vm()->disk).size, 7);
+    assert_int_equal(vm_orders_copy_progress(NULL, &vm()->disk).size, 0);
     (void)report(0, EVENT(ENDED), (struct disk_state){0});
-    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).size, 0);
+    assert_int_equal(vm_orders_copy_progress(world.orders, &vm()->disk).size, 0);
 }
 
 TEST(a_restore_has_the_progress_that_its_node_reports_however_long_it_takes)
@@ -567,7 +567,7 @@ TEST(a_restore_has_the_progress_that_its_node_reports_however_long_it_takes)
     (void)answer(0, EVENT(SNAPSHOT_TAKEN), 1, NULL);
     (void)told_when_owner(COMMAND_SNAPSHOT_RESTORED, "a");
     say_progress(0, 1, 7, 100);
-    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).size, 0);
+    assert_int_equal(vm_orders_copy_progress(world.orders, &vm()->disk).size, 0);
     (void)told_when_owner(COMMAND_RESTART_AUTHORIZED, "");
     generation = vm()->generation;
     for (uint64_t copied = 1; copied <= 100; copied++) {
@@ -575,11 +575,11 @@ TEST(a_restore_has_the_progress_that_its_node_reports_however_long_it_takes)
         say_progress(0, 1, copied, 100);
         say_progress(1, 1, 200, 200);
         say_progress(0, 0, 200, 200);
-        assert_int_equal(vm_orders_copy_progress(world.orders, vm()).copied_size, copied);
+        assert_int_equal(vm_orders_copy_progress(world.orders, &vm()->disk).copied_size, copied);
     }
     assert_true(vm()->state == VM_LAUNCHING && vm()->generation == generation);
     (void)report(0, EVENT(DISK_OPENED), vm()->disk.state);
-    assert_int_equal(vm_orders_copy_progress(world.orders, vm()).size, 0);
+    assert_int_equal(vm_orders_copy_progress(world.orders, &vm()->disk).size, 0);
 }
 
 /* --- exports --- */
@@ -602,7 +602,7 @@ static const char *export_ask(uint64_t number)
     struct refusal refusal;
 
     world.told[0] = '\0';
-    if (vm_exports_ask(world.orders, vm(), number, &progress, &refusal) != STATUS_OK) {
+    if (vm_exports_ask(world.orders, &vm()->disk, number, &progress, &refusal) != STATUS_OK) {
         return refusal_name(refusal.code);
     }
     assert_int_equal(progress.state.sequence, 5);
@@ -638,7 +638,7 @@ TEST(a_vm_has_one_export_at_a_time_until_it_is_released_or_abandoned)
     two_snapshots_take();
     assert_string_equal(export_ask(1), "export@0 #1 of 2;");
     assert_string_equal(export_ask(2), "another export of the VM");
-    vm_exports_release(world.orders, vm(), 1);
+    vm_exports_release(world.orders, &vm()->disk, 1);
     assert_string_equal(world.told, "unexport@0 #1 of 2;");
     assert_string_equal(export_ask(2), "export@0 #2 of 2;");
     (void)told_after(LATER_MS);

@@ -1,0 +1,525 @@
+#include "tcd/core/second_disks.h"
+
+#include "lib/perimeter/era.h"
+#include "lib/protocol/guest_machine.h"
+#include "lib/protocol/second_disk_name.h"
+#include "tcd/core/accounts.h"
+#include "tcd/core/audit.h"
+#include "tcd/core/digest.h"
+#include "tcd/core/disk_erasure.h"
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
+#include "tcd/core/disks.h"
+#include "tcd/core/nodes.h"
+#include "tcd/core/vms.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+const struct second_disk *registry_second_disk_next(const struct registry *registry, size_t *cursor)
+{
+    return table_next(&registry->second_disks, cursor);
+}
+
+const struct second_disk *registry_second_disk(const struct registry *registry,
+                                               const struct digest *id)
+{
+    return table_find(&registry->second_disks, id);
+}
+
+const struct second_disk *registry_second_disk_by_name(const struct registry *registry,
+                                                       const struct digest *customer,
+                                                       const char *name)
+{
+    struct owned_name key = {.customer = *customer};
+
+    return state_name(name, &key.name) ? table_find(&registry->second_disks_by_name, &key) : NULL;
+}
+
+bool second_disk_is_owned_by(const struct second_disk *second, const struct digest *key_id)
+{
+    return !digest_is_zero(key_id) &&
+           (digest_equal(&second->customer, key_id) || digest_equal(&second->second_key, key_id));
+}
+
+bool second_disk_is_removed(const struct second_disk *second)
+{
+    return second->deed.size == 0;
+}
+
+bool second_disk_awaits(const struct disk *disk, uint64_t generation)
+{
+    return disk_is_being_attached(disk) && disk->vm->state == VM_RUNNING &&
+           disk_generation(disk) == generation;
+}
+
+enum refusal_code second_disk_check_owner(struct registry *registry,
+                                          const struct second_disk *second,
+                                          const struct command *command)
+{
+    return second_disk_is_owned_by(second, &command->actor)
+               ? REFUSAL_NONE
+               : state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "only its owners decide on a disk");
+}
+
+enum refusal_code second_disk_refuse_meanwhile(struct registry *registry,
+                                               const struct second_disk *second)
+{
+    return state_refuse(registry, REFUSAL_WRONG_STATE,
+                        "the disk %s is being attached: wait for that, or detach it",
+                        second->name.text);
+}
+
+/* --- a VM's list --- */
+
+static bool slot_is_taken(const struct vm *vm, uint32_t slot)
+{
+    for (unsigned i = 0; i < vm->second_count; i++) {
+        if (vm->seconds[i]->slot == slot) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void list_insert(struct vm *vm, struct second_disk *second)
+{
+    unsigned at = vm->second_count++;
+
+    for (; at > 0 && vm->seconds[at - 1]->slot > second->slot; at--) {
+        vm->seconds[at] = vm->seconds[at - 1];
+    }
+    vm->seconds[at] = second;
+}
+
+static void list_remove(struct vm *vm, const struct second_disk *second)
+{
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < vm->second_count; i++) {
+        if (vm->seconds[i] != second) {
+            vm->seconds[kept++] = vm->seconds[i];
+        }
+    }
+    vm->second_count = kept;
+}
+
+/* --- attaching --- */
+
+static enum refusal_code check_vm_state(struct registry *registry, const struct vm *vm)
+{
+    if (vm->state == VM_STOPPED) {
+        /* A disk that comes now would have no spare to go back to with the others. */
+        return vm->disk.spare == 0
+                   ? REFUSAL_NONE
+                   : state_refuse(registry, REFUSAL_WRONG_STATE,
+                                  "it has not run since its last migration: start it first");
+    }
+    if (vm->state != VM_RUNNING || vm->stop_requested) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "the VM is %s: %s",
+                            vm->stop_requested ? "stopping" : vm_state_name(vm->state),
+                            vm->state == VM_LOST ? "stop or start it first"
+                                                 : "wait until it runs or is stopped");
+    }
+    if (!guest_platform_plugs_disks(&vm->guest.traits.platform)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "its board, q35, takes no disk while it runs: stop it first");
+    }
+    return REFUSAL_NONE;
+}
+
+static enum refusal_code check_vm(struct registry *registry, const struct vm *vm,
+                                  const struct command *command)
+{
+    enum refusal_code verdict = disks_check_owner(registry, vm, command);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_vm_state(registry, vm);
+    }
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (vm->second_count == SECOND_DISK_COUNT_MAX) {
+        return state_refuse(registry, REFUSAL_LIMIT, "a VM has %d second disks at most: detach one",
+                            SECOND_DISK_COUNT_MAX);
+    }
+    /* One that is stopped on a shared folder starts wherever a node takes it. */
+    if ((vm->state == VM_RUNNING || vm_disk_is_local(vm)) &&
+        !node_find(registry, vm->owner.node)->host.second_disks) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "its node is of a release without second disks");
+    }
+    return REFUSAL_NONE;
+}
+
+static void attach(struct registry *registry, struct second_disk *second, struct vm *vm,
+                   struct view key_box)
+{
+    second->slot = 1;
+    while (slot_is_taken(vm, second->slot)) {
+        second->slot++;
+    }
+    list_insert(vm, second);
+    second->vm = vm->id;
+    second->key_box = state_copy(key_box);
+    second->changed_at_s = registry->time_s;
+    state_text(second->detail, sizeof second->detail, "");
+    second->disk.vm = vm;
+    second->disk.is_opening = vm->state == VM_RUNNING;
+    disk_decide(registry, &second->disk);
+    disk_note_aside(registry, &second->disk);
+}
+
+static enum refusal_code check_new(struct registry *registry, const struct vm *vm,
+                                   const struct command *command)
+{
+    const char *name = command->vm.disk_name.text;
+    const enum refusal_code verdict = disk_check_size(registry, command->vm.disk_size);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (registry_second_disk_by_name(registry, &vm->customer, name)) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS,
+                            "the customer has a disk named %s: attach it, or give another name",
+                            name);
+    }
+    /* The id names the folder of its files. */
+    if (registry_disk(registry, &command->vm.disk_id)) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "a VM or a disk has that id");
+    }
+    if (registry->second_disks.count >= CORE_SECOND_DISK_COUNT_MAX ||
+        registry_account(registry, &vm->customer).second_disk_count >=
+            CUSTOMER_SECOND_DISK_COUNT_MAX) {
+        return state_refuse(registry, REFUSAL_LIMIT,
+                            "the coordinator keeps %d second disks for a customer and %d in all",
+                            CUSTOMER_SECOND_DISK_COUNT_MAX, CORE_SECOND_DISK_COUNT_MAX);
+    }
+    return disk_check_space(registry, vm, command->vm.disk_size);
+}
+
+enum refusal_code second_disk_add(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = vm_of_command(registry, command);
+    enum refusal_code verdict = check_vm(registry, vm, command);
+    struct second_disk *second;
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_new(registry, vm, command);
+    }
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    second = state_alloc(1, sizeof *second);
+    *second = (struct second_disk){
+        .disk = {.id = command->vm.disk_id, .second = second, .node = vm->disk.node},
+        .customer = vm->customer,
+        .name = command->vm.disk_name,
+        .second_key = vm->guest.traits.second_key,
+        .deed = state_copy(command->vm.deed),
+        .size = command->vm.disk_size,
+    };
+    memcpy(second->disk.storage, vm->disk.storage, sizeof second->disk.storage);
+    second_disk_insert(registry, second);
+    attach(registry, second, vm, command->vm.key_box);
+    audit_digest(registry, "customer", &second->customer);
+    audit_number(registry, "disk-size", second->size);
+    return REFUSAL_NONE;
+}
+
+static bool lie_together(const struct disk *one, const struct disk *other)
+{
+    return one->node == other->node && strcmp(one->storage, other->storage) == 0;
+}
+
+/* The command names one that is there, is the actor's, and is detached. */
+static enum refusal_code check_detached(struct registry *registry, const struct second_disk *second,
+                                        const struct command *command)
+{
+    enum refusal_code verdict = REFUSAL_NONE;
+
+    if (!second || second_disk_is_removed(second)) {
+        return state_refuse(registry, REFUSAL_NOT_FOUND, "no such disk");
+    }
+    /* Else what a customer has left behind would take its space for ever. */
+    if (command->kind != COMMAND_DISK_REMOVED ||
+        registry_user_by_key(registry, &second->customer) || digest_is_zero(&command->actor) ||
+        registry_user_by_key(registry, &command->actor)->role != USER_OPERATOR) {
+        verdict = second_disk_check_owner(registry, second, command);
+    }
+    if (verdict == REFUSAL_NONE && second->disk.vm) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "the disk %s is attached to %s: detach it first", second->name.text,
+                            second->disk.vm->name.text);
+    }
+    return verdict;
+}
+
+static enum refusal_code check_fit(struct registry *registry, const struct second_disk *second,
+                                   const struct vm *vm)
+{
+    const struct disk *disk = &second->disk;
+
+    if (!digest_equal(&second->customer, &vm->customer)) {
+        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
+                            "the disk and the VM count for different customers");
+    }
+    if (!lie_together(disk, &vm->disk)) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "the disk %s lies %s, and the VM's first disk %s: attach it to a VM "
+                            "whose disk lies in the same place",
+                            second->name.text,
+                            disk_is_local(disk) ? "on a node" : "in a shared folder",
+                            disk_is_local(disk) != vm_disk_is_local(vm) ? "does not"
+                            : disk_is_local(disk)                       ? "on another"
+                                                                        : "in another");
+    }
+    if (registry->time_s < second->held_until_s) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "a copy of its last VM that nobody sees may still write the disk: try "
+                            "again in %" PRIu64 " s",
+                            second->held_until_s - registry->time_s);
+    }
+    if (disk->snapshots.restore != 0 && vm->state != VM_STOPPED) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "the disk is to become the snapshot %s at a start: stop the VM first",
+                            snapshot_to_restore(disk)->name.text);
+    }
+    return REFUSAL_NONE;
+}
+
+enum refusal_code second_disk_attach(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = vm_of_command(registry, command);
+    struct second_disk *second = table_find(&registry->second_disks, &command->vm.disk_id);
+    enum refusal_code verdict = check_detached(registry, second, command);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_vm(registry, vm, command);
+    }
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_fit(registry, second, vm);
+    }
+    if (verdict == REFUSAL_NONE) {
+        attach(registry, second, vm, command->vm.key_box);
+    }
+    return verdict;
+}
+
+/* --- detaching --- */
+
+static void detach(struct registry *registry, struct second_disk *second, const char *detail)
+{
+    struct disk *disk = &second->disk;
+    struct vm *vm = disk->vm;
+
+    snapshot_give_up(registry, disk, "the disk was detached");
+    if (vm_has_ended(vm) && vm->guest.cards_held_until_s > second->held_until_s) {
+        second->held_until_s = vm->guest.cards_held_until_s;
+    }
+    list_remove(vm, second);
+    second->vm = (struct digest){{0}};
+    second->slot = 0;
+    bytes_free(&second->key_box);
+    second->changed_at_s = registry->time_s;
+    state_text(second->detail, sizeof second->detail, detail);
+    disk->vm = NULL;
+    disk->is_opening = false;
+    disk->found = (struct disk_state){0};
+    disk->spare = 0;
+    digest_touch_second_disk(registry, second);
+}
+
+/* As what the command is about. */
+static void detach_and_note(struct registry *registry, struct disk *disk, const char *detail)
+{
+    const struct vm *vm = disk->vm;
+
+    detach(registry, disk->second, detail);
+    vm_note_aside(registry, vm);
+    disk_audit_id(registry, disk);
+}
+
+/* As a consequence of a command that is about something else. */
+static void detach_as_effect(struct registry *registry, struct disk *disk, const char *detail)
+{
+    const struct vm *vm = disk->vm;
+
+    detach(registry, disk->second, detail);
+    audit_begin_effect(registry, command_kind_name(COMMAND_DISK_DETACHED));
+    vm_audit(registry, vm);
+    disk_audit_id(registry, disk);
+    audit_text(registry, "detail", detail);
+}
+
+/* The files on the node that a disk has left may be its only ones, and only a VM goes back to them.
+ * That is the owners' to decide, for as long as the customer is a user. */
+enum refusal_code second_disks_check_parting(struct registry *registry, const struct vm *vm)
+{
+    if (vm->second_count > 0 && disk_spare_is_in_reach(registry, vm) &&
+        registry_user_by_key(registry, &vm->customer)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "its second disks were not opened since they moved: start it first, or "
+                            "go back to the copies that were left behind with `vm disk accept %s`",
+                            vm->name.text);
+    }
+    return REFUSAL_NONE;
+}
+
+static enum refusal_code check_detach(struct registry *registry, const struct disk *disk)
+{
+    if (!disk->second) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "a VM's first disk stays with it");
+    }
+    /* Nothing was granted for it. */
+    if (disk_is_being_attached(disk)) {
+        return REFUSAL_NONE;
+    }
+    /* A copy of a VM that is only lost may come back, and go on. */
+    if (disk->vm->state != VM_STOPPED) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "the VM is %s: stop it first",
+                            vm_state_name(disk->vm->state));
+    }
+    return snapshot_wanted(disk) ? snapshot_refuse_meanwhile(registry, disk)
+                                 : second_disks_check_parting(registry, disk->vm);
+}
+
+enum refusal_code second_disk_detach(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    enum refusal_code verdict = disk_check_owners_word(registry, command);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_detach(registry, disk);
+    }
+    if (verdict == REFUSAL_NONE) {
+        detach_and_note(registry, disk, "");
+    }
+    return verdict;
+}
+
+enum refusal_code second_disk_not_attached(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    const enum refusal_code verdict =
+        vm_check_owner(registry, vm_of_command(registry, command), command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (!disk || !second_disk_awaits(disk, command->vm.disk_generation)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "no opening is waited for");
+    }
+    detach_and_note(registry, disk, command->vm.detail);
+    audit_text(registry, "detail", command->vm.detail);
+    return REFUSAL_NONE;
+}
+
+void second_disks_outlive(struct registry *registry, struct vm *vm)
+{
+    char detail[CORE_DETAIL_LENGTH_MAX + 1];
+
+    (void)snprintf(detail, sizeof detail, "its VM %s was deleted", vm->name.text);
+    while (vm->second_count > 0) {
+        detach_as_effect(registry, &vm->seconds[0]->disk, detail);
+    }
+}
+
+void second_disks_give_up_attaching(struct registry *registry, struct vm *vm, const char *detail)
+{
+    for (unsigned i = vm->second_count; i > 0; i--) {
+        if (disk_is_being_attached(&vm->seconds[i - 1]->disk)) {
+            detach_as_effect(registry, &vm->seconds[i - 1]->disk, detail);
+        }
+    }
+}
+
+/* --- removing --- */
+
+enum refusal_code second_disk_remove(struct registry *registry, const struct command *command)
+{
+    struct second_disk *second = table_find(&registry->second_disks, &command->vm.disk_id);
+    const enum refusal_code verdict = check_detached(registry, second, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    disk_uncount(registry, &second->disk);
+    bytes_free(&second->deed);
+    snapshots_forget(&second->disk);
+    second->disk.is_to_erase = true;
+    second->changed_at_s = registry->time_s;
+    state_text(second->detail, sizeof second->detail, "");
+    disk_decide(registry, &second->disk);
+    disk_note_aside(registry, &second->disk);
+    return REFUSAL_NONE;
+}
+
+bool registry_second_disk_is_purgeable(const struct registry *registry,
+                                       const struct second_disk *second, uint64_t horizon_s)
+{
+    return second_disk_is_removed(second) && second->changed_at_s <= horizon_s &&
+           !disk_awaits_erasure(registry, &second->disk);
+}
+
+void second_disks_purge(struct registry *registry, uint64_t horizon_s)
+{
+    const struct second_disk *second;
+    size_t cursor = 0;
+
+    while ((second = table_next(&registry->second_disks, &cursor))) {
+        if (registry_second_disk_is_purgeable(registry, second, horizon_s)) {
+            second_disk_free(table_remove(&registry->second_disks, &second->disk.id));
+        }
+    }
+}
+
+/* --- records --- */
+
+static bool attachment_is_consistent(const struct second_disk *second)
+{
+    const struct disk *disk = &second->disk;
+    const struct vm *vm = disk->vm;
+
+    if (!vm) {
+        return digest_is_zero(&second->vm) && second->slot == 0 && second->key_box.size == 0;
+    }
+    return !second_disk_is_removed(second) && vm_disk_lasts(vm) && vm->state != VM_DELETED &&
+           second->slot != 0 && !slot_is_taken(vm, second->slot) &&
+           second->key_box.size == CORE_KEY_BOX_SIZE &&
+           digest_equal(&second->customer, &vm->customer) && lie_together(disk, &vm->disk) &&
+           disk->spare == vm->disk.spare && (disk->is_opening || !vm->disk.is_opening);
+}
+
+bool second_disk_is_consistent(const struct registry *registry, const struct second_disk *second)
+{
+    const struct disk *disk = &second->disk;
+
+    return registry->second_disks.count < CORE_SECOND_DISK_COUNT_MAX &&
+           !digest_is_zero(&disk->id) && !registry_disk(registry, &disk->id) &&
+           second_disk_name_is_valid(second->name.text) &&
+           (second_disk_is_removed(second) ||
+            !registry_second_disk_by_name(registry, &second->customer, second->name.text)) &&
+           era_of(second->generation) <= registry->perimeter.era &&
+           disk_is_local(disk) == (disk->node != 0) && disk->node < registry->next_node &&
+           attachment_is_consistent(second);
+}
+
+void second_disk_insert(struct registry *registry, struct second_disk *second)
+{
+    table_insert(&registry->second_disks, second);
+    disk_count(registry, &second->disk);
+    if (second->disk.vm) {
+        list_insert(second->disk.vm, second);
+    }
+}
+
+void second_disk_free(struct second_disk *second)
+{
+    bytes_free(&second->deed);
+    bytes_free(&second->key_box);
+    free(second->disk.snapshots.items);
+    free(second);
+}

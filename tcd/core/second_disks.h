@@ -1,0 +1,56 @@
+/*
+ * Second disks (docs/PROTOCOL.md, "Second disks"): how they are made, attached, detached and
+ * removed. While one is attached, disks.h, disk_snapshots.h and disk_moves.h treat it as they treat
+ * the VM's first.
+ *
+ * It is attached to one VM at most, and leaves it only when no copy of that VM can write it any
+ * more. So it is never open twice.
+ */
+#ifndef TCCP_CORE_SECOND_DISKS_H
+#define TCCP_CORE_SECOND_DISKS_H
+
+#include "tcd/core/registry.h"
+
+/* With those that are removed and not yet forgotten. */
+const struct second_disk *registry_second_disk_next(const struct registry *registry, size_t *cursor);
+const struct second_disk *registry_second_disk(const struct registry *registry,
+                                               const struct digest *id);
+/* One that is removed has no name any more. */
+const struct second_disk *registry_second_disk_by_name(const struct registry *registry,
+                                                       const struct digest *customer,
+                                                       const char *name);
+/* One that is removed, and may be forgotten at this horizon. */
+bool registry_second_disk_is_purgeable(const struct registry *registry,
+                                       const struct second_disk *second, uint64_t horizon_s);
+/* Is the node of its VM, which runs, to open it now, under this generation of the disk? */
+bool second_disk_awaits(const struct disk *disk, uint64_t generation);
+
+/* --- internal to the core --- */
+
+enum refusal_code second_disk_add(struct registry *registry, const struct command *command);
+enum refusal_code second_disk_attach(struct registry *registry, const struct command *command);
+enum refusal_code second_disk_not_attached(struct registry *registry, const struct command *command);
+enum refusal_code second_disk_detach(struct registry *registry, const struct command *command);
+enum refusal_code second_disk_remove(struct registry *registry, const struct command *command);
+
+enum refusal_code second_disk_check_owner(struct registry *registry, const struct second_disk *second,
+                                          const struct command *command);
+/* For what has to wait until it is attached. */
+enum refusal_code second_disk_refuse_meanwhile(struct registry *registry,
+                                               const struct second_disk *second);
+
+/* Each is the part of another command. May the VM, which has ended, lose its second disks? */
+enum refusal_code second_disks_check_parting(struct registry *registry, const struct vm *vm);
+/* It is deleted: they are detached. */
+void second_disks_outlive(struct registry *registry, struct vm *vm);
+/* Those that are being attached are detached again. */
+void second_disks_give_up_attaching(struct registry *registry, struct vm *vm, const char *detail);
+void second_disks_purge(struct registry *registry, uint64_t horizon_s);
+
+/* Of a record that is being restored, after its VM's: what disk_is_consistent() does not know of. */
+bool second_disk_is_consistent(const struct registry *registry, const struct second_disk *second);
+/* Takes such a record. */
+void second_disk_insert(struct registry *registry, struct second_disk *second);
+void second_disk_free(struct second_disk *second);
+
+#endif
