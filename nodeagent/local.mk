@@ -158,14 +158,16 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/image_shelf.c %D%/vm/image_shelf.h \
 	%D%/vm/image_source.c %D%/vm/image_source.h \
 	%D%/vm/resources.c %D%/vm/resources.h \
-	%D%/vm/vm_disk.c \
+	%D%/vm/vm_disk.c %D%/vm/vm_disk.h \
 	%D%/vm/vm_disk_move.c %D%/vm/vm_disk_move.h \
+	%D%/vm/vm_disk_run.c \
 	%D%/vm/vm_guest.c \
 	%D%/vm/vm_launch.c \
 	%D%/vm/vm_migration.c \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
 	%D%/vm/vm_record.c %D%/vm/vm_record.h \
+	%D%/vm/vm_second_disks.c \
 	%D%/vm/vm_snapshot.c \
 	%D%/vm/vms.c %D%/vm/vms.h \
 	%D%/vm/vms_disk_tasks.c \

@@ -431,6 +431,19 @@ void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, vm_on_done
     disk_script_run(vm, script, on_done, argument);
 }
 
+static void unheard_done(void *argument, enum status status, const char *error)
+{
+    (void)argument, (void)status, (void)error;
+}
+
+void vm_close_second_disk(struct vm_handle *vm, unsigned slot)
+{
+    struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
+
+    drive_script_close(script, slot);
+    disk_script_run(vm, script, unheard_done, NULL);
+}
+
 void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
                          const char *name, vm_on_done on_done, void *argument)
 {

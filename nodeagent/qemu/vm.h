@@ -70,6 +70,8 @@ void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, vm_on_done
                          void *argument);
 void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
                          const char *name, vm_on_done on_done, void *argument);
+/* Takes back the first step. Harmless where there was none, or the second too. */
+void vm_close_second_disk(struct vm_handle *vm, unsigned slot);
 
 /*
  * Lets the guest run: `cont`. keys are needed (not NULL) where its images were given away or have

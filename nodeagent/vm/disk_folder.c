@@ -21,7 +21,7 @@ enum { PIECE_SIZE = 16 << 20 }; /* bytes */
 /* Who may enter the folder of exports may read them. */
 enum { EXPORT_FOLDER_MODE = 0755, EXPORT_FILE_MODE = 0644 };
 
-/* The folder of all disks, and that of one VM in it; -1: not open. */
+/* The folder of all disks, and that of one in it; -1: not open. */
 struct disk_folders {
     int all, own;
     char name[HEX_SIZE(SHA256_SIZE) + sizeof DISK_EXPORT_SUFFIX];
@@ -66,7 +66,7 @@ static const char *own_words(const struct disk_folders *folders)
 static enum status all_open(const struct disk_place *place, struct disk_folders *folders,
                             struct refusal *ret_refusal)
 {
-    (void)snprintf(folders->name, sizeof folders->name, "%s%s", hex_digest(&place->vm).text,
+    (void)snprintf(folders->name, sizeof folders->name, "%s%s", hex_digest(&place->disk).text,
                    folders->is_export ? DISK_EXPORT_SUFFIX : "");
     folders->all = open(place->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return folders->all >= 0
@@ -386,7 +386,7 @@ enum status disk_folder_export(const struct disk_place *place, uint64_t number, 
 
     ASSERT(number != 0);
     TRY(folders_open(place, false, &source, ret_refusal));
-    TRY(folders_open(&(struct disk_place){exports, place->vm}, true, &target, ret_refusal));
+    TRY(folders_open(&(struct disk_place){exports, place->disk}, true, &target, ret_refusal));
     (void)fchmod(target.own, EXPORT_FOLDER_MODE);
     (void)futimens(target.own, NULL); /* Its age begins anew. */
     if (!is_whole(&target, number)) {
@@ -408,13 +408,13 @@ enum status disk_folder_unexport(const struct disk_place *exports, uint64_t firs
 }
 
 /* Only what would be written just so is ours. */
-static bool vm_of_export(const char *name, struct digest *ret_vm)
+static bool disk_of_export(const char *name, struct digest *ret_disk)
 {
     char digits[HEX_SIZE(SHA256_SIZE)];
 
     (void)snprintf(digits, sizeof digits, "%.*s", (int)sizeof digits - 1, name);
-    return hex_decode(digits, ret_vm->bytes, sizeof ret_vm->bytes) == STATUS_OK &&
-           strcmp(digits, hex_digest(ret_vm).text) == 0 &&
+    return hex_decode(digits, ret_disk->bytes, sizeof ret_disk->bytes) == STATUS_OK &&
+           strcmp(digits, hex_digest(ret_disk).text) == 0 &&
            strcmp(name + strlen(digits), DISK_EXPORT_SUFFIX) == 0;
 }
 
@@ -429,7 +429,7 @@ void disk_folder_sweep_exports(const char *exports, time_t before_s)
         return;
     }
     while ((entry = readdir(folder))) {
-        if (vm_of_export(entry->d_name, &place.vm) &&
+        if (disk_of_export(entry->d_name, &place.disk) &&
             fstatat(dirfd(folder), entry->d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
             info.st_mtime < before_s) {
             (void)remove_if_there(&place, true, 0, UINT64_MAX, NULL, NULL);

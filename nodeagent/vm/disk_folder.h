@@ -1,5 +1,5 @@
 /*
- * The files of a disk that lasts: `<64 hexadecimal digits of the VM's id>/0.data` and so on, and
+ * The files of a disk that lasts: `<64 hexadecimal digits of the disk's id>/0.data` and so on, and
  * those of its snapshots under their numbers, in the node's own folder of disks or in the shared
  * one. Others may be able to write there, so nothing is followed and nothing but a regular file is
  * taken; what is in the files is the store's to judge. Blocks: for a worker's thread.
@@ -14,7 +14,7 @@
 
 struct disk_place {
     const char *folder;
-    struct digest vm;
+    struct digest disk; /* its id; that of a VM's first disk is the VM's */
 };
 
 /* What is made has its name for good when the call returns. */
@@ -59,16 +59,16 @@ WARN_UNUSED enum status disk_folder_restore(const struct disk_place *place, uint
                                             struct refusal *ret_refusal);
 
 /* The same of a snapshot, to the folder `exports` (lib/protocol/disk_export.h), in the place of any
- * other of that VM. One that is whole there is left as it is; one that fails leaves nothing. */
+ * other of that disk. One that is whole there is left as it is; one that fails leaves nothing. */
 WARN_UNUSED enum status disk_folder_export(const struct disk_place *place, uint64_t number,
                                            const char *exports, struct disk_copying *copying,
                                            struct refusal *ret_refusal);
-/* Removes the VM's export if its number is from `first` to `last`, and no snapshot's of `kept`,
+/* Removes the disk's export if its number is from `first` to `last`, and no snapshot's of `kept`,
  * which may be NULL. Refusals: DISK_MISSING. */
 WARN_UNUSED enum status disk_folder_unexport(const struct disk_place *exports, uint64_t first,
                                              uint64_t last, const struct disk_order *kept,
                                              struct refusal *ret_refusal);
-/* Removes, as far as it can, those of all VMs that were last asked for before that time. */
+/* Removes, as far as it can, those of all disks that were last asked for before that time. */
 void disk_folder_sweep_exports(const char *exports, time_t before_s);
 
 #endif

@@ -1,6 +1,7 @@
 #include "nodeagent/vm/vm_disk_move.h"
 
 #include "lib/net/timer.h"
+#include "lib/protocol/migration_session.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +13,7 @@ enum { LOOK_MS = 50, TELL_MS = 1000 };
  * there before the VM is over here and its files can be erased. */
 struct opening {
     struct vm_entry *entry;
-    struct disk_move *move; /* NULL: that has ended */
+    struct part *part; /* NULL: the move has ended */
     struct disk_place place;
     struct disk_order order;
     enum disk_opening how;
@@ -23,22 +24,27 @@ struct opening {
     unsigned count; /* of sets that are open */
 };
 
-struct disk_move {
-    struct disk_move_config config; /* channel_fd is -1 once the store has it */
-    struct secret key;              /* until then */
+/* One disk's. */
+struct part {
+    struct disk_move *move;
+    struct entry_disk *disk;
+    int channel_fd;    /* -1 once the store has it */
+    struct secret key; /* until then */
     struct timer *timer;
     struct opening *opening;
-    uint64_t told_ms;
+    struct disk_copy copy; /* as the store said it last */
 };
 
-static struct disk_client *store_of(const struct disk_move *move)
-{
-    return move->config.entry->disk->store;
-}
+struct disk_move {
+    struct disk_move_config config;
+    uint64_t told_ms;
+    unsigned count;
+    struct part parts[DISK_SLOT_COUNT];
+};
 
-static bool store_has_channel(const struct disk_move *move)
+static bool store_has_channel(const struct part *part)
 {
-    return move->config.channel_fd < 0;
+    return part->channel_fd < 0;
 }
 
 const char *disk_move_failure_text(enum migration_side side, enum status failure)
@@ -64,43 +70,51 @@ const char *disk_move_failure_text(enum migration_side side, enum status failure
 
 /* --- the store --- */
 
-static void store_failed(struct disk_move *move, enum status failure)
+static void store_failed(const struct part *part, enum status failure)
 {
-    if (store_of(move)) {
-        disk_client_forget(store_of(move), move);
-    }
-    move->config.on_failed(move->config.entry, disk_move_failure_text(move->config.side, failure));
+    const struct disk_move_config *config = &part->move->config;
+
+    config->on_failed(config->entry, disk_move_failure_text(config->side, failure));
 }
 
-static void progress_tell(struct disk_move *move, const struct disk_copy *copy)
+static void source_looked(struct disk_move *move)
 {
-    const struct vm_entry *entry = move->config.entry;
-    const struct disk_task task = {.place.vm = entry->record.vm,
+    struct vm_entry *entry = move->config.entry;
+    const struct disk_task task = {.place.disk = entry->record.vm,
+                                   .vm = entry->record.vm,
                                    .generation = move->config.generation};
     const uint64_t now_ms = time_boot_ms();
+    uint64_t copied_size = 0, size = 0;
+    bool are_in_step = true;
 
+    for (unsigned i = 0; i < move->count; i++) {
+        copied_size += move->parts[i].copy.copied_size;
+        size += move->parts[i].copy.size;
+        are_in_step &= move->parts[i].copy.state == DISK_COPY_IN_STEP;
+    }
     if (now_ms - move->told_ms >= TELL_MS) {
         move->told_ms = now_ms;
-        vms_tell_copying(entry->vms, &task, copy->copied_size, copy->size);
+        vms_tell_copying(entry->vms, &task, copied_size, size);
+    }
+    if (are_in_step) {
+        move->config.on_in_step(entry);
     }
 }
 
 static void on_looked(void *argument, const struct disk_answer *answer)
 {
-    struct disk_move *move = argument;
+    struct part *part = argument;
     const struct disk_copy *copy = &answer->copy;
 
+    part->copy = *copy;
     if (answer->status != STATUS_OK || copy->state == DISK_COPY_NONE) {
-        store_failed(move, STATUS_IO);
+        store_failed(part, STATUS_IO);
     } else if (copy->state == DISK_COPY_FAILED) {
-        store_failed(move, copy->failure);
+        store_failed(part, copy->failure);
     } else if (copy->state != DISK_COPY_ARRIVED) {
-        timer_start(move->timer, LOOK_MS);
-        if (move->config.side == SIDE_SOURCE) {
-            progress_tell(move, copy);
-        }
-        if (copy->state == DISK_COPY_IN_STEP) {
-            move->config.on_in_step(move->config.entry);
+        timer_start(part->timer, LOOK_MS);
+        if (part->move->config.side == SIDE_SOURCE) {
+            source_looked(part->move);
         }
     }
 }
@@ -112,24 +126,24 @@ static void on_added(void *argument, const struct disk_answer *answer)
     }
 }
 
-static void store_begin_copy(struct disk_move *move, const struct opening *opening)
+static void store_begin_copy(struct part *part, const struct opening *opening)
 {
-    struct disk_client *store = store_of(move);
-    const int fd = move->config.channel_fd;
+    struct disk_client *store = part->disk->store;
+    const int fd = part->channel_fd;
 
     /* A snapshot that was being taken is not wanted any more. */
     disk_client_cancel(store, NULL, NULL);
     for (unsigned i = 0; i < opening->count; i++) {
-        disk_client_add(store, opening->order.snapshots[i], opening->files[i], on_added, move);
+        disk_client_add(store, opening->order.snapshots[i], opening->files[i], on_added, part);
     }
-    if (move->config.side == SIDE_SOURCE) {
-        disk_client_send(store, fd, secret_view(&move->key), on_looked, move);
+    if (part->move->config.side == SIDE_SOURCE) {
+        disk_client_send(store, fd, secret_view(&part->key), on_looked, part);
     } else {
-        disk_client_receive(store, fd, secret_view(&move->key), on_looked, move);
+        disk_client_receive(store, fd, secret_view(&part->key), on_looked, part);
     }
     (void)close(fd);
-    move->config.channel_fd = -1;
-    secret_free(&move->key);
+    part->channel_fd = -1;
+    secret_free(&part->key);
 }
 
 /* --- the snapshots' files --- */
@@ -147,21 +161,21 @@ static void work_open(void *argument)
     }
 }
 
-static void opened(struct disk_move *move, const struct opening *opening)
+static void opened(struct part *part, const struct opening *opening)
 {
     char reason[RECORD_DETAIL_SIZE];
 
-    move->opening = NULL;
-    if (!store_of(move)) {
-        store_failed(move, STATUS_IO);
+    part->opening = NULL;
+    if (!part->disk->store) {
+        store_failed(part, STATUS_IO);
     } else if (opening->status == STATUS_OK) {
-        store_begin_copy(move, opening);
+        store_begin_copy(part, opening);
     } else {
         (void)snprintf(reason, sizeof reason, "a snapshot's files at the %s: %.110s",
-                       move->config.side == SIDE_SOURCE ? "source" : "destination",
+                       part->move->config.side == SIDE_SOURCE ? "source" : "destination",
                        opening->status == STATUS_REFUSED ? opening->refusal.detail
                                                          : status_text(opening->status));
-        move->config.on_failed(move->config.entry, reason);
+        part->move->config.on_failed(part->move->config.entry, reason);
     }
 }
 
@@ -171,10 +185,10 @@ static void done_open(void *argument)
     struct vm_entry *entry = opening->entry;
     const bool is_closing = entry->vms->is_closing;
 
-    if (opening->move && is_closing) {
-        opening->move->opening = NULL;
-    } else if (opening->move) {
-        opened(opening->move, opening);
+    if (opening->part && is_closing) {
+        opening->part->opening = NULL;
+    } else if (opening->part) {
+        opened(opening->part, opening);
     }
     for (unsigned i = 0; i < opening->count; i++) {
         for (unsigned file = 0; file < STORE_FILE_COUNT; file++) {
@@ -187,9 +201,9 @@ static void done_open(void *argument)
     }
 }
 
-static enum status opening_start(struct disk_move *move)
+static enum status opening_start(struct part *part)
 {
-    struct vm_entry *entry = move->config.entry;
+    struct vm_entry *entry = part->move->config.entry;
     struct opening *opening = malloc(sizeof *opening);
     enum status status;
 
@@ -198,10 +212,10 @@ static enum status opening_start(struct disk_move *move)
     }
     *opening = (struct opening){
         .entry = entry,
-        .move = move,
-        .place = {entry->disk->folder, entry->record.vm},
-        .order = entry->disk->order,
-        .how = move->config.side == SIDE_SOURCE ? DISK_FILES_EXISTING : DISK_FILES_EMPTY,
+        .part = part,
+        .place = {entry->disks->folder, part->disk->id},
+        .order = part->disk->order,
+        .how = part->move->config.side == SIDE_SOURCE ? DISK_FILES_EXISTING : DISK_FILES_EMPTY,
         .status = STATUS_CLOSED,
     };
     status = worker_submit(entry->vms->worker, work_open, done_open, opening);
@@ -210,69 +224,86 @@ static enum status opening_start(struct disk_move *move)
         return status;
     }
     entry->calls++;
-    move->opening = opening;
+    part->opening = opening;
     return STATUS_OK;
 }
 
 /* --- beginning and end --- */
 
 /* The destination has them from its order; the source is told beside each ticket. */
-static bool knows_snapshots(const struct disk_move *move)
+static bool knows_snapshots(const struct disk_move_config *config)
 {
-    return move->config.side == SIDE_DESTINATION ||
-           move->config.entry->disk->order_generation >= move->config.generation;
+    return config->side == SIDE_DESTINATION ||
+           config->entry->disks->order_generation >= config->generation;
 }
 
 static void on_timer(void *argument)
 {
-    struct disk_move *move = argument;
+    struct part *part = argument;
+    const struct disk_move_config *config = &part->move->config;
 
-    if (move->config.entry->record.generation > move->config.generation) {
-        move->config.on_failed(move->config.entry, "the coordinator has decided otherwise");
-    } else if (!store_of(move)) {
-        store_failed(move, STATUS_IO);
-    } else if (store_has_channel(move)) {
-        disk_client_look(store_of(move), on_looked, move);
-    } else if (!knows_snapshots(move) || opening_start(move) != STATUS_OK) {
-        timer_start(move->timer, LOOK_MS);
+    if (config->entry->record.generation > config->generation) {
+        config->on_failed(config->entry, "the coordinator has decided otherwise");
+    } else if (!part->disk->store) {
+        store_failed(part, STATUS_IO);
+    } else if (store_has_channel(part)) {
+        disk_client_look(part->disk->store, on_looked, part);
+    } else if (!knows_snapshots(config) || opening_start(part) != STATUS_OK) {
+        timer_start(part->timer, LOOK_MS);
     }
 }
 
-enum status disk_move_start(const struct disk_move_config *config, struct disk_move **ret_move)
-{
-    OWN(secret) struct secret key = {0};
-    struct disk_move *move;
+DEFINE_OWN_POINTER(disk_move, disk_move_end)
 
-    TRY(secret_copy(config->key, &key));
-    move = calloc(1, sizeof *move);
-    if (!move ||
-        timer_new(config->entry->vms->config.loop, on_timer, move, &move->timer) != STATUS_OK) {
-        free(move);
+enum status disk_move_start(const struct disk_move_config *config, struct migration_link *link,
+                            const struct scope *scope, struct view secret,
+                            struct disk_move **ret_move)
+{
+    OWN(disk_move) struct disk_move *move = calloc(1, sizeof *move);
+
+    if (!move) {
         return STATUS_NO_MEMORY;
     }
     move->config = *config;
-    move->config.key = (struct view){0};
-    move->key = TAKE(key);
-    timer_start(move->timer, 0);
-    *ret_move = move;
+    for (struct entry_disk *disk = entry_first_disk(config->entry); disk; disk = disk->next) {
+        const int fd = migration_link_take_disk_channel(link, disk->slot);
+        struct part *part = &move->parts[move->count];
+
+        if (fd < 0) {
+            return STATUS_CONFLICT;
+        }
+        *part = (struct part){.move = move, .disk = disk, .channel_fd = fd};
+        move->count++;
+        TRY(migration_channel_key(scope, secret, migration_disk_channel(disk->slot),
+                                  SIDE_DESTINATION, &part->key));
+        TRY(timer_new(config->entry->vms->config.loop, on_timer, part, &part->timer));
+        timer_start(part->timer, 0);
+    }
+    *ret_move = TAKE(move);
     return STATUS_OK;
+}
+
+static void part_end(struct part *part)
+{
+    if (part->opening) {
+        part->opening->part = NULL;
+    }
+    if (!store_has_channel(part)) {
+        (void)close(part->channel_fd);
+    } else if (part->disk->store) {
+        disk_client_forget(part->disk->store, part);
+        disk_client_cancel(part->disk->store, NULL, NULL);
+    }
+    secret_free(&part->key);
+    if (part->timer) {
+        timer_free(part->timer);
+    }
 }
 
 void disk_move_end(struct disk_move *move)
 {
-    if (!move) {
-        return;
+    for (unsigned i = 0; move && i < move->count; i++) {
+        part_end(&move->parts[i]);
     }
-    if (move->opening) {
-        move->opening->move = NULL;
-    }
-    if (!store_has_channel(move)) {
-        (void)close(move->config.channel_fd);
-    } else if (store_of(move)) {
-        disk_client_forget(store_of(move), move);
-        disk_client_cancel(store_of(move), NULL, NULL);
-    }
-    secret_free(&move->key);
-    timer_free(move->timer);
     free(move);
 }

@@ -3,7 +3,7 @@
 #include "lib/base/text.h"
 #include "nodeagent/migration/migration.h"
 #include "nodeagent/vm/host_memory.h"
-#include "nodeagent/vm/vms_internal.h"
+#include "nodeagent/vm/vm_disk.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -61,7 +61,7 @@ void entry_free(struct vm_entry *entry)
     entry_move_free(entry);
     monitor_drop(entry);
     entry_guest_free(entry);
-    entry_disk_free(entry);
+    entry_disks_free(entry);
     bytes_free(&entry->grant);
     free(entry);
 }
@@ -106,7 +106,7 @@ static void entry_consider(struct vm_entry *entry)
     struct vm_record *record = &entry->record;
 
     if (entry->calls > 0 || entry->is_held || record->state != RECORD_ENDING ||
-        entry_disk_close(entry) || !record_move(record, RECORD_GONE)) {
+        entry_disks_close(entry) || !record_move(record, RECORD_GONE)) {
         return;
     }
     entry->ended = ++entry->vms->ended_count;
@@ -149,6 +149,9 @@ static void entry_take_down(struct vm_entry *entry)
         keys_drop(entry);
         image_set_close(&entry->images);
     }
+    if (entry->disks) {
+        entry_seconds_cancel(entry);
+    }
     monitor_drop(entry);
     entry_guest_ending(entry);
     bytes_free(&entry->grant);
@@ -178,15 +181,23 @@ void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *
     }
 }
 
+struct failure_words failure_words(enum status status, const struct refusal *refusal)
+{
+    struct failure_words words;
+
+    if (status == STATUS_REFUSED && refusal) {
+        (void)snprintf(words.text, sizeof words.text, "%s: %.150s", refusal_name(refusal->code),
+                       refusal->detail[0] ? refusal->detail : refusal_sentence(refusal->code));
+    } else {
+        (void)snprintf(words.text, sizeof words.text, "%s", status_text(status));
+    }
+    return words;
+}
+
 void entry_fail(struct vm_entry *entry, const char *what, enum status status,
                 const struct refusal *refusal)
 {
-    if (status == STATUS_REFUSED && refusal) {
-        entry_end(entry, RECORD_FAILED, "%s: %s: %s", what, refusal_name(refusal->code),
-                  refusal->detail[0] ? refusal->detail : refusal_sentence(refusal->code));
-    } else {
-        entry_end(entry, RECORD_FAILED, "%s: %s", what, status_text(status));
-    }
+    entry_end(entry, RECORD_FAILED, "%s: %s", what, failure_words(status, refusal).text);
 }
 
 /* QEMU is gone, and everything that it said has been read. */
@@ -248,7 +259,7 @@ static void on_run(void *argument, enum status status, const char *error)
     }
     log_entry(entry, LOG_NOTICE, "vm-runs", "");
     vms_tell_running(entry);
-    entry_disk_fit(entry);
+    entry_disks_fit(entry);
     if (entry->grant_generation > entry->granted_generation) {
         entry_apply_grant(entry);
     }
@@ -264,13 +275,13 @@ void entry_let_run(struct vm_entry *entry)
 /* The launcher has the grant. */
 static void entry_run(struct vm_entry *entry)
 {
-    entry->runs_when_ready = !entry->monitor_ready || !entry_disk_may_run(entry) ||
+    entry->runs_when_ready = !entry->monitor_ready || !entry_disks_may_run(entry) ||
                              (entry->needs_keys && entry->image_key.size == 0);
     if (entry->runs_when_ready) {
         return;
     }
-    if (entry->disk) {
-        entry_disk_run(entry);
+    if (entry->disks) {
+        entry_disks_run(entry);
     } else {
         entry_let_run(entry);
     }
@@ -376,11 +387,13 @@ void entry_try_attach(struct vm_entry *entry)
     const struct guest_machine machine = entry_machine(entry, &entry->manifest);
 
     /* A QEMU with UEFI says nothing until its store has shown it the variables. */
-    if (entry->disk && !entry->disk->is_open) {
+    if (entry->record.state != RECORD_ATTACHING || !entry_disks_are_stored(entry)) {
         return;
     }
     if (!entry->vm) {
         monitor_open(entry, QMP_FRESH);
+    } else if (entry->disks && !entry_seconds_have_reached(entry, DISK_PLUGGED)) {
+        entry_seconds_advance(entry);
     } else if (entry->monitor_ready) {
         vm_plug_disk(entry->vm, &machine, entry->images.disk, entry->images.overlay, &keys,
                      on_attached, entry);
@@ -410,7 +423,7 @@ static void on_monitor_event(void *argument, const char *name, const struct qmp_
 
     entry_move_event(entry, name, data);
     entry_power_event(entry, name);
-    entry_disk_event(entry, name);
+    entry_disks_event(entry, name, data);
     if (strcmp(name, "SHUTDOWN") == 0 && data && qmp_value_flag(data, "guest", &by_guest)) {
         entry->record.was_shut_down = by_guest;
     }
@@ -449,7 +462,7 @@ static void monitor_open(struct vm_entry *entry, enum qmp_start start)
 
 static enum status descriptors_take(struct vm_entry *entry, const int fds[VM_FD_COUNT])
 {
-    const enum status status = entry_disk_started(entry, fds[VM_FD_DISK]);
+    const enum status status = entry_disks_started(entry, fds[VM_FD_DISK]);
 
     entry->qmp_fd = fds[VM_FD_QMP];
     entry->memory_fd = fds[VM_FD_MEMORY];
@@ -469,8 +482,9 @@ void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_
     }
     migration_forget_key(entry->secrets_fd);
     /* A copy that the earlier agent had under way would slow the guest for nothing. */
-    if (entry->disk && entry->disk->store) {
-        disk_client_cancel(entry->disk->store, NULL, NULL);
+    if (entry->disks && entry->disks->first.store) {
+        disk_client_cancel(entry->disks->first.store, NULL, NULL);
+        entry_seconds_survey(entry);
     }
     log_entry(entry, LOG_NOTICE, "vm-found", guest_state_name(state));
     /* A QEMU that is stopped would not answer before its grant. */
@@ -501,7 +515,7 @@ static void on_started(void *argument, const struct launcher_reply *reply)
         entry_take_down(entry);
     } else if (status != STATUS_OK) {
         entry_fail(entry, "its console or its disk", status, NULL);
-    } else if ((status = entry_disk_open(entry)) != STATUS_OK) {
+    } else if ((status = entry_disks_open(entry)) != STATUS_OK) {
         entry_fail(entry, "its disk", status, NULL);
     } else {
         entry_try_attach(entry);
@@ -535,11 +549,12 @@ void entry_try_start(struct vm_entry *entry)
         .generation = entry->record.generation,
         .prepare_ms = prepare_ms(entry),
         .is_incoming = entry->migration != 0,
-        .has_disk = entry->disk != NULL,
+        .has_disk = entry->disks != NULL,
         .machine = machine,
     };
 
     if (entry->fetch || (guest && guest->tap_count < guest->card_count) ||
+        (entry->disks && !entry_seconds_have_reached(entry, DISK_FETCHED)) ||
         !record_move(&entry->record, RECORD_FETCHED)) {
         return;
     }
@@ -589,10 +604,15 @@ static enum status fetch_start(struct vm_entry *entry)
         .overlay_key = secret_view(&entry->overlay_key),
     };
 
-    entry_disk_fetch(entry, &order);
+    if (entry->disks) {
+        disk_order_files(&entry->disks->first, &order);
+    }
     TRY(image_job_start(entry->vms->image_jobs, &order, done_fetch, entry, &entry->fetch));
     entry->calls++;
-    entry_restore_follow(entry);
+    if (entry->disks) {
+        disk_restore_follow(&entry->disks->first);
+        entry_seconds_advance(entry);
+    }
     return STATUS_OK;
 }
 

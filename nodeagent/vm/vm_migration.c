@@ -31,17 +31,30 @@ struct vm_move {
     /* The memory's channel and key, from the link until QEMU has them; else -1 and empty. */
     int memory_fd;
     struct secret memory_key;
-    struct digest session;  /* zeroes: there is none yet */
-    struct disk_state disk; /* of a source whose disk lasts, once its store has let go */
-    bool is_complete;       /* this side is frozen, with all of the state */
-    bool is_over;           /* nothing more is done for it */
+    struct digest session; /* zeroes: there is none yet */
+    /* Of a source whose disks last, as their stores let go. */
+    struct disk_state disk;
+    struct second_disk_states second_disks;
+    unsigned releases_asked;
+    bool is_complete;                    /* this side is frozen, with all of the state */
+    bool is_over;                        /* nothing more is done for it */
     char failure[MIGRATION_REASON_SIZE]; /* why nothing comes of it; "" */
 };
 
-/* Its disk goes along. */
+/* Its disks go along. */
 static bool has_local_disk(const struct vm_entry *entry)
 {
-    return entry->disk && !entry->disk->is_shared;
+    return entry->disks && !entry->disks->is_shared;
+}
+
+static unsigned local_disk_slots(const struct vm_entry *entry)
+{
+    unsigned slots = 0;
+
+    for (const struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
+        slots |= 1U << disk->slot;
+    }
+    return has_local_disk(entry) ? slots : 0;
 }
 
 static void log_move(const struct vm_entry *entry, enum log_level level, const char *event,
@@ -67,6 +80,7 @@ static enum status make_report(const struct vm_entry *entry,
         .session = move->session,
         .configuration = entry->launched.measurement.configuration,
         .disk = move->disk,
+        .second_disks = move->second_disks,
     };
 
     return migration_report_make(&report, &identity->scope, &signer, ret_report);
@@ -91,6 +105,11 @@ static void move_tell(struct vm_entry *entry)
 }
 
 /* --- its end --- */
+
+bool entry_is_moving(const struct vm_entry *entry)
+{
+    return entry->move && !entry->move->is_over;
+}
 
 static void memory_channel_close(struct vm_move *move)
 {
@@ -197,7 +216,8 @@ static void move_completed(struct vm_entry *entry)
 
 static void on_released(void *argument, const struct disk_answer *answer)
 {
-    struct vm_entry *entry = argument;
+    const struct entry_disk *disk = argument;
+    struct vm_entry *entry = disk->entry;
     struct vm_move *move = entry->move;
 
     /* Aborted meanwhile: the store hears of that with the next grant, before a next ticket. */
@@ -212,9 +232,16 @@ static void on_released(void *argument, const struct disk_answer *answer)
         move_fail(entry, disk_move_failure_text(SIDE_SOURCE, answer->copy.failure));
         return;
     }
-    disk_move_end(TAKE(move->disk_move));
-    move->disk = answer->state;
-    move_completed(entry);
+    if (disk_is_second(disk)) {
+        move->second_disks.at[move->second_disks.count++] =
+            (struct second_disk_state){disk->id, answer->state};
+    } else {
+        move->disk = answer->state;
+    }
+    if (--move->releases_asked == 0) {
+        disk_move_end(TAKE(move->disk_move));
+        move_completed(entry);
+    }
 }
 
 /* The destination takes a lasting disk in just the state in which the source has left it. Of a
@@ -222,12 +249,15 @@ static void on_released(void *argument, const struct disk_answer *answer)
 static void source_completed(struct vm_entry *entry)
 {
     migration_link_finish_log(entry->move->link);
-    if (!entry->disk) {
+    if (!entry->disks) {
         move_completed(entry);
-    } else if (entry->disk->store) {
-        disk_client_release(entry->disk->store, on_released, entry);
-    } else {
+    } else if (!entry->disks->first.store) {
         move_fail(entry, "the source's tccp-disk has ended");
+    } else {
+        for (struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
+            entry->move->releases_asked++;
+            disk_client_release(disk->store, on_released, disk);
+        }
     }
 }
 
@@ -320,7 +350,7 @@ static void memory_begin(struct vm_entry *entry)
     log_move(entry, LOG_NOTICE, "migration-begins", "");
 }
 
-/* --- a local disk --- */
+/* --- local disks --- */
 
 /* Until here the guest was left alone, and it may be in the middle of something. */
 static void on_disk_in_step(struct vm_entry *entry)
@@ -347,22 +377,13 @@ static void on_disk_failed(struct vm_entry *entry, const char *reason)
 static enum status disk_begin(struct vm_entry *entry, struct view secret)
 {
     struct vm_move *move = entry->move;
-    OWN(secret) struct secret key = {0};
-    struct disk_move_config config = {.entry = entry,
-                                      .side = move->side,
-                                      .generation = move->ticket.generation,
-                                      .on_in_step = on_disk_in_step,
-                                      .on_failed = on_disk_failed};
-    enum status status;
+    const struct disk_move_config config = {.entry = entry,
+                                            .side = move->side,
+                                            .generation = move->ticket.generation,
+                                            .on_in_step = on_disk_in_step,
+                                            .on_failed = on_disk_failed};
 
-    TRY(migration_channel_key(&move->scope, secret, CHANNEL_DISK, SIDE_DESTINATION, &key));
-    config.key = secret_view(&key);
-    config.channel_fd = migration_link_take_disk_channel(move->link, 0);
-    status = disk_move_start(&config, &move->disk_move);
-    if (status != STATUS_OK) {
-        (void)close(config.channel_fd);
-        return status;
-    }
+    TRY(disk_move_start(&config, move->link, &move->scope, secret, &move->disk_move));
     log_move(entry, LOG_NOTICE, "migration-copies-disk", "");
     return STATUS_OK;
 }
@@ -418,7 +439,7 @@ static struct migration_link_config link_config(struct vm_entry *entry,
         .certificate = identity->certificate,
         .tk_sign = identity->tk_sign,
         .console = entry->guest ? entry->guest->console : NULL,
-        .disk_slots = has_local_disk(entry),
+        .disk_slots = local_disk_slots(entry),
         .callbacks = {on_link_ready, on_link_failed},
         .argument = entry,
     };
@@ -546,12 +567,16 @@ static void take_first(struct vm_entry *entry, const struct migration_ticket *ti
     const enum migration_side side = side_of(entry, ticket->migration);
     struct vm_move *move;
 
-    /* It comes again: QEMU's monitor may not be open yet, and a reboot ends here. */
-    if (side == SIDE_SOURCE && (entry->record.state != RECORD_RUNNING || !entry->monitor_ready ||
-                                entry_is_rebooting(entry))) {
+    /* It comes again: QEMU's monitor may not be open yet, and a reboot or a disk's coming ends
+     * here. */
+    if (side == SIDE_SOURCE &&
+        (entry->record.state != RECORD_RUNNING || !entry->monitor_ready ||
+         entry_is_rebooting(entry) || (entry->disks && entry_seconds_are_busy(entry)))) {
         return;
     }
-    entry_snapshot_drop(entry, UINT64_MAX);
+    for (struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
+        disk_snapshot_drop(disk, UINT64_MAX);
+    }
     entry_move_free(entry);
     move = calloc(1, sizeof *move);
     ASSERT(move);
@@ -567,8 +592,10 @@ static void take_first(struct vm_entry *entry, const struct migration_ticket *ti
         move_expect(entry, identity);
     } else if (!entry_can_move(entry)) {
         move_fail(entry, "its disk is not in a folder that other nodes share (shared-directory)");
-    } else if (has_local_disk(entry) && !entry->disk->folder) {
+    } else if (has_local_disk(entry) && !entry->disks->folder) {
         move_fail(entry, "the source has not been told where the disk lies");
+    } else if (entry->disks && !entry_seconds_are_settled(entry)) {
+        move_fail(entry, "a disk is still being attached to it");
     }
 }
 

@@ -20,7 +20,7 @@
 enum {
     REMOVAL_THREADS = 2,
     REMOVAL_QUEUE_MAX = 256,
-    COMMAND_SIZE_MAX = 4096, /* bytes */
+    COMMAND_SIZE_MAX = 8192, /* bytes */
     ENDED_LOGS_MAX = 64,     /* of VMs that have ended, the last ones */
 };
 
@@ -378,7 +378,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     tell_lease(vms, identity.registration_id, renewed_ms);
     while ((entry = table_next(&vms->table, &cursor))) {
         entry_try_again(entry);
-        vms_note_disk(entry, is_new_connection);
+        vms_note_disks(entry, is_new_connection);
     }
     if (is_new_connection) {
         consoles_reset(vms->consoles);

@@ -1,13 +1,12 @@
 /* What is done with a disk's files without its store, on the worker's threads. */
-#include "lib/base/log.h"
 #include "lib/base/text.h"
-#include "nodeagent/vm/vms_internal.h"
+#include "nodeagent/vm/vm_disk.h"
 
 #include <stdlib.h>
 #include <unistd.h>
 
 struct disk_job {
-    struct disk_task task; /* key: its place's vm */
+    struct disk_task task; /* key: its place's disk */
     enum disk_task_kind kind;
     struct vms *vms;
     atomic_bool is_cancelled;
@@ -53,13 +52,14 @@ static void job_tell(struct disk_job *job)
         [DISK_TASK_TIDY] = {TCCP__VM_EVENT__VM_EVENT_DISK_TIDIED, "snapshots-removed"},
         [DISK_TASK_SNAPSHOT] = {TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_TAKEN, "snapshot-taken"},
     };
-    const struct digest *vm = &job->task.place.vm;
+    const struct digest *vm = &job->task.vm;
     struct vm_entry *entry = table_find(&job->vms->table, vm);
+    struct entry_disk *disk = entry ? entry_find_disk(entry, &job->task.place.disk) : NULL;
     Tccp__VmReport report = TCCP__VM_REPORT__INIT;
 
     if (job->kind == DISK_TASK_MAKE_FILES) {
-        if (entry) {
-            entry_snapshot_begin(entry, job->task.number, job->status, &job->refusal, job->files);
+        if (disk) {
+            disk_snapshot_begin(disk, job->task.number, job->status, &job->refusal, job->files);
         }
     } else if (job->status == STATUS_OK) {
         log_event(LOG_NOTICE, ends[job->kind].logged, "vm=%s", hex_short(digest_view(vm)).text);
@@ -76,7 +76,7 @@ static void done_job(void *argument)
 {
     struct disk_job *job = argument;
 
-    (void)table_remove(&job->vms->disk_jobs, &job->task.place.vm);
+    (void)table_remove(&job->vms->disk_jobs, &job->task.place.disk);
     if (!job->vms->is_closing) {
         job_tell(job);
     }
@@ -90,7 +90,7 @@ static void done_job(void *argument)
 
 void vms_disk_tasks_init(struct vms *vms)
 {
-    TABLE_INIT(&vms->disk_jobs, struct disk_job, task.place.vm);
+    TABLE_INIT(&vms->disk_jobs, struct disk_job, task.place.disk);
 }
 
 /* Only a copy takes long. It goes on for as long as it is what the coordinator wants. */
@@ -109,7 +109,7 @@ static void job_hears(struct disk_job *job, enum disk_task_kind kind, const stru
 
 bool vms_do_disk_task(struct vms *vms, enum disk_task_kind kind, const struct disk_task *task)
 {
-    struct disk_job *job = table_find(&vms->disk_jobs, &task->place.vm);
+    struct disk_job *job = table_find(&vms->disk_jobs, &task->place.disk);
 
     if (job) {
         job_hears(job, kind, task);
@@ -134,14 +134,14 @@ bool vms_do_disk_task(struct vms *vms, enum disk_task_kind kind, const struct di
     return true;
 }
 
-bool vms_cancel_disk_task(struct vms *vms, const struct digest *vm)
+bool vms_cancel_disk_task(struct vms *vms, const struct digest *disk)
 {
     struct disk_job *job;
     size_t cursor = 0;
     bool has_one = false;
 
     while ((job = table_next(&vms->disk_jobs, &cursor))) {
-        if (!vm || digest_equal(vm, &job->task.place.vm)) {
+        if (!disk || digest_equal(disk, &job->task.place.disk)) {
             atomic_store(&job->is_cancelled, true);
             has_one = true;
         }

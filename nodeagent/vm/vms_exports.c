@@ -18,7 +18,7 @@ enum {
 
 struct vms_exports {
     struct worker *worker;
-    struct table jobs; /* one at a time for each VM */
+    struct table jobs; /* one at a time for each disk */
     struct timer *sweep_timer;
     bool is_sweeping;
 };
@@ -30,7 +30,7 @@ struct export_removal {
 };
 
 struct export_job {
-    struct disk_task task; /* key: its place's vm. Number 0: the job is a removal */
+    struct disk_task task; /* key: its place's disk. Number 0: the job is a removal */
     struct export_removal removal, next_removal;
     struct vms *vms;
     uint64_t generation; /* of the last command about it */
@@ -46,7 +46,7 @@ static void tell_failure(struct vms *vms, const struct disk_task *task, const ch
     Tccp__VmReport report = TCCP__VM_REPORT__INIT;
 
     log_event(LOG_WARNING, "export-failed", "vm=%s detail=\"%s\"",
-              hex_short(digest_view(&task->place.vm)).text, why);
+              hex_short(digest_view(&task->vm)).text, why);
     report.event = TCCP__VM_EVENT__VM_EVENT_EXPORT_FAILED;
     report.detail = protobuf_string(why);
     vms_tell_task(vms, task, &report);
@@ -59,7 +59,7 @@ static void tell_end(struct export_job *job)
     job->task.generation = job->generation;
     if (job->status == STATUS_OK) {
         log_event(LOG_NOTICE, "snapshot-exported", "vm=%s number=%" PRIu64,
-                  hex_short(digest_view(&job->task.place.vm)).text, job->task.number);
+                  hex_short(digest_view(&job->task.vm)).text, job->task.number);
         report.event = TCCP__VM_EVENT__VM_EVENT_EXPORTED;
         report.folder = protobuf_string(job->vms->config.export_folder);
         vms_tell_task(job->vms, &job->task, &report);
@@ -75,7 +75,7 @@ static void tell_end(struct export_job *job)
 static void work_job(void *argument)
 {
     struct export_job *job = argument;
-    const struct disk_place exports = {job->vms->config.export_folder, job->task.place.vm};
+    const struct disk_place exports = {job->vms->config.export_folder, job->task.place.disk};
     const struct export_removal *removal = &job->removal;
 
     job->status = job->task.number != 0
@@ -85,7 +85,7 @@ static void work_job(void *argument)
                                              &removal->kept, &job->refusal);
 }
 
-static void removal_begin(struct vms *vms, const struct digest *vm,
+static void removal_begin(struct vms *vms, const struct digest *disk,
                           const struct export_removal *removal);
 
 static void done_job(void *argument)
@@ -93,14 +93,14 @@ static void done_job(void *argument)
     struct export_job *job = argument;
     struct vms *vms = job->vms;
 
-    (void)table_remove(&vms->exports->jobs, &job->task.place.vm);
+    (void)table_remove(&vms->exports->jobs, &job->task.place.disk);
     if (job->task.number != 0 && !atomic_load(&job->is_cancelled)) {
         tell_end(job);
     } else if (job->task.number == 0 && job->status == STATUS_REFUSED) {
-        vms_log_refusal("export-not-removed", &job->task.place.vm, job->status, &job->refusal);
+        vms_log_refusal("export-not-removed", &job->task.place.disk, job->status, &job->refusal);
     }
     if (job->next_removal.last != 0) {
-        removal_begin(vms, &job->task.place.vm, &job->next_removal);
+        removal_begin(vms, &job->task.place.disk, &job->next_removal);
     }
     free(job);
 }
@@ -126,13 +126,13 @@ static void job_begin(struct vms *vms, const struct disk_task *task,
     table_insert(&vms->exports->jobs, job);
 }
 
-static void removal_begin(struct vms *vms, const struct digest *vm,
+static void removal_begin(struct vms *vms, const struct digest *disk,
                           const struct export_removal *removal)
 {
-    struct export_job *job = table_find(&vms->exports->jobs, vm);
+    struct export_job *job = table_find(&vms->exports->jobs, disk);
 
     if (!job) {
-        job_begin(vms, &(struct disk_task){.place.vm = *vm}, removal);
+        job_begin(vms, &(struct disk_task){.place.disk = *disk}, removal);
     } else if (job->task.number == 0 ||
                (job->task.number >= removal->first && job->task.number <= removal->last &&
                 !disk_order_has_snapshot(&removal->kept, job->task.number))) {
@@ -141,7 +141,7 @@ static void removal_begin(struct vms *vms, const struct digest *vm,
     }
 }
 
-void vms_unexport(struct vms *vms, const struct digest *vm, uint64_t first, uint64_t last,
+void vms_unexport(struct vms *vms, const struct digest *disk, uint64_t first, uint64_t last,
                   const struct disk_order *kept)
 {
     struct export_removal removal = {.first = first, .last = last};
@@ -150,7 +150,7 @@ void vms_unexport(struct vms *vms, const struct digest *vm, uint64_t first, uint
         removal.kept = *kept;
     }
     if (vms->exports && last != 0) {
-        removal_begin(vms, vm, &removal);
+        removal_begin(vms, disk, &removal);
     }
 }
 
@@ -167,7 +167,7 @@ void vms_export(struct vms *vms, const struct disk_task *task)
         tell_failure(vms, task, "it does not reach that snapshot");
         return;
     }
-    job = table_find(&vms->exports->jobs, &task->place.vm);
+    job = table_find(&vms->exports->jobs, &task->place.disk);
     if (!job) {
         job_begin(vms, task, &(struct export_removal){0});
     } else if (job->task.number != task->number) {
@@ -220,7 +220,7 @@ enum status vms_exports_open(struct vms *vms)
     if (!vms->exports) {
         return STATUS_NO_MEMORY;
     }
-    TABLE_INIT(&vms->exports->jobs, struct export_job, task.place.vm);
+    TABLE_INIT(&vms->exports->jobs, struct export_job, task.place.disk);
     TRY(worker_open(vms->config.loop, THREAD_COUNT, QUEUE_MAX, &vms->exports->worker));
     TRY(timer_new(vms->config.loop, on_sweep, vms, &vms->exports->sweep_timer));
     on_sweep(vms);

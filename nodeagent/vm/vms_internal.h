@@ -1,7 +1,7 @@
 /* Shared by vms.c (messages of the coordinator and the launcher), vm_launch.c (one VM's way from
  * its order to its end), vm_pause.c (its grants are withdrawn), vm_guest.c and vm_power.c (what
- * guest version 2 has), vm_disk.c, vm_snapshot.c, vms_disks.c and vms_disk_tasks.c (disks that
- * last) and vm_migration.c (its part in a migration). */
+ * guest version 2 has), vms_disks.c and vms_disk_tasks.c (disks that last; vm_disk.h has more) and
+ * vm_migration.c (its part in a migration). */
 #ifndef TCCP_NODEAGENT_VMS_INTERNAL_H
 #define TCCP_NODEAGENT_VMS_INTERNAL_H
 
@@ -84,41 +84,12 @@ struct entry_guest {
 /* What the coordinator wants done with a disk's files. */
 struct disk_task {
     struct disk_place place; /* without a folder where this node does not reach them */
+    struct digest vm;        /* that the coordinator has named, and hears of */
     uint64_t generation, number;
     struct disk_order order;
 };
 
-struct entry_snapshot;
-
-/* What a VM has whose disk lasts. */
-struct entry_disk {
-    /* Of its order. */
-    const char *folder; /* NULL: no order has come, or this node does not have its storage */
-    bool is_shared;
-    struct secret key; /* until the store has it */
-
-    struct disk_order order;   /* as the coordinator said it last */
-    uint64_t order_generation; /* of that VM_ACTION_DISK; 0: it is the order's */
-
-    struct disk_client *store; /* from QEMU's start until the store has said its last, or is gone */
-    struct timer *timer;
-    bool is_open;
-    unsigned runs_asked;     /* and not answered */
-    uint64_t run_generation; /* of the last of them */
-    bool asks_state, asks_why;
-    struct entry_snapshot *snapshot; /* vm_snapshot.c; NULL: none was asked for */
-    struct timer *restore_timer;     /* likewise */
-
-    /* For the coordinator; zeroes: there is none. */
-    struct disk_state opened, noted, told;
-    struct disk_state last;  /* closed, after QEMU's end */
-    struct disk_state found; /* in files that were refused */
-
-    uint64_t size; /* as the guest sees it; 0: QEMU has not been asked */
-    bool is_growing, runs_when_grown;
-    bool is_waited_for; /* QEMU has paused the guest at an error of it */
-    char problem[RECORD_DETAIL_SIZE];
-};
+struct entry_disks;
 
 struct vm_entry {
     struct vm_record record; /* key: its vm */
@@ -161,7 +132,7 @@ struct vm_entry {
                                      before the keys or the disk's state were there */
 
     struct entry_guest *guest; /* NULL: of guest version 1 */
-    struct entry_disk *disk;   /* NULL: what it writes ends with it */
+    struct entry_disks *disks; /* NULL: what it writes ends with it */
     struct vm_move *move;      /* vm_migration.c; NULL: it took part in none */
 
     /* For the coordinator; `has_launched` once an order with the key came. */
@@ -173,7 +144,7 @@ struct vm_entry {
 /* Other nodes reach what it writes, or its disk can go along. */
 static inline bool entry_can_move(const struct vm_entry *entry)
 {
-    return entry->disk || entry->overlay_mode != OVERLAY_PRIVATE;
+    return entry->disks || entry->overlay_mode != OVERLAY_PRIVATE;
 }
 
 /* --- vms.c --- */
@@ -196,7 +167,7 @@ void vms_report(struct vms *vms, const struct digest *vm, uint64_t generation,
                 enum record_outcome outcome, const char *detail);
 void vms_tell_paused(struct vm_entry *entry);
 void vms_tell_running(struct vm_entry *entry);
-/* The state in which its disk was opened, where the coordinator may be waiting for that. */
+/* The states in which its disks were opened, where the coordinator may be waiting for that. */
 void vms_tell_opened(struct vm_entry *entry);
 /* Of a task: `report` has its event and what belongs to that. */
 void vms_tell_task(struct vms *vms, const struct disk_task *task, Tccp__VmReport *report);
@@ -213,11 +184,11 @@ void vms_send_inventory(struct vms *vms);
 
 /* From an order: keys, manifest and location are set. */
 void entry_begin(struct vm_entry *entry);
-/* Has QEMU started, if both its image and its cards are there. */
+/* Has QEMU started, if its image, its cards and the files of its disks are there. */
 void entry_try_start(struct vm_entry *entry);
 /* QEMU, which waits for a migration, has its time at the launcher anew. */
 void entry_prolong(struct vm_entry *entry);
-/* Gives QEMU its disk, if both the monitor and the disk are ready. */
+/* Gives QEMU its disks, if both the monitor and the disks are ready. */
 void entry_try_attach(struct vm_entry *entry);
 /* From the launcher's inventory; takes the descriptors. */
 void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_state state);
@@ -235,7 +206,12 @@ void entry_answered(struct vm_entry *entry);
 /* Ends it, wherever it is; nothing happens where it is ending already. */
 PRINTF_LIKE(3, 4)
 void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *format, ...);
-/* The same, as failed: "WHAT: why". refusal may be NULL. */
+/* Why something has failed. refusal may be NULL. */
+struct failure_words {
+    char text[RECORD_DETAIL_SIZE];
+};
+struct failure_words failure_words(enum status status, const struct refusal *refusal);
+/* Ends it as failed: "WHAT: why". */
 void entry_fail(struct vm_entry *entry, const char *what, enum status status,
                 const struct refusal *refusal);
 /* The launcher says that its QEMU has ended. */
@@ -275,44 +251,6 @@ void entry_stop(struct vm_entry *entry, uint64_t grace_ms);
 void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command);
 bool entry_is_rebooting(const struct vm_entry *entry);
 
-/* --- vm_disk.c; nothing is done for a VM whose disk does not last --- */
-
-WARN_UNUSED enum status entry_disk_ordered(struct vm_entry *entry, const struct launch_order *order,
-                                           struct view key, struct refusal *refusal);
-/* Says which files are to be opened for it. */
-void entry_disk_fetch(const struct vm_entry *entry, struct image_order *order);
-/* Its store was started, for this agent or another; takes the descriptor, which may be -1. */
-WARN_UNUSED enum status entry_disk_started(struct vm_entry *entry, int store_fd);
-/* The store gets key and files, and images.overlay becomes QEMU's socket to it. */
-WARN_UNUSED enum status entry_disk_open(struct vm_entry *entry);
-/* VM_ACTION_DISK. */
-void entry_disk_command(struct vm_entry *entry, uint64_t generation,
-                        const struct disk_order *order);
-/* Is it known as which writer the store goes on, under the grant that the launcher has? */
-bool entry_disk_may_run(const struct vm_entry *entry);
-/* Then, of one that has a disk: the store writes, and entry_let_run() or a failure follows. */
-void entry_disk_run(struct vm_entry *entry);
-/* Lets the disk of a running guest grow to the size that was ordered. */
-void entry_disk_fit(struct vm_entry *entry);
-/* An event of QEMU's monitor. */
-void entry_disk_event(struct vm_entry *entry, const char *name);
-/* QEMU is gone. True: the store's last state is asked for, as one of the entry's calls. */
-bool entry_disk_close(struct vm_entry *entry);
-void entry_disk_free(struct vm_entry *entry);
-
-/* --- vm_snapshot.c; likewise --- */
-
-/* Its fetch has begun: the coordinator hears how far that has come with a restore. */
-void entry_restore_follow(struct vm_entry *entry);
-/* VM_ACTION_SNAPSHOT. */
-void entry_snapshot_take(struct vm_entry *entry, const struct disk_task *task);
-/* DISK_TASK_MAKE_FILES is done. files: with STATUS_OK; they stay the caller's. */
-void entry_snapshot_begin(struct vm_entry *entry, uint64_t number, enum status status,
-                          const struct refusal *refusal, const int files[STORE_FILE_COUNT]);
-/* One that is being taken, with a number below this, is given up. */
-void entry_snapshot_drop(struct vm_entry *entry, uint64_t bound);
-void entry_snapshot_free(struct vm_entry *entry);
-
 /* --- vms_disk_tasks.c --- */
 
 enum disk_task_kind {
@@ -323,10 +261,10 @@ enum disk_task_kind {
 };
 
 void vms_disk_tasks_init(struct vms *vms);
-/* On a thread, one at a time for each VM. False: not now; the coordinator asks again. */
+/* On a thread, one at a time for each disk. False: not now; the coordinator asks again. */
 bool vms_do_disk_task(struct vms *vms, enum disk_task_kind kind, const struct disk_task *task);
-/* Has the VM's task, or with NULL every one, end soon. False: there is none. */
-bool vms_cancel_disk_task(struct vms *vms, const struct digest *vm);
+/* Has the disk's task, or with NULL every one, end soon. False: there is none. */
+bool vms_cancel_disk_task(struct vms *vms, const struct digest *disk);
 
 /* --- vms_exports.c --- */
 
@@ -336,19 +274,21 @@ void vms_exports_close(struct vms *vms);
 /* VM_ACTION_EXPORT. */
 void vms_export(struct vms *vms, const struct disk_task *task);
 /* As disk_folder_unexport(), on a thread; such a copy that is under way is given up. */
-void vms_unexport(struct vms *vms, const struct digest *vm, uint64_t first, uint64_t last,
+void vms_unexport(struct vms *vms, const struct digest *disk, uint64_t first, uint64_t last,
                   const struct disk_order *kept);
 
 /* --- vms_disks.c --- */
 
 /* storage: of a disk_order. NULL: this node does not have it. */
 const char *vms_disk_folder(const struct vms *vms, const char *storage);
-/* After a renewal: how far its disk has come goes to the coordinator, with others, if it is news.
- */
-void vms_note_disk(struct vm_entry *entry, bool is_new_connection);
+/* May this second disk be opened? Not while a VM here has it, nor while a task works on its files,
+ * which is told to end. */
+bool vms_free_disk(struct vms *vms, const struct digest *disk);
+/* After a renewal: how far its disks have come goes to the coordinator, if it is news. */
+void vms_note_disks(struct vm_entry *entry, bool is_new_connection);
 /* Of notes_timer. */
 void vms_send_notes(void *argument);
-/* One that has a DiskOrder. */
+/* One that is about a disk. */
 void vms_take_disk_command(struct vms *vms, const struct digest *vm,
                            const Tccp__VmCommand *command);
 
@@ -372,6 +312,8 @@ void entry_expected(struct vm_entry *entry);
 /* An event of QEMU's monitor; QEMU has ended. */
 void entry_move_event(struct vm_entry *entry, const char *name, const struct qmp_value *data);
 void entry_move_gone(struct vm_entry *entry);
+/* From its ticket until it has failed, or is decided. */
+bool entry_is_moving(const struct vm_entry *entry);
 /* A migration that is under way comes to its end. */
 void entry_move_stop(struct vm_entry *entry, const char *reason);
 /* Before the monitor is closed. QEMU is left as it stands; what came of the migration is kept, for

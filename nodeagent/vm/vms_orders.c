@@ -5,7 +5,7 @@
 #include "lib/protocol/guest_machine.h"
 #include "lib/protocol/launch_proof.h"
 #include "lib/protocol/vm_keys.h"
-#include "nodeagent/vm/vms_internal.h"
+#include "nodeagent/vm/vm_disk.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -61,9 +61,9 @@ static enum status take_keys(struct vm_entry *entry, const struct launch_order *
                                           bytes_view(&order->guest->request.guest->image_key),
                                           &entry->image_key)
                      : vm_image_key(secret->key, &entry->image_key));
-    return entry->disk ? STATUS_OK
-                       : vm_overlay_key(secret->key, &order->header.vm,
-                                        order->header.start_generation, &entry->overlay_key);
+    return entry->disks ? STATUS_OK
+                        : vm_overlay_key(secret->key, &order->header.vm,
+                                         order->header.start_generation, &entry->overlay_key);
 }
 
 /* Also of one that an earlier agent started, which decided the same. */
@@ -71,7 +71,7 @@ static enum overlay_mode overlay_mode_of(const struct vm_entry *entry,
                                          const struct order_header *header,
                                          const struct launch_policy *policy)
 {
-    if (entry->disk) {
+    if (entry->disks) {
         return OVERLAY_PRIVATE;
     }
     if (header->purpose == ORDER_MIGRATE) {
@@ -98,7 +98,7 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     entry = entry_new(vms, &record);
     memcpy(entry->location, order->image_location, sizeof entry->location);
     note_order(entry, order, secret, identity);
-    status = entry_disk_ordered(entry, order, secret->key, &refusal);
+    status = entry_disks_ordered(entry, order, secret->key, &refusal);
     if (status != STATUS_OK) {
         entry_fail(entry, "its disk", status, &refusal);
         return;
@@ -129,7 +129,7 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
     note_order(entry, order, secret, identity);
     status = order->guest ? entry_guest_ordered(entry, order, secret->key, &refusal) : STATUS_OK;
     if (status == STATUS_OK) {
-        status = entry_disk_ordered(entry, order, secret->key, &refusal);
+        status = entry_disks_ordered(entry, order, secret->key, &refusal);
     }
     if (status != STATUS_OK) {
         vms_log_refusal("guest-not-taken", &order->header.vm, status, &refusal);
@@ -176,6 +176,16 @@ static void open_order(struct vms *vms, struct vm_entry *entry, const struct lau
     }
 }
 
+static bool free_disks(struct vms *vms, const struct launch_order *order)
+{
+    bool are_free = !vms_cancel_disk_task(vms, &order->header.vm);
+
+    for (unsigned i = 0; order->guest && i < order->guest->second_disks.count; i++) {
+        are_free &= vms_free_disk(vms, &order->guest->second_disks.at[i].id);
+    }
+    return are_free;
+}
+
 static void carry_out(struct vms *vms, const struct launch_order *order,
                       const struct registrant_identity *identity)
 {
@@ -185,7 +195,7 @@ static void carry_out(struct vms *vms, const struct launch_order *order,
         record_take_order(entry ? &entry->record : NULL, header->purpose, header->generation);
 
     /* What is still being done with its files has to end first; the order comes again. */
-    if (answer == ORDER_BEGIN && vms_cancel_disk_task(vms, &header->vm)) {
+    if (answer == ORDER_BEGIN && !free_disks(vms, order)) {
         answer = ORDER_WAIT;
     }
     switch (answer) {

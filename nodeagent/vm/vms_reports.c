@@ -1,10 +1,9 @@
 /* What the coordinator is told of this node's VMs. */
-#include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/protocol/disk_message.h"
+#include "lib/protocol/second_disk_message.h"
 #include "nodeagent/vm/resources.h"
-#include "nodeagent/vm/vms_internal.h"
+#include "nodeagent/vm/vm_disk.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,22 +23,48 @@ void vms_send(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
     }
 }
 
-/* The states of its disk that belong to the event. */
-static void disk_add(const struct vm_entry *entry, uint64_t generation, Tccp__VmReport *message,
-                     Tccp__DiskState room[2])
-{
-    const struct entry_disk *disk = entry->disk;
-    const bool has_failed = message->event == TCCP__VM_EVENT__VM_EVENT_FAILED;
+struct disks_message {
+    Tccp__DiskState first, found;
+    struct second_disk_states seconds;
+    struct second_disk_states_message room;
+};
 
-    if (message->event == TCCP__VM_EVENT__VM_EVENT_DISK_OPENED) {
-        message->disk = disk_state_to_message(&disk->opened, &room[0]);
+/* NULL: no state of the disk belongs to the event. */
+static const struct disk_state *state_for(const struct entry_disk *disk, Tccp__VmEvent event)
+{
+    if (event == TCCP__VM_EVENT__VM_EVENT_DISK_OPENED) {
+        return &disk->opened;
     }
-    if (disk->last.closed && (has_failed || message->event == TCCP__VM_EVENT__VM_EVENT_ENDED)) {
-        message->disk = disk_state_to_message(&disk->last, &room[0]);
+    return disk->last.closed && (event == TCCP__VM_EVENT__VM_EVENT_FAILED ||
+                                 event == TCCP__VM_EVENT__VM_EVENT_ENDED)
+               ? &disk->last
+               : NULL;
+}
+
+static void disks_add(const struct vm_entry *entry, uint64_t generation, Tccp__VmReport *message,
+                      struct disks_message *room)
+{
+    const bool has_failed =
+        message->event == TCCP__VM_EVENT__VM_EVENT_FAILED && generation == entry->record.generation;
+
+    room->seconds.count = 0;
+    for (const struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
+        const struct disk_state *state = state_for(disk, message->event);
+
+        if (state && disk_is_second(disk)) {
+            room->seconds.at[room->seconds.count++] = (struct second_disk_state){disk->id, *state};
+        } else if (state) {
+            message->disk = disk_state_to_message(state, &room->first);
+        }
+        if (has_failed && disk->found.closed) {
+            message->found = disk_state_to_message(&disk->found, &room->found);
+            if (disk_is_second(disk)) {
+                message->disk_id = protobuf_data(digest_view(&disk->id));
+            }
+        }
     }
-    if (disk->found.closed && has_failed && generation == entry->record.generation) {
-        message->found = disk_state_to_message(&disk->found, &room[1]);
-    }
+    message->second_disks = second_disk_states_to_message(&room->seconds, &room->room);
+    message->n_second_disks = room->seconds.count;
 }
 
 static void send_report(struct vms *vms, const struct digest *vm, uint64_t generation,
@@ -59,15 +84,15 @@ static void send_event(struct vms *vms, const struct digest *vm, uint64_t genera
 {
     const struct vm_entry *entry = table_find(&vms->table, vm);
     Tccp__VmReport message = TCCP__VM_REPORT__INIT;
-    Tccp__DiskState states[2];
+    struct disks_message disks;
 
     message.event = event;
     message.detail = protobuf_string(detail);
     if (entry && entry->guest) {
         message.last_words = protobuf_data(bytes_view(&entry->guest->last_words));
     }
-    if (entry && entry->disk) {
-        disk_add(entry, generation, &message, states);
+    if (entry && entry->disks) {
+        disks_add(entry, generation, &message, &disks);
     }
     send_report(vms, vm, generation, &message);
 }
@@ -94,9 +119,10 @@ void vms_tell_paused(struct vm_entry *entry)
 
 void vms_tell_opened(struct vm_entry *entry)
 {
-    const struct entry_disk *disk = entry->disk;
+    const struct entry_disks *disks = entry->disks;
 
-    if (disk && disk->is_open && disk->order_generation == 0 && entry->migration == 0 &&
+    if (disks && entry_disks_are_stored(entry) && disks->order_generation == 0 &&
+        entry->migration == 0 &&
         (entry->record.state == RECORD_ATTACHING || entry->record.state == RECORD_PREPARED)) {
         send_event(entry->vms, &entry->record.vm, entry->record.generation,
                    TCCP__VM_EVENT__VM_EVENT_DISK_OPENED, "");
@@ -106,7 +132,38 @@ void vms_tell_opened(struct vm_entry *entry)
 void vms_tell_task(struct vms *vms, const struct disk_task *task, Tccp__VmReport *report)
 {
     report->number = task->number;
-    send_report(vms, &task->place.vm, task->generation, report);
+    if (!digest_equal(&task->place.disk, &task->vm)) {
+        report->disk_id = protobuf_data(digest_view(&task->place.disk));
+    }
+    send_report(vms, &task->vm, task->generation, report);
+}
+
+static void tell_opening(const struct entry_disk *disk, Tccp__VmReport *report)
+{
+    const struct vm_record *record = &disk->entry->record;
+
+    report->disk_id = protobuf_data(digest_view(&disk->id));
+    report->number = disk->opening;
+    send_report(disk->entry->vms, &record->vm, record->generation, report);
+}
+
+void vms_tell_attached(const struct entry_disk *disk)
+{
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+    Tccp__DiskState state;
+
+    report.event = TCCP__VM_EVENT__VM_EVENT_DISK_OPENED;
+    report.disk = disk_state_to_message(&disk->opened, &state);
+    tell_opening(disk, &report);
+}
+
+void vms_tell_not_attached(const struct entry_disk *disk, const char *why)
+{
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+
+    report.event = TCCP__VM_EVENT__VM_EVENT_ATTACH_FAILED;
+    report.detail = protobuf_string(why);
+    tell_opening(disk, &report);
 }
 
 void vms_tell_copying(struct vms *vms, const struct disk_task *task, uint64_t copied_size,
@@ -129,10 +186,33 @@ void vms_tell_no_snapshot(struct vms *vms, const struct disk_task *task, enum st
     (void)snprintf(detail, sizeof detail, "the disk cannot be copied: %.128s",
                    status == STATUS_REFUSED ? refusal->detail : status_text(status));
     log_event(LOG_WARNING, "snapshot-failed", "vm=%s detail=\"%s\"",
-              hex_short(digest_view(&task->place.vm)).text, detail);
+              hex_short(digest_view(&task->vm)).text, detail);
     report.event = TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_FAILED;
     report.detail = detail;
     vms_tell_task(vms, task, &report);
+}
+
+struct second_statuses {
+    Tccp__SecondDiskStatus messages[SECOND_DISK_COUNT_MAX], *list[SECOND_DISK_COUNT_MAX];
+};
+
+static void disk_statuses_add(const struct entry_disks *disks, Tccp__GuestStatus *message,
+                              struct second_statuses *room)
+{
+    message->disk_size = disks->first.size;
+    message->disk_problem = protobuf_string(disks->first.problem);
+    message->second_disks = room->list;
+    for (const struct entry_disk *disk = disks->first.next; disk; disk = disk->next) {
+        if (disk->phase >= DISK_STORED) {
+            Tccp__SecondDiskStatus *status = &room->messages[message->n_second_disks];
+
+            tccp__second_disk_status__init(status);
+            status->id = protobuf_data(digest_view(&disk->id));
+            status->size = disk->size;
+            status->problem = protobuf_string(disk->problem);
+            room->list[message->n_second_disks++] = status;
+        }
+    }
 }
 
 void vms_tell_guest(struct vm_entry *entry)
@@ -140,6 +220,7 @@ void vms_tell_guest(struct vm_entry *entry)
     const struct entry_guest *guest = entry->guest;
     const struct guest_notes *notes = guest ? guest->notes : NULL;
     Tccp__GuestStatus message = TCCP__GUEST_STATUS__INIT;
+    struct second_statuses statuses;
     OWN(bytes) struct bytes last_words = {0};
     OWN(bytes) struct bytes bytes = {0};
 
@@ -157,9 +238,8 @@ void vms_tell_guest(struct vm_entry *entry)
     message.panicked_at_s = notes->panicked_at_s;
     message.last_words = protobuf_data(bytes_view(&last_words));
     message.problem = protobuf_string(guest->problem);
-    if (entry->disk) {
-        message.disk_size = entry->disk->size;
-        message.disk_problem = protobuf_string(entry->disk->problem);
+    if (entry->disks) {
+        disk_statuses_add(entry->disks, &message, &statuses);
     }
     if (protobuf_pack(&message.base, REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
         vms_send(entry->vms, TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, bytes_view(&bytes));
@@ -264,6 +344,7 @@ void vms_send_inventory(struct vms *vms)
         host.storage = protobuf_string(vms->config.storage_name);
     }
     host.disk_space = vms->config.disk_space;
+    host.second_disks = vms->launcher && resources.guest_version >= GUEST_VERSION_SETUP;
     message.host = &host;
     vms->owes_inventory = false;
     if (protobuf_pack(&message.base, INVENTORY_SIZE_MAX, &bytes) == STATUS_OK) {
