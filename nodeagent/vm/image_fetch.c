@@ -114,6 +114,9 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     };
     uint64_t disk_size;
 
+    if (!manifest) {
+        return disk_get(order, set, ret_refusal);
+    }
     TRY(order_check(order, ret_refusal));
     TRY(order->disk_folder ? disk_get(order, set, ret_refusal)
                            : image_overlay_check(&overlay, ret_refusal));

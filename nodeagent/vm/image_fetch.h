@@ -21,6 +21,7 @@ struct image_set {
 void image_set_close(struct image_set *set);
 
 struct image_order {
+    /* NULL: only the files of a disk that lasts, whose id `vm` is. */
     const struct image_manifest *manifest;
     const char
         *location; /* "/folder", or a URL of file, http or https; blobs are named by digest */
