@@ -1,9 +1,9 @@
 /* The envelope of what nodes and the coordinator say to each other, the refusal that can stand in
  * the place of any answer, the announcement that makes a coordinator give away memory, and what
  * is said of disks that last. */
-#include "lib/protocol/disk_message.h"
 #include "lib/protocol/evidence_transfer.h"
 #include "lib/protocol/node_message.h"
+#include "lib/protocol/second_disk_message.h"
 
 #include <string.h>
 
@@ -45,7 +45,14 @@ static void disk_notes(struct view payload)
 static void vm_report(struct view payload)
 {
     Tccp__VmReport *report = tccp__vm_report__unpack(NULL, payload.size, payload.data);
+    struct second_disk_states seconds;
 
+    if (report &&
+        second_disk_states_of_message(report->second_disks, report->n_second_disks, &seconds)) {
+        for (unsigned i = 0; i < seconds.count; i++) {
+            ASSERT(second_disk_state_of(&seconds, &seconds.at[i].id) == &seconds.at[i].state);
+        }
+    }
     if (report) {
         disk_state(report->disk);
         disk_state(report->found);
@@ -56,8 +63,16 @@ static void vm_report(struct view payload)
 static void vm_command(struct view payload)
 {
     Tccp__VmCommand *command = tccp__vm_command__unpack(NULL, payload.size, payload.data);
+    struct second_disk_orders seconds;
     struct disk_order order;
 
+    if (command &&
+        second_disk_orders_of_message(command->second_disks, command->n_second_disks, &seconds)) {
+        for (unsigned i = 0; i < seconds.count; i++) {
+            ASSERT(seconds.at[i].slot > i && seconds.at[i].slot < DISK_SLOT_COUNT);
+            ASSERT(second_disk_name_is_valid(seconds.at[i].name));
+        }
+    }
     if (command && disk_order_of_message(command->disk, &order)) {
         ASSERT(disk_size_is_good(order.size) && !strchr(order.storage, '/'));
     }

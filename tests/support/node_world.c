@@ -92,10 +92,8 @@ void node_open(struct node *node, uv_loop_t *loop, unsigned uid_first)
     assert_ok(node_lease(node, NODE_REGISTRATION));
 }
 
-void node_accept_agent(struct node *node)
+int node_accept_channel(struct node *node)
 {
-    static const struct launcher_client_handlers handlers = {on_notice, on_inventory,
-                                                             on_client_closed};
     struct timeval patience = {.tv_sec = NODE_PATIENCE_MS / 1000};
     union {
         struct cmsghdr header;
@@ -109,8 +107,8 @@ void node_accept_agent(struct node *node)
                              .msg_controllen = sizeof control.space};
     int channel = -1;
 
-    if (node->client) {
-        launcher_client_close(TAKE(node->client));
+    launcher_client_close(TAKE(node->client));
+    if (node->stub_fd >= 0) {
         (void)close(node->stub_fd);
         loop_run_for(node->loop, TICK_MS);
     }
@@ -122,6 +120,15 @@ void node_accept_agent(struct node *node)
     if (CMSG_FIRSTHDR(&message)) {
         memcpy(&channel, CMSG_DATA(CMSG_FIRSTHDR(&message)), sizeof channel);
     }
+    return channel;
+}
+
+void node_accept_agent(struct node *node)
+{
+    static const struct launcher_client_handlers handlers = {on_notice, on_inventory,
+                                                             on_client_closed};
+    const int channel = node_accept_channel(node);
+
     node->closed = false;
     node->inventory_count = 0;
     assert_ok(launcher_client_open(node->loop, channel, &handlers, node, &node->client));

@@ -49,6 +49,8 @@ void node_start(struct node *node, char *const arguments[]);
 void node_close(struct node *node);
 /* Waits for the (next) agent stub and takes over its channel. */
 void node_accept_agent(struct node *node);
+/* The same for a test that makes no client of it. */
+int node_accept_channel(struct node *node);
 /* One request, waited for. */
 enum status node_request(struct node *node, struct launcher_request *request, const int *fds);
 /* A lease that was renewed just now. */

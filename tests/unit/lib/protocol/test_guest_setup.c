@@ -165,6 +165,47 @@ TEST(a_node_takes_a_lasting_disk_only_where_the_customer_asked_for_one_and_then_
     assert_ok(order_pass(vm, &guest, &refusal));
 }
 
+TEST(second_disks_come_beside_a_lasting_disk_each_once_and_in_a_slot_of_its_own)
+{
+    const struct disk_order disk = {.size = 512};
+    const struct vm_fixture *vm = *state;
+    OWN(guest_setup) struct guest_setup *setup = setup_of(vm, vm->cust_public);
+    OWN(bytes) struct bytes ephemeral = {0}, lasting = {0};
+    struct second_disk_orders good = {.count = 0}, wrong[8];
+    struct guest_order guest;
+    struct refusal refusal;
+
+    for (uint8_t slot = 1; slot < DISK_SLOT_COUNT; slot++) {
+        good.at[good.count++] =
+            (struct second_disk_order){.id = {{slot}}, .name = "data", .slot = slot, .order = disk};
+    }
+    assert_ok(request_make(vm, setup, &vm->by_customer, &ephemeral));
+    guest = guest_of(&ephemeral);
+    guest.second_disks = good;
+    assert_refused(order_pass(vm, &guest, &refusal), refusal, REFUSAL_MALFORMED);
+    setup->disk_lasts = true;
+    setup->disk_size = 512;
+    assert_ok(request_make(vm, setup, &vm->by_customer, &lasting));
+    guest.request = bytes_view(&lasting);
+    guest.disk = &disk;
+    assert_ok(order_pass(vm, &guest, &refusal));
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        wrong[i] = good;
+    }
+    wrong[0].at[0].slot = 0;
+    wrong[1].at[6].slot = DISK_SLOT_COUNT;
+    wrong[2].at[1].slot = 1;
+    wrong[3].at[4].id = good.at[0].id;
+    wrong[4].at[4].id = (struct digest){{0}};
+    wrong[5].at[4].name[0] = '\0';
+    wrong[6].at[4].name[1] = '/';
+    wrong[7].at[4].order.size = 1000;
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        guest.second_disks = wrong[i];
+        assert_refused(order_pass(vm, &guest, &refusal), refusal, REFUSAL_MALFORMED);
+    }
+}
+
 TEST(a_node_takes_cpus_and_memory_from_the_order_within_the_limits_of_a_manifest)
 {
     const struct vm_fixture *vm = *state;

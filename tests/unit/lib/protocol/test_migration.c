@@ -422,6 +422,41 @@ TEST(only_a_source_reports_the_state_of_a_disk)
         REFUSAL_MALFORMED);
 }
 
+static enum status report_pass(const struct vm_fixture *vm, const struct migration_report *report,
+                               struct migration_report *ret_seen, struct refusal *refusal)
+{
+    const struct migration_report_expectation expectation = report_expectation_of(vm);
+    OWN(bytes) struct bytes bytes = {0};
+
+    assert_ok(migration_report_make(report, &vm->scope, &vm->by_node, &bytes));
+    return migration_report_check(bytes_view(&bytes), &expectation, ret_seen, refusal);
+}
+
+TEST(second_disks_are_reported_closed_once_each_and_only_beside_the_first)
+{
+    const struct disk_state largest = {UINT64_MAX, UINT64_MAX, {{1}}, true};
+    struct vm_fixture *vm = *state;
+    struct migration_report good = report_of(vm), wrong[4], seen;
+    struct refusal refusal;
+
+    good.disk = largest;
+    for (uint8_t i = 1; i <= SECOND_DISK_COUNT_MAX; i++) {
+        good.second_disks.at[good.second_disks.count++] =
+            (struct second_disk_state){{{i}}, largest};
+    }
+    assert_ok(report_pass(vm, &good, &seen, &refusal));
+    assert_int_equal(seen.second_disks.count, SECOND_DISK_COUNT_MAX);
+    assert_non_null(second_disk_state_of(&seen.second_disks, &good.second_disks.at[6].id));
+    wrong[0] = wrong[1] = wrong[2] = wrong[3] = good;
+    wrong[0].disk = (struct disk_state){0};
+    wrong[1].second_disks.at[3].state.closed = false;
+    wrong[2].second_disks.at[3].id = good.second_disks.at[0].id;
+    wrong[3].second_disks.at[3].id = (struct digest){{0}};
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        assert_refused(report_pass(vm, &wrong[i], &seen, &refusal), refusal, REFUSAL_MALFORMED);
+    }
+}
+
 /* ---- decisions ---- */
 
 static struct migration_decision done_of(const struct vm_fixture *vm)

@@ -66,7 +66,7 @@ static int set_up(void **state)
     assert_non_null(mkdtemp(fixture->folder));
     fixture->place = (struct disk_place){fixture->folder, sha256(view_string("a VM"))};
     fixture->copying.is_cancelled = &fixture->is_cancelled;
-    hex_encode(digest_view(&fixture->place.vm), fixture->id);
+    hex_encode(digest_view(&fixture->place.disk), fixture->id);
     assert_ok(try_open(fixture, 0, DISK_FILES_ANY));
     assert_true(holds(fixture, "echo first | tee $vm/0.tree $vm/0.log >$vm/0.data && "
                                "truncate -s 1G $vm/0.data && echo last >>$vm/0.data"));

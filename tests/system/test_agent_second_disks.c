@@ -1,0 +1,269 @@
+/* What the agent does with second disks, also where a coordinator seldom or never asks for it. */
+#include "tests/support/agent_world.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/protocol/second_disk_message.h"
+
+#define EVENT(name) TCCP__VM_EVENT__VM_EVENT_##name
+
+TESTS_HAVE(.before_each = agent_world_open, .after_each = agent_world_close, .needs_root = true);
+
+static const char not_remembered[] = "its disks are not those that the coordinator remembers";
+
+static void assert_is_about(const Tccp__VmReport *report, const struct second_disk_order *disk)
+{
+    assert_true(view_equal(protobuf_view(report->disk_id), digest_view(&disk->id)));
+}
+
+static void assert_says(const Tccp__VmReport *report, const char *words)
+{
+    if (!strstr(report->detail, words)) {
+        fail_msg("\"%s\" is not in: %s", words, report->detail);
+    }
+}
+
+/* Of a VM that runs. Reports about earlier openings are overlooked, as the coordinator does. */
+static const Tccp__VmReport *expect_opening(struct agent_world *world, Tccp__VmEvent event,
+                                            const struct second_disk_order *disk)
+{
+    const Tccp__VmReport *report;
+
+    agent_world_tell(world);
+    do {
+        report = agent_world_expect(world, event);
+    } while (report->number != disk->opening ||
+             !view_equal(protobuf_view(report->disk_id), digest_view(&disk->id)));
+    return report;
+}
+
+static void open_and_commit(struct agent_world *world, struct second_disk_order *disk)
+{
+    agent_world_commit(disk, expect_opening(world, EVENT(DISK_OPENED), disk)->disk);
+}
+
+static void erase(struct agent_world *world, const struct second_disk_order *disk)
+{
+    Tccp__VmCommand command = TCCP__VM_COMMAND__INIT;
+    struct disk_order_message room;
+
+    command.vm = protobuf_data(digest_view(&disk->id));
+    command.generation = 1;
+    command.action = TCCP__VM_ACTION__VM_ACTION_ERASE;
+    command.disk = disk_order_to_message(&disk->order, &room);
+    agent_world_command(world, command);
+}
+
+TEST(a_disk_whose_key_no_owner_has_boxed_for_this_vm_and_name_is_not_opened)
+{
+    struct agent_world *world = *state;
+    struct second_disk_order *disk = agent_world_attach(world, "data");
+
+    disk->name[0] = 'b';
+    agent_world_order(world, ORDER_LAUNCH);
+    assert_says(agent_world_expect(world, EVENT(FAILED)), "no owner of the VM");
+    world->seconds.count = 0;
+    agent_world_start(world);
+    disk = agent_world_attach(world, "data");
+    disk->id.bytes[0] ^= 1;
+    assert_says(expect_opening(world, EVENT(ATTACH_FAILED), disk), "no owner of the VM");
+    assert_false(agent_world_has_files(world, &disk->id));
+}
+
+TEST(a_refused_disk_fails_a_start_by_name_and_costs_a_running_vm_nothing)
+{
+    struct agent_world *world = *state;
+    struct second_disk_order *disk = agent_world_attach(world, "data"), kept;
+    const Tccp__VmReport *failed;
+
+    agent_world_start(world);
+    agent_world_stop(world);
+    kept = *disk;
+    disk->order.state.sequence++;
+    agent_world_order(world, ORDER_LAUNCH);
+    failed = agent_world_expect(world, EVENT(FAILED));
+    assert_says(failed, "its disk data: disk-older");
+    assert_is_about(failed, disk);
+    assert_int_equal(failed->found->sequence, kept.order.state.sequence);
+
+    world->seconds.count = 0;
+    agent_world_start(world);
+    world->seconds.count = 1;
+    assert_says(expect_opening(world, EVENT(ATTACH_FAILED), disk), "disk-older");
+    *disk = kept;
+    open_and_commit(world, disk);
+    agent_world_settle(world);
+}
+
+TEST(the_guest_gets_a_disk_only_after_its_commit_and_none_that_was_called_off)
+{
+    struct agent_world *world = *state;
+    struct second_disk_order *disk, gone;
+
+    agent_world_start(world);
+    disk = agent_world_attach(world, "data");
+    (void)expect_opening(world, EVENT(DISK_OPENED), disk);
+    /* QEMU answers in order: it has done all that was asked before this. */
+    world->first.size *= 2;
+    while (world->status->disk_size != world->first.size) {
+        (void)expect_opening(world, EVENT(DISK_OPENED), disk);
+        loop_run_for(&world->loop, 10);
+    }
+    assert_int_equal(world->status->n_second_disks, 1);
+    assert_int_equal(world->status->second_disks[0]->size, 0);
+    disk->opening++;
+    assert_int_equal(expect_opening(world, EVENT(DISK_OPENED), disk)->disk->sequence, 0);
+
+    gone = *disk;
+    world->seconds.count = 0;
+    agent_world_settle(world);
+    erase(world, &gone);
+    (void)agent_world_expect(world, EVENT(DISK_ERASED));
+    assert_false(agent_world_has_files(world, &gone.id));
+    open_and_commit(world, agent_world_attach(world, "in-its-slot"));
+    agent_world_settle(world);
+}
+
+TEST(files_that_a_vm_has_are_not_erased)
+{
+    struct agent_world *world = *state;
+    const struct second_disk_order *disk = agent_world_attach(world, "data");
+
+    agent_world_start(world);
+    erase(world, disk);
+    agent_world_stop(world);
+    agent_world_start(world);
+}
+
+TEST(a_guest_does_not_run_with_a_disk_whose_opening_is_not_committed)
+{
+    struct agent_world *world = *state;
+    struct second_disk_order *disk = agent_world_attach(world, "data");
+    const Tccp__VmReport *opened;
+
+    agent_world_order(world, ORDER_LAUNCH);
+    opened = agent_world_expect(world, EVENT(DISK_OPENED));
+    world->first.state.writer = world->generation;
+    agent_world_grant(world);
+    assert_false(loop_turn(&world->loop, &world->runs, 500));
+    agent_world_commit(disk, opened->second_disks[0]->state);
+    agent_world_tell(world);
+    loop_wait(&world->loop, &world->runs, NODE_PATIENCE_MS);
+}
+
+TEST(a_new_agent_finishes_what_the_last_began_and_closes_all)
+{
+    struct agent_world *world = *state;
+    struct second_disk_order *opened;
+
+    (void)agent_world_attach(world, "from-the-start");
+    agent_world_start(world);
+    open_and_commit(world, agent_world_attach(world, "committed"));
+    opened = agent_world_attach(world, "opened");
+    world->seconds.at[1].opening = 1; /* That commit is not told yet. */
+    (void)expect_opening(world, EVENT(DISK_OPENED), opened);
+    world->seconds.at[1].opening = 0;
+    agent_world_replace_agent(world);
+    open_and_commit(world, opened);
+    world->seconds.at[0].order.size *= 2;
+    agent_world_settle(world);
+    agent_world_stop(world);
+    agent_world_start(world);
+}
+
+TEST(a_vm_ends_that_has_written_to_a_disk_which_the_coordinator_does_not_name)
+{
+    struct agent_world *world = *state;
+
+    (void)agent_world_attach(world, "data");
+    agent_world_start(world);
+    world->seconds.count = 0;
+    agent_world_replace_agent(world);
+    assert_says(agent_world_expect(world, EVENT(FAILED)), not_remembered);
+    assert_int_equal(world->taken->n_second_disks, 1);
+}
+
+TEST(a_vm_ends_that_lacks_a_disk_which_the_coordinator_believes_open)
+{
+    struct agent_world *world = *state;
+
+    agent_world_start(world);
+    agent_world_attach(world, "data")->opening = 0;
+    agent_world_tell(world);
+    assert_says(agent_world_expect(world, EVENT(FAILED)), not_remembered);
+}
+
+TEST(q35_takes_disks_at_its_start_and_refuses_one_while_it_runs)
+{
+    struct agent_world *world = *state;
+
+    agent_world_choose_vm(world, BOARD_Q35_7_2, NULL);
+    (void)agent_world_attach(world, "data");
+    agent_world_start(world);
+    agent_world_settle(world);
+    assert_says(expect_opening(world, EVENT(ATTACH_FAILED), agent_world_attach(world, "more")),
+                "stop the VM first");
+}
+
+/* Each round gives the agent a little longer, before the commit or after it. */
+LONG_TEST(a_disk_comes_wherever_an_agent_ends)
+{
+    struct agent_world *world = *state;
+
+    for (unsigned round = 0; round < 4 * SECOND_DISK_COUNT_MAX; round++) {
+        const char name[] = {(char)('a' + round / 2), (char)('0' + round % 2), '\0'};
+        struct second_disk_order *disk;
+
+        if (round % SECOND_DISK_COUNT_MAX == 0) {
+            if (round > 0) {
+                agent_world_stop(world);
+            }
+            world->seconds.count = 0;
+            agent_world_start(world);
+        }
+        disk = agent_world_attach(world, name);
+        if (round % 2 == 1) {
+            open_and_commit(world, disk);
+        }
+        agent_world_tell(world);
+        for (unsigned turn = 0; turn < round / 2; turn++) {
+            loop_run_for(&world->loop, 1);
+        }
+        agent_world_replace_agent(world);
+        if (disk->opening != 0) {
+            open_and_commit(world, disk);
+        }
+        agent_world_settle(world);
+    }
+    agent_world_stop(world);
+}
+
+/* Its guest writes its name to each disk, and says what it has found there. */
+static void assert_guest_finds(struct agent_world *world, const char *words)
+{
+    OWN(bytes) struct bytes log = {0};
+
+    agent_world_start(world);
+    assert_ok(vm_box_open(VIEW_OF_ARRAY(world->vm->key), BOX_LAST_WORDS, &world->vm->vm,
+                          protobuf_view(agent_world_ended(world)->last_words), &log));
+    if (!memmem(log.data, log.size, words, strlen(words))) {
+        fail_msg("it has said: %.*s", (int)log.size, (const char *)log.data);
+    }
+}
+
+LONG_TEST(a_guest_on_q35_has_seven_disks_by_their_names_and_keeps_what_it_wrote)
+{
+    struct agent_world *world = *state;
+
+    agent_world_choose_vm(world, BOARD_Q35_7_2,
+                          "#!/bin/sh\ncd /dev/disk/by-id; printf found:\n"
+                          "for disk in *; do\n"
+                          "    printf ' %s=%s' $disk $(head -c 8 $disk | tr -d '\\0')\n"
+                          "    printf $disk | dd of=$disk conv=fsync 2>/dev/null\n"
+                          "done\necho; poweroff -f\n");
+    for (unsigned i = 0; i < SECOND_DISK_COUNT_MAX; i++) {
+        (void)agent_world_attach(world, (char[]){(char)('a' + i), '\0'});
+    }
+    assert_guest_finds(world, "found: virtio-a= virtio-b= virtio-c= virtio-d= virtio-e= virtio-f= "
+                              "virtio-g=");
+    assert_guest_finds(world, "virtio-f=virtio-f virtio-g=virtio-g");
+}
