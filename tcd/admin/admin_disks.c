@@ -2,44 +2,58 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk_message.h"
-#include "tcd/admin/admin_vms.h"
 #include "tcd/core/disk_snapshots.h"
+#include "tcd/core/second_disks.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* --- how a disk is --- */
 
+/* Of a VM's disks the one whose condition stands last here is spoken of. */
 enum disk_condition {
     CONDITION_NONE,
-    CONDITION_REFUSED,
-    CONDITION_WAITS_FOR_NODE,
-    CONDITION_NODE_GONE,
-    CONDITION_WAITS_FOR_DISK,
-    CONDITION_GROWING,
-    CONDITION_ERASING,
-    CONDITION_MOVING,
-    CONDITION_RESTORING,
-    CONDITION_TAKING_SNAPSHOT,
     CONDITION_SNAPSHOT_FAILED,
+    CONDITION_TAKING_SNAPSHOT,
+    CONDITION_RESTORING,
+    CONDITION_MOVING,
+    CONDITION_GROWING,
+    CONDITION_ATTACHING,
+    CONDITION_WAITS_FOR_DISK,
+    CONDITION_WAITS_FOR_NODE,
+    CONDITION_REFUSED,
+    CONDITION_ERASING,
+    CONDITION_NODE_GONE,
 };
 
-/* By the words with which a node ends a start: "its disk: disk-older: ...". For people only: what
- * may be accepted does not rest on them. */
-static enum refusal_code refusal_of(const struct vm *vm)
+/* By the words with which a node ends a start: "its disk: disk-older: ...", "its disk data: ...".
+ * For people only: what may be accepted does not rest on them. */
+static enum refusal_code refusal_of(const struct disk *disk)
 {
     static const enum refusal_code codes[] = {REFUSAL_DISK_OLDER, REFUSAL_DISK_NEWER,
                                               REFUSAL_DISK_CHANGED, REFUSAL_DISK_MISSING};
-    static const char prefix[] = "its disk: ";
+    const char *detail = disk->vm ? disk->vm->detail : "";
+    char prefix[sizeof "its disk : " + NAME_LENGTH_MAX];
 
-    if (strncmp(vm->detail, prefix, strlen(prefix)) != 0) {
+    if (*detail == '\0') {
+        return REFUSAL_NONE;
+    }
+    (void)snprintf(prefix, sizeof prefix, "its disk%s%s: ", disk->second ? " " : "",
+                   disk->second ? disk->second->name.text : "");
+    if (strncmp(detail, prefix, strlen(prefix)) != 0) {
         return REFUSAL_NONE;
     }
     for (size_t i = 0; i < ARRAY_SIZE(codes); i++) {
-        if (view_begins_with(view_string(vm->detail + strlen(prefix)), refusal_name(codes[i]))) {
+        if (view_begins_with(view_string(detail + strlen(prefix)), refusal_name(codes[i]))) {
             return codes[i];
         }
     }
     return REFUSAL_NONE;
+}
+
+static const struct registry *registry_of(const struct disk_survey *survey)
+{
+    return tcd_registry(survey->session->tcd);
 }
 
 static bool is_good(const struct node *node)
@@ -58,7 +72,7 @@ static bool storage_is_reached(struct disk_survey *survey, const char *name)
             return survey->storages[i].is_reached;
         }
     }
-    while (!is_reached && (node = registry_node_next(survey->registry, &cursor))) {
+    while (!is_reached && (node = registry_node_next(registry_of(survey), &cursor))) {
         is_reached = is_good(node) && strcmp(node->host.storage, name) == 0;
     }
     if (survey->count < SURVEY_STORAGE_COUNT_MAX) {
@@ -68,117 +82,211 @@ static bool storage_is_reached(struct disk_survey *survey, const char *name)
     return is_reached;
 }
 
-static bool is_reached(struct disk_survey *survey, const struct vm *vm)
+static bool is_reached(struct disk_survey *survey, const struct disk *disk)
 {
-    return vm_disk_is_local(vm) ? is_good(registry_node(survey->registry, vm->disk.node))
-                                : storage_is_reached(survey, vm->disk.storage);
+    return disk_is_local(disk) ? is_good(registry_node(registry_of(survey), disk->node))
+                               : storage_is_reached(survey, disk->storage);
 }
 
-static bool is_gone_with_node(const struct registry *registry, const struct vm *vm)
+static bool is_gone_with_node(const struct registry *registry, const struct disk *disk)
 {
     const struct node *node;
 
-    if (!vm_disk_is_local(vm)) {
+    if (!disk_is_local(disk)) {
         return false;
     }
-    node = registry_node(registry, vm->disk.node);
+    node = registry_node(registry, disk->node);
     return !node || !node->in_manifest || node_state(node) == NODE_OUT;
 }
 
-static unsigned failed_snapshot_count(const struct vm *vm)
+static unsigned failed_snapshot_count(const struct disk *disk)
 {
     unsigned count = 0;
 
-    for (unsigned i = 0; i < vm->disk.snapshots.count; i++) {
-        count += vm->disk.snapshots.items[i].status == SNAPSHOT_FAILED;
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        count += disk->snapshots.items[i].status == SNAPSHOT_FAILED;
     }
     return count;
 }
 
 /* Of a disk with which nothing is wrong. */
-static enum disk_condition condition_of_copies(const struct vm *vm)
+static enum disk_condition condition_of_copies(const struct disk *disk)
 {
-    if (vm->state == VM_MIGRATING && vm_disk_is_local(vm)) {
+    if (disk->vm && disk->vm->state == VM_MIGRATING && disk_is_local(disk)) {
         return CONDITION_MOVING;
     }
-    if (snapshot_to_restore(&vm->disk)) {
+    if (snapshot_to_restore(disk)) {
         return CONDITION_RESTORING;
     }
-    if (snapshot_wanted(&vm->disk)) {
+    if (snapshot_wanted(disk)) {
         return CONDITION_TAKING_SNAPSHOT;
     }
-    return failed_snapshot_count(vm) > 0 ? CONDITION_SNAPSHOT_FAILED : CONDITION_NONE;
+    return failed_snapshot_count(disk) > 0 ? CONDITION_SNAPSHOT_FAILED : CONDITION_NONE;
 }
 
-static enum disk_condition condition_of(struct disk_survey *survey, const struct vm *vm,
-                                        const struct guest_condition *guest)
+static enum disk_condition condition_in_guest(const struct disk_survey *survey,
+                                              const struct disk *disk)
 {
-    if (!vm_disk_lasts(vm)) {
+    const struct disk_in_guest guest = vm_orders_disk(survey->session->tcd->vm_orders, disk);
+
+    if (guest.problem[0]) {
+        return CONDITION_WAITS_FOR_DISK;
+    }
+    if (disk_is_being_attached(disk)) {
+        return CONDITION_ATTACHING;
+    }
+    return guest.size != 0 && guest.size < disk_size(disk) ? CONDITION_GROWING
+                                                           : condition_of_copies(disk);
+}
+
+static enum disk_condition condition_of(struct disk_survey *survey, const struct disk *disk)
+{
+    const struct vm *vm = disk->vm;
+
+    if (vm && !vm_has_ended(vm)) {
+        return condition_in_guest(survey, disk);
+    }
+    if (disk_is_deleted(disk) && !disk->is_to_erase) {
         return CONDITION_NONE;
     }
-    if (!vm_has_ended(vm)) {
-        if (guest->disk_problem[0]) {
-            return CONDITION_WAITS_FOR_DISK;
-        }
-        return guest->disk_size != 0 && guest->disk_size < vm->guest.traits.disk_size
-                   ? CONDITION_GROWING
-                   : condition_of_copies(vm);
-    }
-    if (vm->state == VM_DELETED && !vm->disk.is_to_erase) {
-        return CONDITION_NONE;
-    }
-    if (is_gone_with_node(survey->registry, vm)) {
+    if (is_gone_with_node(registry_of(survey), disk)) {
         return CONDITION_NODE_GONE;
     }
-    if (vm->state == VM_DELETED) {
+    if (disk_is_deleted(disk)) {
         return CONDITION_ERASING;
     }
-    if (refusal_of(vm) != REFUSAL_NONE) {
+    if (refusal_of(disk) != REFUSAL_NONE) {
         return CONDITION_REFUSED;
     }
-    return vm->state == VM_LOST && !is_reached(survey, vm) ? CONDITION_WAITS_FOR_NODE
-                                                           : condition_of_copies(vm);
+    return vm && vm->state == VM_LOST && !is_reached(survey, disk) ? CONDITION_WAITS_FOR_NODE
+                                                                   : condition_of_copies(disk);
 }
 
-/* --- answers --- */
+/* *ret_disk: whose it is. */
+static enum disk_condition condition_of_vm(struct disk_survey *survey, const struct vm *vm,
+                                           const struct disk **ret_disk)
+{
+    enum disk_condition gravest = CONDITION_NONE;
+    const struct disk *disk;
+    size_t cursor = 0;
 
-void admin_disk_fill(struct disk_survey *survey, const struct vm *vm,
-                     const struct guest_condition *guest, Tccp__VmStatus *item)
+    *ret_disk = &vm->disk;
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        const enum disk_condition condition = condition_of(survey, disk);
+
+        if (condition > gravest) {
+            gravest = condition;
+            *ret_disk = disk;
+        }
+    }
+    return gravest;
+}
+
+static char *condition_name(enum disk_condition condition, const struct disk *disk)
 {
     static const char *const names[] = {
         [CONDITION_NONE] = "",
-        [CONDITION_WAITS_FOR_NODE] = "waits-for-node",
-        [CONDITION_NODE_GONE] = "node-gone",
-        [CONDITION_WAITS_FOR_DISK] = "waits-for-disk",
-        [CONDITION_GROWING] = "growing",
-        [CONDITION_ERASING] = "erasing",
-        [CONDITION_MOVING] = "moving",
-        [CONDITION_RESTORING] = "restoring",
-        [CONDITION_TAKING_SNAPSHOT] = "taking-snapshot",
         [CONDITION_SNAPSHOT_FAILED] = "snapshot-failed",
+        [CONDITION_TAKING_SNAPSHOT] = "taking-snapshot",
+        [CONDITION_RESTORING] = "restoring",
+        [CONDITION_MOVING] = "moving",
+        [CONDITION_GROWING] = "growing",
+        [CONDITION_ATTACHING] = "attaching",
+        [CONDITION_WAITS_FOR_DISK] = "waits-for-disk",
+        [CONDITION_WAITS_FOR_NODE] = "waits-for-node",
+        [CONDITION_ERASING] = "erasing",
+        [CONDITION_NODE_GONE] = "node-gone",
     };
-    const enum disk_condition condition = condition_of(survey, vm, guest);
 
-    item->disk_size = vm->guest.traits.disk_size;
-    item->disk_lasts = vm_disk_lasts(vm);
-    item->disk_condition = protobuf_string(
-        condition == CONDITION_REFUSED ? refusal_name(refusal_of(vm)) : names[condition]);
-    item->disk_problem = protobuf_string(guest->disk_problem);
+    return protobuf_string(condition == CONDITION_REFUSED ? refusal_name(refusal_of(disk))
+                                                          : names[condition]);
 }
 
-void admin_disk_count(struct disk_survey *survey, const struct admin_session *session,
-                      const struct vm *vm, const struct guest_condition *guest,
-                      Tccp__StatusReply *reply)
+/* --- counts --- */
+
+/* Only those who run the cloud can bring a node back. */
+static bool is_not_erased(struct disk_survey *survey, const struct disk *disk,
+                          enum disk_condition condition)
 {
-    const enum disk_condition condition = condition_of(survey, vm, guest);
+    return condition == CONDITION_ERASING && survey->session->caller != CALLER_CUSTOMER &&
+           !is_reached(survey, disk);
+}
+
+void admin_disk_count(struct disk_survey *survey, const struct vm *vm, Tccp__StatusReply *reply)
+{
+    const struct disk *disk;
+    const enum disk_condition condition = condition_of_vm(survey, vm, &disk);
+    size_t cursor = 0;
 
     reply->vms_disk_refused += condition == CONDITION_REFUSED;
     reply->vms_disk_waiting += condition == CONDITION_WAITS_FOR_DISK;
     reply->vms_waiting_for_node += condition == CONDITION_WAITS_FOR_NODE;
-    reply->vms_not_erased += condition == CONDITION_ERASING && session->caller != CALLER_CUSTOMER &&
-                             !is_reached(survey, vm);
-    if (session->caller == CALLER_CUSTOMER) {
-        reply->snapshots_failed += failed_snapshot_count(vm);
+    reply->vms_not_erased += is_not_erased(survey, disk, condition);
+    while (survey->session->caller == CALLER_CUSTOMER && (disk = vm_disk_next(vm, &cursor))) {
+        reply->snapshots_failed += failed_snapshot_count(disk);
+    }
+}
+
+bool admin_may_see_disk(const struct admin_session *session, const struct second_disk *second)
+{
+    return (!second_disk_is_removed(second) || second->disk.is_to_erase) &&
+           (session->caller != CALLER_CUSTOMER ||
+            second_disk_is_owned_by(second, &session->key_id));
+}
+
+void admin_second_disks_count(struct disk_survey *survey, Tccp__StatusReply *reply)
+{
+    const struct second_disk *second;
+    size_t cursor = 0;
+
+    while ((second = registry_second_disk_next(registry_of(survey), &cursor))) {
+        const struct disk *disk = &second->disk;
+
+        if (!admin_may_see_disk(survey->session, second)) {
+            continue;
+        }
+        if (second_disk_is_removed(second)) {
+            reply->second_disks_not_erased +=
+                is_not_erased(survey, disk, condition_of(survey, disk));
+        } else if (disk->vm) {
+            reply->second_disks_attached++;
+        } else {
+            reply->second_disks_detached++;
+        }
+    }
+}
+
+/* --- lists --- */
+
+void admin_disk_fill(struct disk_survey *survey, const struct vm *vm, Tccp__VmStatus *item)
+{
+    const struct vm_orders *orders = survey->session->tcd->vm_orders;
+    const struct disk *disk;
+    const enum disk_condition condition = condition_of_vm(survey, vm, &disk);
+    size_t cursor = 0;
+
+    item->disk_size = vm->guest.traits.disk_size;
+    item->disk_lasts = vm_disk_lasts(vm);
+    item->disk_condition = condition_name(condition, disk);
+    item->disk_name = protobuf_string(disk->second ? disk->second->name.text : "");
+    if (condition == CONDITION_WAITS_FOR_DISK) {
+        item->disk_problem = protobuf_string(vm_orders_disk(orders, disk).problem);
+    }
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        const struct copy_progress copy = vm_orders_copy_progress(orders, disk);
+
+        item->copied_size += copy.copied_size;
+        item->copy_size += copy.size;
+    }
+}
+
+void admin_disk_name(const struct disk *disk, Tccp__LastingDisk *ret_item)
+{
+    tccp__lasting_disk__init(ret_item);
+    ret_item->size = disk_size(disk);
+    if (disk->second) {
+        ret_item->id = protobuf_data(digest_view(&disk->id));
+        ret_item->name = protobuf_string(disk->second->name.text);
     }
 }
 
@@ -195,83 +303,77 @@ static void snapshot_describe(const struct vm_snapshot *snapshot, Tccp__Snapshot
     item->number = snapshot->number;
 }
 
-static void snapshots_describe(const struct vm *vm, struct disk_item *room)
+static void snapshots_describe(const struct disk *disk, struct disk_item *room)
 {
-    const struct vm_snapshot *restored = snapshot_to_restore(&vm->disk);
+    const struct vm_snapshot *restored = snapshot_to_restore(disk);
 
-    ASSERT(vm->disk.snapshots.count <= ARRAY_SIZE(room->snapshots));
-    for (unsigned i = 0; i < vm->disk.snapshots.count; i++) {
-        snapshot_describe(&vm->disk.snapshots.items[i], &room->snapshots[i]);
+    ASSERT(disk->snapshots.count <= ARRAY_SIZE(room->snapshots));
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        snapshot_describe(&disk->snapshots.items[i], &room->snapshots[i]);
         room->snapshot_pointers[i] = &room->snapshots[i];
     }
     room->message.snapshots = room->snapshot_pointers;
-    room->message.n_snapshots = vm->disk.snapshots.count;
+    room->message.n_snapshots = disk->snapshots.count;
     room->message.restore = protobuf_string(restored ? restored->name.text : "");
 }
 
-Tccp__LastingDisk *admin_disk_describe(const struct admin_session *session, const struct vm *vm,
+static void second_describe(const struct registry *registry, const struct second_disk *second,
+                            Tccp__LastingDisk *item)
+{
+    const struct user *customer = registry_user_by_key(registry, &second->customer);
+    const struct vm *vm = second->disk.vm;
+
+    item->customer = protobuf_data(digest_view(&second->customer));
+    item->customer_name = protobuf_string(customer ? customer->name.text : "");
+    item->detail = protobuf_string(second->detail);
+    item->removed = second_disk_is_removed(second);
+    if (vm) {
+        item->vm = protobuf_data(digest_view(&vm->id));
+        item->vm_name = protobuf_string(vm->name.text);
+    }
+}
+
+static void guest_describe(const struct vm_orders *orders, const struct disk *disk,
+                           Tccp__LastingDisk *item)
+{
+    const struct disk_in_guest guest = vm_orders_disk(orders, disk);
+    const struct copy_progress copy = vm_orders_copy_progress(orders, disk);
+
+    item->guest_size = guest.size;
+    item->problem = protobuf_string(guest.problem);
+    item->copied_size = copy.copied_size;
+    item->copy_size = copy.size;
+}
+
+Tccp__LastingDisk *admin_disk_describe(struct disk_survey *survey, const struct disk *disk,
                                        struct disk_item *room)
 {
-    const struct registry *registry = tcd_registry(session->tcd);
-    const struct node *node = vm_disk_is_local(vm) ? registry_node(registry, vm->disk.node) : NULL;
-    const bool names_places = session->caller != CALLER_CUSTOMER;
-    Tccp__LastingDisk *disk = &room->message;
+    const struct registry *registry = registry_of(survey);
+    const struct node *node = disk_is_local(disk) ? registry_node(registry, disk->node) : NULL;
+    const bool names_places = survey->session->caller != CALLER_CUSTOMER;
+    Tccp__LastingDisk *item = &room->message;
 
-    tccp__lasting_disk__init(disk);
-    disk->shared = !vm_disk_is_local(vm);
+    admin_disk_name(disk, item);
+    item->condition = condition_name(condition_of(survey, disk), disk);
+    item->shared = !disk_is_local(disk);
     if (names_places) {
-        disk->storage = protobuf_string(vm->disk.storage);
-        disk->node = protobuf_string(node ? node->name.text : "");
+        item->storage = protobuf_string(disk->storage);
+        item->node = protobuf_string(node ? node->name.text : "");
     }
-    disk->state = disk_state_to_message(&vm->disk.state, &room->state);
-    if (vm->disk.found.closed) {
-        disk->found = disk_state_to_message(&vm->disk.found, &room->found);
-        disk->found_left_behind = vm->disk.spare != 0;
+    item->state = disk_state_to_message(&disk->state, &room->state);
+    if (disk->found.closed) {
+        item->found = disk_state_to_message(&disk->found, &room->found);
+        item->found_left_behind = disk->spare != 0;
     }
-    disk->guest_size = vm_orders_guest(session->tcd->vm_orders, vm).disk_size;
-    room->wait = disk_waits_for(registry, vm, names_places);
-    disk->next = room->wait.text;
-    snapshots_describe(vm, room);
-    return disk;
-}
-
-/* --- what owners ask for --- */
-
-void admin_vm_disk_resize(struct admin_call *call)
-{
-    const Tccp__VmDiskResize *request = call->request->vm_disk_resize;
-    const struct vm *vm =
-        admin_has_guests(call, "disks that last") ? admin_find_vm(call, request->vm) : NULL;
-    struct refusal refusal;
-
-    if (!vm) {
-        return;
+    if (disk->vm) {
+        guest_describe(survey->session->tcd->vm_orders, disk, item);
     }
-    if (!disk_size_is_good(request->size)) {
-        refusal = refusal_make(REFUSAL_MALFORMED, "no disk can have that size");
-        admin_refuse(call, &refusal);
-        return;
+    if (disk->second) {
+        second_describe(registry, disk->second, item);
+    } else {
+        room->wait = disk_waits_for(registry, disk->vm, names_places);
+        item->next = room->wait.text;
     }
-    admin_change_vm(
-        call, vm,
-        &(struct command){.kind = COMMAND_DISK_RESIZED, .vm = {.disk_size = request->size}});
-}
-
-void admin_vm_disk_accept(struct admin_call *call)
-{
-    const Tccp__VmDiskAccept *request = call->request->vm_disk_accept;
-    const struct vm *vm =
-        admin_has_guests(call, "disks that last") ? admin_find_vm(call, request->vm) : NULL;
-    struct command command = {.kind = COMMAND_DISK_ACCEPTED};
-    struct refusal refusal;
-
-    if (!vm) {
-        return;
-    }
-    if (!disk_state_of_message(request->found, &command.vm.found)) {
-        refusal = refusal_make(REFUSAL_MALFORMED, "the state that is to be accepted");
-        admin_refuse(call, &refusal);
-        return;
-    }
-    admin_change_vm(call, vm, &command);
+    snapshots_describe(disk, room);
+    return item;
 }

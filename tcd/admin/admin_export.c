@@ -5,18 +5,18 @@
 #include "lib/protocol/disk_message.h"
 #include "tcd/vms/vm_exports.h"
 
-static void release(struct admin_call *call, const struct vm *vm, uint64_t number)
+static void release(struct admin_call *call, const struct disk *disk, uint64_t number)
 {
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
-    vm_exports_release(call->session->tcd->vm_orders, &vm->disk, number);
+    vm_exports_release(call->session->tcd->vm_orders, disk, number);
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     admin_answer(call, &response);
 }
 
-static void ask(struct admin_call *call, const struct vm *vm, uint64_t number)
+static void ask(struct admin_call *call, const struct disk *disk, uint64_t number)
 {
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__VmExportStatus message = TCCP__VM_EXPORT_STATUS__INIT;
@@ -25,13 +25,13 @@ static void ask(struct admin_call *call, const struct vm *vm, uint64_t number)
     struct refusal refusal;
     Tccp__DiskState state;
     enum status status =
-        vm_exports_ask(call->session->tcd->vm_orders, &vm->disk, number, &progress, &refusal);
+        vm_exports_ask(call->session->tcd->vm_orders, disk, number, &progress, &refusal);
 
     if (status == STATUS_REFUSED) {
         admin_refuse(call, &refusal);
         return;
     }
-    status = launch_policy_build(&vm->policy, &policy);
+    status = launch_policy_build(&disk->vm->policy, &policy);
     if (status != STATUS_OK) {
         admin_fail(call, status);
         return;
@@ -47,14 +47,25 @@ static void ask(struct admin_call *call, const struct vm *vm, uint64_t number)
     admin_answer(call, &response);
 }
 
-/* Only customers come here, and find only the VMs that they own. */
+/* Only customers come here, and find only the disks that they own. */
 void admin_vm_export(struct admin_call *call)
 {
     const Tccp__VmExport *request = call->request->vm_export;
-    const struct vm *vm =
-        admin_has_guests(call, "exports") ? admin_find_vm(call, request->vm) : NULL;
+    const struct disk *disk = admin_has_guests(call, "exports")
+                                  ? admin_find_disk(call, request->vm, request->disk)
+                                  : NULL;
+    struct refusal refusal;
 
-    if (vm) {
-        (request->release ? release : ask)(call, vm, request->number);
+    if (!disk) {
+        return;
+    }
+    if (request->release) {
+        release(call, disk, request->number);
+    } else if (disk->vm->second_count > 0 && !request->knows_second_disks) {
+        refusal = refusal_make(REFUSAL_VERSION,
+                               "this tccpctl would leave out the VM's second disks without a word");
+        admin_refuse(call, &refusal);
+    } else {
+        ask(call, disk, request->number);
     }
 }

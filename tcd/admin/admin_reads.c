@@ -63,13 +63,13 @@ static void count_guest(const struct admin_session *session, struct disk_survey 
 
     reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
     reply->vms_network_problem += condition.problem[0] != '\0';
-    admin_disk_count(survey, session, vm, &condition, reply);
+    admin_disk_count(survey, vm, reply);
 }
 
 static void count_vms(const struct admin_session *session, const struct registry *registry,
                       Tccp__StatusReply *reply)
 {
-    struct disk_survey survey = {.registry = registry};
+    struct disk_survey survey = {.session = session};
     const struct vm *vm;
     size_t cursor = 0;
 
@@ -77,6 +77,7 @@ static void count_vms(const struct admin_session *session, const struct registry
            vm_orders_unknown_next(session->tcd->vm_orders, &cursor)) {
         reply->vms_unknown++;
     }
+    admin_second_disks_count(&survey, reply);
     cursor = 0;
     while ((vm = registry_vm_next(registry, &cursor))) {
         if (!admin_may_see(session, vm)) {

@@ -61,6 +61,12 @@ enum admin_when {
     X(VM_DISK_ACCEPT, CUSTOMER, AT_ONCE, admin_vm_disk_accept)                                     \
     X(VM_RESIZE, CUSTOMER, AT_ONCE, admin_vm_resize)                                               \
     X(VM_DISK_RESIZE, CUSTOMER, AT_ONCE, admin_vm_disk_resize)                                     \
+    X(VM_DISK_ADD, CUSTOMER, AT_ONCE, admin_vm_disk_add)                                           \
+    X(VM_DISK_ATTACH, CUSTOMER, AT_ONCE, admin_vm_disk_attach)                                     \
+    X(VM_DISK_DETACH, CUSTOMER, AT_ONCE, admin_vm_disk_detach)                                     \
+    /* The state lets an operator remove only what a former customer has left. */                  \
+    X(DISK_REMOVE, CUSTOMER | OPERATOR, AT_ONCE, admin_disk_remove)                                \
+    X(DISKS_LIST, ENROLLED, CONFIRMED, admin_disks_list)                                           \
     X(VM_SNAPSHOT_CREATE, CUSTOMER, AT_ONCE, admin_vm_snapshot_create)                             \
     X(VM_SNAPSHOT_RESTORE, CUSTOMER, AT_ONCE, admin_vm_snapshot_restore)                           \
     X(VM_SNAPSHOT_DELETE, CUSTOMER, AT_ONCE, admin_vm_snapshot_delete)                             \

@@ -9,17 +9,21 @@
 
 #include <stdio.h>
 
-static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData id)
+/* *ret_disk_id: as a command has it. */
+static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData id,
+                                ProtobufCBinaryData disk, struct digest *ret_disk_id)
 {
-    return admin_has_guests(call, "snapshots") ? admin_find_vm(call, id) : NULL;
+    return admin_has_guests(call, "snapshots") && admin_disk_id(call, disk, ret_disk_id)
+               ? admin_find_vm(call, id)
+               : NULL;
 }
 
-/* number: that the caller was shown; 0: none. Whether there is such a snapshot at all is left to
- * the state, which knows a request that it has carried out before. */
-static enum status name_check(const struct vm *vm, const char *name, uint64_t number,
+/* number: that the caller was shown; 0: none. Whether there is such a snapshot or disk at all is
+ * left to the state, which knows a request that it has carried out before. disk may be NULL. */
+static enum status name_check(const struct disk *disk, const char *name, uint64_t number,
                               struct refusal *ret_refusal)
 {
-    const struct vm_snapshot *snapshot = snapshot_by_name(&vm->disk, name);
+    const struct vm_snapshot *snapshot = disk ? snapshot_by_name(disk, name) : NULL;
     struct typed_fault fault;
 
     if (!typed_is_valid(TYPED_NAME, name, &fault)) {
@@ -32,16 +36,16 @@ static enum status name_check(const struct vm *vm, const char *name, uint64_t nu
 }
 
 static void change(struct admin_call *call, enum command_kind kind, ProtobufCBinaryData id,
-                   const char *name, uint64_t number)
+                   ProtobufCBinaryData disk, const char *name, uint64_t number)
 {
-    const struct vm *vm = find_vm(call, id);
     struct command command = {.kind = kind};
+    const struct vm *vm = find_vm(call, id, disk, &command.vm.disk_id);
     struct refusal refusal;
 
     if (!vm) {
         return;
     }
-    if (name_check(vm, name, number, &refusal) != STATUS_OK) {
+    if (name_check(vm_disk_by_id(vm, &command.vm.disk_id), name, number, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
     }
@@ -53,32 +57,36 @@ void admin_vm_snapshot_create(struct admin_call *call)
 {
     const Tccp__VmSnapshotCreate *request = call->request->vm_snapshot_create;
 
-    change(call, COMMAND_SNAPSHOT_REQUESTED, request->vm, request->name, 0);
+    change(call, COMMAND_SNAPSHOT_REQUESTED, request->vm, request->disk, request->name, 0);
 }
 
 void admin_vm_snapshot_delete(struct admin_call *call)
 {
     const Tccp__VmSnapshotDelete *request = call->request->vm_snapshot_delete;
 
-    change(call, COMMAND_SNAPSHOT_DELETED, request->vm, request->name, request->number);
+    change(call, COMMAND_SNAPSHOT_DELETED, request->vm, request->disk, request->name,
+           request->number);
 }
 
 void admin_vm_restore_cancel(struct admin_call *call)
 {
-    const struct vm *vm = find_vm(call, call->request->vm_restore_cancel->vm);
+    const Tccp__VmRestoreCancel *request = call->request->vm_restore_cancel;
+    struct command command = {.kind = COMMAND_RESTORE_CANCELLED};
+    const struct vm *vm = find_vm(call, request->vm, request->disk, &command.vm.disk_id);
 
     if (vm) {
-        admin_change_vm(call, vm, &(struct command){.kind = COMMAND_RESTORE_CANCELLED});
+        admin_change_vm(call, vm, &command);
     }
 }
 
 /* --- a look ahead, so that no guest is stopped in vain; it permits nothing --- */
 
-static enum status foresee_restore(const struct vm *vm, const char *name,
+static enum status foresee_restore(const struct disk *disk, const char *name,
                                    struct refusal *ret_refusal)
 {
-    const struct vm_snapshot *snapshot = snapshot_by_name(&vm->disk, name),
-                             *wanted = snapshot_wanted(&vm->disk);
+    const struct vm_snapshot *snapshot = snapshot_by_name(disk, name);
+    const struct vm_snapshot *wanted = snapshot_wanted(disk);
+    const struct vm *vm = disk->vm;
 
     if (!snapshot) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "it has no snapshot named %s", name);
@@ -144,14 +152,17 @@ static void ticket_foreseen(void *argument, enum status status)
 
 static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *request)
 {
-    const struct vm *vm = find_vm(call, request->vm);
+    const struct disk *disk = admin_has_guests(call, "snapshots")
+                                  ? admin_find_disk(call, request->vm, request->disk)
+                                  : NULL;
+    const struct vm *vm = disk ? disk->vm : NULL;
     struct refusal refusal;
 
-    if (!vm) {
+    if (!disk) {
         return;
     }
-    if (name_check(vm, request->name, request->number, &refusal) != STATUS_OK ||
-        foresee_restore(vm, request->name, &refusal) != STATUS_OK) {
+    if (name_check(disk, request->name, request->number, &refusal) != STATUS_OK ||
+        foresee_restore(disk, request->name, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
     } else if (vm_has_ended(vm) || vm->stop_requested) {
         ticket_foreseen(call, STATUS_OK); /* no start follows */
@@ -169,6 +180,7 @@ void admin_vm_snapshot_restore(struct admin_call *call)
     if (request->only_check) {
         foresee(call, request);
     } else {
-        change(call, COMMAND_SNAPSHOT_RESTORED, request->vm, request->name, request->number);
+        change(call, COMMAND_SNAPSHOT_RESTORED, request->vm, request->disk, request->name,
+               request->number);
     }
 }

@@ -42,7 +42,6 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
 {
     const struct admin_session *session = call->session;
     const struct guest_condition condition = vm_orders_guest(session->tcd->vm_orders, vm);
-    const struct copy_progress copy = vm_orders_copy_progress(session->tcd->vm_orders, &vm->disk);
     const struct vm_guest *guest = &vm->guest;
 
     item->guest_version = vm->guest_version;
@@ -56,9 +55,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->rebooted_at_s = guest->rebooted_at_s;
     item->panicked_at_s = condition.panicked_at_s;
     item->network_problem = protobuf_string(condition.problem);
-    admin_disk_fill(survey, vm, &condition, item);
-    item->copied_size = copy.copied_size;
-    item->copy_size = copy.size;
+    admin_disk_fill(survey, vm, item);
     if (!digest_is_zero(&guest->traits.second_key)) {
         item->second_key = protobuf_data(digest_view(&guest->traits.second_key));
     }
@@ -98,13 +95,13 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
 enum {
     VMS_REPLY_COUNT_MAX = 4096,
     VMS_REPLY_CARD_COUNT_MAX = 8192,
-    VMS_REPLY_DISK_COUNT_MAX = 32, /* that are described: each costs a look at all nodes */
+    VMS_REPLY_DISK_COUNT_MAX = 32, /* that are described: a first one costs a look at all nodes */
+    VMS_REPLY_SECOND_DISK_COUNT_MAX = 1024,
     VMS_REPLY_SIZE_MAX = 3 * 1024 * 1024,
     VMS_UNKNOWN_COUNT_MAX = 1024,
 };
 
-/* Every VM where there is no word. */
-static bool is_meant(const char *word, const char *name, const struct digest *id)
+bool admin_word_means(const char *word, const char *name, const struct digest *id)
 {
     char text[HEX_SIZE(SHA256_SIZE)];
 
@@ -128,7 +125,7 @@ static void add_unknown(const struct admin_session *session, const char *word,
         const struct node *node = registry_node(registry, unknown->copy.node);
         Tccp__VmStatus *item = &items[reply->n_vms];
 
-        if (!is_meant(word, "", &unknown->copy.vm)) {
+        if (!admin_word_means(word, "", &unknown->copy.vm)) {
             continue;
         }
         reply->n_vms++;
@@ -170,47 +167,94 @@ static size_t size_of(const Tccp__VmStatus *item)
     enum {
         REST_SIZE_MAX = 512,
         CARD_SIZE_MAX = 160,
-        DISK_PART_SIZE_MAX = 1024,
+        DISK_NAME_SIZE_MAX = 96,
+        DISK_PART_SIZE_MAX = 1536,
         SNAPSHOT_PART_SIZE_MAX = CORE_DETAIL_LENGTH_MAX + 160
     };
+    size_t size = REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
+                  strlen(item->allow) + strlen(item->network_problem) + item->request.len +
+                  item->last_words.len + strlen(item->disk_problem) +
+                  item->n_second_disks * DISK_NAME_SIZE_MAX;
 
-    return REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
-           strlen(item->allow) + strlen(item->network_problem) + item->request.len +
-           item->last_words.len + strlen(item->disk_problem) +
-           (item->disk ? DISK_PART_SIZE_MAX + item->disk->n_snapshots * SNAPSHOT_PART_SIZE_MAX : 0);
+    for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
+        const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];
+
+        size += DISK_PART_SIZE_MAX + disk->n_snapshots * SNAPSHOT_PART_SIZE_MAX;
+    }
+    return size;
+}
+
+/* What the VMs of one answer point to, and how much of each is taken. */
+struct vm_parts {
+    struct admin_list cards, second_disks;
+    struct disk_item disks[VMS_REPLY_DISK_COUNT_MAX];
+    size_t card_count, second_count, disk_count;
+};
+
+static void vm_parts_free(struct vm_parts *parts)
+{
+    admin_list_free(&parts->cards);
+    admin_list_free(&parts->second_disks);
+}
+DEFINE_OWN_VALUE(vm_parts, vm_parts_free)
+
+static bool has_room(const struct vm_parts *parts, const struct vm *vm)
+{
+    return parts->card_count + vm->guest.card_count <= parts->cards.capacity &&
+           parts->second_count + vm->second_count <= parts->second_disks.capacity &&
+           parts->disk_count + 1 + vm->second_count <= ARRAY_SIZE(parts->disks);
+}
+
+static void fill_disks(struct disk_survey *survey, const struct vm *vm, bool describes,
+                       struct vm_parts *parts, Tccp__VmStatus *item)
+{
+    if (describes) {
+        item->disk = admin_disk_describe(survey, &vm->disk, &parts->disks[parts->disk_count++]);
+    }
+    item->second_disks = (Tccp__LastingDisk **)parts->second_disks.pointers + parts->second_count;
+    item->n_second_disks = vm->second_count;
+    parts->second_count += vm->second_count;
+    for (unsigned i = 0; i < vm->second_count; i++) {
+        const struct disk *disk = &vm->seconds[i]->disk;
+
+        if (describes) {
+            item->second_disks[i] =
+                admin_disk_describe(survey, disk, &parts->disks[parts->disk_count++]);
+        } else {
+            admin_disk_name(disk, item->second_disks[i]);
+        }
+    }
 }
 
 /* As many as one answer has room for. */
 static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStatus *items,
-                      const struct admin_list *cards, struct disk_item *disks,
-                      Tccp__VmsReply *reply)
+                      struct vm_parts *parts, Tccp__VmsReply *reply)
 {
     const struct registry *registry = tcd_registry(call->session->tcd);
     const char *word = call->request->vms_list->word;
-    struct disk_survey survey = {.registry = registry};
-    size_t card_count = 0, disk_count = 0, size = 0;
+    struct disk_survey survey = {.session = call->session};
     const struct vm *vm;
+    size_t size = 0;
 
     while ((vm = registry_vm_next(registry, &cursor))) {
         Tccp__VmStatus *item = &items[reply->n_vms];
 
-        if (!admin_may_see(call->session, vm) || !is_meant(word, vm->name.text, &vm->id)) {
+        if (!admin_may_see(call->session, vm) || !admin_word_means(word, vm->name.text, &vm->id)) {
             continue;
         }
         if (reply->n_vms == VMS_REPLY_COUNT_MAX || size > VMS_REPLY_SIZE_MAX ||
-            disk_count == VMS_REPLY_DISK_COUNT_MAX ||
-            card_count + vm->guest.card_count > cards->capacity) {
+            !has_room(parts, vm)) {
             reply->has_more = true;
             return;
         }
         fill_vm(call->session, item, vm);
         if (vm->guest_version >= GUEST_VERSION_SETUP) {
-            fill_guest(call, &survey, item, vm, cards->pointers + card_count);
+            fill_guest(call, &survey, item, vm, parts->cards.pointers + parts->card_count);
         }
-        if (*word && vm_disk_lasts(vm)) {
-            item->disk = admin_disk_describe(call->session, vm, &disks[disk_count++]);
+        if (vm_disk_lasts(vm)) {
+            fill_disks(&survey, vm, *word != '\0', parts, item);
         }
-        card_count += item->n_cards;
+        parts->card_count += item->n_cards;
         size += size_of(item);
         reply->n_vms++;
     }
@@ -223,8 +267,7 @@ void admin_vms_list(struct admin_call *call)
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__VmsReply reply = TCCP__VMS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
-    OWN(admin_list) struct admin_list cards = {0};
-    struct disk_item disks[VMS_REPLY_DISK_COUNT_MAX];
+    OWN(vm_parts) struct vm_parts parts = {.card_count = 0};
     struct hex_short unknown_names[VMS_UNKNOWN_COUNT_MAX];
     struct refusal refusal = {0};
     size_t cursor = 0;
@@ -241,10 +284,12 @@ void admin_vms_list(struct admin_call *call)
     }
     if (!admin_list_make(call, VMS_REPLY_COUNT_MAX + VMS_UNKNOWN_COUNT_MAX, sizeof(Tccp__VmStatus),
                          &list) ||
-        !admin_list_make(call, VMS_REPLY_CARD_COUNT_MAX, sizeof(struct card_item), &cards)) {
+        !admin_list_make(call, VMS_REPLY_CARD_COUNT_MAX, sizeof(struct card_item), &parts.cards) ||
+        !admin_list_make(call, VMS_REPLY_SECOND_DISK_COUNT_MAX, sizeof(Tccp__LastingDisk),
+                         &parts.second_disks)) {
         return;
     }
-    add_known(call, cursor, list.items, &cards, disks, &reply);
+    add_known(call, cursor, list.items, &parts, &reply);
     if (!reply.has_more && session->caller != CALLER_CUSTOMER) {
         add_unknown(session, request->word, list.items, unknown_names, &reply);
     }

@@ -19,11 +19,24 @@ const struct vm *admin_find_vm(struct admin_call *call, ProtobufCBinaryData name
 /* admin_propose(), of a command about this VM as it is now. */
 void admin_change_vm(struct admin_call *call, const struct vm *vm, struct command *command);
 
+/* The id of a second disk in a request; zeroes where there is none, which means the VM's first.
+ * False: the call was answered. */
+bool admin_disk_id(struct admin_call *call, ProtobufCBinaryData bytes, struct digest *ret_id);
+/* For what changes nothing: that disk of that VM, if the caller may act on it. NULL: the call was
+ * answered. */
+const struct disk *admin_find_disk(struct admin_call *call, ProtobufCBinaryData vm_id,
+                                   ProtobufCBinaryData disk_id);
+
+/* Does this word of a list mean what has that name and id? An empty one means all. */
+bool admin_word_means(const char *word, const char *name, const struct digest *id);
+
 /* The key that a customer has now. REFUSAL_NOT_FOUND for other names, and other users. */
 WARN_UNUSED enum status admin_find_customer(const struct registry *registry, const char *name,
                                             struct digest *ret_key_id, struct refusal *ret_refusal);
 
 /* This member leads, at LEVEL_GUESTS or later. False: the call was answered. `what`: "networks". */
 bool admin_has_guests(struct admin_call *call, const char *what);
+/* Likewise, at this level or later. */
+bool admin_has_level(struct admin_call *call, uint32_t needed, const char *what);
 
 #endif

@@ -1,147 +1,18 @@
-/* Requests about guests: who is shown what, and what a launch is told. The state is real, and what
- * is proposed is committed at once; who is answered is the test's. */
-#include "tcd/admin/admin_disks.h"
+/* Requests about guests: who is shown what, and what a launch is told. */
+#include "tests/unit/tcd/admin/admin_world.h"
 
-#include "tests/support/guest_fixture.h"
-#include "tests/support/vm.h"
-
-#include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/net/timer.h"
 #include "lib/protocol/disk_message.h"
 #include "lib/protocol/launch_request.h"
 #include "lib/protocol/vm_keys.h"
 #include "tcd/core/disk_snapshots.h"
-#include "tcd/nodes/node_server.h"
-#include "tcd/state/proposals.h"
-#include "tcd/vms/vm_orders.h"
 
 #include <stdlib.h>
 
-static struct {
-    struct fixture core;
-    struct vm_fixture *vm;
-    struct tcd tcd;
-    struct refusal refusal;
-    bool disk_lasts; /* in the next launch */
-    Tccp__AdminResponse *response;
-} world;
-
-const struct registry *machine_registry(const struct machine *machine)
-{
-    (void)machine;
-    return world.core.registry;
-}
-
-bool replica_is_leader(const struct replica *replica)
-{
-    (void)replica;
-    return true;
-}
-
-bool node_server_reaches(const struct node_server *server, uint64_t registration_id)
-{
-    (void)server, (void)registration_id;
-    return false;
-}
-
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
-{
-    (void)replica;
-    command->session = command->number = 0;
-    (void)fixture_do(&world.core, command);
-    done(argument, STATUS_OK, &world.core.outcome);
-}
-
-void admin_propose(struct admin_call *call, struct command *command)
-{
-    command->actor = call->session->key_id;
-    world.refusal.code = fixture_do(&world.core, command);
-}
-
-void admin_answer(struct admin_call *call, Tccp__AdminResponse *response)
-{
-    OWN(bytes) struct bytes bytes = {0};
-
-    (void)call;
-    assert_ok(protobuf_pack(&response->base, FRAME_SIZE_MAX, &bytes));
-    world.response = tccp__admin_response__unpack(NULL, bytes.size, bytes.data);
-}
-
-void admin_refuse(struct admin_call *call, const struct refusal *refusal)
-{
-    (void)call;
-    world.refusal = *refusal;
-}
-
-void vm_orders_release(struct vm_orders *orders, const struct digest *vm,
-                       enum order_purpose purpose)
-{
-    (void)orders, (void)vm, (void)purpose;
-}
-
-void vm_orders_look(struct vm_orders *orders, const struct digest *vm)
-{
-    (void)orders, (void)vm;
-}
-
-static int start(void **state)
-{
-    const struct digest seed = sha256(view_string("a seed"));
-
-    memset(&world, 0, sizeof world);
-    (void)vm_set_up(state);
-    world.vm = *state;
-    world.tcd.replica = (struct replica *)&world;
-    assert_ok(authority_create(&world.vm->scope, digest_view(&seed), &world.tcd.authority));
-    assert_ok(vm_orders_new(&world.tcd, &world.tcd.vm_orders));
-    fixture_start_guests(&world.core, 1);
-    return 0;
-}
-
-static int stop(void **state)
-{
-    tccp__admin_response__free_unpacked(world.response, NULL);
-    vm_orders_free(world.tcd.vm_orders);
-    authority_free(world.tcd.authority);
-    fixture_stop(&world.core);
-    return vm_tear_down(state);
-}
-
 TESTS_HAVE(.before_each = start, .after_each = stop);
 
-/* The name of the refusal; "none". */
-static const char *ask(struct digest key_id, void (*take)(struct admin_call *),
-                       Tccp__AdminRequest *request)
-{
-    const struct user *user = registry_user_by_key(world.core.registry, &key_id);
-    struct admin_session session = {.tcd = &world.tcd,
-                                    .caller = user->role == USER_CUSTOMER ? CALLER_CUSTOMER
-                                                                          : CALLER_OPERATOR,
-                                    .key_id = key_id};
-    Tccp__RequestId id = {.session = 1, .number = 1};
-
-    tccp__admin_response__free_unpacked(TAKE(world.response), NULL);
-    world.refusal = (struct refusal){.code = REFUSAL_NONE};
-    request->id = &id;
-    take(&(struct admin_call){.session = &session, .request = request});
-    request->id = NULL;
-    return refusal_name(world.refusal.code);
-}
-
 /* --- lists --- */
-
-static const Tccp__VmsReply *list(uint64_t caller, const char *word, bool whole, struct view after)
-{
-    Tccp__VmsList message = TCCP__VMS_LIST__INIT;
-
-    message.word = protobuf_string(word);
-    message.whole = whole;
-    message.after = protobuf_data(after);
-    (void)ask(fixture_key_id(caller), admin_vms_list, &(Tccp__AdminRequest){.vms_list = &message});
-    return world.response ? world.response->vms : NULL;
-}
-#define LIST(caller, word, whole) list(caller, word, whole, (struct view){0})
 
 static void launch_web(unsigned vm, uint64_t customer, uint64_t second)
 {
@@ -407,11 +278,12 @@ static const char *condition_of(unsigned vm)
 /* What the status counts of one VM, of whose guest its node says this. */
 static Tccp__StatusReply counted(unsigned vm, enum caller caller, const char *disk_problem)
 {
+    const struct admin_session session = {.tcd = &world.tcd, .caller = caller};
     Tccp__StatusReply reply = TCCP__STATUS_REPLY__INIT;
 
-    admin_disk_count(&(struct disk_survey){.registry = world.core.registry},
-                     &(struct admin_session){.caller = caller}, fixture_vm(&world.core, vm),
-                     &(struct guest_condition){.disk_problem = disk_problem}, &reply);
+    world.guest.problem = disk_problem;
+    admin_disk_count(&(struct disk_survey){.session = &session}, fixture_vm(&world.core, vm),
+                     &reply);
     return reply;
 }
 
@@ -495,17 +367,12 @@ TEST(who_waits_for_a_node_is_listed_and_counted)
 
 TEST(a_guest_that_waits_for_its_disk_or_its_size_is_listed)
 {
-    const struct vm *vm = launch_lasting(1, "");
-    struct disk_survey survey = {.registry = world.core.registry};
-    struct guest_condition guest = {.disk_size = FIXTURE_DISK_SIZE / 2, .disk_problem = ""};
-    Tccp__VmStatus item = TCCP__VM_STATUS__INIT;
-
-    admin_disk_fill(&survey, vm, &guest, &item);
-    assert_string_equal(item.disk_condition, "growing");
-    guest.disk_problem = "its folder is full";
-    admin_disk_fill(&survey, vm, &guest, &item);
-    assert_string_equal(item.disk_condition, "waits-for-disk");
-    assert_int_equal(counted(1, CALLER_CUSTOMER, guest.disk_problem).vms_disk_waiting, 1);
+    (void)launch_lasting(1, "");
+    world.guest.size = FIXTURE_DISK_SIZE / 2;
+    assert_string_equal(condition_of(1), "growing");
+    world.guest.problem = "its folder is full";
+    assert_string_equal(condition_of(1), "waits-for-disk");
+    assert_int_equal(counted(1, CALLER_CUSTOMER, world.guest.problem).vms_disk_waiting, 1);
 }
 
 static const char *accept_as(uint64_t caller, const struct vm *vm, const struct disk_state *state)

@@ -87,6 +87,12 @@ TEST(only_customers_decide_about_disks)
                          caller == CALLER_CUSTOMER);
         assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE),
                          caller == CALLER_CUSTOMER);
+        assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_DISK_ADD),
+                         caller == CALLER_CUSTOMER);
+        assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_DISK_ATTACH),
+                         caller == CALLER_CUSTOMER);
+        assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_DISK_DETACH),
+                         caller == CALLER_CUSTOMER);
         assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_EXPORT),
                          caller == CALLER_CUSTOMER);
         assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_RESTORE_CANCEL),

@@ -1,0 +1,75 @@
+/* The list of second disks, as each caller may see it. */
+#include "lib/base/protobuf.h"
+#include "tcd/admin/admin_disks.h"
+#include "tcd/admin/admin_list.h"
+#include "tcd/admin/admin_vms.h"
+#include "tcd/core/second_disks.h"
+
+enum { DISKS_REPLY_COUNT_MAX = 256 }; /* in one answer: each has 8 KiB at most */
+
+/* Leaves the cursor behind the disk that was shown last. False: there is none. */
+static bool list_go_on(const struct registry *registry, struct view after, size_t *cursor)
+{
+    const struct second_disk *second;
+
+    if (after.size == 0) {
+        return true;
+    }
+    while ((second = registry_second_disk_next(registry, cursor))) {
+        if (view_equal(digest_view(&second->disk.id), after)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_disks(const struct admin_call *call, size_t cursor, struct disk_item *items,
+                      Tccp__DisksReply *reply)
+{
+    const struct admin_session *session = call->session;
+    const char *word = call->request->disks_list->word;
+    struct disk_survey survey = {.session = session};
+    const struct second_disk *second;
+
+    while ((second = registry_second_disk_next(tcd_registry(session->tcd), &cursor))) {
+        Tccp__LastingDisk *item;
+
+        if (!admin_may_see_disk(session, second) ||
+            !admin_word_means(word, second->name.text, &second->disk.id)) {
+            continue;
+        }
+        if (reply->n_disks == DISKS_REPLY_COUNT_MAX) {
+            reply->has_more = true;
+            return;
+        }
+        item = admin_disk_describe(&survey, &second->disk, &items[reply->n_disks++]);
+        if (*word && session->caller == CALLER_CUSTOMER) {
+            item->deed = protobuf_data(bytes_view(&second->deed));
+        }
+    }
+}
+
+void admin_disks_list(struct admin_call *call)
+{
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__DisksReply reply = TCCP__DISKS_REPLY__INIT;
+    OWN(admin_list) struct admin_list list = {0};
+    struct refusal refusal;
+    size_t cursor = 0;
+
+    if (!list_go_on(tcd_registry(call->session->tcd),
+                    protobuf_view(call->request->disks_list->after), &cursor)) {
+        refusal =
+            refusal_make(REFUSAL_STALE_VERSION, "disks were forgotten meanwhile: list them anew");
+        admin_refuse(call, &refusal);
+        return;
+    }
+    if (!admin_list_make(call, DISKS_REPLY_COUNT_MAX, sizeof(struct disk_item), &list)) {
+        return;
+    }
+    add_disks(call, cursor, list.items, &reply);
+    reply.disks = (Tccp__LastingDisk **)list.pointers;
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DISKS;
+    response.disks = &reply;
+    admin_answer(call, &response);
+}
