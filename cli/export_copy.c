@@ -26,7 +26,7 @@ static bool is_of_an_export(const char *name)
 }
 
 /* Fine where there is none; other refusals are left to the caller. */
-static enum exit_code snapshot_drop(struct cli_session *session, const Tccp__VmStatus *vm,
+static enum exit_code snapshot_drop(struct cli_session *session, const struct listed_disk *disk,
                                     const char *name)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -34,7 +34,8 @@ static enum exit_code snapshot_drop(struct cli_session *session, const Tccp__VmS
     Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
     enum exit_code exit_code;
 
-    message.vm = vm->vm;
+    message.vm = disk->vm->vm;
+    message.disk = disk->status->id;
     message.name = protobuf_string(name);
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_DELETE;
     request.vm_snapshot_delete = &message;
@@ -44,29 +45,29 @@ static enum exit_code snapshot_drop(struct cli_session *session, const Tccp__VmS
 }
 
 static enum exit_code leftovers_drop(const struct cli *cli, struct cli_session *session,
-                                     const Tccp__VmStatus *vm)
+                                     const struct listed_disk *disk)
 {
     enum exit_code exit_code = EXIT_DONE;
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < vm->disk->n_snapshots; i++) {
-        const char *name = vm->disk->snapshots[i]->name;
+    for (size_t i = 0; exit_code == EXIT_DONE && i < disk->status->n_snapshots; i++) {
+        const char *name = disk->status->snapshots[i]->name;
 
         if (is_of_an_export(name)) {
             note(cli, "deleting the snapshot %s, which another export has left", name);
-            exit_code = snapshot_drop(session, vm, name);
+            exit_code = snapshot_drop(session, disk, name);
         }
     }
     return exit_code;
 }
 
 static enum exit_code snapshot_ask(const struct cli *cli, struct cli_session *session,
-                                   const Tccp__VmStatus *vm, struct export_copy *copy)
+                                   const struct listed_disk *disk, struct export_copy *copy)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotCreate create = TCCP__VM_SNAPSHOT_CREATE__INIT;
     uint8_t entropy[NAME_ENTROPY_SIZE];
-    enum exit_code exit_code = leftovers_drop(cli, session, vm);
+    enum exit_code exit_code = leftovers_drop(cli, session, disk);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -74,7 +75,8 @@ static enum exit_code snapshot_ask(const struct cli *cli, struct cli_session *se
     entropy_fill(entropy, sizeof entropy);
     (void)snprintf(copy->snapshot, sizeof copy->snapshot, EXPORT_SNAPSHOT_PREFIX "%s",
                    hex_short(VIEW_OF_ARRAY(entropy)).text);
-    create.vm = vm->vm;
+    create.vm = disk->vm->vm;
+    create.disk = disk->status->id;
     create.name = copy->snapshot;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
     request.vm_snapshot_create = &create;
@@ -84,17 +86,18 @@ static enum exit_code snapshot_ask(const struct cli *cli, struct cli_session *se
 }
 
 static enum exit_code snapshot_begin(const struct cli *cli, struct cli_session *session,
-                                     const Tccp__VmStatus *vm, struct export_copy *copy)
+                                     const struct listed_disk *disk, struct export_copy *copy)
 {
     const char *named = option_value(cli, "snapshot");
     enum exit_code exit_code;
 
     if (named) {
         (void)snprintf(copy->snapshot, sizeof copy->snapshot, "%s", named);
-        return snapshot_find(vm, named) ? EXIT_DONE : report_no_snapshot(cli, vm, named);
+        return snapshot_find(disk->status, named) ? EXIT_DONE
+                                                  : report_no_snapshot(cli, disk, named);
     }
     session_keep_refusals(session, true);
-    exit_code = snapshot_ask(cli, session, vm, copy);
+    exit_code = snapshot_ask(cli, session, disk, copy);
     session_keep_refusals(session, false);
     if (exit_code == EXIT_DONE || session_refusal(session) == REFUSAL_NONE) {
         return exit_code;
@@ -113,6 +116,7 @@ static enum exit_code report_deleted(const struct cli *cli, const struct export_
 
 struct awaiting {
     const struct cli *cli;
+    const struct listed_disk *disk;
     struct export_copy *copy;
 };
 
@@ -120,8 +124,13 @@ static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm
 {
     const struct awaiting *awaiting = argument;
     struct export_copy *copy = awaiting->copy;
-    const Tccp__SnapshotStatus *snapshot = snapshot_find(vm, copy->snapshot);
+    const Tccp__SnapshotStatus *snapshot;
+    struct listed_disk disk;
 
+    if (vm_disk_again(awaiting->cli, awaiting->disk, vm, &disk) != EXIT_DONE) {
+        return EXIT_FAILED;
+    }
+    snapshot = snapshot_find(disk.status, copy->snapshot);
     if (!snapshot) {
         return report_deleted(awaiting->cli, copy);
     }
@@ -134,14 +143,14 @@ static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm
     copy->number = snapshot->number;
     copy->taken_at_s = snapshot->created_at_s;
     copy->size = snapshot->size;
-    copy->size_max = vm->disk_size;
+    copy->size_max = disk.size;
     return EXIT_DONE;
 }
 
 static enum exit_code snapshot_await(const struct cli *cli, struct cli_session *session,
-                                     const Tccp__VmStatus *vm, struct export_copy *copy)
+                                     const struct listed_disk *disk, struct export_copy *copy)
 {
-    struct awaiting awaiting = {cli, copy};
+    struct awaiting awaiting = {cli, disk, copy};
     struct vm_subject subject;
     const struct vm_wait wait = {
         .subject = &subject,
@@ -151,23 +160,25 @@ static enum exit_code snapshot_await(const struct cli *cli, struct cli_session *
         .argument = &awaiting,
         .takes_end = true,
     };
-    const enum exit_code exit_code = vm_subject_of(cli, what, vm, &subject);
+    const enum exit_code exit_code = vm_subject_of(cli, what, disk->vm, &subject);
 
     return exit_code == EXIT_DONE ? vm_wait(cli, session, &wait) : exit_code;
 }
 
 /* --- the files --- */
 
-static enum exit_code files_ask(struct cli_session *session, const Tccp__VmStatus *vm,
+static enum exit_code files_ask(struct cli_session *session, const struct listed_disk *disk,
                                 const struct export_copy *copy, bool releases,
                                 Tccp__AdminResponse **ret_response)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmExport message = TCCP__VM_EXPORT__INIT;
 
-    message.vm = vm->vm;
+    message.vm = disk->vm->vm;
+    message.disk = disk->status->id;
     message.number = copy->number;
     message.release = releases;
+    message.knows_second_disks = true;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_EXPORT;
     request.vm_export = &message;
     return session_ask(session, SESSION_READ, releases ? "have the exported files removed" : what,
@@ -190,11 +201,11 @@ struct copy_sight {
 };
 
 static enum exit_code look_for_files(const struct cli *cli, struct cli_session *session,
-                                     const Tccp__VmStatus *vm, struct export_copy *copy,
+                                     const struct listed_disk *disk, struct export_copy *copy,
                                      struct copy_sight *sight)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const enum exit_code exit_code = files_ask(session, vm, copy, false, &response);
+    const enum exit_code exit_code = files_ask(session, disk, copy, false, &response);
     const Tccp__VmExportStatus *status;
 
     if (session_refusal(session) == REFUSAL_NOT_FOUND) {
@@ -222,7 +233,7 @@ static enum exit_code look_for_files(const struct cli *cli, struct cli_session *
 }
 
 static enum exit_code files_await(const struct cli *cli, struct cli_session *session,
-                                  const Tccp__VmStatus *vm, struct export_copy *copy)
+                                  const struct listed_disk *disk, struct export_copy *copy)
 {
     struct copy_sight sight = {.waits_for = ""};
     enum exit_code exit_code;
@@ -232,7 +243,7 @@ static enum exit_code files_await(const struct cli *cli, struct cli_session *ses
                         "try again, with a longer --timeout");
     session_keep_refusals(session, true);
     copy->is_asked_for = true;
-    while ((exit_code = look_for_files(cli, session, vm, copy, &sight)) == EXIT_DONE &&
+    while ((exit_code = look_for_files(cli, session, disk, copy, &sight)) == EXIT_DONE &&
            !copy->folder[0]) {
         (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000L * 1000}, NULL);
     }
@@ -243,41 +254,41 @@ static enum exit_code files_await(const struct cli *cli, struct cli_session *ses
 }
 
 enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
-                               const Tccp__VmStatus *vm, struct export_copy *copy)
+                               const struct listed_disk *disk, struct export_copy *copy)
 {
     const unsigned timeout_s = cli->timeout_s;
     enum exit_code exit_code;
 
     session_restart_timeout(session);
     session_heed_interruptions(session, true);
-    exit_code = snapshot_begin(cli, session, vm, copy);
+    exit_code = snapshot_begin(cli, session, disk, copy);
     if (exit_code == EXIT_DONE) {
         vm_wait_patiently(cli, session);
-        exit_code = snapshot_await(cli, session, vm, copy);
+        exit_code = snapshot_await(cli, session, disk, copy);
     }
     if (exit_code == EXIT_DONE) {
         session_restart_timeout(session);
-        exit_code = files_await(cli, session, vm, copy);
+        exit_code = files_await(cli, session, disk, copy);
     }
     session_heed_interruptions(session, false);
     cli->timeout_s = timeout_s;
     return exit_code;
 }
 
-void export_copy_end(const struct cli *cli, struct cli_session *session, const Tccp__VmStatus *vm,
-                     const struct export_copy *copy)
+void export_copy_end(const struct cli *cli, struct cli_session *session,
+                     const struct listed_disk *disk, const struct export_copy *copy)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     bool is_told;
 
     session_begin_anew(session);
     session_keep_refusals(session, true);
-    is_told = !copy->is_asked_for || files_ask(session, vm, copy, true, &response) == EXIT_DONE;
+    is_told = !copy->is_asked_for || files_ask(session, disk, copy, true, &response) == EXIT_DONE;
     if (!is_told) {
         note(cli, "warning: the exported files may stay in the node's folder for a day");
     }
     if (copy->owns_snapshot &&
-        (!is_told || snapshot_drop(session, vm, copy->snapshot) != EXIT_DONE)) {
+        (!is_told || snapshot_drop(session, disk, copy->snapshot) != EXIT_DONE)) {
         note(cli,
              "warning: the snapshot %s may be left: the next export deletes it, or `tccpctl vm "
              "snapshot delete`",

@@ -1,9 +1,9 @@
-/* Has a node put the files of a VM's snapshot into its folder for exports, and takes that back.
+/* Has a node put the files of a disk's snapshot into its folder for exports, and takes that back.
  * Failures are reported. */
 #ifndef TCCP_CLI_EXPORT_COPY_H
 #define TCCP_CLI_EXPORT_COPY_H
 
-#include "cli/vm.h"
+#include "cli/disk_find.h"
 
 #include "lib/protocol/disk_export.h"
 #include "lib/protocol/disk_state.h"
@@ -29,9 +29,9 @@ struct export_copy {
 /* Of --snapshot, or of one that it takes. *copy: zeroes, and for export_copy_end() in either case.
  */
 enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
-                               const Tccp__VmStatus *vm, struct export_copy *copy);
+                               const struct listed_disk *disk, struct export_copy *copy);
 /* Has the copy removed, and its own snapshot. Warns where that fails. */
-void export_copy_end(const struct cli *cli, struct cli_session *session, const Tccp__VmStatus *vm,
-                     const struct export_copy *copy);
+void export_copy_end(const struct cli *cli, struct cli_session *session,
+                     const struct listed_disk *disk, const struct export_copy *copy);
 
 #endif

@@ -12,6 +12,8 @@ cli_libcli_a_SOURCES = \
 	%D%/cluster.c \
 	%D%/commands.c %D%/commands.h \
 	%D%/completion.c \
+	%D%/disk_find.c %D%/disk_find.h \
+	%D%/disk_key.c %D%/disk_key.h \
 	%D%/disk_options.c %D%/disk_options.h \
 	%D%/documents.c %D%/documents.h \
 	%D%/ete.c \
@@ -37,6 +39,7 @@ cli_libcli_a_SOURCES = \
 	%D%/last_lines.c %D%/last_lines.h \
 	%D%/launch_record.c %D%/launch_record.h \
 	%D%/ledger.c %D%/ledger.h \
+	%D%/listed_disk.c %D%/listed_disk.h \
 	%D%/meter.c %D%/meter.h \
 	%D%/node.c %D%/node.h \
 	%D%/node_drain.c %D%/node_drain.h \
@@ -87,9 +90,11 @@ cli_libcli_a_SOURCES = \
 	%D%/vm_console_terminal.c %D%/vm_console_terminal.h \
 	%D%/vm_console_text.c %D%/vm_console_text.h \
 	%D%/vm_disk.c \
+	%D%/vm_disk_list.c \
 	%D%/vm_disk_text.c %D%/vm_disk_text.h \
 	%D%/vm_find.c \
 	%D%/vm_owner.c %D%/vm_owner.h \
+	%D%/vm_second_disk.c \
 	%D%/vm_snapshot.c %D%/vm_snapshot.h \
 	%D%/vm_snapshot_restore.c \
 	%D%/vm_ssh.c %D%/vm_ssh.h \

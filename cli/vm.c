@@ -40,6 +40,7 @@ static const struct column columns[] = {
     {"SECOND KEY", "second_key", COLUMN_WIDE},
     {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
     {"DISK LASTS", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
+    {"SECOND DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
     {NULL, NULL, 0},
 };
 
@@ -64,6 +65,8 @@ static const struct answer_rule vm_rules[] = {
     {"disk_condition", .show = SHOW_OR_NULL},
     {"disk_problem", .show = SHOW_NEVER},
     {"disk", .show = SHOW_NEVER},
+    {"second_disks", .show = SHOW_NEVER},
+    {"disk_name", .show = SHOW_OR_NULL},
     {"copied_size", .show = SHOW_IF_SET, .set_with = "copy_size"},
     {"copy_size", .show = SHOW_IF_SET},
     {"request", .show = SHOW_NEVER},
@@ -71,11 +74,11 @@ static const struct answer_rule vm_rules[] = {
     {0},
 };
 
-/* Its cards' addresses and networks as plain lists, and what it is waited for. */
+/* Its cards' addresses and networks, and its second disks, as plain lists. */
 static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStatus *vm)
 {
     struct value *object = answer_plan_value(plan, &vm->base);
-    struct value *addresses = value_list(), *networks = value_list();
+    struct value *addresses = value_list(), *networks = value_list(), *disks = value_list();
 
     for (size_t i = 0; i < vm->n_cards; i++) {
         const char *const both[] = {vm->cards[i]->address, vm->cards[i]->address6};
@@ -87,8 +90,12 @@ static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStat
             }
         }
     }
+    for (size_t i = 0; i < vm->n_second_disks; i++) {
+        value_add(disks, value_string(vm->second_disks[i]->name));
+    }
     value_set(object, "addresses", addresses);
     value_set(object, "networks", networks);
+    value_set(object, "second_disks", disks);
     return object;
 }
 
@@ -175,9 +182,10 @@ static enum exit_code last_lines_print(const struct cli *cli, const struct value
  * none for files that cannot be accepted. */
 static void next_set(struct value *object, const Tccp__VmStatus *vm)
 {
+    const struct listed_disk disk = listed_disk_remarked(vm);
     struct refusal refusal;
     const bool has_next =
-        vm->disk && *vm->disk->next && (vm->disk->found || !vm_disk_refusal(vm, &refusal));
+        vm->disk && *vm->disk->next && (disk.status->found || !disk_refusal(&disk, &refusal));
 
     if (has_next) {
         value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
@@ -285,7 +293,7 @@ const struct cli_command vm_commands[] = {
      "--wait until it was reset.",
      vm_power_options, vm_reboot},
     {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
-     "Its policy must allow it; its owner and operators may ask. A local disk and its snapshots\n"
+     "Its policy must allow it; its owner and operators may ask. Local disks and their snapshots\n"
      "are copied while the guest goes on. With --wait until it runs there; ends with 1 where it\n"
      "was not moved, with 6 where that is not decided within --timeout (10m after the last\n"
      "progress).",
@@ -303,8 +311,10 @@ const struct cli_command vm_commands[] = {
      "stop that is under way is waited for first.",
      vm_start_options, vm_start},
     {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, and its disk, for good",
-     "Its snapshots go with it. Says what is lost and asks, unless --yes. Operators may also\n"
-     "have a VM destroyed that the coordinator does not know (`unknown`).",
+     "Its snapshots go with it; its second disks stay, detached. Says what is lost and asks, "
+     "unless\n"
+     "--yes. Operators may also have a VM destroyed that the coordinator does not know "
+     "(`unknown`).",
      NULL, vm_delete_run},
     {0},
 };

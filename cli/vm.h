@@ -23,6 +23,11 @@ static inline bool vm_has_ended(const Tccp__VmStatus *vm)
     return vm_is_in(vm, "stopped") || vm_is_in(vm, "lost") || vm_is_in(vm, "deleted");
 }
 
+/* Could it be a name or an id at all? Pure. */
+bool word_may_name(const char *word);
+/* In hexadecimal, and with enough digits to mean it. Pure. */
+bool id_begins_with(struct view id, const char *word);
+
 /* The VM that a word names: a name, an id in hexadecimal, or the beginning of one (8 digits at
  * least). Live ones go before deleted ones, then those that the caller (a key id) launched before
  * others. NULL where there is none, or more than one. Pure. */
@@ -106,6 +111,10 @@ enum exit_code vm_wait_for_stop(struct cli *cli, struct cli_session *session,
 /* Likewise until a start is. */
 enum exit_code vm_wait_for_start(struct cli *cli, struct cli_session *session,
                                  const struct vm_subject *subject, const char *hint);
+/* For a change that only a VM which runs or has ended takes: waits, likewise, until a stop or a
+ * start that is under way is over. */
+enum exit_code vm_wait_for_rest(struct cli *cli, struct cli_session *session, const char *what,
+                                const Tccp__VmStatus *vm, bool *ret_has_ended);
 
 /* --- proofs --- */
 

@@ -13,6 +13,7 @@ static const char what[] = "export the VM";
 struct vm_backup {
     struct cli_session *session;
     struct owned_vm vm;
+    struct listed_disk first;
     struct backup_settings settings;
     struct value *made; /* once it is */
 };
@@ -57,7 +58,15 @@ static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backu
         exit_code = vm_owner_open(cli, backup->session, argument_at(cli, 0), &backup->vm);
     }
     if (exit_code == EXIT_DONE) {
+        backup->first = listed_disk_first(backup->vm.status);
         exit_code = vm_lasting_check(cli, what, backup->vm.status);
+    }
+    if (exit_code == EXIT_DONE && backup->vm.status->n_second_disks) {
+        struct cli telling = *cli;
+
+        telling.quiet = false;
+        note(&telling, "warning: this has the first disk of %s only, and NOT its second disks: %s",
+             backup->vm.name, second_disk_names_of(backup->vm.status).text);
     }
     return exit_code == EXIT_DONE ? settings_take(cli, backup) : exit_code;
 }
@@ -106,7 +115,7 @@ static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, co
         exit_code = backup_take_image(cli, &backup->vm, &work, &base_fd);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = export_copy_get(cli, backup->session, backup->vm.status, copy);
+        exit_code = export_copy_get(cli, backup->session, &backup->first, copy);
     }
     if (exit_code == EXIT_DONE) {
         backup->settings.policy = copy->policy;
@@ -137,7 +146,7 @@ static enum exit_code backup_make(struct cli *cli, struct vm_backup *backup, con
     const sigset_t before = interruptions_hold();
     const enum exit_code exit_code = backup_write(cli, backup, folder, &copy);
 
-    export_copy_end(cli, backup->session, backup->vm.status, &copy);
+    export_copy_end(cli, backup->session, &backup->first, &copy);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     return exit_code;
 }

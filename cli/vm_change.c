@@ -349,7 +349,10 @@ static enum exit_code delete_confirm(const struct cli *cli)
                        ", and its disk of %s is erased with all that it ever wrote%s%s",
                        size_show(vm->disk_size).text,
                        vm->disk && vm->disk->n_snapshots ? ", and with its snapshots: " : "",
-                       snapshot_names_of(vm).text);
+                       snapshot_names_of(listed_disk_first(vm).status).text);
+    }
+    if (vm && vm->n_second_disks) {
+        note(cli, "Its second disks are detached, and stay: %s.", second_disk_names_of(vm).text);
     }
     (void)snprintf(question, sizeof question, "Delete %s? It can never be started again%s; go on",
                    argument_at(cli, 0), loss);
@@ -390,7 +393,13 @@ enum exit_code vm_delete_run(struct cli *cli)
          "says so until then",
          vm->name);
     if (vm->disk && vm->disk->n_snapshots) {
-        note(cli, "its snapshots go with it: %s", snapshot_names_of(vm).text);
+        note(cli, "its snapshots go with it: %s", snapshot_names_of(vm->disk).text);
+    }
+    if (vm->n_second_disks) {
+        note(cli,
+             "its second disks stay, detached, and count in the quota until `tccpctl vm disk "
+             "remove`: %s",
+             second_disk_names_of(vm).text);
     }
     return EXIT_DONE;
 }

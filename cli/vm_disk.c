@@ -1,10 +1,9 @@
-/* `vm disk`: a VM's disk as the coordinator remembers it, and what its owners decide about it. */
+/* `vm disk`: its verbs, and the two that serve any disk of a VM. */
 #include "cli/commands.h"
+#include "cli/disk_find.h"
 #include "cli/disk_options.h"
-#include "cli/output.h"
 #include "cli/perimeter.h"
 #include "cli/size_text.h"
-#include "cli/vm.h"
 #include "cli/vm_disk_text.h"
 
 #include "lib/base/protobuf.h"
@@ -12,114 +11,23 @@
 
 #include <stdio.h>
 
-enum exit_code vm_lasting_check(const struct cli *cli, const char *what, const Tccp__VmStatus *vm)
-{
-    struct refusal refusal;
-
-    if (vm->disk_lasts && vm->disk) {
-        return EXIT_DONE;
-    }
-    refusal = refusal_make(REFUSAL_WRONG_STATE,
-                           "%s has no disk that lasts: it was launched with --ephemeral, or the "
-                           "client, members or nodes were of an earlier release",
-                           vm->name);
-    return report_refusal_with(cli, what, &refusal,
-                               "a VM that is launched once all are upgraded has one");
-}
-
-/* --- list --- */
-
-/* Keys `prefix`writer and so on; null where there is no such state. */
-static void state_set(struct value *object, const char *prefix, const Tccp__DiskState *message)
-{
-    static const char *const names[] = {"writer", "sequence", "chain", "closed"};
-    struct disk_state state = {0};
-    const bool is_there = disk_state_of_message(message, &state);
-    struct value *const values[] = {
-        is_there ? value_number(state.writer) : value_null(),
-        is_there ? value_number(state.sequence) : value_null(),
-        is_there ? value_hex(digest_view(&state.chain)) : value_null(),
-        is_there ? value_bool(state.closed) : value_null(),
-    };
-
-    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        char key[32];
-
-        (void)snprintf(key, sizeof key, "%s%s", prefix, names[i]);
-        value_set(object, key, values[i]);
-    }
-}
-
-static struct value *size_value(uint64_t size)
-{
-    return size ? value_number(size) : value_null();
-}
-
-static struct value *disk_value(const Tccp__VmStatus *vm)
-{
-    static const Tccp__LastingDisk none = TCCP__LASTING_DISK__INIT;
-    const Tccp__LastingDisk *disk = vm->disk ? vm->disk : &none;
-    struct value *object = value_object();
-    struct disk_text remark;
-
-    value_set_string(object, "name", vm->name);
-    value_set(object, "size", size_value(vm->disk_size));
-    value_set(object, "guest_size", size_value(disk->guest_size));
-    value_set_bool(object, "lasts", vm->disk_lasts);
-    value_set_string(object, "place", !vm->disk ? NULL : disk->shared ? "shared" : "local");
-    value_set_string(object, "storage", *disk->storage ? disk->storage : NULL);
-    value_set_string(object, "node", *disk->node ? disk->node : NULL);
-    state_set(object, "", disk->state);
-    state_set(object, "found_", disk->found);
-    value_set_number(object, "snapshot_count", disk->n_snapshots);
-    value_set_string(object, "restore", *disk->restore ? disk->restore : NULL);
-    value_set_string(object, "condition", *vm->disk_condition ? vm->disk_condition : NULL);
-    value_set_string(object, "detail", vm_disk_remark(vm, &remark) ? remark.text : NULL);
-    return object;
-}
-
-static enum exit_code vm_disk_list(struct cli *cli)
-{
-    static const struct column columns[] = {
-        {"NAME", "name", 0},
-        {"SIZE", "size", COLUMN_BYTES},
-        {"LASTS", "lasts", 0},
-        {"PLACE", "place", 0},
-        {"WRITES", "sequence", 0},
-        {"CLOSED", "closed", 0},
-        {"FOUND", "found_sequence", 0},
-        {"SNAPSHOTS", "snapshot_count", 0},
-        {"DETAIL", "detail", 0},
-        {"GUEST SEES", "guest_size", COLUMN_WIDE | COLUMN_BYTES},
-        {"STORAGE", "storage", COLUMN_WIDE},
-        {"NODE", "node", COLUMN_WIDE},
-        {"WRITER", "writer", COLUMN_WIDE},
-        {"CHAIN", "chain", COLUMN_WIDE},
-        {NULL, NULL, 0},
-    };
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    OWN(value) struct value *list = value_list();
-    const Tccp__VmStatus *vm;
-    const enum exit_code exit_code = vm_look_up_once(cli, &response, &vm);
-
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    if (!vm->disk_lasts) {
-        note(cli, "the disk of %s does not last: each start begins from its image", vm->name);
-    }
-    value_add(list, disk_value(vm));
-    return output_list(cli, list, columns);
-}
-
 /* --- resize --- */
+
+struct growth {
+    const struct cli *cli;
+    struct listed_disk disk;
+    uint64_t size;
+};
 
 static enum exit_code look_for_size(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
 {
-    const uint64_t *size = argument;
+    const struct growth *growth = argument;
+    struct listed_disk disk;
+    const enum exit_code exit_code = vm_disk_again(growth->cli, &growth->disk, vm, &disk);
 
-    *ret_is_over = vm_has_ended(vm) || (vm->disk && vm->disk->guest_size >= *size);
-    return EXIT_DONE;
+    *ret_is_over =
+        exit_code == EXIT_DONE && (vm_has_ended(vm) || disk.status->guest_size >= growth->size);
+    return exit_code;
 }
 
 static enum exit_code vm_disk_resize(struct cli *cli)
@@ -131,6 +39,7 @@ static enum exit_code vm_disk_resize(struct cli *cli)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDiskResize resize = TCCP__VM_DISK_RESIZE__INIT;
     struct vm_subject subject;
+    struct listed_disk disk;
     const Tccp__VmStatus *vm;
     enum exit_code exit_code = disk_size_read(cli, "SIZE", argument_at(cli, 1), &resize.size);
 
@@ -143,14 +52,15 @@ static enum exit_code vm_disk_resize(struct cli *cli)
         exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_lasting_check(cli, what, vm);
+        exit_code = vm_disk_choose(cli, what, vm, &disk);
     }
-    if (exit_code == EXIT_DONE && resize.size < vm->disk_size) {
-        exit_code = report(cli, EXIT_FAILED, "SIZE is the whole new size, not what is added",
-                           "cannot %s: it has %s, and never gets smaller", what,
-                           size_show(vm->disk_size).text);
+    if (exit_code == EXIT_DONE && resize.size < disk.size) {
+        exit_code =
+            report(cli, EXIT_FAILED, "SIZE is the whole new size, not what is added",
+                   "cannot %s: it has %s, and never gets smaller", what, size_show(disk.size).text);
     }
     if (exit_code == EXIT_DONE) {
+        resize.disk = disk.status->id;
         exit_code =
             vm_change_listed(cli, session, what, vm, &request, &resize.vm, &subject, &response);
     }
@@ -163,51 +73,70 @@ static enum exit_code vm_disk_resize(struct cli *cli)
                         .until = "sees the new size",
                         .hint = "it goes on: `tccpctl vm disk list` shows what becomes of it",
                         .look = look_for_size,
-                        .argument = &resize.size,
+                        .argument = &(struct growth){cli, disk, resize.size},
                         .takes_end = true,
                     });
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    note(cli,
-         "the disk of %s grows to %s%s; partition and file system are the guest's to grow, as "
-         "cloud-init does at each boot",
-         subject.name, size_show(resize.size).text, vm_has_ended(vm) ? " at its next start" : "");
+    note(cli, "%s grows to %s%s; partition and file system are the guest's to grow%s",
+         listed_disk_title(&disk).text, size_show(resize.size).text,
+         vm_has_ended(vm) ? " at its next start" : "",
+         *disk.name ? "" : ", as cloud-init does at each boot");
     return done_show(cli, response->done);
 }
 
 /* --- accept --- */
 
+static enum exit_code report_nothing_found(const struct cli *cli, const char *what,
+                                           const struct listed_disk *disk)
+{
+    const struct listed_disk other = listed_disk_remarked(disk->vm);
+    char hint[3 * sizeof(struct disk_words)];
+    struct refusal refusal;
+
+    if (disk_refusal(disk, &refusal)) {
+        return report_refusal_with(cli, what, &refusal, disk_refusal_hint(disk, refusal.code).text);
+    }
+    refusal = refusal_make(REFUSAL_WRONG_STATE, "no start of %s has found another state%s",
+                           disk->vm->name, disk->vm->n_second_disks ? " of this disk" : "");
+    if (!other.status->found) {
+        return report_refusal_with(cli, what, &refusal,
+                                   "`tccpctl vm start` has its node look at the files");
+    }
+    (void)snprintf(hint, sizeof hint, "%s was refused: `tccpctl vm disk accept %s%s`",
+                   listed_disk_title(&other).text, disk->vm->name, listed_disk_option(&other).text);
+    return report_refusal_with(cli, what, &refusal, hint);
+}
+
 static enum exit_code accept_confirm(const struct cli *cli, const char *what,
-                                     const Tccp__VmStatus *vm)
+                                     const struct listed_disk *disk)
 {
     static const char left_behind[] = "This is the copy that its last migration left behind. If "
                                       "the guest has run on the new node "
                                       "unheard, all that it wrote there is lost.";
     struct disk_state remembered, found;
-    struct refusal refusal;
-    char question[REQUEST_NAME_LENGTH_MAX + 128];
+    char question[sizeof(struct disk_words) + 64];
     struct cli telling = *cli;
 
-    if (!disk_state_of_message(vm->disk->state, &remembered) ||
-        !disk_state_of_message(vm->disk->found, &found)) {
-        if (vm_disk_refusal(vm, &refusal)) {
-            return report_refusal(cli, what, &refusal);
-        }
-        refusal =
-            refusal_make(REFUSAL_WRONG_STATE, "no start of %s has found another state", vm->name);
-        return report_refusal_with(cli, what, &refusal,
-                                   "`tccpctl vm start` has its node look at the files");
+    if (!disk_state_of_message(disk->status->state, &remembered) ||
+        !disk_state_of_message(disk->status->found, &found)) {
+        return report_nothing_found(cli, what, disk);
     }
     /* Nobody is asked without being told what about. */
     telling.quiet &= cli->assume_yes;
     note(&telling, "remembered: %s\nfound:      %s\n%s", disk_state_show(&remembered).text,
          disk_state_show(&found).text,
-         vm->disk->found_left_behind
+         disk->status->found_left_behind
              ? left_behind
-             : disk_accept_price(&remembered, &found, refusal_of_name(vm->disk_condition)).text);
-    (void)snprintf(question, sizeof question, "Have %s go on from the found state", vm->name);
+             : disk_accept_price(&remembered, &found, refusal_of_name(disk->condition)).text);
+    if (disk->status->found_left_behind && disk->vm->n_second_disks) {
+        note(&telling, "Its second disks go back with it: %s.",
+             second_disk_names_of(disk->vm).text);
+    }
+    (void)snprintf(question, sizeof question, "Have %s go on from the found state",
+                   listed_disk_holder(disk).text);
     return confirm(cli, question);
 }
 
@@ -218,21 +147,23 @@ static enum exit_code vm_disk_accept(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDiskAccept accept = TCCP__VM_DISK_ACCEPT__INIT;
+    struct listed_disk disk;
     const Tccp__VmStatus *vm;
     enum exit_code exit_code = vm_look_up_once(cli, &vms, &vm);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_lasting_check(cli, what, vm);
+        exit_code = vm_disk_choose(cli, what, vm, &disk);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = accept_confirm(cli, what, vm);
+        exit_code = accept_confirm(cli, what, &disk);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
     /* This VM and this state, whatever has happened while its owner thought about it. */
     accept.vm = vm->vm;
-    accept.found = vm->disk->found;
+    accept.disk = disk.status->id;
+    accept.found = disk.status->found;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_ACCEPT;
     request.vm_disk_accept = &accept;
     exit_code =
@@ -246,21 +177,44 @@ static enum exit_code vm_disk_accept(struct cli *cli)
 
 /* --- the commands --- */
 
+OPTIONS(vm_disk_options) = {DISK_OPTION, OPTIONS_END};
+OPTIONS(vm_disk_list_options) = {
+    {"all", 'a', NULL, "removed ones too, until their files are erased"},
+    OPTIONS_END,
+};
+
 const struct cli_command vm_disk_commands[] = {
-    {"vm", "disk list", "NAME|ID", 1, 1,
-     "show a VM's disk, and what the coordinator remembers of it",
-     "WRITES counts all writes to it, as of the last renewal of its node's lease; it is CLOSED "
-     "after\n"
-     "a clean stop. FOUND is what the files had instead, where a start refused them.",
-     NULL, vm_disk_list},
+    {"vm", "disk list", "[NAME|ID]", 0, 1, "list the disks of a VM, or all second disks",
+     "WRITES counts all writes to one, as of the last renewal of its node's lease; it is CLOSED\n"
+     "after a clean stop. FOUND is what the files had instead, where a start refused them.",
+     vm_disk_list_options, vm_disk_list},
+    {"vm", "disk add", "NAME|ID DISK SIZE", 3, 3, "give a VM a new, empty second disk",
+     "The guest sees it as /dev/disk/by-id/virtio-DISK: at once if it runs, else from its next\n"
+     "start on. DISK is its name among the customer's own, of up to 20 letters, digits, - _ and .\n"
+     "It has a key of its own, lies where the VM's first disk does, and outlives the VM. A VM has\n"
+     "up to 7. Only its owners may ask. With --wait until a running guest has it.",
+     NULL, vm_disk_add},
+    {"vm", "disk attach", "NAME|ID DISK", 2, 2, "give a VM a second disk that is detached",
+     "DISK is its name or id. It has to lie where the VM's first disk does: on the same node, or\n"
+     "in the same shared folder. Only who owns both may ask, and all owners of the VM can read it\n"
+     "then. With --wait until a running guest has it.",
+     NULL, vm_disk_attach},
+    {"vm", "disk detach", "NAME|ID DISK", 2, 2, "take a second disk from a VM that is stopped",
+     "It keeps what it holds, and its snapshots. A stop that is under way is waited for. Only\n"
+     "owners may ask.",
+     NULL, vm_disk_detach},
+    {"vm", "disk remove", "DISK", 1, 1, "erase a second disk that is detached, for good",
+     "DISK is its name or id. Its snapshots go with it. Says what is lost and asks, unless --yes.\n"
+     "Its owners may ask, and operators once its customer is no user any more.",
+     NULL, vm_disk_remove},
     {"vm", "disk resize", "NAME|ID SIZE", 2, 2, "make a VM's lasting disk larger",
      "SIZE is the new size, as in 20G. A running guest sees it at once, a stopped one at its next\n"
      "start. Only its owners may ask. With --wait until a running guest has it.",
-     NULL, vm_disk_resize},
+     vm_disk_options, vm_disk_resize},
     {"vm", "disk accept", "NAME|ID", 1, 1, "go on from a disk that was refused as older or newer",
      "Shows the state that the coordinator remembers, the one that the last start found, and what\n"
      "is lost. Asks, unless --yes. Only its owners may ask, and the audit log keeps it. Then\n"
      "`vm start` takes these files.",
-     NULL, vm_disk_accept},
+     vm_disk_options, vm_disk_accept},
     {0},
 };

@@ -20,48 +20,73 @@ PRINTF_LIKE(1, 2) static struct disk_text text_make(const char *format, ...)
     return made;
 }
 
-static bool is_in(const Tccp__VmStatus *vm, const char *condition)
+static bool is_in(const struct listed_disk *disk, const char *condition)
 {
-    return strcmp(vm->disk_condition, condition) == 0;
+    return strcmp(disk->condition, condition) == 0;
 }
 
-/* What follows the refusal's name in the detail; all of it where that is not there. */
-static const char *words_of_node(const Tccp__VmStatus *vm)
+static bool state_is(const struct listed_disk *disk, const char *state)
 {
-    const char *at = strstr(vm->detail, vm->disk_condition);
+    return disk->vm && strcmp(disk->vm->state, state) == 0;
+}
+
+/* --- a disk that was refused --- */
+
+/* What follows the refusal's name in the VM's detail; all of it where that is not there. */
+static const char *words_of_node(const struct listed_disk *disk)
+{
+    const char *detail = disk->vm ? disk->vm->detail : "", *at = strstr(detail, disk->condition);
 
     if (!at) {
-        return vm->detail;
+        return detail;
     }
-    at += strlen(vm->disk_condition);
+    at += strlen(disk->condition);
     return at + strspn(at, ": ");
 }
 
-static const char *next_after(enum refusal_code code)
+bool disk_refusal(const struct listed_disk *disk, struct refusal *ret_refusal)
 {
-    if (code == REFUSAL_DISK_OLDER) {
-        return "have its last files brought back and `tccpctl vm start` it, or `tccpctl vm disk "
-               "accept`";
-    }
-    if (code == REFUSAL_DISK_NEWER) {
-        return "if the coordinator was recovered, `tccpctl vm disk accept`";
-    }
-    return code == REFUSAL_DISK_CHANGED || code == REFUSAL_DISK_MISSING
-               ? "have its last files brought back, and `tccpctl vm start` it"
-               : NULL;
-}
+    const enum refusal_code code = refusal_of_name(disk->condition);
+    const char *words = words_of_node(disk);
 
-bool vm_disk_refusal(const Tccp__VmStatus *vm, struct refusal *ret_refusal)
-{
-    const enum refusal_code code = refusal_of_name(vm->disk_condition);
-    const char *words = words_of_node(vm);
-
-    if (!next_after(code)) {
+    if (code != REFUSAL_DISK_OLDER && code != REFUSAL_DISK_NEWER && code != REFUSAL_DISK_CHANGED &&
+        code != REFUSAL_DISK_MISSING) {
         return false;
     }
-    *ret_refusal = refusal_make(code, "%s%s%s", vm->disk_condition, *words ? ": " : "", words);
+    *ret_refusal = refusal_make(code, "%s%s%s%s%s", disk->name, *disk->name ? ": " : "",
+                                disk->condition, *words ? ": " : "", words);
     return true;
 }
+
+static struct disk_text next_after(const struct listed_disk *disk, enum refusal_code code)
+{
+    const struct disk_words option = listed_disk_option(disk);
+
+    if (code == REFUSAL_DISK_OLDER) {
+        return text_make("have its last files brought back and `tccpctl vm start` it, or `tccpctl "
+                         "vm disk accept%s`",
+                         option.text);
+    }
+    if (code == REFUSAL_DISK_NEWER) {
+        return text_make("if the coordinator was recovered, `tccpctl vm disk accept%s`",
+                         option.text);
+    }
+    return text_make("have its last files brought back%s, and `tccpctl vm start` it",
+                     *disk->name ? " or `tccpctl vm disk detach` that disk" : "");
+}
+
+struct disk_text disk_refusal_hint(const struct listed_disk *disk, enum refusal_code code)
+{
+    if (*disk->status->restore) {
+        return text_make("those are a snapshot's files: have them brought back and `tccpctl vm "
+                         "start` it, restore another snapshot, or `tccpctl vm snapshot "
+                         "cancel-restore%s`",
+                         listed_disk_option(disk).text);
+    }
+    return *disk->name ? next_after(disk, code) : text_make("%s", refusal_hint(code));
+}
+
+/* --- what is going on --- */
 
 struct disk_text disk_copying_show(uint64_t copied_size, uint64_t size)
 {
@@ -70,73 +95,123 @@ struct disk_text disk_copying_show(uint64_t copied_size, uint64_t size)
 }
 
 /* "`what`: 1G of 3G", where its node has said that. */
-static struct disk_text copying_remark(const Tccp__VmStatus *vm, const char *what)
+static struct disk_text copying_remark(const struct listed_disk *disk, const char *what)
 {
-    return vm->copy_size
-               ? text_make("%s: %s", what, disk_copying_show(vm->copied_size, vm->copy_size).text)
-               : text_make("%s", what);
+    return disk->copy_size ? text_make("%s: %s", what,
+                                       disk_copying_show(disk->copied_size, disk->copy_size).text)
+                           : text_make("%s", what);
+}
+
+/* "its disk", "its disk data"; "it" where no VM is spoken of. */
+static struct disk_text subject_of(const struct listed_disk *disk)
+{
+    return disk->vm ? text_make("its disk%s%s", *disk->name ? " " : "", disk->name)
+                    : text_make("it");
 }
 
 /* Only who asks for one VM is told which snapshot it is. */
-static struct disk_text restore_remark(const Tccp__VmStatus *vm)
+static struct disk_text restore_remark(const struct listed_disk *disk)
 {
-    const char *name = vm->disk ? vm->disk->restore : "";
-    const struct disk_text what =
-        text_make("its disk goes back to %s%s", *name ? "the snapshot " : "a snapshot", name);
+    const char *name = disk->status->restore;
+    const struct disk_text what = text_make("%s goes back to %s%s", subject_of(disk).text,
+                                            *name ? "the snapshot " : "a snapshot", name);
 
-    return strcmp(vm->state, "launching") == 0 ? copying_remark(vm, what.text)
-                                               : text_make("%s at its next start", what.text);
+    return state_is(disk, "launching") ? copying_remark(disk, what.text)
+                                       : text_make("%s at its next start", what.text);
+}
+
+static const char *next_after_node_gone(const struct listed_disk *disk)
+{
+    if (state_is(disk, "deleted") || disk->status->removed) {
+        return "an operator has to wipe it";
+    }
+    return disk->vm || disk->status->vm.len > 0 ? "`tccpctl vm delete` gives it up"
+                                                : "`tccpctl vm disk remove` gives it up";
+}
+
+/* What the VM's detail would add nothing to. "": the disk is in no such condition. */
+static struct disk_text remark_alone(const struct listed_disk *disk)
+{
+    if (is_in(disk, "waits-for-disk")) {
+        return text_make("stands still: %s%s%s; it goes on by itself once an operator has mended "
+                         "that",
+                         disk->name, *disk->name ? ": " : "", disk->problem);
+    }
+    if (is_in(disk, "erasing")) {
+        return text_make("its %sfiles are erased as soon as a node reaches them",
+                         disk->vm ? "disk's " : "");
+    }
+    if (is_in(disk, "moving")) {
+        return copying_remark(disk, !disk->vm                  ? "it is being copied"
+                                    : disk->vm->n_second_disks ? "its disks are being copied"
+                                                               : "its disk is being copied");
+    }
+    /* Only of a start that failed does the detail say more than that. */
+    return is_in(disk, "restoring") && !state_is(disk, "lost") ? restore_remark(disk)
+                                                               : (struct disk_text){""};
+}
+
+/* What follows the VM's detail. Likewise. */
+static struct disk_text remark_behind(const struct listed_disk *disk)
+{
+    const struct disk_text subject = subject_of(disk);
+    struct refusal refusal;
+
+    if (is_in(disk, "waits-for-node")) {
+        return text_make("waits for a node that reaches %s: an operator has to bring one back",
+                         subject.text);
+    }
+    if (is_in(disk, "node-gone")) {
+        return text_make("%s lies on a node that is out of the perimeter: %s", subject.text,
+                         next_after_node_gone(disk));
+    }
+    if (is_in(disk, "attaching")) {
+        return text_make("%s is being given to the guest", subject.text);
+    }
+    if (is_in(disk, "growing")) {
+        return text_make("%s is growing to %s", subject.text, size_show(disk->size).text);
+    }
+    if (is_in(disk, "taking-snapshot")) {
+        return copying_remark(disk, "a snapshot is being taken");
+    }
+    if (is_in(disk, "restoring")) {
+        return restore_remark(disk);
+    }
+    if (is_in(disk, "snapshot-failed")) {
+        return text_make("a snapshot has failed: see `tccpctl vm snapshot list%s`",
+                         listed_disk_option(disk).text);
+    }
+    return disk_refusal(disk, &refusal) ? next_after(disk, refusal.code) : (struct disk_text){""};
+}
+
+bool disk_remark(const struct listed_disk *disk, struct disk_text *ret_remark)
+{
+    const char *detail = disk->vm ? disk->vm->detail : disk->status->detail;
+    const struct disk_text behind = remark_behind(disk);
+
+    *ret_remark = remark_alone(disk);
+    if (!*ret_remark->text && *behind.text) {
+        *ret_remark = text_make("%s%s%s", detail, *detail ? "; " : "", behind.text);
+    } else if (!*ret_remark->text && !disk->vm) {
+        *ret_remark = text_make("%s", detail);
+    }
+    return *ret_remark->text != '\0';
 }
 
 bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark)
 {
-    const char *behind = *vm->detail ? "; " : "";
-    struct refusal refusal;
+    const struct listed_disk disk = listed_disk_remarked(vm);
 
-    if (*vm->disk_condition == '\0') {
-        /* The whole list has no room for what each one waits for. */
-        if (!vm->disk_lasts || vm->disk || strcmp(vm->state, "lost") != 0) {
-            return false;
-        }
-        *ret_remark = text_make("%s%s`tccpctl vm get` says how it goes on", vm->detail, behind);
-    } else if (is_in(vm, "waits-for-node")) {
-        *ret_remark = text_make("%s%swaits for a node that reaches its disk: an operator has to "
-                                "bring one back",
-                                vm->detail, behind);
-    } else if (is_in(vm, "node-gone")) {
-        *ret_remark = text_make(
-            "%s%sits disk lies on a node that is out of the perimeter: %s", vm->detail, behind,
-            strcmp(vm->state, "deleted") == 0 ? "an operator has to wipe it"
-                                              : "`tccpctl vm delete` gives it up");
-    } else if (is_in(vm, "waits-for-disk")) {
-        *ret_remark = text_make("stands still: %s; it goes on by itself once an operator has "
-                                "mended that",
-                                vm->disk_problem);
-    } else if (is_in(vm, "growing")) {
-        *ret_remark = text_make("%s%sits disk is growing to %s", vm->detail, behind,
-                                size_show(vm->disk_size).text);
-    } else if (is_in(vm, "erasing")) {
-        *ret_remark = text_make("its disk's files are erased as soon as a node reaches them");
-    } else if (is_in(vm, "moving")) {
-        *ret_remark = copying_remark(vm, "its disk is being copied");
-    } else if (is_in(vm, "taking-snapshot")) {
-        *ret_remark = text_make("%s%s%s", vm->detail, behind,
-                                copying_remark(vm, "a snapshot is being taken").text);
-    } else if (is_in(vm, "restoring")) {
-        /* Only of a start that failed does the detail say more than that. */
-        *ret_remark = strcmp(vm->state, "lost") == 0
-                          ? text_make("%s%s%s", vm->detail, behind, restore_remark(vm).text)
-                          : restore_remark(vm);
-    } else if (is_in(vm, "snapshot-failed")) {
-        *ret_remark = text_make("%s%sa snapshot has failed: see `tccpctl vm snapshot list`",
-                                vm->detail, behind);
-    } else if (vm_disk_refusal(vm, &refusal)) {
-        *ret_remark = text_make("%s%s%s", vm->detail, behind, next_after(refusal.code));
-    } else {
-        return false;
+    /* The whole list has no room for what each one waits for. */
+    if (!*disk.condition && vm->disk_lasts && !vm->disk && state_is(&disk, "lost")) {
+        *ret_remark = text_make("%s%s`tccpctl vm get` says how it goes on", vm->detail,
+                                *vm->detail ? "; " : "");
+        return true;
     }
-    return true;
+    return disk_remark(&disk, ret_remark);
 }
+
+/* --- states --- */
 
 struct disk_text disk_state_show(const struct disk_state *state)
 {

@@ -1,21 +1,24 @@
-/* What people are told about a VM's lasting disk, from what the coordinator lists. Pure. */
+/* What people are told about lasting disks, from what the coordinator lists. Pure. */
 #ifndef TCCP_CLI_VM_DISK_TEXT_H
 #define TCCP_CLI_VM_DISK_TEXT_H
 
+#include "cli/listed_disk.h"
+
 #include "lib/base/refusal.h"
 #include "lib/protocol/disk_state.h"
-
-#include "proto/admin.pb-c.h"
 
 struct disk_text {
     char text[640];
 };
 
 /* Why its node did not take the disk at the last start. False: it was not refused. */
-bool vm_disk_refusal(const Tccp__VmStatus *vm, struct refusal *ret_refusal);
+bool disk_refusal(const struct listed_disk *disk, struct refusal *ret_refusal);
+/* What to do about that. */
+struct disk_text disk_refusal_hint(const struct listed_disk *disk, enum refusal_code code);
 
-/* In the place of its detail: what is going on, why, and the next command. False: there is nothing
- * to say of its disk. */
+/* What is going on, why, and the next command. False: there is nothing to say. */
+bool disk_remark(const struct listed_disk *disk, struct disk_text *ret_remark);
+/* The same in the place of a VM's detail, of that of its disks which matters most. */
 bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark);
 
 /* "write 17 of generation 3, closed, chain 0123abcd" */

@@ -80,16 +80,21 @@ enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
 
 /* --- which one is meant --- */
 
-static bool id_matches(const Tccp__VmStatus *vm, const char *word)
+bool word_may_name(const char *word)
 {
-    char id[HEX_SIZE(SHA256_SIZE)];
+    return typed_is_valid(TYPED_ASCII, word, NULL) && *word && strlen(word) < HEX_SIZE(SHA256_SIZE);
+}
+
+bool id_begins_with(struct view id, const char *word)
+{
+    char text[HEX_SIZE(SHA256_SIZE)];
     size_t length = strlen(word);
 
-    if (vm->vm.len != SHA256_SIZE || length < ID_PREFIX_LENGTH_MIN) {
+    if (id.size != SHA256_SIZE || length < ID_PREFIX_LENGTH_MIN) {
         return false;
     }
-    hex_encode(protobuf_view(vm->vm), id);
-    return strncmp(id, word, length) == 0;
+    hex_encode(id, text);
+    return strncmp(text, word, length) == 0;
 }
 
 /* The lower, the sooner it is meant. Anybody can name the caller's key as a VM's second one, and
@@ -108,7 +113,7 @@ const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word, struc
     for (size_t i = 0; i < vms->n_vms; i++) {
         const Tccp__VmStatus *vm = vms->vms[i];
 
-        if (strcmp(vm->name, word) != 0 && !id_matches(vm, word)) {
+        if (strcmp(vm->name, word) != 0 && !id_begins_with(protobuf_view(vm->vm), word)) {
             continue;
         }
         if (!found || rank_of(vm, caller) < rank_of(found, caller)) {
@@ -136,8 +141,7 @@ enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, co
     size_t matches = 0;
 
     *ret_vm = NULL;
-    /* Nothing else is a name or an id. */
-    if (typed_is_valid(TYPED_ASCII, word, NULL) && *word && strlen(word) < HEX_SIZE(SHA256_SIZE)) {
+    if (word_may_name(word)) {
         enum exit_code exit_code = vms_ask_about(cli, session, word, whole, ret_response);
 
         if (exit_code != EXIT_DONE) {

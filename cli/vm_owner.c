@@ -17,12 +17,12 @@ enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatu
     const struct cluster_trust *trust = session_trust(session);
     struct launch_request *request = &owned->request;
     struct digest customer;
-    struct scope scope;
 
     if (!trust || vm->request.len == 0) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of %s may", vm->name);
     }
-    scope = (struct scope){trust->root.id, trust->endorsement.epoch};
+    owned->scope = (struct scope){trust->root.id, trust->endorsement.epoch};
+    owned->owner = session_identity(session)->key;
     owned->status = vm;
     owned->name = request->name;
     TRY(digest_of_view(protobuf_view(vm->vm), &owned->id));
@@ -30,9 +30,10 @@ enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatu
     if (!request->guest) {
         return refuse(refusal, REFUSAL_MALFORMED, "its launch request names no owners");
     }
-    TRY(guest_setup_open(request->guest, &scope, &owned->id, session_identity(session)->key,
-                         &owned->secret, refusal));
-    TRY(launch_request_authenticate(request, &scope, &owned->id, owned->secret.nonce, refusal));
+    TRY(guest_setup_open(request->guest, &owned->scope, &owned->id, owned->owner, &owned->secret,
+                         refusal));
+    TRY(launch_request_authenticate(request, &owned->scope, &owned->id, owned->secret.nonce,
+                                    refusal));
     customer = sha256(bytes_view(&request->guest->owners[0].key));
     if (strcmp(request->name, vm->name) != 0 ||
         !view_equal(protobuf_view(vm->customer), digest_view(&customer))) {

@@ -11,6 +11,8 @@ struct owned_vm {
     struct launch_request request; /* authenticated; has a GuestSetup */
     struct vm_secret secret;       /* .key is K_VM */
     struct bytes last_words;       /* opened; empty where there are none */
+    struct scope scope;
+    const struct private_key *owner; /* the caller's, as long as the session lasts */
     const Tccp__VmStatus *status;
     Tccp__AdminResponse *response; /* of vm_owner_open(): what `status` points into */
 };

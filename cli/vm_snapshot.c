@@ -13,24 +13,24 @@
 
 /* --- which one is meant --- */
 
-const Tccp__SnapshotStatus *snapshot_find(const Tccp__VmStatus *vm, const char *name)
+const Tccp__SnapshotStatus *snapshot_find(const Tccp__LastingDisk *disk, const char *name)
 {
-    for (size_t i = 0; vm->disk && i < vm->disk->n_snapshots; i++) {
-        if (strcmp(vm->disk->snapshots[i]->name, name) == 0) {
-            return vm->disk->snapshots[i];
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        if (strcmp(disk->snapshots[i]->name, name) == 0) {
+            return disk->snapshots[i];
         }
     }
     return NULL;
 }
 
-struct snapshot_names snapshot_names_of(const Tccp__VmStatus *vm)
+struct snapshot_names snapshot_names_of(const Tccp__LastingDisk *disk)
 {
     struct snapshot_names names = {""};
     size_t used = 0;
 
-    for (size_t i = 0; vm->disk && i < vm->disk->n_snapshots && used < sizeof names.text; i++) {
+    for (size_t i = 0; i < disk->n_snapshots && used < sizeof names.text; i++) {
         used += (size_t)snprintf(names.text + used, sizeof names.text - used, "%s%s", i ? ", " : "",
-                                 vm->disk->snapshots[i]->name);
+                                 disk->snapshots[i]->name);
     }
     return names;
 }
@@ -40,33 +40,36 @@ static enum exit_code name_check(const struct cli *cli)
     return typed_check(cli, "SNAPSHOT", TYPED_NAME, argument_at(cli, 1));
 }
 
-enum exit_code report_no_snapshot(const struct cli *cli, const Tccp__VmStatus *vm, const char *name)
+enum exit_code report_no_snapshot(const struct cli *cli, const struct listed_disk *disk,
+                                  const char *name)
 {
     char hint[sizeof(struct snapshot_names) + sizeof "it has none"];
 
-    (void)snprintf(hint, sizeof hint, "it has%s%s", vm->disk->n_snapshots ? ": " : " none",
-                   snapshot_names_of(vm).text);
-    (void)report(cli, EXIT_NOT_FOUND, hint, "%s has no snapshot %s", vm->name, name);
+    (void)snprintf(hint, sizeof hint, "it has%s%s", disk->status->n_snapshots ? ": " : " none",
+                   snapshot_names_of(disk->status).text);
+    (void)report(cli, EXIT_NOT_FOUND, hint, "%s has no snapshot %s", listed_disk_holder(disk).text,
+                 name);
     return EXIT_NOT_FOUND;
 }
 
 enum exit_code snapshot_look_up(const struct cli *cli, const char *what,
-                                Tccp__AdminResponse **ret_response, const Tccp__VmStatus **ret_vm,
+                                Tccp__AdminResponse **ret_response, struct listed_disk *ret_disk,
                                 const Tccp__SnapshotStatus **ret_snapshot)
 {
+    const Tccp__VmStatus *vm;
     enum exit_code exit_code = name_check(cli);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up_once(cli, ret_response, ret_vm);
+        exit_code = vm_look_up_once(cli, ret_response, &vm);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_lasting_check(cli, what, *ret_vm);
+        exit_code = vm_disk_choose(cli, what, vm, ret_disk);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    *ret_snapshot = snapshot_find(*ret_vm, argument_at(cli, 1));
-    return *ret_snapshot ? EXIT_DONE : report_no_snapshot(cli, *ret_vm, argument_at(cli, 1));
+    *ret_snapshot = snapshot_find(ret_disk->status, argument_at(cli, 1));
+    return *ret_snapshot ? EXIT_DONE : report_no_snapshot(cli, ret_disk, argument_at(cli, 1));
 }
 
 /* --- list --- */
@@ -82,18 +85,20 @@ static const struct column columns[] = {
     {NULL, NULL, 0},
 };
 
-static struct value *detail_value(const Tccp__VmStatus *vm, const Tccp__SnapshotStatus *snapshot)
+static struct value *detail_value(const struct listed_disk *disk,
+                                  const Tccp__SnapshotStatus *snapshot)
 {
-    if (snapshot_is_in(snapshot, "taking") && vm->copy_size) {
-        return value_string(disk_copying_show(vm->copied_size, vm->copy_size).text);
+    if (snapshot_is_in(snapshot, "taking") && disk->copy_size) {
+        return value_string(disk_copying_show(disk->copied_size, disk->copy_size).text);
     }
-    if (strcmp(snapshot->name, vm->disk->restore) == 0) {
+    if (strcmp(snapshot->name, disk->status->restore) == 0) {
         return value_string("the disk goes back to it when the VM starts");
     }
     return *snapshot->detail ? value_string(snapshot->detail) : value_null();
 }
 
-static struct value *snapshot_value(const Tccp__VmStatus *vm, const Tccp__SnapshotStatus *snapshot)
+static struct value *snapshot_value(const struct listed_disk *disk,
+                                    const Tccp__SnapshotStatus *snapshot)
 {
     struct value *object = value_object();
 
@@ -103,7 +108,7 @@ static struct value *snapshot_value(const Tccp__VmStatus *vm, const Tccp__Snapsh
     value_set_number(object, "size", snapshot->size);
     value_set(object, "sequence",
               snapshot_is_in(snapshot, "ready") ? value_number(snapshot->sequence) : value_null());
-    value_set(object, "detail", detail_value(vm, snapshot));
+    value_set(object, "detail", detail_value(disk, snapshot));
     value_set_number(object, "number", snapshot->number);
     return object;
 }
@@ -113,16 +118,26 @@ static enum exit_code vm_snapshot_list(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
     const Tccp__VmStatus *vm;
-    const enum exit_code exit_code = vm_look_up_once(cli, &response, &vm);
+    struct listed_disk disk;
+    enum exit_code exit_code = vm_look_up_once(cli, &response, &vm);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    if (!vm->disk_lasts) {
+    disk = listed_disk_first(vm);
+    if (option_is_set(cli, "disk")) {
+        exit_code = vm_disk_named(cli, vm, option_value(cli, "disk"), &disk);
+    } else if (!vm->disk_lasts) {
         note(cli, "%s has no disk that lasts, and so no snapshots", vm->name);
+    } else if (vm->n_second_disks) {
+        note(cli, "these are of its first disk; --disk shows those of: %s",
+             second_disk_names_of(vm).text);
     }
-    for (size_t i = 0; vm->disk && i < vm->disk->n_snapshots; i++) {
-        value_add(list, snapshot_value(vm, vm->disk->snapshots[i]));
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    for (size_t i = 0; i < disk.status->n_snapshots; i++) {
+        value_add(list, snapshot_value(&disk, disk.status->snapshots[i]));
     }
     return output_list(cli, list, columns);
 }
@@ -131,6 +146,7 @@ static enum exit_code vm_snapshot_list(struct cli *cli)
 
 struct taking {
     const struct cli *cli;
+    const struct listed_disk *disk;
     const char *name;
     struct value *taken; /* once it is ready */
 };
@@ -138,38 +154,43 @@ struct taking {
 static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
 {
     struct taking *taking = argument;
-    const Tccp__SnapshotStatus *snapshot = snapshot_find(vm, taking->name);
+    const Tccp__SnapshotStatus *snapshot;
+    struct listed_disk disk;
 
+    if (vm_disk_again(taking->cli, taking->disk, vm, &disk) != EXIT_DONE) {
+        return EXIT_FAILED;
+    }
+    snapshot = snapshot_find(disk.status, taking->name);
     if (!snapshot) {
         return report(taking->cli, EXIT_FAILED, "",
                       "the snapshot %s of %s was deleted before it was ready", taking->name,
-                      vm->name);
+                      listed_disk_holder(&disk).text);
     }
     if (snapshot_is_in(snapshot, "failed")) {
         return report(taking->cli, EXIT_FAILED,
                       "the disk is not harmed; the same command tries again, and `tccpctl vm "
                       "snapshot delete` forgets it",
-                      "the snapshot %s of %s has failed: %s", taking->name, vm->name,
-                      snapshot->detail);
+                      "the snapshot %s of %s has failed: %s", taking->name,
+                      listed_disk_holder(&disk).text, snapshot->detail);
     }
     *ret_is_over = snapshot_is_in(snapshot, "ready");
     if (*ret_is_over) {
-        taking->taken = snapshot_value(vm, snapshot);
+        taking->taken = snapshot_value(&disk, snapshot);
     }
     return EXIT_DONE;
 }
 
 static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
-                                   const struct vm_subject *subject)
+                                   const struct vm_subject *subject, const struct listed_disk *disk)
 {
-    struct taking taking = {.cli = cli, .name = argument_at(cli, 1)};
-    char until[NAME_LENGTH_MAX + 32], hint[HEX_SIZE(SHA256_SIZE) + 128];
+    struct taking taking = {.cli = cli, .disk = disk, .name = argument_at(cli, 1)};
+    char until[NAME_LENGTH_MAX + 32], hint[HEX_SIZE(SHA256_SIZE) + sizeof(struct disk_words) + 128];
     enum exit_code exit_code;
 
     (void)snprintf(until, sizeof until, "has the snapshot %s", taking.name);
     (void)snprintf(hint, sizeof hint,
-                   "the snapshot goes on: `tccpctl vm snapshot list %s` shows what becomes of it",
-                   argument_at(cli, 0));
+                   "the snapshot goes on: `tccpctl vm snapshot list %s%s` shows what becomes of it",
+                   argument_at(cli, 0), listed_disk_option(disk).text);
     vm_wait_patiently(cli, session);
     exit_code = vm_wait(cli, session,
                         &(struct vm_wait){
@@ -196,6 +217,7 @@ static enum exit_code vm_snapshot_create(struct cli *cli)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotCreate create = TCCP__VM_SNAPSHOT_CREATE__INIT;
     struct vm_subject subject;
+    struct listed_disk disk;
     const Tccp__VmStatus *vm;
     enum exit_code exit_code = name_check(cli);
 
@@ -209,13 +231,21 @@ static enum exit_code vm_snapshot_create(struct cli *cli)
         exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_lasting_check(cli, what, vm);
+        exit_code = vm_disk_choose(cli, what, vm, &disk);
     }
     if (exit_code == EXIT_DONE) {
+        create.disk = disk.status->id;
         exit_code =
             vm_change_listed(cli, session, what, vm, &request, &create.vm, &subject, &response);
     }
-    return exit_code == EXIT_DONE ? taking_await(cli, session, &subject) : exit_code;
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (!*disk.name && vm->n_second_disks) {
+        note(cli, "it has the first disk only; --disk takes one of: %s",
+             second_disk_names_of(vm).text);
+    }
+    return taking_await(cli, session, &subject, &disk);
 }
 
 /* --- delete --- */
@@ -227,10 +257,10 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
-    char question[REQUEST_NAME_LENGTH_MAX + NAME_LENGTH_MAX + 128];
+    char question[sizeof(struct disk_words) + NAME_LENGTH_MAX + 128];
     const Tccp__SnapshotStatus *snapshot;
-    const Tccp__VmStatus *vm;
-    enum exit_code exit_code = snapshot_look_up(cli, what, &vms, &vm, &snapshot);
+    struct listed_disk disk;
+    enum exit_code exit_code = snapshot_look_up(cli, what, &vms, &disk, &snapshot);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -238,9 +268,10 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
     (void)snprintf(question, sizeof question,
                    "Delete the snapshot %s of %s? The disk stays as it is, and can never go back "
                    "to it; go on",
-                   snapshot->name, vm->name);
+                   snapshot->name, listed_disk_holder(&disk).text);
     /* This VM and this snapshot, whatever happens while its owner thinks about it. */
-    message.vm = vm->vm;
+    message.vm = disk.vm->vm;
+    message.disk = disk.status->id;
     message.name = snapshot->name;
     message.number = snapshot_is_in(snapshot, "taking") ? 0 : snapshot->number;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_DELETE;
@@ -262,16 +293,18 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
+    struct listed_disk disk;
     const Tccp__VmStatus *vm;
     enum exit_code exit_code = vm_look_up_once(cli, &vms, &vm);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_lasting_check(cli, what, vm);
+        exit_code = vm_disk_choose(cli, what, vm, &disk);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
     cancel.vm = vm->vm;
+    cancel.disk = disk.status->id;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_RESTORE_CANCEL;
     request.vm_restore_cancel = &cancel;
     exit_code =
@@ -288,28 +321,31 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
 
 /* --- the commands --- */
 
+OPTIONS(vm_snapshot_options) = {DISK_OPTION, OPTIONS_END};
+
 const struct cli_command vm_snapshot_commands[] = {
     {"vm", "snapshot create", "NAME|ID SNAPSHOT", 2, 2, "keep a copy of a VM's disk as it is now",
      "Of a running VM it has what a power cut would leave, and the guest goes on meanwhile.\n"
      "Waits until it is ready, for --timeout (10m after the last progress); it goes on without\n"
-     "the client. Only its owners may ask. A VM has up to 16; each counts as much as the disk in\n"
-     "the quota, and lies beside the disk: it is no backup against the loss of those files.",
-     NULL, vm_snapshot_create},
+     "the client. Only its owners may ask. A disk has up to 16; each counts as much as the disk\n"
+     "in the quota, and lies beside the disk: it is no backup against the loss of those files.\n"
+     "It is of one disk only.",
+     vm_snapshot_options, vm_snapshot_create},
     {"vm", "snapshot list", "NAME|ID", 1, 1, "list the snapshots of a VM's disk",
      "Each is taking, ready or failed. SIZE is the disk's at that time, WRITES as in `vm disk\n"
      "list`.",
-     NULL, vm_snapshot_list},
+     vm_snapshot_options, vm_snapshot_list},
     {"vm", "snapshot restore", "NAME|ID SNAPSHOT", 2, 2, "put a VM's disk back to a snapshot",
      "All that was written since is lost, unless another snapshot keeps it. Asks, unless --yes.\n"
      "A running VM is stopped by force, and started again, and that is waited for. A stopped one\n"
      "stays so, and takes the files at its next start. The snapshot stays. Only its owners may\n"
      "ask.",
-     NULL, vm_snapshot_restore},
+     vm_snapshot_options, vm_snapshot_restore},
     {"vm", "snapshot cancel-restore", "NAME|ID", 1, 1, "take back a restore before the VM starts",
      "The disk is again what it was before. Once a start has begun to copy the snapshot's files,\n"
      "the disk's own are gone. Only its owners may ask.",
-     NULL, vm_snapshot_cancel_restore},
+     vm_snapshot_options, vm_snapshot_cancel_restore},
     {"vm", "snapshot delete", "NAME|ID SNAPSHOT", 2, 2, "delete a snapshot, or give up taking it",
-     "Asks, unless --yes. Only its owners may ask.", NULL, vm_snapshot_delete},
+     "Asks, unless --yes. Only its owners may ask.", vm_snapshot_options, vm_snapshot_delete},
     {0},
 };

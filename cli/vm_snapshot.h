@@ -2,7 +2,7 @@
 #ifndef TCCP_CLI_VM_SNAPSHOT_H
 #define TCCP_CLI_VM_SNAPSHOT_H
 
-#include "cli/vm.h"
+#include "cli/disk_find.h"
 
 #include "lib/protocol/disk_state.h"
 
@@ -12,21 +12,21 @@ static inline bool snapshot_is_in(const Tccp__SnapshotStatus *snapshot, const ch
 }
 
 /* NULL where it has none of that name. Pure. */
-const Tccp__SnapshotStatus *snapshot_find(const Tccp__VmStatus *vm, const char *name);
-/* Says so, of a VM whose disk lasts. */
-enum exit_code report_no_snapshot(const struct cli *cli, const Tccp__VmStatus *vm,
+const Tccp__SnapshotStatus *snapshot_find(const Tccp__LastingDisk *disk, const char *name);
+/* Says so. */
+enum exit_code report_no_snapshot(const struct cli *cli, const struct listed_disk *disk,
                                   const char *name);
 
-/* "before-upgrade, monday"; "" where the VM has none. Pure. */
+/* "before-upgrade, monday"; "" where it has none. Pure. */
 struct snapshot_names {
     char text[DISK_SNAPSHOT_COUNT_MAX * (NAME_LENGTH_MAX + sizeof ", ")];
 };
-struct snapshot_names snapshot_names_of(const Tccp__VmStatus *vm);
+struct snapshot_names snapshot_names_of(const Tccp__LastingDisk *disk);
 
-/* The VM and the snapshot that the two arguments name, as vm_look_up_once() does it, or why not is
- * reported. */
+/* The disk and the snapshot that the two arguments and --disk name, as vm_look_up_once() does it,
+ * or why not is reported. */
 enum exit_code snapshot_look_up(const struct cli *cli, const char *what,
-                                Tccp__AdminResponse **ret_response, const Tccp__VmStatus **ret_vm,
+                                Tccp__AdminResponse **ret_response, struct listed_disk *ret_disk,
                                 const Tccp__SnapshotStatus **ret_snapshot);
 
 #endif

@@ -17,7 +17,7 @@ static const char what[] = "restore the snapshot";
 
 struct restore {
     struct cli *cli;
-    const Tccp__VmStatus *vm; /* these two as its owner was shown them */
+    struct listed_disk disk; /* these two as its owner was shown them */
     const Tccp__SnapshotStatus *snapshot;
     struct vm_subject subject;
     bool stops, starts;
@@ -36,11 +36,12 @@ static enum exit_code restore_ask(struct restore *restore, struct cli_session *s
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
 
+    message.disk = restore->disk.status->id;
     message.name = restore->snapshot->name;
     message.number = restore->snapshot->number;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE;
     request.vm_snapshot_restore = &message;
-    return vm_change_listed(restore->cli, session, what, restore->vm, &request, &message.vm,
+    return vm_change_listed(restore->cli, session, what, restore->disk.vm, &request, &message.vm,
                             &restore->subject, ret_response);
 }
 
@@ -50,7 +51,8 @@ static enum exit_code restore_check(const struct restore *restore)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
 
-    message.vm = restore->vm->vm;
+    message.vm = restore->disk.vm->vm;
+    message.disk = restore->disk.status->id;
     message.name = restore->snapshot->name;
     message.number = restore->snapshot->number;
     message.only_check = true;
@@ -62,23 +64,27 @@ static enum exit_code restore_check(const struct restore *restore)
 
 static enum exit_code restore_confirm(const struct restore *restore)
 {
-    const char *name = restore->vm->name;
-    char question[REQUEST_NAME_LENGTH_MAX + NAME_LENGTH_MAX + 64];
+    const char *name = restore->disk.vm->name;
+    char question[sizeof(struct disk_words) + NAME_LENGTH_MAX + 64];
     struct cli telling = *restore->cli;
 
     /* Nobody is asked without being told what about. */
     telling.quiet &= telling.assume_yes;
-    note(&telling, "All that %s wrote since %s is lost.", name,
+    note(&telling, "All that %s wrote%s%s since %s is lost.", name,
+         *restore->disk.name ? " to " : "", restore->disk.name,
          time_show(restore->snapshot->created_at_s).text);
     if (!telling.assume_yes) {
-        note(&telling, "To keep it, first: `tccpctl vm snapshot create %s NAME`.",
-             argument_at(&telling, 0));
+        note(&telling, "To keep it, first: `tccpctl vm snapshot create %s NAME%s`.",
+             argument_at(&telling, 0), listed_disk_option(&restore->disk).text);
+    }
+    if (restore->disk.vm->n_second_disks) {
+        note(&telling, "Its other disks stay as they are.");
     }
     if (restore->stops) {
         note(&telling, "It is stopped by force%s.", restore->starts ? ", and started again" : "");
     }
-    (void)snprintf(question, sizeof question, "Put the disk of %s back to %s", name,
-                   restore->snapshot->name);
+    (void)snprintf(question, sizeof question, "Put %s back to %s",
+                   listed_disk_title(&restore->disk).text, restore->snapshot->name);
     return confirm(restore->cli, question);
 }
 
@@ -111,7 +117,7 @@ static enum exit_code stop_by_force(struct restore *restore, struct cli_session 
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_STOP;
     request.vm_stop = &stop;
     session_keep_refusals(session, true);
-    exit_code = vm_change_listed(restore->cli, session, "stop the VM", restore->vm, &request,
+    exit_code = vm_change_listed(restore->cli, session, "stop the VM", restore->disk.vm, &request,
                                  &stop.vm, &restore->subject, &response);
     session_keep_refusals(session, false);
     /* It has ended since the last look; if not, the restore is refused. */
@@ -137,11 +143,11 @@ static enum exit_code start_again(struct restore *restore, struct cli_session *s
 
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_START;
     request.vm_start = &start;
-    exit_code = vm_change_listed(restore->cli, session, "start the VM", restore->vm, &request,
+    exit_code = vm_change_listed(restore->cli, session, "start the VM", restore->disk.vm, &request,
                                  &start.vm, &restore->subject, &response);
     if (exit_code != EXIT_DONE) {
         note(restore->cli, "%s is stopped, and goes back to %s at `tccpctl vm start %s`",
-             restore->vm->name, restore->snapshot->name, argument_at(restore->cli, 0));
+             restore->disk.vm->name, restore->snapshot->name, argument_at(restore->cli, 0));
         return exit_code;
     }
     return vm_wait_for_start(
@@ -167,7 +173,7 @@ static enum exit_code restore_run(struct restore *restore)
     }
     exit_code = restore_ask(restore, session, &response);
     if (exit_code != EXIT_DONE && restore->stops) {
-        note(cli, "%s was stopped: `tccpctl vm start %s` starts it", restore->vm->name,
+        note(cli, "%s was stopped: `tccpctl vm start %s` starts it", restore->disk.vm->name,
              argument_at(cli, 0));
     }
     if (exit_code == EXIT_DONE && restore->starts) {
@@ -179,7 +185,8 @@ static enum exit_code restore_run(struct restore *restore)
     note(cli,
          restore->starts ? "%s runs from the snapshot %s"
                          : "%s goes back to the snapshot %s at its next start",
-         restore->vm->name, restore->snapshot->name);
+         restore->starts ? restore->disk.vm->name : listed_disk_holder(&restore->disk).text,
+         restore->snapshot->name);
     return done_show(cli, response->done);
 }
 
@@ -187,13 +194,13 @@ enum exit_code vm_snapshot_restore(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     struct restore restore = {.cli = cli};
-    enum exit_code exit_code = snapshot_look_up(cli, what, &vms, &restore.vm, &restore.snapshot);
+    enum exit_code exit_code = snapshot_look_up(cli, what, &vms, &restore.disk, &restore.snapshot);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_subject_of(cli, what, restore.vm, &restore.subject);
+        exit_code = vm_subject_of(cli, what, restore.disk.vm, &restore.subject);
     }
     if (exit_code == EXIT_DONE) {
-        plan(&restore, restore.vm);
+        plan(&restore, restore.disk.vm);
         exit_code = restore_check(&restore);
     }
     if (exit_code == EXIT_DONE) {

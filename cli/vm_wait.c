@@ -67,21 +67,15 @@ static void sight_update(const struct cli *cli, const struct vm_wait *wait,
 static enum exit_code end_report(const struct cli *cli, const char *name, const Tccp__VmStatus *vm,
                                  const struct sight *sight)
 {
+    const struct listed_disk disk = listed_disk_remarked(vm);
     char what[REQUEST_NAME_LENGTH_MAX + sizeof "run "];
     struct refusal refusal;
 
-    if (!vm_disk_refusal(vm, &refusal)) {
+    if (!disk_refusal(&disk, &refusal)) {
         return report(cli, EXIT_FAILED, "", "%s is %s%s", name, sight->state, sight->detail);
     }
     (void)snprintf(what, sizeof what, "run %s", name);
-    if (vm->disk && *vm->disk->restore) {
-        return report_refusal_with(
-            cli, what, &refusal,
-            "those are a snapshot's files: have them brought back and "
-            "`tccpctl vm start` it, restore another snapshot, or `tccpctl vm "
-            "snapshot cancel-restore`");
-    }
-    return report_refusal(cli, what, &refusal);
+    return report_refusal_with(cli, what, &refusal, disk_refusal_hint(&disk, refusal.code).text);
 }
 
 static enum exit_code look(const struct cli *cli, struct cli_session *session,
@@ -200,4 +194,40 @@ enum exit_code vm_wait_for_start(struct cli *cli, struct cli_session *session,
     return vm_wait(
         cli, session,
         &(struct vm_wait){.subject = subject, .until = "runs", .hint = hint, .look = look_for_run});
+}
+
+static bool is_at_rest(const Tccp__VmStatus *vm)
+{
+    return vm_has_ended(vm) || (!vm->stop_pending && !vm_is_in(vm, "launching"));
+}
+
+static enum exit_code look_for_rest(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    bool *has_ended = argument;
+
+    *has_ended = vm_has_ended(vm);
+    *ret_is_over = is_at_rest(vm);
+    return EXIT_DONE;
+}
+
+enum exit_code vm_wait_for_rest(struct cli *cli, struct cli_session *session, const char *what,
+                                const Tccp__VmStatus *vm, bool *ret_has_ended)
+{
+    struct vm_subject subject;
+    const enum exit_code exit_code = vm_subject_of(cli, what, vm, &subject);
+
+    *ret_has_ended = vm_has_ended(vm);
+    if (exit_code != EXIT_DONE || is_at_rest(vm)) {
+        return exit_code;
+    }
+    vm_wait_patiently(cli, session);
+    return vm_wait(cli, session,
+                   &(struct vm_wait){
+                       .subject = &subject,
+                       .until = vm->stop_pending ? "has ended" : "runs",
+                       .hint = "nothing was asked for yet: the same command again",
+                       .look = look_for_rest,
+                       .argument = ret_has_ended,
+                       .takes_end = true,
+                   });
 }

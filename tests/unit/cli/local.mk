@@ -1,6 +1,7 @@
 # tests of cli
 UNIT_CLI = \
 	tests/unit/cli/test_answer \
+	tests/unit/cli/test_disk_key \
 	tests/unit/cli/test_file_measurements \
 	tests/unit/cli/test_last_lines \
 	tests/unit/cli/test_node_drain \
@@ -16,6 +17,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_vm_disk \
 	tests/unit/cli/test_vm_list \
 	tests/unit/cli/test_vm_migrate \
+	tests/unit/cli/test_vm_second_disk \
 	tests/unit/cli/test_vm_snapshot
 check_PROGRAMS += $(UNIT_CLI)
 TESTS += $(UNIT_CLI)
@@ -28,12 +30,15 @@ tests_unit_cli_test_vm_list_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_vm_list_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_migrate_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(JANSSON_CFLAGS)
 tests_unit_cli_test_vm_migrate_LDADD = $(LINK_MEMBERTEST) $(JANSSON_LIBS)
+tests_unit_cli_test_vm_second_disk_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_cli_test_vm_second_disk_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_snapshot_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_vm_snapshot_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_node_drain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_node_explain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_ends_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_make_LDADD = tests/support/libsofttpm.a $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_disk_key_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_answer_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_value_LDADD = $(LINK_CLI) $(LINK_TEST) $(JANSSON_LIBS)
 tests_unit_cli_test_size_text_LDADD = $(LINK_CLI) $(LINK_TEST)

@@ -1,0 +1,124 @@
+/* Which second disks an owner's client gives to a VM, whatever the coordinator lists. */
+#include "cli/disk_key.h"
+
+#include "lib/base/protobuf.h"
+
+#include "tests/support/vm.h"
+
+TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
+
+/* It owns nothing, and points into the fixture. */
+struct held_vm {
+    struct owned_vm owned;
+    struct guest_setup setup;
+};
+
+/* As the first of these keys has it; the second may be NULL. */
+static const struct owned_vm *vm_of(const struct vm_fixture *fixture,
+                                    const struct private_key *caller,
+                                    const struct private_key *other, struct held_vm *room)
+{
+    const struct private_key *owners[] = {caller, other};
+
+    *room = (struct held_vm){.owned = {.id = fixture->vm,
+                                       .name = "web",
+                                       .request.guest = &room->setup,
+                                       .secret.key = VIEW_OF_ARRAY(fixture->key),
+                                       .scope = fixture->scope,
+                                       .owner = caller},
+                             .setup.owner_count = other ? 2 : 1};
+    for (unsigned i = 0; i < room->setup.owner_count; i++) {
+        const ProtobufCBinaryData key = protobuf_data(private_key_spki(owners[i]));
+
+        room->setup.owners[i].key = (struct bytes){key.data, key.len};
+    }
+    return &room->owned;
+}
+
+static Tccp__LastingDisk listed(const struct disk_key *key)
+{
+    Tccp__LastingDisk disk = TCCP__LASTING_DISK__INIT;
+
+    disk.id = protobuf_data(digest_view(&key->id));
+    disk.name = protobuf_string(key->name);
+    disk.deed = protobuf_data(bytes_view(&key->deed));
+    return disk;
+}
+
+static const char *refusal_for(const struct owned_vm *vm, Tccp__LastingDisk disk)
+{
+    OWN(disk_key) struct disk_key key = {0};
+    struct refusal refusal = {0};
+
+    assert_status(disk_key_open(vm, &disk, &key, &refusal), STATUS_REFUSED);
+    return refusal_name(refusal.code);
+}
+
+TEST(a_disk_whose_key_somebody_else_has_chosen_is_given_to_no_vm)
+{
+    const struct vm_fixture *fixture = *state;
+    OWN(disk_key) struct disk_key made = {0};
+    struct held_vm room;
+
+    assert_ok(
+        disk_key_make(vm_of(fixture, fixture->stranger, fixture->cust_sign, &room), "data", &made));
+    assert_string_equal(
+        refusal_for(vm_of(fixture, fixture->cust_sign, fixture->peer_sign, &room), listed(&made)),
+        "not-authorized");
+}
+
+TEST(a_deed_serves_no_other_name_or_id)
+{
+    const struct vm_fixture *fixture = *state;
+    OWN(disk_key) struct disk_key made = {0};
+    struct held_vm room;
+    const struct owned_vm *vm = vm_of(fixture, fixture->cust_sign, NULL, &room);
+    Tccp__LastingDisk disk;
+
+    assert_ok(disk_key_make(vm, "data", &made));
+    disk = listed(&made);
+    disk.name = protobuf_string("logs");
+    assert_string_equal(refusal_for(vm, disk), refusal_name(REFUSAL_PROOF));
+    disk = listed(&made);
+    disk.id = protobuf_data(digest_view(&fixture->vm));
+    assert_string_equal(refusal_for(vm, disk), refusal_name(REFUSAL_PROOF));
+}
+
+TEST(the_other_owner_hands_the_same_key_to_the_vms_node)
+{
+    const struct vm_fixture *fixture = *state;
+    OWN(disk_key) struct disk_key made = {0}, opened = {0};
+    OWN(secret) struct secret box_key = {0}, key = {0};
+    OWN(bytes) struct bytes box = {0};
+    struct refusal refusal;
+    struct held_vm room;
+    Tccp__LastingDisk disk;
+
+    assert_ok(disk_key_make(vm_of(fixture, fixture->cust_sign, fixture->peer_sign, &room), "data",
+                            &made));
+    disk = listed(&made);
+    assert_ok(disk_key_open(vm_of(fixture, fixture->peer_sign, fixture->cust_sign, &room), &disk,
+                            &opened, &refusal));
+    assert_true(digest_is_zero(&opened.stranger));
+    assert_ok(disk_key_box(&opened, &room.owned, &box));
+    assert_ok(vm_box_key(VIEW_OF_ARRAY(fixture->key), BOX_DISK_KEY, &fixture->vm, &box_key));
+    assert_ok(disk_key_box_open(secret_view(&box_key), &made.id, "data", bytes_view(&box), &key));
+    assert_true(view_equal(secret_view(&key), secret_view(&made.key)));
+}
+
+TEST(an_owner_of_the_disk_who_does_not_own_the_vm_is_named)
+{
+    const struct vm_fixture *fixture = *state;
+    const struct digest peer = public_key_id(fixture->peer_public);
+    OWN(disk_key) struct disk_key made = {0}, opened = {0};
+    struct refusal refusal;
+    struct held_vm room;
+    Tccp__LastingDisk disk;
+
+    assert_ok(disk_key_make(vm_of(fixture, fixture->cust_sign, fixture->peer_sign, &room), "data",
+                            &made));
+    disk = listed(&made);
+    assert_ok(
+        disk_key_open(vm_of(fixture, fixture->cust_sign, NULL, &room), &disk, &opened, &refusal));
+    assert_true(digest_equal(&opened.stranger, &peer));
+}
