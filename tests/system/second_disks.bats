@@ -1,0 +1,403 @@
+#!/usr/bin/env bats
+# Second disks, through all programs: three members, two nodes with launchers, real QEMU. The guest writes numbered
+# records to each second disk, says each that is durable, and says which it finds on a disk that is new to it. The tests
+# of this file build on each other; all but the first two need --all.
+
+MARK=marked-on-the-second-disk
+
+load_support() {
+    bats_require_minimum_version 1.5.0
+    # shellcheck source=tests/system/support.bash
+    . "$TOP_SRCDIR/tests/system/support.bash"
+    perimeter_lease=20s
+    perimeter_accelerator=tcg
+    perimeter_exports=yes
+}
+
+# Record N lies in a cluster that N chooses, and then in the first sector. So each disk has a last one, which is whole
+# only if both places have it.
+user_data_make() {
+    cat >user-data <<END
+#!/bin/sh
+# tccp.quiet
+place() { echo \$((\$1 % 61 * 128 + 128)); }
+get() { dd if="\$1" bs=512 skip="\$2" count=1 iflag=direct 2>/dev/null | tr -dc 0-9; }
+put() { echo "$MARK \$3" | dd of="\$1" bs=512 seek="\$2" conv=sync,fsync 2>/dev/null; }
+while [ ! -e /run/button ]; do
+    for disk in /dev/disk/by-id/virtio-*; do
+        [ -b "\$disk" ] || continue
+        name=\${disk##*/virtio-} n=\$(get "\$disk" 0)
+        if [ ! -e "/run/seen-\$name" ]; then
+            : >"/run/seen-\$name"
+            echo "\$name: found \${n:=0} and \$((\$(get "\$disk" "\$(place \$n)") + 0))."
+        fi
+        n=\$((n + 1))
+        put "\$disk" "\$(place \$n)" \$n && put "\$disk" 0 \$n &&
+            echo "\$name: wrote \$n of \$(blockdev --getsz "\$disk") sectors"
+    done
+    usleep 200000 # Its pace: a guest that never rests takes a core from the other tests.
+done
+END
+}
+
+setup_file() {
+    load_support
+    [ "$(id -u)" = 0 ] || return 0
+    perimeter_unshared=yes cluster_with_launchers 793000
+    cd "$perimeter" || return
+    customer_make
+    user_data_make
+}
+
+teardown_file() {
+    load_support
+    [ -f "$perimeter_place" ] || return 0
+    perimeter_finish
+}
+
+setup() {
+    load_support
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    cd "$perimeter" || return
+}
+
+only_with_all() {
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
+}
+
+# --- what is seen ---
+
+# disk DISK FILTER
+disk() {
+    customer vm disk list -o json | jq -r ".[] | select(.disk == \"$1\") | $2"
+}
+
+disk_has() {
+    [ "$(disk "$@")" = true ]
+}
+
+node_of() {
+    perimeter_json .node vm get "$1"
+}
+
+# files DISK NODE
+files() {
+    printf '%s' "$2/state/disks/$(disk "$1" .disk_id)"
+}
+
+log_has() {
+    customer vm log "$1" 2>/dev/null | grep -aq -- "$2"
+}
+
+# written VM DISK: the last record that the guest has said is durable, in this run.
+written() {
+    customer vm log "$1" --tail 40 2>/dev/null | sed -n "s/^$2: wrote \([0-9]*\) of.*/\1/p" | tail -n 1
+}
+
+has_written_above() {
+    local record
+
+    record=$(written "$1" "$2") && [ "${record:-0}" -gt "$3" ]
+}
+
+# goes_on VM DISK
+goes_on() {
+    local record
+
+    record=$(written "$@")
+    eventually 60 n1 n2 -- has_written_above "$1" "$2" "${record:-0}"
+}
+
+# finds VM DISK RECORD: a whole one, no earlier than that. $found is which.
+finds() {
+    local line
+
+    eventually 120 n1 n2 -- log_has "$1" "^$2: found .*\."
+    line=$(customer vm log "$1" | grep -a "^$2: found")
+    echo "$line; written was $3"
+    [[ $line =~ found\ ([0-9]+)\ and\ ([0-9]+) ]]
+    found=${BASH_REMATCH[1]}
+    [ "$found" = "${BASH_REMATCH[2]}" ]
+    [ "$found" -ge "$3" ]
+    goes_on "$1" "$2"
+}
+
+runs_after() {
+    [ "$(perimeter_json ".state == \"running\" and .generation > $2" vm get "$1")" = true ]
+}
+
+# refused EXIT_CODE WORDS ARGUMENTS...
+refused() {
+    run "-$1" customer "${@:3}"
+    echo "$output"
+    [[ $output == *"$2"* ]]
+}
+
+# --- what is done ---
+
+# launch NAME NODE [OPTIONS...]
+launch() {
+    customer vm launch image --name "$1" --node "$2" --user-data user-data --may-migrate "${@:3}"
+}
+
+stop() {
+    customer vm stop "$1" --force --wait
+}
+
+# kill_child NODE PROGRAM: of that node's launcher.
+kill_child() {
+    local pids
+
+    mapfile -t pids < <(pgrep -P "$(process_pid "$1")" "$2")
+    kill -KILL "${pids[@]}"
+}
+
+restart() {
+    process_signal "$1" -KILL
+    process_end "$1"
+    perimeter_start "$1"
+}
+
+# The coordinator waits ever longer before it starts a VM that is lost again and again. Its owner need not.
+is_started_after() {
+    runs_after "$@" || { customer vm start "$1" && false; }
+}
+
+# survives VM COMMAND...: which ends the VM. It comes back, and its disks data and logs have all that was durable.
+survives() {
+    local generation data logs
+
+    generation=$(perimeter_json .generation vm get "$1") data=$(written "$1" data) logs=$(written "$1" logs)
+    "${@:2}"
+    eventually 120 n1 n2 tc1 tc2 tc3 -- is_started_after "$1" "$generation"
+    finds "$1" data "$data"
+    finds "$1" logs "$logs"
+}
+
+# moves VM NODE: while the guest writes to data and logs. What it has written before is there after a stop.
+moves() {
+    customer vm migrate "$1" --wait
+    [ "$(node_of "$1")" = "$2" ]
+    goes_on "$1" data
+    goes_on "$1" logs
+    survives "$1" stop "$1"
+}
+
+# --- on a node ---
+
+@test "a running guest gets a second disk, which is in no file in the clear" {
+    launch web n1
+    run -5 perimeter_ctl vm disk add web data 32M
+    customer vm disk add web data 32M --wait
+    finds web data 0
+    log_has web 'of 65536 sectors'
+    refused 1 'exists already' vm disk add web data 1G
+    refused 1 'stop' vm disk detach web data
+    refused 1 'attached to web' vm disk remove data --yes
+    [ "$(perimeter_json '.second_disks | join(" ")' vm get web)" = data ]
+    [ -d "$(files data n1)" ]
+    run -1 grep -rlaF $MARK tc? n? run shared
+}
+
+@test "it outlives its VM, and another guest finds what the first has written" {
+    local record
+
+    record=$(written web data)
+    stop web
+    launch db n1
+    run -0 customer vm delete web --yes
+    [[ $output == *"stay, detached"*data* ]]
+    disk_has data '.name == null and .closed'
+    [ "$(perimeter_json .second_disks_detached status)" = 1 ]
+    customer vm disk attach db data --wait
+    finds db data "$record"
+}
+
+@test "a stopped VM gets a disk at its next start, and the others keep what they had" {
+    local record
+
+    only_with_all
+    record=$(written db data)
+    customer vm stop db
+    customer vm disk add db logs 16M
+    cp -a "$(files data n1)" older
+    customer vm start db --wait
+    finds db data "$record"
+    finds db logs 0
+}
+
+@test "one disk grows while the guest runs, and the others do not" {
+    only_with_all
+    customer vm disk resize db 64M --disk logs --wait
+    eventually 60 n1 -- log_has db '^logs: .* of 131072 sectors'
+    [ "$(customer vm disk list db -o json | jq -c '[.[].size / 1048576]')" = '[16,32,64]' ]
+}
+
+@test "under a new agent they go on, are noted, and another can be added" {
+    local generation sequence
+
+    only_with_all
+    generation=$(perimeter_json .generation vm get db)
+    kill_child n1 nodeagent
+    eventually 60 n1 -- runs_after db "$generation"
+    sequence=$(disk data .sequence)
+    eventually 60 n1 -- disk_has data ".sequence > $sequence"
+    customer vm disk add db spare 8M --wait
+    finds db spare 0
+}
+
+@test "a disk that is added while the leader is killed reaches the guest" {
+    only_with_all
+    customer vm disk add db late 8M
+    restart "$(leader)"
+    finds db late 0
+    eventually 60 tc1 tc2 tc3 -- cluster_is_whole
+}
+
+@test "nothing durable is lost when the store, QEMU or the whole node is killed" {
+    only_with_all
+    survives db kill_child n1 tccp-disk
+    survives db kill_child n1 qemu
+    survives db restart n1
+}
+
+@test "a disk is detached, goes to no VM on another node, and is erased when it is removed" {
+    local folder
+
+    only_with_all
+    folder=$(files spare n1)
+    customer vm stop db --force
+    customer vm disk detach db spare
+    customer vm disk detach db late
+    launch far n2
+    refused 1 node vm disk attach far spare
+    stop far
+    customer vm delete far --yes
+    run -5 perimeter_ctl vm disk remove spare --yes
+    customer vm disk remove spare --yes
+    eventually 30 n1 tc1 tc2 tc3 -- [ ! -e "$folder" ]
+    refused 4 'no disk spare' vm disk attach db spare
+}
+
+@test "files that are older, another disk's or missing are refused with the disk's name, until an owner accepts" {
+    local folder record
+
+    only_with_all
+    folder=$(files data n1)
+    mv "$folder" latest
+    refused 1 'data: disk-missing' vm start db --wait
+    cp -a "$(files logs n1)" "$folder"
+    refused 3 'data: disk-changed' vm start db --wait
+    rm -r "$folder"
+    cp -a older "$folder"
+    refused 3 'data: disk-older' vm start db --wait
+    [[ $output == *'accept --disk data'* ]]
+    [ "$(customer vm disk list db -o json | jq -c '[.[].condition]')" = '[null,"disk-older",null]' ]
+    refused 1 '--disk data' vm disk accept db --yes
+    run -5 perimeter_ctl vm disk accept db --disk data --yes
+    customer vm disk accept db --disk data --yes
+    customer vm start db --wait
+    finds db data 1
+}
+
+@test "a disk that its node cannot open is detached again, and the guest goes on" {
+    local folder
+
+    only_with_all
+    folder=$(files late n1)
+    mv "$folder" aside
+    refused 1 disk-missing vm disk attach db late --wait
+    disk_has late '.name == null'
+    goes_on db data
+    rm -rf "$folder"
+    mv aside "$folder"
+    customer vm disk attach db late --wait
+    finds db late 1
+    stop db
+    customer vm disk detach db late
+    customer vm start db --wait
+    finds db data 1
+}
+
+@test "local disks move with their snapshots while the guest writes, and a detached one stays" {
+    local left
+
+    only_with_all
+    left=$(files data n1)
+    written db data >snapshot.has
+    customer vm snapshot create db monday --disk data
+    # Records that are said from now on may have been begun before.
+    goes_on db data
+    goes_on db data
+    written db data >snapshot.lacks
+    [ "$(customer vm disk list db -o json | jq -c '[.[].snapshot_count]')" = '[0,1,0]' ]
+    moves db n2
+    eventually 30 n1 tc1 tc2 tc3 -- [ ! -e "$left" ]
+    [ -d "$(files late n1)" ]
+}
+
+@test "a restore takes one disk back, and no other" {
+    local logs
+
+    only_with_all
+    logs=$(written db logs)
+    refused 4 'no snapshot monday' vm snapshot restore db monday --yes
+    customer vm snapshot restore db monday --disk data --yes
+    finds db data "$(cat snapshot.has)"
+    [ "$found" -lt "$(cat snapshot.lacks)" ]
+    finds db logs "$logs"
+    customer vm snapshot delete db monday --disk data --yes
+}
+
+@test "disks that are removed while their node is away are erased when that is back" {
+    local name
+
+    only_with_all
+    stop db
+    process_signal n2 -KILL
+    process_end n2
+    customer vm delete db --yes
+    for name in data logs late; do
+        customer vm disk remove $name --yes
+    done
+    [ "$(customer vm disk list -o name)" = '' ]
+    customer vm disk list --all | grep -q '^logs .*erased'
+    perimeter_start n2
+    eventually 60 n1 tc1 tc2 tc3 -- is_empty n1/state/disks
+    eventually 60 n2 tc1 tc2 tc3 -- is_empty n2/state/disks
+}
+
+# --- in the shared folder ---
+
+@test "shared disks move with their VM while that writes" {
+    only_with_all
+    nodes_share yes
+    launch app n1 --after 1s
+    customer vm disk add app data 32M --wait
+    customer vm disk add app logs 16M --wait
+    disk_has data '.place == "shared"'
+    finds app data 0
+    finds app logs 0
+    moves app n2
+}
+
+@test "when its node is lost the VM comes back with them on the other" {
+    local node
+
+    only_with_all
+    node=$(node_of app)
+    survives app process_signal "$node" -KILL
+    [ "$(node_of app)" != "$node" ]
+    process_end "$node"
+    perimeter_start "$node"
+    eventually 30 "$node" tc1 tc2 tc3 -- perimeter_node_serves "$node"
+}
+
+@test "deleting the VM and removing its disks leaves nothing in the shared folder" {
+    only_with_all
+    stop app
+    customer vm delete app --yes
+    customer vm disk remove data --yes
+    customer vm disk remove logs --yes
+    eventually 30 n1 n2 -- is_empty shared
+}
