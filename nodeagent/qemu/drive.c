@@ -87,7 +87,7 @@ void drive_script_plug_first(struct qmp_script *script, const struct guest_machi
     }
 }
 
-/* Without a bootindex: nothing is booted from it. */
+/* Without a bootindex: it is not in the boot order. */
 void drive_script_plug_second(struct qmp_script *script, const struct guest_machine *machine,
                               unsigned slot, const char *serial)
 {

@@ -125,7 +125,7 @@ enum status entry_disks_ordered(struct vm_entry *entry, const struct launch_orde
     TRY(vm_box_key(key, BOX_DISK_KEY, &entry->record.vm, &disks->box_key));
     disks->is_shared = ordered->storage[0] != '\0';
     disks->folder = vms_disk_folder(entry->vms, ordered->storage);
-    if (entry->is_held) {
+    if (entry->record.is_whole) {
         return STATUS_OK; /* Its stores have keys and files from an earlier agent. */
     }
     if (!disks->folder) {

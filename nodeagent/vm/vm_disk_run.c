@@ -231,13 +231,15 @@ static void on_limit_raised(void *argument, const struct disk_answer *answer)
 
 void entry_disks_fit(struct vm_entry *entry)
 {
-    if (!entry->disks || entry->record.state != RECORD_RUNNING ||
-        entry->disks->order_generation != entry->granted_generation) {
+    if (!entry->disks || entry->record.state != RECORD_RUNNING) {
         return;
     }
     entry_seconds_advance(entry);
     for (struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
-        if (is_to_run(disk) && !disk->is_busy && disk->size < disk->order.size) {
+        /* A migration's ticket has a later generation, and waits for a disk that is committed. */
+        if (is_to_run(disk) && !disk->is_busy && disk->size < disk->order.size &&
+            (entry->disks->order_generation == entry->granted_generation ||
+             disk->phase == DISK_OPEN)) {
             disk->is_busy = true;
             store_run(disk, on_limit_raised);
         }

@@ -108,7 +108,7 @@ static void move_tell(struct vm_entry *entry)
 
 bool entry_is_moving(const struct vm_entry *entry)
 {
-    return entry->move && !entry->move->is_over;
+    return entry->move && !entry->move->is_over && !entry->move->is_complete;
 }
 
 static void memory_channel_close(struct vm_move *move)

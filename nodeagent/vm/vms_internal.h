@@ -312,7 +312,7 @@ void entry_expected(struct vm_entry *entry);
 /* An event of QEMU's monitor; QEMU has ended. */
 void entry_move_event(struct vm_entry *entry, const char *name, const struct qmp_value *data);
 void entry_move_gone(struct vm_entry *entry);
-/* From its ticket until it has failed, or is decided. */
+/* From its ticket until it has failed, or this side is complete. */
 bool entry_is_moving(const struct vm_entry *entry);
 /* A migration that is under way comes to its end. */
 void entry_move_stop(struct vm_entry *entry, const char *reason);
