@@ -255,6 +255,12 @@ static void look_at_disks(const struct finder *finder)
              "revoke NAME` one that is gone for good",
              "the disks of deleted VMs cannot be erased yet (%u)", status->vms_not_erased);
     }
+    if (status->second_disks_not_erased) {
+        tell(finder, "disks-not-erased", "",
+             "`tccpctl vm disk list --all -o wide` names them; bring back their nodes, or `tccpctl "
+             "node revoke NAME` one that is gone for good",
+             "removed disks cannot be erased yet (%u)", status->second_disks_not_erased);
+    }
     if (status->snapshots_failed) {
         tell(
             finder, "snapshots-failed", "",

@@ -128,6 +128,9 @@ TEST(disks_that_need_somebody_are_named)
     world.status.vms_disk_waiting = world.status.vms_not_erased = 1;
     assert_string_equal(found(&world), "vms-disk-waiting: vms-not-erased: ");
     world_start(&world);
+    world.status.second_disks_not_erased = 1;
+    assert_string_equal(found(&world), "disks-not-erased: ");
+    world_start(&world);
     world.status.snapshots_failed = 1;
     assert_string_equal(found(&world), "snapshots-failed: ");
 }
