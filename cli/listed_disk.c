@@ -113,3 +113,13 @@ struct disk_names second_disk_names_of(const Tccp__VmStatus *vm)
     }
     return names;
 }
+
+struct value *second_disks_value(const Tccp__VmStatus *vm)
+{
+    struct value *list = value_list();
+
+    for (size_t i = 0; i < vm->n_second_disks; i++) {
+        value_add(list, value_string(vm->second_disks[i]->name));
+    }
+    return list;
+}

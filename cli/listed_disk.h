@@ -3,7 +3,7 @@
 #ifndef TCCP_CLI_LISTED_DISK_H
 #define TCCP_CLI_LISTED_DISK_H
 
-#include "lib/base/bytes.h"
+#include "cli/value.h"
 
 #include "proto/admin.pb-c.h"
 
@@ -42,5 +42,7 @@ struct disk_names {
     char text[256];
 };
 struct disk_names second_disk_names_of(const Tccp__VmStatus *vm);
+/* The same as a list, which is the caller's. */
+struct value *second_disks_value(const Tccp__VmStatus *vm);
 
 #endif

@@ -8,6 +8,7 @@ cli_libcli_a_SOURCES = \
 	%D%/archived_files.c %D%/archived_files.h \
 	%D%/backup_disk.c %D%/backup_disk.h \
 	%D%/cli.h \
+	%D%/backup_gap.c %D%/backup_gap.h \
 	%D%/certificate_files.c %D%/certificate_files.h \
 	%D%/cluster.c \
 	%D%/commands.c %D%/commands.h \

@@ -78,7 +78,7 @@ static const struct answer_rule vm_rules[] = {
 static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStatus *vm)
 {
     struct value *object = answer_plan_value(plan, &vm->base);
-    struct value *addresses = value_list(), *networks = value_list(), *disks = value_list();
+    struct value *addresses = value_list(), *networks = value_list();
 
     for (size_t i = 0; i < vm->n_cards; i++) {
         const char *const both[] = {vm->cards[i]->address, vm->cards[i]->address6};
@@ -90,12 +90,9 @@ static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStat
             }
         }
     }
-    for (size_t i = 0; i < vm->n_second_disks; i++) {
-        value_add(disks, value_string(vm->second_disks[i]->name));
-    }
     value_set(object, "addresses", addresses);
     value_set(object, "networks", networks);
-    value_set(object, "second_disks", disks);
+    value_set(object, "second_disks", second_disks_value(vm));
     return object;
 }
 

@@ -1,5 +1,6 @@
 /* `vm export`, `vm import` and `vm copy` (docs/BACKUPS.md). A backup is a sealed image. */
 #include "cli/backup_disk.h"
+#include "cli/backup_gap.h"
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/vm_launch.h"
@@ -61,12 +62,8 @@ static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backu
         backup->first = listed_disk_first(backup->vm.status);
         exit_code = vm_lasting_check(cli, what, backup->vm.status);
     }
-    if (exit_code == EXIT_DONE && backup->vm.status->n_second_disks) {
-        struct cli telling = *cli;
-
-        telling.quiet = false;
-        note(&telling, "warning: this has the first disk of %s only, and NOT its second disks: %s",
-             backup->vm.name, second_disk_names_of(backup->vm.status).text);
+    if (exit_code == EXIT_DONE) {
+        backup_gap_warn(cli, backup->vm.status);
     }
     return exit_code == EXIT_DONE ? settings_take(cli, backup) : exit_code;
 }
@@ -98,6 +95,7 @@ static struct value *backup_value(const struct cli *cli, const struct vm_backup 
     value_set_time(object, "taken_at", copy->taken_at_s);
     value_set_number(object, "file_size", work->manifest.disk.size);
     value_set_string(object, "key_file", work->key_path);
+    value_set(object, "left_out", second_disks_value(backup->vm.status));
     return object;
 }
 
@@ -132,6 +130,9 @@ static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, co
         exit_code = settings_store(cli, backup, &work);
     }
     if (exit_code == EXIT_DONE) {
+        exit_code = backup_gap_store(cli, backup->vm.status, &work);
+    }
+    if (exit_code == EXIT_DONE) {
         exit_code = image_work_end(cli, &work);
     }
     if (exit_code == EXIT_DONE) {
@@ -164,6 +165,7 @@ static enum exit_code vm_export(struct cli *cli)
         {"TAKEN", "taken_at", 0},
         {"FILE SIZE", "file_size", COLUMN_BYTES},
         {"KEY", "key_file", 0},
+        {"LEFT OUT", "left_out", 0},
         {NULL, NULL, 0},
     };
     OWN(vm_backup) struct vm_backup backup = {0};
@@ -250,13 +252,15 @@ OPTIONS(vm_copy_options) = {
 };
 
 const struct cli_command vm_backup_commands[] = {
-    {"vm", "export", "NAME|ID DIR", 2, 2, "make a backup of a VM: its disk, as a sealed image",
+    {"vm", "export", "NAME|ID DIR", 2, 2,
+     "make a backup of a VM: its first disk, as a sealed image",
      "The guest goes on; the backup has what a power cut would leave. Its node puts a snapshot's\n"
      "files into its export-directory, which this machine has to reach, as it has to reach the\n"
      "VM's image. They are verified, and sealed into the new folder DIR under a fresh key;\n"
      "nothing is written in the clear. DIR needs neither the VM nor its image afterwards. Only\n"
      "owners may ask. Ends with 3 where the files are older, newer or changed, and with 6 after\n"
-     "--timeout (10m after the last progress) for the snapshot or for its files.",
+     "--timeout (10m after the last progress) for the snapshot or for its files. Second disks are\n"
+     "NOT in it: a warning names them, also with -q, and so does each import.",
      vm_export_options, vm_export},
     {"vm", "import", "DIR", 1, 1, "launch a new VM from a backup",
      "As `vm launch`, but with the policy, networks and firewall of the exported VM. --policy,\n"
@@ -264,9 +268,10 @@ const struct cli_command vm_backup_commands[] = {
      "VM has its own key, addresses and SSH host key, and neither the user data nor the second\n"
      "key of the old one. DIR is its image, and has to stay where nodes reach it.",
      vm_import_options, vm_import},
-    {"vm", "copy", "NAME|ID NEW-NAME", 2, 2, "launch a copy of a VM, with what its disk holds",
+    {"vm", "copy", "NAME|ID NEW-NAME", 2, 2,
+     "launch a copy of a VM, with what its first disk holds",
      "`vm export` into the folder NEW-NAME, then `vm import` of it, with the options of both. The\n"
-     "folder is the copy's image, and has to stay.",
+     "folder is the copy's image, and has to stay. The copy has no second disks.",
      vm_copy_options, vm_copy},
     {0},
 };

@@ -5,6 +5,7 @@
  */
 #include "cli/vm_launch.h"
 
+#include "cli/backup_gap.h"
 #include "cli/commands.h"
 #include "cli/disk_options.h"
 #include "cli/files.h"
@@ -146,6 +147,9 @@ static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_l
     }
     if (exit_code == EXIT_DONE && is_backup) {
         exit_code = former_read(cli, launch, &former);
+    }
+    if (exit_code == EXIT_DONE && is_backup) {
+        exit_code = backup_gap_tell(cli, &launch->image, secret_view(&launch->image_key));
     }
     if (exit_code == EXIT_DONE) {
         exit_code = options_read(cli, is_backup ? &former : NULL, launch);

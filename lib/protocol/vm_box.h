@@ -19,6 +19,7 @@ enum vm_box {
     BOX_BOOT_DATA,  /* "tccp-box-boot-data" */
     BOX_LAST_WORDS, /* "tccp-box-last-words": the end of the console's log */
     BOX_BACKUP,     /* "tccp-box-backup": of an image instead of a VM (backup_settings.h) */
+    BOX_BACKUP_GAP, /* "tccp-box-backup-gap": likewise; the second disks that a backup lacks */
     BOX_DISK_KEY,   /* "tccp-box-disk-key": the key of a second disk (second_disk.h) */
 };
 

@@ -349,6 +349,19 @@ moves() {
     customer vm snapshot delete db monday --disk data --yes
 }
 
+@test "an export says which disks it leaves out, and so does its import" {
+    only_with_all
+    customer vm export db backup -q -o json >made 2>warned
+    grep 'NOT its second disks: data, logs' warned
+    [ "$(jq -c .left_out made)" = '["data","logs"]' ]
+    run -0 customer vm import backup --name copy -q
+    [[ $output == *"lacks the second disks"*"data, logs"* ]]
+    stop copy
+    customer vm delete copy --yes
+    echo changed >>backup/left-out
+    refused 3 left-out vm import backup --name other
+}
+
 @test "disks that are removed while their node is away are erased when that is back" {
     local name
 

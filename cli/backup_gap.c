@@ -1,0 +1,90 @@
+#include "cli/backup_gap.h"
+
+#include "cli/files.h"
+#include "cli/listed_disk.h"
+
+#include "lib/crypto/entropy.h"
+#include "lib/protocol/vm_box.h"
+
+#include <string.h>
+
+static const char file_name[] = "left-out";
+
+static void warn(const struct cli *cli, const char *words, const char *names)
+{
+    struct cli telling = *cli;
+
+    telling.quiet = false;
+    note(&telling, "warning: %s: %s", words, names);
+}
+
+void backup_gap_warn(const struct cli *cli, const Tccp__VmStatus *vm)
+{
+    if (vm->n_second_disks > 0) {
+        warn(cli, "this takes the VM's first disk only, and NOT its second disks",
+             second_disk_names_of(vm).text);
+    }
+}
+
+static enum status names_seal(const struct image_work *work, const char *names,
+                              struct bytes *ret_box)
+{
+    OWN(secret) struct secret key = {0};
+    uint8_t nonce[AEAD_NONCE_SIZE];
+
+    entropy_fill(nonce, sizeof nonce);
+    TRY(vm_box_key(secret_view(&work->key), BOX_BACKUP_GAP, &work->image, &key));
+    return vm_box_seal(secret_view(&key), nonce, view_string(names), ret_box);
+}
+
+enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
+                                const struct image_work *work)
+{
+    OWN(bytes) struct bytes box = {0};
+    enum status status;
+
+    if (vm->n_second_disks == 0) {
+        return EXIT_DONE;
+    }
+    status = names_seal(work, second_disk_names_of(vm).text, &box);
+    return status == STATUS_OK ? image_work_store(cli, work, file_name, bytes_view(&box))
+                               : report_status(cli, "seal the names of the second disks", status);
+}
+
+static bool names_open(const struct image_folder *backup, struct view image_key, struct view box,
+                       struct disk_names *ret_names)
+{
+    OWN(bytes) struct bytes text = {0};
+
+    if (vm_box_open(image_key, BOX_BACKUP_GAP, &backup->image, box, &text) != STATUS_OK ||
+        text.size == 0 || text.size >= sizeof ret_names->text) {
+        return false;
+    }
+    memcpy(ret_names->text, text.data, text.size);
+    ret_names->text[text.size] = '\0';
+    return typed_is_valid(TYPED_ASCII, ret_names->text, NULL);
+}
+
+enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder *backup,
+                               struct view image_key)
+{
+    OWN(bytes) struct bytes box = {0};
+    char path[IMAGE_PATH_SIZE];
+    struct disk_names names;
+    enum exit_code exit_code = path_in(cli, backup->path, file_name, path);
+
+    if (exit_code != EXIT_DONE || !file_exists(path)) {
+        return exit_code;
+    }
+    exit_code = file_load(cli, path, sizeof names + VM_BOX_OVERHEAD, &box);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (!names_open(backup, image_key, bytes_view(&box), &names)) {
+        return report(cli, EXIT_UNTRUSTED,
+                      "it only names second disks that the backup lacks: remove it to go on",
+                      "cannot trust the backup: %s was changed", path);
+    }
+    warn(cli, "the backup lacks the second disks that its VM had", names.text);
+    return EXIT_DONE;
+}
