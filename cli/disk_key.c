@@ -47,6 +47,16 @@ static bool owns(const struct owned_vm *vm, struct view key)
     return false;
 }
 
+static bool names(const struct disk_deed *deed, struct view key)
+{
+    for (unsigned i = 0; i < deed->owner_count; i++) {
+        if (view_equal(deed->owners[i].key, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *disk,
                           struct disk_key *key, struct refusal *refusal)
 {
@@ -67,6 +77,12 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
                       "the disk %s was added by the key %s, which is no owner of %s", deed.name,
                       hex_short(digest_view(&maker)).text, vm->name);
+    }
+    /* Anybody can launch a VM with the caller as its second key, and knows that K_VM. */
+    if (!names(&deed, bytes_view(&vm->request.guest->owners[0].key))) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
+                      "%s was launched by a key that is no owner of the disk %s", vm->name,
+                      deed.name);
     }
     if (deed.owner_count > 1 && !owns(vm, deed.owners[1].key)) {
         key->stranger = sha256(deed.owners[1].key);

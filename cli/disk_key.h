@@ -20,8 +20,9 @@ DEFINE_OWN_VALUE(disk_key, disk_key_free)
  */
 WARN_UNUSED enum status disk_key_make(const struct owned_vm *vm, const char *name,
                                       struct disk_key *key);
-/* Of a disk as it was listed, if one of the VM's owners has made it: the guest is to write under no
- * key that somebody else has chosen. *key as above. */
+/* Of a disk as it was listed, if one of the VM's owners has made it, and the VM's customer owns it:
+ * the guest is to write under no key that somebody else has chosen, and no stranger's VM is to get
+ * the key. *key as above. */
 WARN_UNUSED enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *disk,
                                       struct disk_key *key, struct refusal *refusal);
 /* For the VM's node. */

@@ -67,6 +67,18 @@ TEST(a_disk_whose_key_somebody_else_has_chosen_is_given_to_no_vm)
         "not-authorized");
 }
 
+TEST(a_strangers_vm_gets_no_disk_by_naming_its_owner_as_the_second_key)
+{
+    const struct vm_fixture *fixture = *state;
+    OWN(disk_key) struct disk_key made = {0};
+    struct held_vm room;
+
+    assert_ok(disk_key_make(vm_of(fixture, fixture->cust_sign, NULL, &room), "data", &made));
+    (void)vm_of(fixture, fixture->stranger, fixture->cust_sign, &room);
+    room.owned.owner = fixture->cust_sign;
+    assert_string_equal(refusal_for(&room.owned, listed(&made)), "not-authorized");
+}
+
 TEST(a_deed_serves_no_other_name_or_id)
 {
     const struct vm_fixture *fixture = *state;
