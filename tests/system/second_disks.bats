@@ -183,6 +183,40 @@ moves() {
     survives "$1" stop "$1"
 }
 
+has_store() {
+    pgrep -P "$(process_pid "$1")" tccp-disk
+}
+
+has_settled() {
+    [ "$(perimeter_json '.state == "running" and .migration == null' vm get "$1")" = true ] ||
+        { customer vm start "$1" && false; }
+}
+
+# migration_meets VM FAULT: as soon as the destination has a store. The guest goes on somewhere, or boots again with all
+# that was durable.
+migration_meets() {
+    local from to=n1 boot data logs
+
+    from=$(node_of "$1") boot=$(customer vm log "$1" | grep -a ': found')
+    [ "$from" = n2 ] || to=n2
+    eventually 60 $to -- refute has_store $to
+    data=$(written "$1" data) logs=$(written "$1" logs)
+    eventually 60 n1 n2 tc1 tc2 tc3 -- customer vm migrate "$1"
+    eventually 60 $to -- has_store $to
+    case $2 in
+    destinations-store) kill_child $to tccp-disk ;;
+    destination) restart $to ;;
+    sources-agent) kill_child "$from" nodeagent ;;
+    source) restart "$from" ;;
+    leader) restart "$(leader)" ;;
+    esac
+    eventually 180 n1 n2 tc1 tc2 tc3 -- has_settled "$1"
+    eventually 120 n1 n2 -- has_written_above "$1" logs $((logs + 3))
+    [ "$(customer vm log "$1" | grep -a ': found')" != "$boot" ] || data=0 logs=0
+    finds "$1" data "$data"
+    finds "$1" logs "$logs"
+}
+
 # --- on a node ---
 
 @test "a running guest gets a second disk, which is in no file in the clear" {
@@ -336,6 +370,18 @@ moves() {
     [ -d "$(files late n1)" ]
 }
 
+@test "a move of local disks loses nothing, whichever party is killed in it" {
+    local fault
+
+    only_with_all
+    for fault in destinations-store destination sources-agent leader source; do
+        echo "killing: $fault"
+        migration_meets db $fault
+    done
+    [ "$(node_of db)" = n2 ] || eventually 60 n1 n2 -- customer vm migrate db --wait
+    goes_on db data
+}
+
 @test "a restore takes one disk back, and no other" {
     local logs
 
@@ -378,6 +424,52 @@ moves() {
     perimeter_start n2
     eventually 60 n1 tc1 tc2 tc3 -- is_empty n1/state/disks
     eventually 60 n2 tc1 tc2 tc3 -- is_empty n2/state/disks
+}
+
+@test "a second key adds a disk that the customer can attach, and a detached one counts in the quota" {
+    local addresses
+
+    only_with_all
+    mapfile -t addresses < <(perimeter_addresses)
+    deputy() { perimeter_tool "$@" "${addresses[@]}" --perimeter "$(cat id)" --identity deputy.key; }
+    perimeter_tool user new deputy --no-passphrase --out deputy.key
+    perimeter_ctl user add deputy --role customer --public-key deputy.key.pub
+    deputy user enroll --wait
+    launch ours n1 --second-key deputy.key.pub
+    launch mine n1
+    stop ours
+    stop mine
+    deputy vm disk add ours gift 8M
+    customer vm disk detach ours gift
+    refused 5 'no owner of mine' vm disk attach mine gift
+    perimeter_ctl quota set carol --disk 44M
+    refused 5 quota vm disk add mine more 8M
+    perimeter_ctl quota remove carol
+    customer vm disk add mine own 8M
+    customer vm disk detach mine own
+    run -4 deputy vm disk attach ours own
+    customer vm disk attach ours gift
+    customer vm delete ours --yes
+    customer vm delete mine --yes
+    deputy vm disk remove gift --yes
+    customer vm disk remove own --yes
+}
+
+@test "a q35 takes a disk only while it is stopped" {
+    local demo=$TOP_BUILDDIR/tests/guest/demo
+
+    only_with_all
+    customer image seal "$demo/disk.raw" --out q35 --kernel "$demo/kernel" --initrd "$demo/initrd" \
+        --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1 --machine q35
+    customer vm launch q35 --name modern --user-data user-data
+    refused 1 'stop it first' vm disk add modern fast 8M
+    stop modern
+    customer vm disk add modern fast 8M
+    customer vm start modern --wait
+    finds modern fast 0
+    stop modern
+    customer vm delete modern --yes
+    customer vm disk remove fast --yes
 }
 
 # --- in the shared folder ---
