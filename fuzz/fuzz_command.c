@@ -19,6 +19,20 @@ static void add_snapshots(struct fixture *fixture, unsigned vm, enum command_kin
     fixture_must(fixture, fixture_snapshot_command(fixture, last, vm, 0, name));
 }
 
+/* Of a VM that runs: 1 is open, 2 is being attached, 3 is detached, 4 is removed. */
+static void add_second_disks(struct fixture *fixture, unsigned vm)
+{
+    fixture_must(fixture, fixture_lasting_launch(fixture, vm, 0));
+    fixture_bring_up(fixture, vm);
+    for (unsigned disk = 1; disk <= 4; disk++) {
+        fixture_must(fixture, fixture_disk_command(fixture, COMMAND_DISK_ADDED, vm, 0, disk));
+    }
+    fixture_must(fixture, fixture_disk_command(fixture, COMMAND_DISKS_OPENED, vm, 0, 1));
+    fixture_must(fixture, fixture_disk_command(fixture, COMMAND_DISK_DETACHED, vm, 0, 3));
+    fixture_must(fixture, fixture_disk_command(fixture, COMMAND_DISK_DETACHED, vm, 0, 4));
+    fixture_must(fixture, fixture_disk_command(fixture, COMMAND_DISK_REMOVED, vm, 0, 4));
+}
+
 /* A registry with nodes, VMs, guests, disks, a migration and a reference set; its snapshot is made
  * once. */
 static struct view start(void)
@@ -42,6 +56,7 @@ static struct view start(void)
         add_snapshots(&fixture, 10, COMMAND_SNAPSHOT_REQUESTED, "b");
         add_snapshots(&fixture, 11, COMMAND_SNAPSHOT_RESTORED, "a");
         add_snapshots(&fixture, 12, COMMAND_SNAPSHOT_DELETED, "a");
+        add_second_disks(&fixture, 13);
         ASSERT(registry_snapshot(fixture.registry, &snapshot) == STATUS_OK);
         fixture_stop(&fixture);
     }

@@ -1,18 +1,16 @@
 /*
- * Disks that last: their files, the stores that write them, and their owner. A store is played
+ * Disks that last: their files, and the stores that write them. A store is played
  * after lib/disk/store.h and nodeagent/disk/disk_client.h. What must never happen to the files is
  * noticed here, where they are touched.
  */
 #include "tests/simulation/world.h"
 
-#include "tcd/core/disk_moves.h"
-#include "tcd/core/placement.h"
+#include "tcd/core/disks.h"
 #include "tests/support/guest_fixture.h"
 
-#include <stdio.h>
 #include <string.h>
 
-enum { WRITE_EACH_MS = 150, OWNER_RESTS_SCANS = 8 };
+enum { WRITE_EACH_MS = 150 };
 
 bool disk_lasts(unsigned vm)
 {
@@ -40,11 +38,47 @@ struct stamp disk_stamp_of(const struct disk_state *state)
     return stamp;
 }
 
+unsigned disk_number(unsigned vm, unsigned part)
+{
+    return part == 0 ? vm : VM_MAX + part - 1;
+}
+
+unsigned disk_part_of(const struct disk *disk)
+{
+    /* Its name ends with it. */
+    return disk->second ? (unsigned)(disk->second->name.text[strlen("disk-")] - '0') : 0;
+}
+
+unsigned disk_number_of(const struct disk *disk)
+{
+    return disk_number(disk->second ? 0 : world_vm_number(&disk->id), disk_part_of(disk));
+}
+
+struct digest disk_id(unsigned number)
+{
+    return number < VM_MAX ? world_vm_id(number) : fixture_disk_id(number - VM_MAX + 1);
+}
+
+struct part disk_tell(const struct disk *disk)
+{
+    const struct disk_order order = disk_order_of(disk);
+    struct part part = {.is_there = true,
+                        .is_opening = disk->is_opening,
+                        .generation = (uint32_t)disk_generation(disk),
+                        .state = disk_stamp_of(&disk->state),
+                        .restore = (uint32_t)order.restore};
+
+    for (unsigned i = 0; i < order.snapshot_count; i++) {
+        part.ready[i] = (uint32_t)order.snapshots[i];
+    }
+    return part;
+}
+
 /* ---- files ---- */
 
-static struct files *files_of(struct world *world, unsigned host, unsigned vm)
+static struct files *files_of(struct world *world, unsigned host, unsigned vm, unsigned part)
 {
-    return &folder_of(world, host, vm)->disk;
+    return &folder_of(world, host, disk_number(vm, part))->disk;
 }
 
 static struct stamp stamp_of_files(const struct files *files)
@@ -62,221 +96,191 @@ static bool files_continue(const struct files *files, struct stamp remembered)
            (!remembered.closed && files->mark == remembered.writer);
 }
 
-/* Whoever holds the files of a VM that does not run puts an older state back. */
-static void files_turn_back(struct world *world, unsigned vm)
+void disk_turn_back(struct world *world, unsigned disk)
 {
     for (unsigned place = 0; place <= HOST_COUNT; place++) {
-        struct files *files = &world->folders[vm][place].disk;
+        struct files *files = &world->folders[disk][place].disk;
 
         if (files->sequence > 0) {
             files->flushed = files->sequence = world_draw(world, files->sequence);
-            world->is_turned_back[vm] = world->oracle.has_given_up[vm] = true;
+            world->is_turned_back[disk] = world->oracle.has_given_up[disk] = true;
         }
     }
 }
 
 /* ---- stores ---- */
 
-static void refuse_files(struct world *world, unsigned host, const struct message *message)
+static void check_refusal(struct world *world, const struct message *message, unsigned part)
 {
-    struct copy *copy = &world->hosts[host].copies[message->vm];
+    const unsigned disk = disk_number(message->vm, part);
 
-    if (!world->is_turned_back[message->vm] && oracle_is_current(world, message)) {
-        world_fail(world, "host %u refuses the honest disk of VM %u", host, message->vm);
+    if (!world->is_turned_back[disk] && oracle_is_current(world, message, part)) {
+        world_fail(world, "host %u refuses the honest disk %u", message->to, disk);
     }
+}
+
+static void refuse_files(struct world *world, const struct message *message, unsigned part)
+{
+    struct copy *copy = &world->hosts[message->to].copies[message->vm];
+
     copy->state = COPY_ABSENT;
-    copy->store = (struct store){.found = stamp_of_files(files_of(world, host, message->vm))};
+    memset(copy->stores, 0, sizeof copy->stores);
+    copy->refused_part = part;
+    copy->found = stamp_of_files(files_of(world, message->to, message->vm, part));
     copy->lost_generation = message->generation;
     copy->cause = STOP_FAILED;
 }
 
-void disk_open(struct world *world, unsigned host, const struct message *order)
+bool disk_open_part(struct world *world, const struct message *message, unsigned part)
 {
-    struct files *files = files_of(world, host, order->vm);
-    struct store *store = &world->hosts[host].copies[order->vm].store;
+    struct folder *folder = folder_of(world, message->to, disk_number(message->vm, part));
+    struct store *store = &world->hosts[message->to].copies[message->vm].stores[part];
+    const struct part *told = &message->parts[part];
+    struct files *files = &folder->disk;
 
-    folder_of(world, host, order->vm)->is_made = true;
-    if (order->restore != 0) {
-        folder_restore(world, order);
+    folder->is_made = true;
+    if (told->restore != 0) {
+        folder_restore(world, message, part);
     }
-    if (!files_continue(files, order->disk)) {
-        refuse_files(world, host, order);
-        return;
+    if (!files_continue(files, told->state)) {
+        check_refusal(world, message, part);
+        return false;
     }
     files->flushed = files->sequence;
-    *store = (struct store){.is_opened = true, .state = stamp_of_files(files)};
-    store->state.writer = order->disk.writer;
+    *store = (struct store){.told = *told, .is_opened = true, .state = stamp_of_files(files)};
+    store->state.writer = told->state.writer;
     store->state.closed = false;
     if (world->broken.early_mark) {
-        files->mark = (uint32_t)order->generation;
+        files->mark = told->generation;
+    }
+    return true;
+}
+
+void disk_open(struct world *world, const struct message *order)
+{
+    for (unsigned part = 0; part < PART_MAX; part++) {
+        if (order->parts[part].is_there && !disk_open_part(world, order, part)) {
+            refuse_files(world, order, part);
+            return;
+        }
     }
 }
 
-bool disk_run(struct world *world, unsigned host, const struct message *grant)
+static bool store_run(struct world *world, const struct message *grant, unsigned part)
 {
-    struct files *files = files_of(world, host, grant->vm);
-    struct store *store = &world->hosts[host].copies[grant->vm].store;
-    const struct stamp committed = grant->disk;
+    struct files *files = files_of(world, grant->to, grant->vm, part);
+    struct store *store = &world->hosts[grant->to].copies[grant->vm].stores[part];
+    const struct stamp committed = grant->parts[part].state;
 
     if (committed.writer == 0 || committed.closed) {
         world_fail(world, "VM %u is granted with a disk that nobody has opened", grant->vm);
     }
     if (store->has_begun && store->state.writer >= committed.writer) {
         store->state.closed = false;
+        store->told = grant->parts[part];
         return true;
     }
     if (files->sequence != committed.sequence || !files_continue(files, committed) ||
         (files->mark == committed.writer && !world->broken.early_mark) ||
         (store->has_memory && store->state.sequence != committed.sequence)) {
-        refuse_files(world, host, grant);
+        check_refusal(world, grant, part);
+        refuse_files(world, grant, part);
         return false;
     }
     files->mark = committed.writer;
-    *store = (struct store){.has_begun = true, .has_memory = true, .state = committed};
+    *store = (struct store){
+        .told = grant->parts[part], .has_begun = true, .has_memory = true, .state = committed};
+    return true;
+}
+
+bool disk_run(struct world *world, const struct message *grant)
+{
+    struct copy *copy = &world->hosts[grant->to].copies[grant->vm];
+
+    /* A connection keeps its order, as this network does not. */
+    if (grant->revision < copy->revision) {
+        return false;
+    }
+    copy->revision = grant->revision;
+    for (unsigned part = 0; part < PART_MAX; part++) {
+        const struct part *told = &grant->parts[part];
+
+        if (!told->is_there && copy->stores[part].has_begun) {
+            world_fail(world, "VM %u goes on with a disk that was detached", grant->vm);
+        } else if (!told->is_there) {
+            copy->stores[part] = (struct store){0};
+        } else if ((part == 0 || !told->is_opening) && !store_run(world, grant, part)) {
+            return false;
+        }
+    }
     return true;
 }
 
 void disk_write(struct world *world, unsigned host, unsigned vm)
 {
-    struct store *store = &world->hosts[host].copies[vm].store;
-    struct files *files = files_of(world, host, vm);
+    for (unsigned part = 0; part < PART_MAX; part++) {
+        struct store *store = &world->hosts[host].copies[vm].stores[part];
+        struct files *files = files_of(world, host, vm, part);
 
-    if (!store->has_begun || store->state.closed || world_now(world) < store->write_at_ms ||
-        files->sequence == WRITE_MAX) {
-        return;
+        if (!store->has_begun || store->state.closed || world_now(world) < store->write_at_ms ||
+            files->sequence == WRITE_MAX) {
+            continue;
+        }
+        if (files->mark != store->state.writer || files->sequence != store->state.sequence) {
+            world_fail(world, "disk %u has two writers, %u and %u", disk_number(vm, part),
+                       files->mark, store->state.writer);
+        }
+        store->write_at_ms = world_now(world) + WRITE_EACH_MS;
+        store->state.sequence = ++files->sequence;
+        store->state.chain = files->chains[files->sequence] = ++world->write_count;
     }
-    if (files->mark != store->state.writer || files->sequence != store->state.sequence) {
-        world_fail(world, "the disk of VM %u has two writers, %u and %u", vm, files->mark,
-                   store->state.writer);
-    }
-    store->write_at_ms = world_now(world) + WRITE_EACH_MS;
-    store->state.sequence = ++files->sequence;
-    store->state.chain = files->chains[files->sequence] = ++world->write_count;
 }
 
-struct stamp disk_flush(struct world *world, unsigned host, unsigned vm, bool closes)
+/* NULL unless the store is their writer. */
+static struct files *files_written(struct world *world, unsigned host, unsigned vm, unsigned part)
 {
-    struct store *store = &world->hosts[host].copies[vm].store;
-    struct files *files = files_of(world, host, vm);
+    const struct store *store = &world->hosts[host].copies[vm].stores[part];
+    struct files *files = files_of(world, host, vm, part);
+
+    return store->has_begun && files->mark == store->state.writer &&
+                   !world->is_turned_back[disk_number(vm, part)]
+               ? files
+               : NULL;
+}
+
+struct stamp disk_flush(struct world *world, unsigned host, unsigned vm, unsigned part, bool closes)
+{
+    struct store *store = &world->hosts[host].copies[vm].stores[part];
+    struct files *files = files_written(world, host, vm, part);
 
     if (!store->has_begun) {
         return (struct stamp){0};
     }
-    if (files->mark == store->state.writer && !world->is_turned_back[vm]) {
+    if (files) {
         files->flushed = files->sequence;
     }
     store->state.closed |= closes;
     return store->state;
 }
 
+void disks_flush(struct world *world, unsigned host, unsigned vm, bool closes,
+                 struct part ret_parts[PART_MAX])
+{
+    for (unsigned part = 0; part < PART_MAX; part++) {
+        const struct stamp state = disk_flush(world, host, vm, part, closes);
+
+        ret_parts[part] = (struct part){.is_there = state.writer != 0, .state = state};
+    }
+}
+
 void disk_lose_power(struct world *world, unsigned host, unsigned vm)
 {
-    const struct store *store = &world->hosts[host].copies[vm].store;
-    struct files *files = files_of(world, host, vm);
+    for (unsigned part = 0; part < PART_MAX; part++) {
+        struct files *files = files_written(world, host, vm, part);
 
-    if (store->has_begun && files->mark == store->state.writer && !world->is_turned_back[vm]) {
-        files->sequence = files->flushed + world_draw(world, files->sequence - files->flushed + 1);
-    }
-}
-
-/* ---- the owner ---- */
-
-static void owner_proposes(struct world *world, struct replica *replica, const struct vm *vm,
-                           struct command *command)
-{
-    command->time_s = world_now(world) / 1000;
-    command->actor = vm->customer;
-    registry_rest(replica->registry, &command->rests);
-    command->rests.generation = vm->generation;
-    command->vm.vm = vm->id;
-    replica_propose(replica, command, NULL);
-}
-
-/* Whether that is possible now is for the state to say. */
-static void owner_minds_snapshots(struct world *world, struct replica *replica, const struct vm *vm)
-{
-    struct command command = {.kind = COMMAND_SNAPSHOT_REQUESTED, .vm.snapshot = {"a"}};
-    const uint32_t draw = world_draw(world, 8);
-
-    command.vm.snapshot.text[0] += (char)world_draw(world, SNAPSHOT_NAME_COUNT);
-    if (draw < 2) {
-        command.kind = COMMAND_SNAPSHOT_DELETED;
-    } else if (vm->disk.snapshots.restore != 0) {
-        command.kind = COMMAND_RESTORE_CANCELLED;
-    } else if (draw < 6 && vm_has_ended(vm) && vm->disk.snapshots.count > 0) {
-        command.kind = COMMAND_SNAPSHOT_RESTORED;
-        command.vm.snapshot = vm->disk.snapshots.items[0].name;
-    }
-    owner_proposes(world, replica, vm, &command);
-}
-
-static bool owner_accepts(struct world *world, const struct replica *replica, const struct vm *vm,
-                          bool can_start)
-{
-    return vm->disk.found.closed &&
-           (vm->disk.spare == 0 || (disk_spare_is_in_reach(replica->registry, vm) &&
-                                    (!can_start || world_draw(world, 2) == 0)));
-}
-
-/* When the faults are over it starts each of its VMs, and deletes those that no node takes. */
-void disk_owner_acts(struct world *world, struct replica *replica, const struct vm *vm)
-{
-    const struct placement_demand demand = placement_demand_of(vm, NULL);
-    const unsigned number = world_vm_number(&vm->id);
-    struct command command = {.kind = COMMAND_VM_DELETED};
-    const struct node *node;
-
-    if (vm->state != VM_DELETED && world_chance(world, vm_has_ended(vm) ? 6 : 40)) {
-        owner_minds_snapshots(world, replica, vm);
-    }
-    if (vm->state == VM_RUNNING && world_chance(world, 100)) {
-        command.kind = world_draw(world, 2) == 0 ? COMMAND_DISK_RESIZED : COMMAND_VM_STOP_REQUESTED;
-        command.vm.disk_size = vm->guest.traits.disk_size + DISK_SECTOR_SIZE;
-        owner_proposes(world, replica, vm, &command);
-    }
-    if ((vm->state != VM_STOPPED && vm->state != VM_LOST) ||
-        (!world->calm && world_draw(world, OWNER_RESTS_SCANS) != 0)) {
-        return;
-    }
-    if (vm->state == VM_STOPPED && vm->disk.spare == 0 && oracle_is_at_rest(world, vm) &&
-        world_chance(world, 4)) {
-        files_turn_back(world, number);
-    }
-    node = placement_pick(replica->registry, &demand, 0);
-    if (owner_accepts(world, replica, vm, node != NULL)) {
-        command.kind = COMMAND_DISK_ACCEPTED;
-        command.vm.found = vm->disk.found;
-    } else if (node && !world_chance(world, 10)) {
-        command.kind = COMMAND_RESTART_AUTHORIZED;
-        registry_rest_on_node(node, &command.rests);
-    } else if (!world->calm && world_draw(world, 4) != 0) {
-        return;
-    }
-    owner_proposes(world, replica, vm, &command);
-}
-
-/* What hosts have, and the owner's key, once the level has room for them. */
-void disk_prepare(struct world *world, struct replica *replica)
-{
-    uint8_t key[CORE_KEY_SIZE_MAX];
-    struct command command = {.kind = COMMAND_USER_ADDED, .time_s = world_now(world) / 1000};
-
-    registry_rest(replica->registry, &command.rests);
-    if (!registry_user(replica->registry, "alice")) {
-        command.user_added.name = (struct core_name){"alice"};
-        command.user_added.role = USER_CUSTOMER;
-        command.user_added.key = fixture_key(FIXTURE_ALICE, key);
-        replica_propose(replica, &command, NULL);
-    }
-    command.kind = COMMAND_HOST_REPORTED;
-    for (unsigned host = 0; host < HOST_COUNT; host++) {
-        const struct node *node = world_node(replica->registry, host);
-
-        if (node && node->registration.live && node->host.guest_version == 0) {
-            command.host_reported = (struct host_resources){.guest_version = GUEST_VERSION_SETUP};
-            strcpy(command.host_reported.storage, disk_storage_of(host));
-            registry_rest_on_node(node, &command.rests);
-            replica_propose(replica, &command, NULL);
+        if (files) {
+            files->sequence =
+                files->flushed + world_draw(world, files->sequence - files->flushed + 1);
         }
     }
 }

@@ -42,7 +42,7 @@ static void destroy(struct world *world, unsigned index, unsigned vm)
 
     oracle_copy_goes(world, index, vm);
     copy->state = COPY_ABSENT;
-    copy->store = (struct store){0};
+    memset(copy->stores, 0, sizeof copy->stores);
     copy->migration = 0;
     copy->frozen_by_migration = false;
     copy->transferred = false;
@@ -119,7 +119,12 @@ static void fill_inventory(struct world *world, unsigned index, struct message *
     for (unsigned vm = 0; vm < VM_MAX; vm++) {
         message->inventory[vm].state = host->copies[vm].state;
         message->inventory[vm].seen = host->copies[vm].seen;
-        message->inventory[vm].note = disk_flush(world, index, vm, false);
+        for (unsigned part = 0; part < PART_MAX; part++) {
+            const struct stamp note = disk_flush(world, index, vm, part, false);
+            struct stamp *latest = &message->notes[disk_number(vm, part)];
+
+            *latest = note.writer > latest->writer ? note : *latest;
+        }
     }
 }
 
@@ -138,6 +143,16 @@ static void register_again(struct world *world, unsigned index)
     send(world, &message);
 }
 
+/* Which disks the copy holds, and how. */
+static void name_stores(const struct copy *copy, struct message *message)
+{
+    for (unsigned part = 0; part < PART_MAX; part++) {
+        message->parts[part] = copy->stores[part].told;
+        message->parts[part].is_opening = copy->stores[part].is_opened;
+        message->parts[part].state = copy->stores[part].state;
+    }
+}
+
 static void report_vm(struct world *world, unsigned index, unsigned vm)
 {
     struct host *host = &world->hosts[index];
@@ -150,19 +165,21 @@ static void report_vm(struct world *world, unsigned index, unsigned vm)
         message.kind = MESSAGE_STOPPED;
         message.generation = copy->lost_generation;
         message.cause = copy->cause;
-        message.disk = copy->last;
-        message.found = copy->store.found;
-    } else if (copy->state == COPY_FROZEN && copy->store.is_opened) {
+        memcpy(message.parts, copy->last, sizeof message.parts);
+        message.part = copy->refused_part;
+        message.found = copy->found;
+    } else if (copy->state == COPY_FROZEN && copy->stores[0].is_opened) {
         message.kind = MESSAGE_OPENED;
-        message.disk = copy->store.state;
+        name_stores(copy, &message);
     } else if (copy->state == COPY_RUNNING && copy->grant_registration == host->registration) {
         message.kind = MESSAGE_RUNNING;
         message.generation = copy->grant_generation;
+        name_stores(copy, &message);
     } else if (copy->state == COPY_FROZEN && copy->transferred) {
         message.kind = MESSAGE_REPORTED;
         message.migration = copy->migration;
         message.side = copy->frozen_by_migration ? SIDE_SOURCE : SIDE_DESTINATION;
-        message.disk = disk_flush(world, index, vm, true);
+        disks_flush(world, index, vm, true, message.parts);
     }
     if (message.kind != MESSAGE_NONE) {
         send(world, &message);
@@ -190,12 +207,15 @@ static void advance_migration(struct world *world, unsigned index, unsigned vm)
         source->transfer_at_ms = now + world_draw(world, MIGRATION_STEP_MS);
     } else if (source->state == COPY_FROZEN && source->frozen_by_migration && connected &&
                now >= source->transfer_at_ms) {
-        if (disk_lasts(vm)) {
-            folder_send(world, index, vm);
+        for (unsigned part = 0; part < PART_MAX; part++) {
+            if (source->stores[part].has_begun) {
+                folder_send(world, index, vm, part);
+                destination->stores[part].has_memory = true;
+                destination->stores[part].state = source->stores[part].state;
+            }
         }
         destination->state = COPY_FROZEN;
         destination->transferred = true;
-        destination->store = (struct store){.has_memory = true, .state = source->store.state};
         source->transferred = true;
     }
     if (world->broken.local_resume && source->state == COPY_FROZEN && source->frozen_by_migration &&
@@ -303,8 +323,8 @@ void host_disturb(struct world *world, unsigned index)
         if (host->copies[vm].state == COPY_RUNNING) {
             host->copies[vm].lost_generation = host->copies[vm].grant_generation;
             host->copies[vm].cause = world_draw(world, 2) == 0 ? STOP_ENDED : STOP_LOST;
-            host->copies[vm].last = disk_flush(world, index, vm, world_draw(world, 4) != 0);
-            host->copies[vm].store = (struct store){0};
+            disks_flush(world, index, vm, world_draw(world, 4) != 0, host->copies[vm].last);
+            memset(host->copies[vm].stores, 0, sizeof host->copies[vm].stores);
             host->copies[vm].state = COPY_ABSENT;
             host->copies[vm].migration = 0;
         }
@@ -341,7 +361,7 @@ static void receive_lasting_order(struct world *world, struct copy *copy,
         *copy = (struct copy){.state = COPY_FROZEN,
                               .seen = message->generation,
                               .started = message->start_generation};
-        disk_open(world, message->to, message);
+        disk_open(world, message);
     } else if (copy->state == COPY_ABSENT && copy->lost_generation != message->generation) {
         copy->lost_generation = message->generation;
         copy->cause = STOP_LOST;
@@ -358,7 +378,7 @@ static void receive_grant(struct world *world, unsigned index, struct copy *copy
         copy->cause = STOP_LOST;
         return;
     }
-    if (disk_lasts(message->vm) && !disk_run(world, index, message)) {
+    if (disk_lasts(message->vm) && !disk_run(world, message)) {
         return;
     }
     copy->grant_generation = message->generation;
@@ -369,12 +389,56 @@ static void receive_grant(struct world *world, unsigned index, struct copy *copy
     }
 }
 
+/* A second disk that is being attached is opened, and one that is committed begins. */
+static void receive_disks(struct world *world, const struct copy *copy,
+                          const struct message *message)
+{
+    if (copy->state != COPY_RUNNING || copy->grant_generation != message->generation ||
+        !disk_run(world, message)) {
+        return;
+    }
+    for (unsigned part = 1; part < PART_MAX; part++) {
+        struct message reply;
+
+        if (message->parts[part].is_opening) {
+            reply = from_host(world, message->to,
+                              disk_open_part(world, message, part) ? MESSAGE_OPENED
+                                                                   : MESSAGE_NOT_ATTACHED);
+            reply.vm = message->vm;
+            reply.generation = message->generation;
+            reply.part = part;
+            reply.number = message->parts[part].generation;
+            name_stores(copy, &reply);
+            send(world, &reply);
+        }
+    }
+}
+
+/* A connection keeps its order, as this network does not: of the commands that bring a second
+ * disk's files and those that erase them, none overtakes another. */
+static bool is_in_order(struct host *host, const struct message *message)
+{
+    for (unsigned part = 1; part < PART_MAX; part++) {
+        if (message->parts[part].is_there) {
+            if (message->revision < host->revisions[part]) {
+                return false;
+            }
+            host->revisions[part] = message->revision;
+        }
+    }
+    return true;
+}
+
 static void receive_ticket(struct world *world, struct copy *copy, const struct message *message)
 {
     bool source = message->kind == MESSAGE_TICKET_SOURCE;
 
     if (copy->migration == message->migration ||
         copy->state != (source ? COPY_RUNNING : COPY_ABSENT)) {
+        return;
+    }
+    if (source ? disk_lasts(message->vm) && !disk_run(world, message)
+               : !is_in_order(&world->hosts[message->to], message)) {
         return;
     }
     copy->seen = message->generation;
@@ -384,12 +448,16 @@ static void receive_ticket(struct world *world, struct copy *copy, const struct 
     copy->transferred = false;
     copy->frozen_by_migration = false;
     copy->lost_generation = 0;
-    memcpy(copy->ready, message->ready, sizeof copy->ready);
-    if (!source) {
-        folder_expect(world, message->to, message->vm);
-        copy->state = COPY_INCOMING;
-        copy->store = (struct store){0};
-        copy->last = (struct stamp){0};
+    if (source) {
+        return;
+    }
+    copy->state = COPY_INCOMING;
+    for (unsigned part = 0; part < PART_MAX; part++) {
+        copy->stores[part] = (struct store){.told = message->parts[part]};
+        copy->last[part] = (struct part){0};
+        if (message->parts[part].is_there) {
+            folder_expect(world, message->to, disk_number(message->vm, part));
+        }
     }
 }
 
@@ -422,8 +490,8 @@ static void receive_destroy(struct world *world, const struct message *message)
     copy->seen = message->generation;
     copy->lost_generation = 0;
     copy->started = message->generation;
-    if (message->kind == MESSAGE_STOP && copy->store.has_begun) {
-        copy->last = disk_flush(world, message->to, message->vm, true);
+    if (message->kind == MESSAGE_STOP && copy->stores[0].has_begun) {
+        disks_flush(world, message->to, message->vm, true, copy->last);
     }
     destroy(world, message->to, message->vm);
     reply.vm = message->vm;
@@ -431,7 +499,7 @@ static void receive_destroy(struct world *world, const struct message *message)
     if (message->kind == MESSAGE_STOP) {
         reply.kind = MESSAGE_STOPPED;
         reply.cause = STOP_ENDED;
-        reply.disk = copy->last;
+        memcpy(reply.parts, copy->last, sizeof reply.parts);
     } else if (message->kind == MESSAGE_ERASE) {
         reply.kind = MESSAGE_ERASED;
         folder_erase(world, message->to, message->vm);
@@ -439,23 +507,46 @@ static void receive_destroy(struct world *world, const struct message *message)
     send(world, &reply);
 }
 
+/* Not while a copy holds it. */
+static void receive_erasure_of_second(struct world *world, const struct message *message)
+{
+    struct host *host = &world->hosts[message->to];
+    struct message reply = from_host(world, message->to, MESSAGE_ERASED);
+
+    for (unsigned vm = 0; vm < VM_MAX; vm++) {
+        if (host->copies[vm].state != COPY_ABSENT &&
+            host->copies[vm].stores[message->part].told.is_there) {
+            return;
+        }
+    }
+    if (is_in_order(host, message)) {
+        folder_erase(world, message->to, disk_number(0, message->part));
+        reply.part = message->part;
+        reply.number = message->parts[message->part].generation;
+        send(world, &reply);
+    }
+}
+
 /* Of a VM that is here only while it runs under that generation's grant. */
 static void receive_snapshot(struct world *world, const struct copy *copy,
                              const struct message *message)
 {
-    const bool runs = copy->state == COPY_RUNNING && copy->grant_generation == message->generation;
+    const bool runs = copy->state == COPY_RUNNING &&
+                      copy->grant_generation == message->generation &&
+                      copy->stores[message->part].has_begun;
     struct message reply = from_host(world, message->to, MESSAGE_TIDIED);
     const struct snapshot_files *snapshot;
 
     reply.vm = message->vm;
     reply.generation = message->generation;
     reply.number = message->number;
+    reply.part = message->part;
     if (message->kind == MESSAGE_TIDY) {
         folder_tidy(world, message);
     } else if (runs || copy->state == COPY_ABSENT) {
         snapshot = folder_snapshot(world, message, runs);
         reply.kind = snapshot ? MESSAGE_TAKEN : MESSAGE_NOT_TAKEN;
-        reply.disk = snapshot ? snapshot->cut : (struct stamp){0};
+        reply.parts[reply.part].state = snapshot ? snapshot->cut : (struct stamp){0};
     } else {
         return;
     }
@@ -495,8 +586,14 @@ void host_receive(struct world *world, const struct message *message)
         receive_lease(world, message);
         return;
     }
-    if (message->registration != host->registration || !has_lease(world, host) ||
-        !is_newest(world, copy, message)) {
+    if (message->registration != host->registration || !has_lease(world, host)) {
+        return;
+    }
+    if (message->kind == MESSAGE_ERASE && message->part != 0) {
+        receive_erasure_of_second(world, message);
+        return;
+    }
+    if (!is_newest(world, copy, message)) {
         return;
     }
     if (message->kind == MESSAGE_ORDER && disk_lasts(message->vm)) {
@@ -510,6 +607,8 @@ void host_receive(struct world *world, const struct message *message)
         receive_ticket(world, copy, message);
     } else if (message->kind == MESSAGE_SNAPSHOT || message->kind == MESSAGE_TIDY) {
         receive_snapshot(world, copy, message);
+    } else if (message->kind == MESSAGE_DISKS) {
+        receive_disks(world, copy, message);
     } else if (message->kind == MESSAGE_PAUSE) {
         receive_pause(world, message->to, copy, message);
     } else {

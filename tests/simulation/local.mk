@@ -9,6 +9,7 @@ SIMULATION_SOURCES = \
 	%D%/main.c \
 	%D%/network.c \
 	%D%/oracle.c \
+	%D%/owner.c \
 	%D%/proposals.c \
 	%D%/simulate.c \
 	%D%/world.h

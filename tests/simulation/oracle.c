@@ -1,9 +1,11 @@
 /* What must never happen (docs/PROTOCOL.md, section 8), watched from outside of the core. */
 #include "tests/simulation/world.h"
 
+#include "tcd/core/disk_erasure.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/documents.h"
 #include "tcd/core/pending.h"
+#include "tcd/core/second_disks.h"
 #include "tests/support/core_fixture.h"
 
 #include <stdio.h>
@@ -258,6 +260,10 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_SNAPSHOT_FAILED:
     case COMMAND_SNAPSHOT_DELETED:
     case COMMAND_DISK_TIDIED:
+    case COMMAND_DISK_ADDED:
+    case COMMAND_DISK_ATTACHED:
+    case COMMAND_ATTACH_FAILED:
+    case COMMAND_DISK_DETACHED:
         check_generation(world, vm, outcome, false);
         break;
     case COMMAND_NETWORK_ADDED:
@@ -282,6 +288,8 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_MIGRATION_REPORTED:
     case COMMAND_HOST_REPORTED:
     case COMMAND_DISKS_NOTED:
+    case COMMAND_DISK_REMOVED:
+    case COMMAND_SECOND_DISK_ERASED:
     case COMMAND_KIND_COUNT:
         break;
     }
@@ -289,84 +297,97 @@ static void follow(struct world *world, const struct command *command,
 
 /* The remembered state may have gone back. */
 static void follow_owners_word(struct world *world, const struct command *command,
-                               const struct vm *record, unsigned vm)
+                               const struct disk *disk)
 {
+    const unsigned number = disk_number_of(disk);
     struct oracle *oracle = &world->oracle;
 
-    if (!vm_is_owned_by(record, &command->actor)) {
-        world_fail(world, "%s by somebody who does not own VM %u", command_kind_name(command->kind),
-                   vm);
+    if (!vm_is_owned_by(disk->vm, &command->actor)) {
+        world_fail(world, "%s by somebody who does not own disk %u",
+                   command_kind_name(command->kind), number);
     }
-    oracle->remembered[vm] = disk_stamp_of(&record->disk.state);
-    oracle->has_given_up[vm] = true;
-    oracle->restore[vm] = record->disk.snapshots.restore;
+    oracle->remembered[number] = disk_stamp_of(&disk->state);
+    oracle->has_given_up[number] = true;
+    oracle->restore[number] = disk->snapshots.restore;
     oracle->acceptances += command->kind == COMMAND_DISK_ACCEPTED;
-    oracle->spares += command->kind == COMMAND_DISK_ACCEPTED && record->disk.spare != 0;
+    oracle->spares += command->kind == COMMAND_DISK_ACCEPTED && disk->spare != 0;
     /* A start may have overwritten the disk already. */
-    world->is_turned_back[vm] |= command->kind == COMMAND_RESTORE_CANCELLED;
+    world->is_turned_back[number] |= command->kind == COMMAND_RESTORE_CANCELLED;
 }
 
-/* No grant before the opening is committed. */
-static void follow_disk(struct world *world, const struct registry *registry,
-                        const struct command *command, const struct vm *record)
+/* The command is about its VM. No grant before the opening is committed. */
+static void follow_attached(struct world *world, const struct registry *registry,
+                            const struct command *command, const struct disk *disk)
 {
-    const unsigned vm = world_vm_number(&record->id);
+    const unsigned vm = world_vm_number(&disk->vm->id), number = disk_number_of(disk);
+    const bool is_named = vm_disk_by_id(disk->vm, &command->vm.disk_id) == disk;
+    const bool is_of_all = digest_is_zero(&command->vm.disk_id);
     struct oracle *oracle = &world->oracle;
 
     if (command->kind == COMMAND_RESTART_AUTHORIZED) {
         oracle->is_opened[vm] = false;
-    } else if (command->kind == COMMAND_DISKS_OPENED) {
+    } else if (command->kind == COMMAND_DISKS_OPENED && (is_named || is_of_all)) {
         oracle->is_opened[vm] = true;
         oracle->openings++;
-        world->is_turned_back[vm] = false;
-        if (oracle->restore[vm] != 0) {
-            folder_check_restored(world, registry, record, TAKE(oracle->restore[vm]));
+        oracle->plugs += !is_of_all;
+        world->is_turned_back[number] = false;
+        if (oracle->restore[number] != 0) {
+            folder_check_restored(world, registry, disk, TAKE(oracle->restore[number]));
             oracle->restores++;
         }
     } else if (command->kind == COMMAND_GRANT_ISSUED && !oracle->is_opened[vm]) {
         world_fail(world, "VM %u is granted before its disk was opened", vm);
-    } else if (command->kind == COMMAND_DISK_ACCEPTED ||
-               command->kind == COMMAND_SNAPSHOT_RESTORED ||
-               command->kind == COMMAND_RESTORE_CANCELLED) {
-        follow_owners_word(world, command, record, vm);
+    } else if (command->kind == COMMAND_DISK_ACCEPTED
+                   ? is_named || disk->spare != 0
+                   : is_named && (command->kind == COMMAND_SNAPSHOT_RESTORED ||
+                                  command->kind == COMMAND_RESTORE_CANCELLED)) {
+        follow_owners_word(world, command, disk);
     }
-    oracle->snapshots += command->kind == COMMAND_SNAPSHOT_TAKEN;
-    oracle->erasures += command->kind == COMMAND_DISK_ERASED;
+    oracle->snapshots += is_named && command->kind == COMMAND_SNAPSHOT_TAKEN;
+    oracle->erasures += is_named && command->kind == COMMAND_DISK_ERASED;
+    oracle->attachments += is_named && command->kind == COMMAND_DISK_ATTACHED;
 }
 
 /* What is remembered goes back by nothing but an owner's word. */
+static void follow_disk(struct world *world, const struct registry *registry,
+                        const struct command *command, bool is_executed, const struct disk *disk)
+{
+    const struct stamp now = disk_stamp_of(&disk->state);
+    const unsigned number = disk_number_of(disk);
+    struct stamp *before = &world->oracle.remembered[number];
+    const bool is_handed_over =
+        command->kind == COMMAND_MIGRATION_DONE && now.writer != before->writer;
+
+    if (is_executed && disk->vm && (command_kind_rests(command->kind) & RESTS_GENERATION) &&
+        digest_equal(&command->vm.vm, &disk->vm->id)) {
+        follow_attached(world, registry, command, disk);
+    }
+    world->oracle.is_local[number] = disk_is_local(disk);
+    folders_check(world, registry, disk);
+    if (now.sequence < before->sequence || now.writer < before->writer ||
+        (now.sequence == before->sequence && now.chain != before->chain)) {
+        world_fail(world, "%s turns disk %u back", command_kind_name(command->kind), number);
+    }
+    world->oracle.handovers += is_handed_over;
+    world->oracle.moves += is_handed_over && disk_is_local(disk);
+    *before = now;
+}
+
 static void follow_disks(struct world *world, const struct registry *registry,
                          const struct command *command, const struct outcome *outcome)
 {
     const bool is_executed = outcome->verdict == REFUSAL_NONE && !outcome->repeated;
+    const struct second_disk *second;
     const struct vm *vm;
-    size_t cursor = 0;
+    size_t vms = 0, seconds = 0;
 
-    while ((vm = registry_vm_next(registry, &cursor))) {
-        const struct stamp now = disk_stamp_of(&vm->disk.state);
-        const unsigned number = vm_disk_lasts(vm) ? world_vm_number(&vm->id) : VM_MAX;
-        struct stamp *before;
-
-        if (number == VM_MAX) {
-            continue;
+    while ((vm = registry_vm_next(registry, &vms))) {
+        if (vm_disk_lasts(vm)) {
+            follow_disk(world, registry, command, is_executed, &vm->disk);
         }
-        if (is_executed && (command_kind_rests(command->kind) & RESTS_GENERATION) &&
-            digest_equal(&command->vm.vm, &vm->id)) {
-            follow_disk(world, registry, command, vm);
-        }
-        world->oracle.is_local[number] = vm_disk_is_local(vm);
-        folders_check(world, registry, vm);
-        before = &world->oracle.remembered[number];
-        if (now.sequence < before->sequence || now.writer < before->writer ||
-            (now.sequence == before->sequence && now.chain != before->chain)) {
-            world_fail(world, "%s turns the disk of VM %u back", command_kind_name(command->kind),
-                       number);
-        }
-        world->oracle.handovers +=
-            command->kind == COMMAND_MIGRATION_DONE && now.writer != before->writer;
-        world->oracle.moves += command->kind == COMMAND_MIGRATION_DONE &&
-                               now.writer != before->writer && vm_disk_is_local(vm);
-        *before = now;
+    }
+    while ((second = registry_second_disk_next(registry, &seconds))) {
+        follow_disk(world, registry, command, is_executed, &second->disk);
     }
 }
 
@@ -443,21 +464,24 @@ const struct registry *oracle_registry(const struct world *world)
     return registry;
 }
 
-const struct vm *oracle_vm(const struct world *world, unsigned vm)
+const struct disk *oracle_disk(const struct world *world, unsigned disk)
 {
-    const struct digest id = world_vm_id(vm);
+    const struct digest id = disk_id(disk);
 
-    return registry_vm(oracle_registry(world), &id);
+    return registry_disk(oracle_registry(world), &id);
 }
 
-bool oracle_is_current(const struct world *world, const struct message *message)
+bool oracle_is_current(const struct world *world, const struct message *message, unsigned part)
 {
-    return message->generation == world->oracle.generations[message->vm];
+    return message->generation == world->oracle.generations[message->vm] &&
+           message->parts[part].generation ==
+               disk_generation(oracle_disk(world, disk_number(message->vm, part)));
 }
 
-bool oracle_is_at_rest(const struct world *world, const struct vm *vm)
+bool oracle_is_at_rest(const struct world *world, const struct disk *disk)
 {
-    return vm->generation == world->oracle.generations[world_vm_number(&vm->id)];
+    return disk->vm->generation == world->oracle.generations[world_vm_number(&disk->vm->id)] &&
+           disk_generation(disk) == disk_generation(oracle_disk(world, disk_number_of(disk)));
 }
 
 static bool is_complete(const struct copy *copy)
@@ -504,7 +528,7 @@ static bool vm_is_settled(const struct world *world, const struct registry *regi
         running += world->hosts[host].copies[number].state == COPY_RUNNING;
     }
     /* Its owner has started or deleted it, and then the files go wherever a host can reach them. */
-    if (vm_disk_lasts(vm) && !folders_are_tidy(world, registry, vm)) {
+    if (vm_disk_lasts(vm) && !folders_are_tidy(world, registry, &vm->disk)) {
         return false;
     }
     if (vm_disk_lasts(vm) && vm->state != VM_RUNNING) {
@@ -527,6 +551,29 @@ static bool vm_is_settled(const struct world *world, const struct registry *regi
         break;
     }
     return false;
+}
+
+/* NULL: each is written by its VM, or lies detached, or is erased. */
+static const struct second_disk *find_unsettled_disk(const struct world *world)
+{
+    const struct registry *registry = oracle_registry(world);
+    const struct second_disk *second;
+    size_t cursor = 0;
+
+    while ((second = registry_second_disk_next(registry, &cursor))) {
+        const struct disk *disk = &second->disk;
+        const unsigned host =
+            disk->vm ? world_host_number(registry, disk->vm->owner.node) : HOST_COUNT;
+
+        if (!folders_are_tidy(world, registry, disk) || disk_awaits_erasure(registry, disk) ||
+            (host < HOST_COUNT && !world->hosts[host]
+                                       .copies[world_vm_number(&disk->vm->id)]
+                                       .stores[disk_part_of(disk)]
+                                       .has_begun)) {
+            break;
+        }
+    }
+    return second;
 }
 
 bool oracle_is_settled(const struct world *world)
@@ -553,7 +600,7 @@ bool oracle_is_settled(const struct world *world)
             return false;
         }
     }
-    return true;
+    return !find_unsettled_disk(world);
 }
 
 static void describe(const struct world *world, const struct registry *registry,
@@ -596,6 +643,9 @@ static void say_what_is_unsettled(struct world *world)
             world_fail(world, "VM %u is %s for ever", world_vm_number(&vm->id),
                        vm_state_name(vm->state));
         }
+    }
+    if (find_unsettled_disk(world)) {
+        world_fail(world, "%s never comes to rest", find_unsettled_disk(world)->name.text);
     }
     for (unsigned i = 0; i < world->replica_count; i++) {
         if (registry_revision(world->replicas[i].registry) != registry_revision(registry)) {

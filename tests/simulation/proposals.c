@@ -5,6 +5,7 @@
 #include "tcd/core/disks.h"
 #include "tcd/core/pending.h"
 #include "tcd/core/placement.h"
+#include "tcd/core/second_disks.h"
 #include "tests/support/core_fixture.h"
 
 #include <string.h>
@@ -35,37 +36,42 @@ static struct command begin_vm(const struct world *world, const struct replica *
     return command;
 }
 
-static void name_snapshots(const struct vm *vm, struct message *message)
-{
-    const struct disk_order order = disk_order_of(&vm->disk);
-
-    for (unsigned i = 0; i < order.snapshot_count; i++) {
-        message->ready[i] = (uint32_t)order.snapshots[i];
-    }
-    message->restore = (uint32_t)order.restore;
-    message->number = snapshots_bound(&vm->disk);
-}
-
-static void tell(struct world *world, const struct replica *replica, enum message_kind kind,
-                 const struct vm *vm, const struct node *node)
+/* Either of vm and about may be NULL. */
+static void tell_about(struct world *world, const struct replica *replica, enum message_kind kind,
+                       const struct vm *vm, const struct disk *about, const struct node *node)
 {
     struct message message = {.kind = kind, .from = replica->index};
+    const struct disk *disk;
+    size_t cursor = 0;
 
     message.to = world_host_number(replica->registry, node->id);
     message.registration = node->registration.id;
+    message.revision = registry_revision(replica->registry);
     if (vm) {
         message.vm = world_vm_number(&vm->id);
         message.generation = vm->generation;
         message.migration = vm->migration;
         message.start_generation = vm->start_generation;
-        message.disk = disk_stamp_of(&vm->disk.state);
-        name_snapshots(vm, &message);
         message.peer = world_host_number(
             replica->registry, vm->owner.node == node->id ? vm->peer.node : vm->owner.node);
+    }
+    if (about) {
+        message.part = disk_part_of(about);
+        message.parts[message.part] = disk_tell(about);
+        message.number = snapshots_bound(about);
+    }
+    while (vm && !about && (disk = vm_disk_next(vm, &cursor))) {
+        message.parts[disk_part_of(disk)] = disk_tell(disk);
     }
     if (message.to < HOST_COUNT) {
         network_send(world, &message);
     }
+}
+
+static void tell(struct world *world, const struct replica *replica, enum message_kind kind,
+                 const struct vm *vm, const struct node *node)
+{
+    tell_about(world, replica, kind, vm, NULL, node);
 }
 
 /* ---- hosts ---- */
@@ -110,6 +116,31 @@ static void receive_renewal(struct world *world, struct replica *replica,
     replica_propose(replica, &command, &origin);
 }
 
+static struct second_disk_states second_states_of(const struct message *message)
+{
+    struct second_disk_states states = {0};
+
+    for (unsigned part = 1; part < PART_MAX; part++) {
+        if (message->parts[part].is_there) {
+            states.at[states.count++] = (struct second_disk_state){
+                disk_id(disk_number(0, part)), disk_state_of(message->parts[part].state)};
+        }
+    }
+    return states;
+}
+
+static bool has_other_disks(const struct message *running, const struct vm *vm)
+{
+    for (unsigned i = 0; i < vm->second_count; i++) {
+        const struct part *held = &running->parts[disk_part_of(&vm->seconds[i]->disk)];
+
+        if (!held->is_there || held->is_opening) {
+            return true;
+        }
+    }
+    return second_states_of(running).count != vm->second_count;
+}
+
 static void receive_report(struct world *world, struct replica *replica,
                            const struct message *message, const struct node *node)
 {
@@ -117,10 +148,23 @@ static void receive_report(struct world *world, struct replica *replica,
     const struct vm *vm = registry_vm(replica->registry, &id);
     struct command command;
 
+    command = begin(world, replica, COMMAND_SECOND_DISK_ERASED);
+    registry_rest_on_node(node, &command.rests);
+    if (message->part != 0) {
+        command.vm.disk_id = disk_id(disk_number(0, message->part));
+        command.vm.disk_generation = message->number;
+    }
+    if (message->kind == MESSAGE_ERASED && message->part != 0) {
+        replica_propose(replica, &command, NULL);
+        return;
+    }
     if (!vm) {
         return;
     }
-    command = begin_vm(world, replica, COMMAND_LAUNCHED, vm, node);
+    command.kind = COMMAND_LAUNCHED;
+    command.vm.vm = vm->id;
+    command.vm.disk =
+        disk_state_of(message->parts[message->kind == MESSAGE_STOPPED ? 0 : message->part].state);
     /* What the host signed: its registration, and the generation that it speaks of. */
     command.rests.registration = message->registration;
     command.rests.generation = message->generation;
@@ -135,10 +179,15 @@ static void receive_report(struct world *world, struct replica *replica,
         command.migration.migration = message->migration;
         command.migration.side = message->side;
         command.migration.session = fixture_digest("session", message->migration);
-        command.migration.disk = disk_state_of(message->disk);
+        command.migration.disk = disk_state_of(message->parts[0].state);
+        command.migration.seconds = second_states_of(message);
+    } else if (message->kind == MESSAGE_OPENED && message->part != 0) {
+        command.kind = COMMAND_DISKS_OPENED;
     } else if (message->kind == MESSAGE_OPENED && vm->disk.is_opening) {
         command.kind = COMMAND_DISKS_OPENED;
-        command.vm.disk = disk_state_of(message->disk);
+        command.vm.seconds = second_states_of(message);
+    } else if (message->kind == MESSAGE_NOT_ATTACHED) {
+        command.kind = COMMAND_ATTACH_FAILED;
     } else if (message->kind == MESSAGE_ERASED) {
         command.kind = COMMAND_DISK_ERASED;
     } else if (message->kind >= MESSAGE_TAKEN && message->kind <= MESSAGE_TIDIED) {
@@ -146,7 +195,6 @@ static void receive_report(struct world *world, struct replica *replica,
                        : message->kind == MESSAGE_TIDIED ? COMMAND_DISK_TIDIED
                                                          : COMMAND_SNAPSHOT_FAILED;
         command.vm.snapshot_number = message->number;
-        command.vm.disk = disk_state_of(message->disk);
     } else if (message->kind == MESSAGE_PAUSED) {
         oracle_copy_paused(world, message->from, message->vm, message->generation);
         replica->paused_generation[message->vm] = message->generation;
@@ -156,13 +204,16 @@ static void receive_report(struct world *world, struct replica *replica,
     } else if (message->kind == MESSAGE_STOPPED) {
         command.kind = COMMAND_VM_STOPPED;
         command.vm.cause = message->cause;
-        command.vm.disk = disk_state_of(message->disk);
+        command.vm.seconds = second_states_of(message);
         command.vm.found = disk_state_of(message->found);
     } else {
         /* Ready: if it was granted, the host may have missed that. */
         if (message->kind == MESSAGE_READY && vm->owner.registration == message->registration &&
             vm->granted_generation == vm->generation && vm->state != VM_MIGRATING) {
             tell(world, replica, MESSAGE_GRANT, vm, node);
+        } else if (message->kind == MESSAGE_RUNNING && vm->state == VM_RUNNING &&
+                   has_other_disks(message, vm)) {
+            tell(world, replica, MESSAGE_DISKS, vm, node);
         }
         return;
     }
@@ -245,13 +296,13 @@ static void propose_notes(struct world *world, struct replica *replica,
                           const struct message *message, const struct node *node)
 {
     struct command command = begin(world, replica, COMMAND_DISKS_NOTED);
-    struct disk_note notes[VM_MAX];
+    struct disk_note notes[DISK_MAX];
 
     command.disks_noted.items = notes;
-    for (unsigned vm = 0; vm < VM_MAX; vm++) {
-        if (message->inventory[vm].note.writer != 0) {
+    for (unsigned disk = 0; disk < DISK_MAX; disk++) {
+        if (message->notes[disk].writer != 0) {
             notes[command.disks_noted.count++] = (struct disk_note){
-                world_vm_id(vm), node->registration.id, disk_state_of(message->inventory[vm].note)};
+                disk_id(disk), node->registration.id, disk_state_of(message->notes[disk])};
         }
     }
     if (command.disks_noted.count > 0) {
@@ -419,18 +470,21 @@ static void do_pending(struct world *world, struct replica *replica, const struc
         }
         break;
     case PENDING_ERASE:
-        tell(world, replica, MESSAGE_ERASE, vm, pending->node);
+        tell_about(world, replica, MESSAGE_ERASE, vm, pending->disk, pending->node);
         break;
     case PENDING_SNAPSHOT:
-        tell(world, replica, MESSAGE_SNAPSHOT, vm, pending->node);
+        tell_about(world, replica, MESSAGE_SNAPSHOT, vm, pending->disk, pending->node);
         break;
     case PENDING_ASSIGN:
         command.kind = COMMAND_SNAPSHOT_ASSIGNED;
-        command.vm.snapshot_number = snapshot_wanted(&vm->disk)->number;
+        command.vm.snapshot_number = snapshot_wanted(pending->disk)->number;
+        if (pending->disk->second) {
+            command.vm.disk_id = pending->disk->id;
+        }
         replica_propose(replica, &command, NULL);
         break;
     case PENDING_TIDY:
-        tell(world, replica, MESSAGE_TIDY, vm, pending->node);
+        tell_about(world, replica, MESSAGE_TIDY, vm, pending->disk, pending->node);
         break;
     case PENDING_READOPT: /* with the inventory in the next renewal */
     case PENDING_KIND_COUNT:
@@ -450,16 +504,33 @@ static void raise_level(const struct world *world, struct replica *replica)
     replica_propose(replica, &command, NULL);
 }
 
+static void scan_detached(struct world *world, const struct replica *replica)
+{
+    const struct second_disk *second;
+    size_t cursor = 0;
+
+    while ((second = registry_second_disk_next(replica->registry, &cursor))) {
+        struct pending pending[PENDING_COUNT_MAX];
+        const size_t count =
+            second->disk.vm ? 0 : pending_of_detached(replica->registry, &second->disk, pending);
+
+        for (size_t i = 0; i < count; i++) {
+            tell_about(world, replica, MESSAGE_ERASE, NULL, &second->disk, pending[i].node);
+        }
+    }
+}
+
 void replica_scan(struct world *world, struct replica *replica)
 {
     const struct vm *vm;
     size_t cursor = 0;
 
     scan_leases(world, replica);
+    scan_detached(world, replica);
     if (registry_level(replica->registry) < LEVEL_LATEST) {
         raise_level(world, replica);
     } else {
-        disk_prepare(world, replica);
+        owner_prepare(world, replica);
     }
     while ((vm = registry_vm_next(replica->registry, &cursor))) {
         struct pending pending[PENDING_COUNT_MAX];
@@ -473,7 +544,7 @@ void replica_scan(struct world *world, struct replica *replica)
             do_pending(world, replica, &pending[i]);
         }
         if (vm_disk_lasts(vm)) {
-            disk_owner_acts(world, replica, vm);
+            owner_acts(world, replica, vm);
         }
     }
 }

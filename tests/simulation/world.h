@@ -4,9 +4,9 @@
  * drawn from one seed; the same seed gives the same run.
  *
  * What is real: the core, the log entries, raft. What is played: the coordinators' shell
- * (coordinator.c), launcher and agent (host.c), stores (disks.c), their files (folders.c), clients
- * (client.c), all after docs/PROTOCOL.md, sections 3 to 5. What must never happen is watched by
- * oracle.c.
+ * (coordinator.c), launcher and agent (host.c), stores (disks.c), their files (folders.c), their
+ * owner (owner.c), clients (client.c), all after docs/PROTOCOL.md, sections 3 to 5. What must never
+ * happen is watched by oracle.c.
  */
 #ifndef TCCP_TESTS_SIMULATION_WORLD_H
 #define TCCP_TESTS_SIMULATION_WORLD_H
@@ -19,7 +19,12 @@
 enum {
     REPLICA_MAX = 5,
     HOST_COUNT = 4,
-    VM_MAX = 12, /* launched in the course of a run */
+    VM_MAX = 12,    /* launched in the course of a run */
+    SECOND_MAX = 3, /* second disks that are added in the course of a run */
+    /* A VM's part 0 is its first disk; its part n is second disk n, while that is attached to it.
+     */
+    PART_MAX = 1 + SECOND_MAX,
+    DISK_MAX = VM_MAX + SECOND_MAX, /* see disk_number() */
     CLIENT_COUNT = 2,
     MESSAGE_MAX = 1024,
     PROPOSAL_MAX = 256,
@@ -62,6 +67,7 @@ enum message_kind {
     MESSAGE_ERASE,
     MESSAGE_SNAPSHOT,
     MESSAGE_TIDY,
+    MESSAGE_DISKS, /* which a VM that runs is to have */
     /* to a coordinator */
     MESSAGE_REGISTER,
     MESSAGE_RENEW,
@@ -71,7 +77,8 @@ enum message_kind {
     MESSAGE_DESTROYED,
     MESSAGE_STOPPED,
     MESSAGE_PAUSED, /* frozen, as asked at that generation */
-    MESSAGE_OPENED, /* its disk */
+    MESSAGE_OPENED, /* its disks, or the second one that is being attached */
+    MESSAGE_NOT_ATTACHED,
     MESSAGE_ERASED,
     MESSAGE_TAKEN,
     MESSAGE_NOT_TAKEN,
@@ -87,6 +94,14 @@ enum copy_state { COPY_ABSENT, COPY_INCOMING, COPY_FROZEN, COPY_RUNNING };
 struct stamp {
     uint32_t writer, sequence, chain;
     bool closed;
+};
+
+/* What is said of one disk of a VM. */
+struct part {
+    bool is_there, is_opening;
+    uint32_t generation;
+    struct stamp state;
+    uint32_t ready[SNAPSHOT_NAME_COUNT], restore; /* numbers of snapshots */
 };
 
 struct files {
@@ -111,17 +126,17 @@ struct folder {
 };
 
 struct store {
-    bool is_opened;  /* and has not begun */
-    bool has_begun;  /* to write, as state.writer */
-    bool has_memory; /* its guest has seen the disk, at state.sequence */
-    struct stamp state, found;
+    struct part told; /* is_there: the copy holds this disk */
+    bool is_opened;   /* and has not begun */
+    bool has_begun;   /* to write, as state.writer */
+    bool has_memory;  /* its guest has seen the disk, at state.sequence */
+    struct stamp state;
     uint64_t write_at_ms;
 };
 
 struct inventory_item {
     enum copy_state state;
     uint64_t seen;
-    struct stamp note;
 };
 
 struct message {
@@ -140,9 +155,12 @@ struct message {
     enum refusal_code verdict;
     uint64_t id;
     uint64_t start_generation;
-    struct stamp disk, found;
-    uint32_t ready[SNAPSHOT_NAME_COUNT], restore; /* numbers of snapshots */
+    uint64_t revision; /* of the state that it was made of */
+    struct part parts[PART_MAX];
+    unsigned part; /* that it is about, or that was found so: */
+    struct stamp found;
     struct inventory_item inventory[VM_MAX];
+    struct stamp notes[DISK_MAX];
 };
 
 /* A host's copy of one VM, with what its launcher keeps of it. */
@@ -158,9 +176,12 @@ struct copy {
     uint64_t lost_generation; /* it died; to be reported */
     enum stop_cause cause;
     uint64_t started; /* no order to start at this generation, or an earlier one, is new */
-    struct store store;
-    uint32_t ready[SNAPSHOT_NAME_COUNT]; /* snapshots that go along */
-    struct stamp last;                   /* to be reported with its end */
+    struct store stores[PART_MAX];
+    uint64_t revision; /* of the last word on which disks it has */
+    /* To be reported with its end. */
+    struct part last[PART_MAX];
+    unsigned refused_part;
+    struct stamp found;
 };
 
 struct host {
@@ -173,6 +194,7 @@ struct host {
     uint64_t next_register_ms, register_sent_ms, next_report_ms;
     unsigned rate_percent; /* its clock against the world's */
     struct copy copies[VM_MAX];
+    uint64_t revisions[PART_MAX]; /* of the last word on whether it has files of a second disk */
 };
 
 struct proposal {
@@ -244,14 +266,15 @@ struct oracle {
     unsigned executed[CLIENT_COUNT][REQUEST_MAX + 1];
     uint64_t stopped_generation[VM_MAX]; /* at which its policy ended it on a bad node */
     uint64_t ended_generation[VM_MAX];   /* at which its last run was over */
-    bool is_opened[VM_MAX], is_local[VM_MAX];
-    bool has_given_up[VM_MAX]; /* writes, by its owner's word */
-    bool was_out[HOST_COUNT];  /* revoked, or not in the manifest */
-    uint64_t restore[VM_MAX];
-    struct stamp remembered[VM_MAX];
+    bool is_opened[VM_MAX], is_local[DISK_MAX];
+    bool has_given_up[DISK_MAX]; /* writes, by its owner's word */
+    bool was_out[HOST_COUNT];    /* revoked, or not in the manifest */
+    uint64_t restore[DISK_MAX];
+    struct stamp remembered[DISK_MAX];
     uint64_t openings, handovers, acceptances, erasures;
     uint64_t snapshots, restores, moves, spares;
-    uint64_t disk_steps; /* commands about a VM whose disk lasts, accepted or refused */
+    uint64_t attachments, plugs; /* of second disks; of those, to VMs that ran */
+    uint64_t disk_steps;         /* commands about a VM whose disk lasts, accepted or refused */
     uint64_t withdrawals, evacuations;
     uint64_t releases, migrations, reverts, restarts, readoptions, refusals, repeats;
 };
@@ -267,8 +290,8 @@ struct world {
     struct message messages[MESSAGE_MAX];
     size_t message_end; /* none lies there or beyond */
     uint64_t sent;
-    struct folder folders[VM_MAX][HOST_COUNT + 1]; /* the last one is the shared one */
-    bool is_turned_back[VM_MAX];                   /* and not opened since */
+    struct folder folders[DISK_MAX][HOST_COUNT + 1]; /* the last one is the shared one */
+    bool is_turned_back[DISK_MAX];                   /* and not opened since */
     uint32_t write_count;
     uint64_t keys; /* numbers of trusted keys and nonces given so far */
     unsigned vm_count;
@@ -311,34 +334,50 @@ bool disk_lasts(unsigned vm);
 const char *disk_storage_of(unsigned host);
 struct disk_state disk_state_of(struct stamp stamp);
 struct stamp disk_stamp_of(const struct disk_state *state);
-/* A store that refuses the files ends its copy: then disk_run() is false. */
-void disk_open(struct world *world, unsigned host, const struct message *order);
-bool disk_run(struct world *world, unsigned host, const struct message *grant);
+/* From 0 to DISK_MAX: first disks, then second ones. */
+unsigned disk_number(unsigned vm, unsigned part);
+unsigned disk_number_of(const struct disk *disk);
+unsigned disk_part_of(const struct disk *disk);
+struct digest disk_id(unsigned number);
+struct part disk_tell(const struct disk *disk);
+/* A store that refuses the files ends its copy: then disk_run() is false. So it is for a message
+ * that a later one has overtaken. */
+void disk_open(struct world *world, const struct message *order);
+bool disk_run(struct world *world, const struct message *grant);
+/* For a copy that runs. False: it is refused. */
+bool disk_open_part(struct world *world, const struct message *message, unsigned part);
 void disk_write(struct world *world, unsigned host, unsigned vm);
 /* Zeroes of a store that has not begun. */
-struct stamp disk_flush(struct world *world, unsigned host, unsigned vm, bool closes);
+struct stamp disk_flush(struct world *world, unsigned host, unsigned vm, unsigned part,
+                        bool closes);
+void disks_flush(struct world *world, unsigned host, unsigned vm, bool closes,
+                 struct part ret_parts[PART_MAX]);
 void disk_lose_power(struct world *world, unsigned host, unsigned vm);
-void disk_prepare(struct world *world, struct replica *replica);
-void disk_owner_acts(struct world *world, struct replica *replica, const struct vm *vm);
+/* Whoever holds the files of a disk that is not in use puts an older state back. */
+void disk_turn_back(struct world *world, unsigned disk);
+
+/* owner.c */
+void owner_prepare(struct world *world, struct replica *replica);
+void owner_acts(struct world *world, struct replica *replica, const struct vm *vm);
 
 /* folders.c */
-struct folder *folder_of(struct world *world, unsigned host, unsigned vm);
-void folder_erase(struct world *world, unsigned host, unsigned vm);
+struct folder *folder_of(struct world *world, unsigned host, unsigned disk);
+void folder_erase(struct world *world, unsigned host, unsigned disk);
 /* The destination of a migration makes room for a local disk; the source sends it. */
-void folder_expect(struct world *world, unsigned host, unsigned vm);
-void folder_send(struct world *world, unsigned host, unsigned vm);
+void folder_expect(struct world *world, unsigned host, unsigned disk);
+void folder_send(struct world *world, unsigned host, unsigned vm, unsigned part);
 void folder_tidy(struct world *world, const struct message *command);
 /* NULL: it has failed. */
 const struct snapshot_files *folder_snapshot(struct world *world, const struct message *command,
                                              bool runs);
-void folder_restore(struct world *world, const struct message *order);
+void folder_restore(struct world *world, const struct message *order, unsigned part);
 /* Each ready snapshot lies with the disk; the disk that was just opened is that snapshot. */
-void folders_check(struct world *world, const struct registry *registry, const struct vm *vm);
+void folders_check(struct world *world, const struct registry *registry, const struct disk *disk);
 void folder_check_restored(struct world *world, const struct registry *registry,
-                           const struct vm *vm, uint64_t restored);
+                           const struct disk *disk, uint64_t restored);
 /* Nothing lies anywhere that nobody needs, and nothing is still to be done there. */
 bool folders_are_tidy(const struct world *world, const struct registry *registry,
-                      const struct vm *vm);
+                      const struct disk *disk);
 
 /* coordinator.c, proposals.c */
 void replica_start(struct world *world, unsigned replica);
@@ -367,12 +406,13 @@ void oracle_applied(struct world *world, const struct replica *replica,
 void oracle_copy_runs(struct world *world, unsigned host, unsigned vm);
 void oracle_copy_paused(struct world *world, unsigned host, unsigned vm, uint64_t generation);
 void oracle_copy_goes(struct world *world, unsigned host, unsigned vm);
-/* The newest state, and a VM that it knows. */
+/* The newest state, and a disk that it knows. */
 const struct registry *oracle_registry(const struct world *world);
-const struct vm *oracle_vm(const struct world *world, unsigned vm);
-/* By the newest state: the message is of the VM's generation; so is this record. */
-bool oracle_is_current(const struct world *world, const struct message *message);
-bool oracle_is_at_rest(const struct world *world, const struct vm *vm);
+const struct disk *oracle_disk(const struct world *world, unsigned disk);
+/* By the newest state: the message is of the generations of the VM and of that part; so is this
+ * record. */
+bool oracle_is_current(const struct world *world, const struct message *message, unsigned part);
+bool oracle_is_at_rest(const struct world *world, const struct disk *disk);
 void oracle_at_the_end(struct world *world);
 bool oracle_is_settled(const struct world *world);
 

@@ -1,6 +1,7 @@
 #include "tests/support/guest_fixture.h"
 
 #include "tcd/core/disk_snapshots.h"
+#include "tcd/core/second_disks.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -31,13 +32,15 @@ struct command fixture_host(const struct fixture *fixture, unsigned node)
     static struct core_name networks[] = {{"lan"}, {"dmz"}};
     struct command command = fixture_node_command(fixture, COMMAND_HOST_REPORTED, node);
 
-    command.host_reported = (struct host_resources){.accelerator = "kvm",
-                                                    .cpu_model = "one",
-                                                    .guest_version = GUEST_VERSION_SETUP,
-                                                    .cpu_level = CPU_V3,
-                                                    .firmwares = (1U << FIRMWARE_COUNT) - 1,
-                                                    .network_count = ARRAY_SIZE(networks),
-                                                    .networks = networks};
+    command.host_reported = (struct host_resources){
+        .accelerator = "kvm",
+        .cpu_model = "one",
+        .guest_version = GUEST_VERSION_SETUP,
+        .cpu_level = CPU_V3,
+        .firmwares = (1U << FIRMWARE_COUNT) - 1,
+        .network_count = ARRAY_SIZE(networks),
+        .networks = networks,
+        .second_disks = registry_level(fixture->registry) >= LEVEL_SECOND_DISKS};
     return command;
 }
 
@@ -111,6 +114,53 @@ struct command fixture_snapshot_command(const struct fixture *fixture, enum comm
     return command;
 }
 
+struct digest fixture_disk_id(unsigned disk)
+{
+    return fixture_digest("disk", disk);
+}
+
+const struct second_disk *fixture_second_disk(const struct fixture *fixture, unsigned disk)
+{
+    const struct digest id = fixture_disk_id(disk);
+
+    return registry_second_disk(fixture->registry, &id);
+}
+
+struct command fixture_disk_command(const struct fixture *fixture, enum command_kind kind,
+                                    unsigned vm, unsigned node, unsigned disk)
+{
+    static const uint8_t key_box[CORE_KEY_BOX_SIZE] = {1};
+    const struct second_disk *second = fixture_second_disk(fixture, disk);
+    struct command command = fixture_vm_command_at(fixture, kind, vm, node);
+
+    if (command_kind_roles(kind) != 0) {
+        command.actor = fixture_key_id(FIXTURE_ALICE);
+    }
+    command.vm.disk_id = fixture_disk_id(disk);
+    (void)snprintf(command.vm.disk_name.text, sizeof command.vm.disk_name.text, "disk-%u", disk);
+    command.vm.disk_size = FIXTURE_DISK_SIZE;
+    command.vm.deed = view_string("deed");
+    command.vm.key_box = VIEW_OF_ARRAY(key_box);
+    if (second) {
+        command.vm.disk = second->disk.state;
+        command.vm.disk_generation = second->generation;
+        command.vm.snapshot_number = snapshots_bound(&second->disk);
+    }
+    return command;
+}
+
+struct second_disk_states fixture_second_states(const struct vm *vm, bool closed)
+{
+    struct second_disk_states states = {.count = vm->second_count};
+
+    for (unsigned i = 0; i < states.count; i++) {
+        states.at[i] =
+            (struct second_disk_state){vm->seconds[i]->disk.id, vm->seconds[i]->disk.state};
+        states.at[i].state.closed = closed;
+    }
+    return states;
+}
+
 struct disk_state fixture_disk_state(uint64_t writer, uint64_t sequence, bool closed)
 {
     struct disk_state state = {.writer = writer, .sequence = sequence, .closed = closed};
@@ -160,6 +210,7 @@ void fixture_bring_up(struct fixture *fixture, unsigned vm)
         struct command opened = fixture_vm_command(fixture, COMMAND_DISKS_OPENED, vm);
 
         opened.vm.disk = fixture_vm(fixture, vm)->disk.state;
+        opened.vm.seconds = fixture_second_states(fixture_vm(fixture, vm), false);
         fixture_must(fixture, opened);
         launched.vm.measurement = fixture_digest("measurement", vm);
     }

@@ -13,7 +13,8 @@ void fixture_start_guests(struct fixture *fixture, unsigned nodes);
  * 10.9.0.2 to 10.9.0.6; and fixture_host() of each registered node. */
 void fixture_add_guests(struct fixture *fixture);
 
-/* It runs guests of version 2 up to CPU_V3, with all firmwares, and has "lan" and "dmz". */
+/* It runs guests of version 2 up to CPU_V3, with all firmwares and second disks, and has "lan" and
+ * "dmz". */
 struct command fixture_host(const struct fixture *fixture, unsigned node);
 /* A range of either family, or ""; a gateway, or "". */
 struct command fixture_network(const struct fixture *fixture, const char *name, const char *range,
@@ -35,6 +36,15 @@ struct disk_state fixture_disk_state(uint64_t writer, uint64_t sequence, bool cl
  * bound. */
 struct command fixture_snapshot_command(const struct fixture *fixture, enum command_kind kind,
                                         unsigned vm, unsigned node, const char *name);
+
+struct digest fixture_disk_id(unsigned disk);
+const struct second_disk *fixture_second_disk(const struct fixture *fixture, unsigned disk);
+/* Alice's about this second disk, which is named "disk-N" and has FIXTURE_DISK_SIZE; or that
+ * node's, at the disk's generation. */
+struct command fixture_disk_command(const struct fixture *fixture, enum command_kind kind,
+                                    unsigned vm, unsigned node, unsigned disk);
+/* Of each of the VM's second disks, the remembered state. */
+struct second_disk_states fixture_second_states(const struct vm *vm, bool closed);
 
 /* The command is accepted. */
 void fixture_must(struct fixture *fixture, struct command command);

@@ -3,7 +3,7 @@ check_LIBRARIES += tests/support/libcorefixture.a
 tests_support_libcorefixture_a_SOURCES = \
 	tests/support/core_fixture.c tests/support/core_fixture.h \
 	tests/support/guest_fixture.c tests/support/guest_fixture.h \
-	tests/unit/tcd/core/disk_steps.h
+	tests/unit/tcd/core/disk_steps.h tests/unit/tcd/core/second_disk_steps.h
 LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
 UNIT_CORE = \
@@ -21,6 +21,8 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_registry \
 	tests/unit/tcd/core/test_responses \
 	tests/unit/tcd/core/test_schema \
+	tests/unit/tcd/core/test_second_disks \
+	tests/unit/tcd/core/test_second_disks_in_use \
 	tests/unit/tcd/core/test_snapshot \
 	tests/unit/tcd/core/test_versions \
 	tests/unit/tcd/core/test_vms
@@ -41,6 +43,8 @@ tests_unit_tcd_core_test_references_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_registry_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_responses_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_schema_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_second_disks_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_second_disks_in_use_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_snapshot_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_versions_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_vms_LDADD = $(LINK_CORE_TEST)

@@ -82,6 +82,12 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_SNAPSHOT_RESTORED] = "generation",
     [COMMAND_RESTORE_CANCELLED] = "generation",
     [COMMAND_DISK_TIDIED] = "registration generation",
+    [COMMAND_DISK_ADDED] = "generation",
+    [COMMAND_DISK_ATTACHED] = "generation",
+    [COMMAND_ATTACH_FAILED] = "registration generation",
+    [COMMAND_DISK_DETACHED] = "generation",
+    [COMMAND_DISK_REMOVED] = "",
+    [COMMAND_SECOND_DISK_ERASED] = "registration",
 };
 
 /* Two nodes with leases. VM 1 is brought to where the command is legal. */
@@ -148,6 +154,21 @@ static struct command make_of_snapshot(struct fixture *fixture, enum command_kin
         must(fixture, fixture_snapshot_command(fixture, steps[i], 1, 1, "a"));
     }
     return fixture_snapshot_command(fixture, kind, 1, 1, "a");
+}
+
+static struct command make_of_second_disk(struct fixture *fixture, enum command_kind kind)
+{
+    static const enum command_kind steps[] = {COMMAND_DISK_ADDED,    COMMAND_ATTACH_FAILED,
+                                              COMMAND_DISK_ATTACHED, COMMAND_DISK_DETACHED,
+                                              COMMAND_DISK_REMOVED,  COMMAND_SECOND_DISK_ERASED};
+
+    fixture_add_guests(fixture);
+    must(fixture, fixture_lasting_launch(fixture, 1, 0));
+    fixture_bring_up(fixture, 1);
+    for (size_t i = 0; steps[i] != kind; i++) {
+        must(fixture, fixture_disk_command(fixture, steps[i], 1, 0, 1));
+    }
+    return fixture_disk_command(fixture, kind, 1, 0, 1);
 }
 
 /* A command that would be accepted. */
@@ -361,6 +382,14 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_RESTORE_CANCELLED:
     case COMMAND_DISK_TIDIED:
         command = make_of_snapshot(fixture, kind);
+        break;
+    case COMMAND_DISK_ADDED:
+    case COMMAND_DISK_ATTACHED:
+    case COMMAND_ATTACH_FAILED:
+    case COMMAND_DISK_DETACHED:
+    case COMMAND_DISK_REMOVED:
+    case COMMAND_SECOND_DISK_ERASED:
+        command = make_of_second_disk(fixture, kind);
         break;
     case COMMAND_LEVEL_RAISED:
         command.level_raised.level = LEVEL_FIRST + 1;

@@ -1,0 +1,164 @@
+/* The owner of the VMs whose disks last, and of the second disks that go from one to another. */
+#include "tests/simulation/world.h"
+
+#include "tcd/core/disk_moves.h"
+#include "tcd/core/placement.h"
+#include "tcd/core/second_disks.h"
+#include "tests/support/guest_fixture.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { OWNER_RESTS_SCANS = 8 };
+
+static void owner_proposes(struct world *world, struct replica *replica, const struct vm *vm,
+                           struct command *command)
+{
+    command->time_s = world_now(world) / 1000;
+    command->actor = vm->customer;
+    registry_rest(replica->registry, &command->rests);
+    command->rests.generation = vm->generation;
+    command->vm.vm = vm->id;
+    replica_propose(replica, command, NULL);
+}
+
+static const struct disk *any_disk(struct world *world, const struct vm *vm)
+{
+    const uint32_t draw = world_draw(world, 1 + vm->second_count);
+
+    return draw == 0 ? &vm->disk : &vm->seconds[draw - 1]->disk;
+}
+
+static struct command about(const struct disk *disk, enum command_kind kind)
+{
+    return (struct command){.kind = kind,
+                            .vm.disk_id = disk->second ? disk->id : (struct digest){{0}}};
+}
+
+/* Whether that is possible now is for the state to say. */
+static void owner_minds_snapshots(struct world *world, struct replica *replica, const struct vm *vm)
+{
+    const struct disk *disk = any_disk(world, vm);
+    struct command command = about(disk, COMMAND_SNAPSHOT_REQUESTED);
+    const uint32_t draw = world_draw(world, 8);
+
+    command.vm.snapshot.text[0] = (char)('a' + world_draw(world, SNAPSHOT_NAME_COUNT));
+    if (draw < 2) {
+        command.kind = COMMAND_SNAPSHOT_DELETED;
+    } else if (disk->snapshots.restore != 0) {
+        command.kind = COMMAND_RESTORE_CANCELLED;
+    } else if (draw < 6 && vm_has_ended(vm) && disk->snapshots.count > 0) {
+        command.kind = COMMAND_SNAPSHOT_RESTORED;
+        command.vm.snapshot = disk->snapshots.items[0].name;
+    }
+    owner_proposes(world, replica, vm, &command);
+}
+
+/* Likewise. */
+static void owner_minds_second_disks(struct world *world, struct replica *replica,
+                                     const struct vm *vm)
+{
+    static const uint8_t key_box[CORE_KEY_BOX_SIZE];
+    const unsigned part = 1 + world_draw(world, SECOND_MAX);
+    struct command command = {.kind = COMMAND_DISK_ADDED,
+                              .vm = {.disk_id = fixture_disk_id(part),
+                                     .disk_size = FIXTURE_DISK_SIZE,
+                                     .deed = view_string("deed"),
+                                     .key_box = VIEW_OF_ARRAY(key_box)}};
+    const struct second_disk *second = registry_second_disk(replica->registry, &command.vm.disk_id);
+
+    (void)snprintf(command.vm.disk_name.text, sizeof command.vm.disk_name.text, "disk-%u", part);
+    if (second && (second_disk_is_removed(second) || (second->disk.vm && second->disk.vm != vm))) {
+        return;
+    }
+    if (second && second->disk.vm) {
+        command.kind = COMMAND_DISK_DETACHED;
+    } else if (second) {
+        command.kind = world_draw(world, 16) == 0 ? COMMAND_DISK_REMOVED : COMMAND_DISK_ATTACHED;
+    }
+    owner_proposes(world, replica, vm, &command);
+}
+
+/* NULL: none. */
+static const struct disk *owner_accepts(struct world *world, const struct replica *replica,
+                                        const struct vm *vm, bool can_start)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    do {
+        disk = vm_disk_next(vm, &cursor);
+    } while (disk && !disk->found.closed);
+    return disk && (disk->spare == 0 || (disk_spare_is_in_reach(replica->registry, vm) &&
+                                         (!can_start || world_draw(world, 2) == 0)))
+               ? disk
+               : NULL;
+}
+
+/* When the faults are over it starts each of its VMs, and deletes those that no node takes. */
+void owner_acts(struct world *world, struct replica *replica, const struct vm *vm)
+{
+    const struct placement_demand demand = placement_demand_of(vm, NULL);
+    const struct disk *disk = any_disk(world, vm);
+    struct command command = {.kind = COMMAND_VM_DELETED};
+    const struct node *node;
+
+    if (vm->state != VM_DELETED && world_chance(world, vm_has_ended(vm) ? 6 : 40)) {
+        owner_minds_snapshots(world, replica, vm);
+    }
+    if (vm->state != VM_DELETED && world_chance(world, vm->state == VM_STOPPED ? 2 : 12)) {
+        owner_minds_second_disks(world, replica, vm);
+    }
+    if (vm->state == VM_RUNNING && world_chance(world, vm->second_count > 0 ? 50 : 100)) {
+        command = about(disk, world_draw(world, 2) == 0 ? COMMAND_DISK_RESIZED
+                                                        : COMMAND_VM_STOP_REQUESTED);
+        command.vm.disk_size = disk_size(disk) + DISK_SECTOR_SIZE;
+        owner_proposes(world, replica, vm, &command);
+    }
+    if ((vm->state != VM_STOPPED && vm->state != VM_LOST) ||
+        (!world->calm && world_draw(world, OWNER_RESTS_SCANS) != 0)) {
+        return;
+    }
+    if (vm->state == VM_STOPPED && vm->disk.spare == 0 && oracle_is_at_rest(world, disk) &&
+        world_chance(world, 4)) {
+        disk_turn_back(world, disk_number_of(disk));
+    }
+    node = placement_pick(replica->registry, &demand, 0);
+    if ((disk = owner_accepts(world, replica, vm, node != NULL))) {
+        command = about(disk, COMMAND_DISK_ACCEPTED);
+        command.vm.found = disk->found;
+    } else if (node && !world_chance(world, 10)) {
+        command.kind = COMMAND_RESTART_AUTHORIZED;
+        registry_rest_on_node(node, &command.rests);
+    } else if (!world->calm && world_draw(world, 4) != 0) {
+        return;
+    }
+    owner_proposes(world, replica, vm, &command);
+}
+
+/* What hosts have, and the owner's key, once the level has room for them. */
+void owner_prepare(struct world *world, struct replica *replica)
+{
+    uint8_t key[CORE_KEY_SIZE_MAX];
+    struct command command = {.kind = COMMAND_USER_ADDED, .time_s = world_now(world) / 1000};
+
+    registry_rest(replica->registry, &command.rests);
+    if (!registry_user(replica->registry, "alice")) {
+        command.user_added.name = (struct core_name){"alice"};
+        command.user_added.role = USER_CUSTOMER;
+        command.user_added.key = fixture_key(FIXTURE_ALICE, key);
+        replica_propose(replica, &command, NULL);
+    }
+    command.kind = COMMAND_HOST_REPORTED;
+    for (unsigned host = 0; host < HOST_COUNT; host++) {
+        const struct node *node = world_node(replica->registry, host);
+
+        if (node && node->registration.live && node->host.guest_version == 0) {
+            command.host_reported =
+                (struct host_resources){.guest_version = GUEST_VERSION_SETUP, .second_disks = true};
+            strcpy(command.host_reported.storage, disk_storage_of(host));
+            registry_rest_on_node(node, &command.rests);
+            replica_propose(replica, &command, NULL);
+        }
+    }
+}
