@@ -38,6 +38,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/responses.c %D%/responses.h \
 	%D%/rests.c %D%/rests.h \
 	%D%/schema.c %D%/schema.h \
+	%D%/second_disk_records.c \
 	%D%/second_disks.c %D%/second_disks.h \
 	%D%/sessions.c %D%/sessions.h \
 	%D%/snapshot.c %D%/snapshot.h \

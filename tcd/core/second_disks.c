@@ -1,8 +1,6 @@
 #include "tcd/core/second_disks.h"
 
-#include "lib/perimeter/era.h"
 #include "lib/protocol/guest_machine.h"
-#include "lib/protocol/second_disk_name.h"
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
@@ -15,39 +13,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-
-const struct second_disk *registry_second_disk_next(const struct registry *registry, size_t *cursor)
-{
-    return table_next(&registry->second_disks, cursor);
-}
-
-const struct second_disk *registry_second_disk(const struct registry *registry,
-                                               const struct digest *id)
-{
-    return table_find(&registry->second_disks, id);
-}
-
-const struct second_disk *registry_second_disk_by_name(const struct registry *registry,
-                                                       const struct digest *customer,
-                                                       const char *name)
-{
-    struct owned_name key = {.customer = *customer};
-
-    return state_name(name, &key.name) ? table_find(&registry->second_disks_by_name, &key) : NULL;
-}
-
-bool second_disk_is_owned_by(const struct second_disk *second, const struct digest *key_id)
-{
-    return !digest_is_zero(key_id) &&
-           (digest_equal(&second->customer, key_id) || digest_equal(&second->second_key, key_id));
-}
-
-bool second_disk_is_removed(const struct second_disk *second)
-{
-    return second->deed.size == 0;
-}
 
 bool second_disk_awaits(const struct disk *disk, uint64_t generation)
 {
@@ -70,40 +36,6 @@ enum refusal_code second_disk_refuse_meanwhile(struct registry *registry,
     return state_refuse(registry, REFUSAL_WRONG_STATE,
                         "the disk %s is being attached: wait for that, or detach it",
                         second->name.text);
-}
-
-/* --- a VM's list --- */
-
-static bool slot_is_taken(const struct vm *vm, uint32_t slot)
-{
-    for (unsigned i = 0; i < vm->second_count; i++) {
-        if (vm->seconds[i]->slot == slot) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void list_insert(struct vm *vm, struct second_disk *second)
-{
-    unsigned at = vm->second_count++;
-
-    for (; at > 0 && vm->seconds[at - 1]->slot > second->slot; at--) {
-        vm->seconds[at] = vm->seconds[at - 1];
-    }
-    vm->seconds[at] = second;
-}
-
-static void list_remove(struct vm *vm, const struct second_disk *second)
-{
-    unsigned kept = 0;
-
-    for (unsigned i = 0; i < vm->second_count; i++) {
-        if (vm->seconds[i] != second) {
-            vm->seconds[kept++] = vm->seconds[i];
-        }
-    }
-    vm->second_count = kept;
 }
 
 /* --- attaching --- */
@@ -158,10 +90,10 @@ static void attach(struct registry *registry, struct second_disk *second, struct
                    struct view key_box)
 {
     second->slot = 1;
-    while (slot_is_taken(vm, second->slot)) {
+    while (second_disks_have_slot(vm, second->slot)) {
         second->slot++;
     }
-    list_insert(vm, second);
+    second_disks_enlist(vm, second);
     second->vm = vm->id;
     second->key_box = state_copy(key_box);
     second->changed_at_s = registry->time_s;
@@ -229,11 +161,6 @@ enum refusal_code second_disk_add(struct registry *registry, const struct comman
     return REFUSAL_NONE;
 }
 
-static bool lie_together(const struct disk *one, const struct disk *other)
-{
-    return one->node == other->node && strcmp(one->storage, other->storage) == 0;
-}
-
 /* The command names one that is there, is the actor's, and is detached. */
 static enum refusal_code check_detached(struct registry *registry, const struct second_disk *second,
                                         const struct command *command)
@@ -266,7 +193,7 @@ static enum refusal_code check_fit(struct registry *registry, const struct secon
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
                             "the disk and the VM count for different customers");
     }
-    if (!lie_together(disk, &vm->disk)) {
+    if (!disks_lie_together(disk, &vm->disk)) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "the disk %s lies %s, and the VM's first disk %s: attach it to a VM "
                             "whose disk lies in the same place",
@@ -319,7 +246,7 @@ static void detach(struct registry *registry, struct second_disk *second, const 
     if (vm_has_ended(vm) && vm->guest.cards_held_until_s > second->held_until_s) {
         second->held_until_s = vm->guest.cards_held_until_s;
     }
-    list_remove(vm, second);
+    second_disks_delist(vm, second);
     second->vm = (struct digest){{0}};
     second->slot = 0;
     bytes_free(&second->key_box);
@@ -355,10 +282,10 @@ static void detach_as_effect(struct registry *registry, struct disk *disk, const
 }
 
 /* The files on the node that a disk has left may be its only ones, and only a VM goes back to them.
- * That is the owners' to decide, for as long as the customer is a user. */
+ * That is the owners' to decide, for as long as it is offered and the customer is a user. */
 enum refusal_code second_disks_check_parting(struct registry *registry, const struct vm *vm)
 {
-    if (vm->second_count > 0 && disk_spare_is_in_reach(registry, vm) &&
+    if (vm->second_count > 0 && vm->disk.found.closed && disk_spare_is_in_reach(registry, vm) &&
         registry_user_by_key(registry, &vm->customer)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its second disks were not opened since they moved: start it first, or "
@@ -474,52 +401,4 @@ void second_disks_purge(struct registry *registry, uint64_t horizon_s)
             second_disk_free(table_remove(&registry->second_disks, &second->disk.id));
         }
     }
-}
-
-/* --- records --- */
-
-static bool attachment_is_consistent(const struct second_disk *second)
-{
-    const struct disk *disk = &second->disk;
-    const struct vm *vm = disk->vm;
-
-    if (!vm) {
-        return digest_is_zero(&second->vm) && second->slot == 0 && second->key_box.size == 0;
-    }
-    return !second_disk_is_removed(second) && vm_disk_lasts(vm) && vm->state != VM_DELETED &&
-           second->slot != 0 && !slot_is_taken(vm, second->slot) &&
-           second->key_box.size == CORE_KEY_BOX_SIZE &&
-           digest_equal(&second->customer, &vm->customer) && lie_together(disk, &vm->disk) &&
-           disk->spare == vm->disk.spare && (disk->is_opening || !vm->disk.is_opening);
-}
-
-bool second_disk_is_consistent(const struct registry *registry, const struct second_disk *second)
-{
-    const struct disk *disk = &second->disk;
-
-    return registry->second_disks.count < CORE_SECOND_DISK_COUNT_MAX &&
-           !digest_is_zero(&disk->id) && !registry_disk(registry, &disk->id) &&
-           second_disk_name_is_valid(second->name.text) &&
-           (second_disk_is_removed(second) ||
-            !registry_second_disk_by_name(registry, &second->customer, second->name.text)) &&
-           era_of(second->generation) <= registry->perimeter.era &&
-           disk_is_local(disk) == (disk->node != 0) && disk->node < registry->next_node &&
-           attachment_is_consistent(second);
-}
-
-void second_disk_insert(struct registry *registry, struct second_disk *second)
-{
-    table_insert(&registry->second_disks, second);
-    disk_count(registry, &second->disk);
-    if (second->disk.vm) {
-        list_insert(second->disk.vm, second);
-    }
-}
-
-void second_disk_free(struct second_disk *second)
-{
-    bytes_free(&second->deed);
-    bytes_free(&second->key_box);
-    free(second->disk.snapshots.items);
-    free(second);
 }

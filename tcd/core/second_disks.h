@@ -9,10 +9,12 @@
 #ifndef TCCP_CORE_SECOND_DISKS_H
 #define TCCP_CORE_SECOND_DISKS_H
 
+#include "lib/protocol/second_disk_order.h"
 #include "tcd/core/registry.h"
 
 /* With those that are removed and not yet forgotten. */
-const struct second_disk *registry_second_disk_next(const struct registry *registry, size_t *cursor);
+const struct second_disk *registry_second_disk_next(const struct registry *registry,
+                                                    size_t *cursor);
 const struct second_disk *registry_second_disk(const struct registry *registry,
                                                const struct digest *id);
 /* One that is removed has no name any more. */
@@ -22,6 +24,9 @@ const struct second_disk *registry_second_disk_by_name(const struct registry *re
 /* One that is removed, and may be forgotten at this horizon. */
 bool registry_second_disk_is_purgeable(const struct registry *registry,
                                        const struct second_disk *second, uint64_t horizon_s);
+/* What a node is told of one that is attached; of all that are attached to this VM. */
+struct second_disk_order second_disk_order_of(const struct second_disk *second);
+struct second_disk_orders second_disk_orders_of(const struct vm *vm);
 /* Is the node of its VM, which runs, to open it now, under this generation of the disk? */
 bool second_disk_awaits(const struct disk *disk, uint64_t generation);
 
@@ -29,11 +34,13 @@ bool second_disk_awaits(const struct disk *disk, uint64_t generation);
 
 enum refusal_code second_disk_add(struct registry *registry, const struct command *command);
 enum refusal_code second_disk_attach(struct registry *registry, const struct command *command);
-enum refusal_code second_disk_not_attached(struct registry *registry, const struct command *command);
+enum refusal_code second_disk_not_attached(struct registry *registry,
+                                           const struct command *command);
 enum refusal_code second_disk_detach(struct registry *registry, const struct command *command);
 enum refusal_code second_disk_remove(struct registry *registry, const struct command *command);
 
-enum refusal_code second_disk_check_owner(struct registry *registry, const struct second_disk *second,
+enum refusal_code second_disk_check_owner(struct registry *registry,
+                                          const struct second_disk *second,
                                           const struct command *command);
 /* For what has to wait until it is attached. */
 enum refusal_code second_disk_refuse_meanwhile(struct registry *registry,
@@ -47,10 +54,19 @@ void second_disks_outlive(struct registry *registry, struct vm *vm);
 void second_disks_give_up_attaching(struct registry *registry, struct vm *vm, const char *detail);
 void second_disks_purge(struct registry *registry, uint64_t horizon_s);
 
-/* Of a record that is being restored, after its VM's: what disk_is_consistent() does not know of. */
+/* --- second_disk_records.c --- */
+
+/* Of a record that is being restored, after its VM's: what disk_is_consistent() does not know of.
+ */
 bool second_disk_is_consistent(const struct registry *registry, const struct second_disk *second);
-/* Takes such a record. */
+/* Takes such a record, or a new one. */
 void second_disk_insert(struct registry *registry, struct second_disk *second);
+/* Its VM's list, by its `slot`. */
+bool second_disks_have_slot(const struct vm *vm, uint32_t slot);
+void second_disks_enlist(struct vm *vm, struct second_disk *second);
+void second_disks_delist(struct vm *vm, const struct second_disk *second);
+/* On one node, or in one shared folder. */
+bool disks_lie_together(const struct disk *one, const struct disk *other);
 void second_disk_free(struct second_disk *second);
 
 #endif

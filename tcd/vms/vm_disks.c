@@ -15,17 +15,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum {
     DISK_NOTES_SIZE_MAX = DISK_NOTE_COUNT_MAX * 128, /* bytes of one DiskNotes */
     ERASE_AGAIN_MS = 5000,
     PROPOSE_AGAIN_MS = 1000,
 };
-
-_Static_assert((int)CORE_KEY_BOX_SIZE == (int)DISK_KEY_BOX_SIZE &&
-                   (int)CORE_DEED_SIZE_MAX == (int)DISK_DEED_SIZE_MAX,
-               "the state keeps what owners send");
 
 struct disk_news *vm_disks_news(struct vm_orders *orders, const struct disk *disk)
 {
@@ -66,29 +61,7 @@ void vm_disks_propose(struct vm_orders *orders, const struct disk *disk, const s
 
 /* --- to the node --- */
 
-static struct second_disk_order second_order_of(const struct second_disk *second)
-{
-    struct second_disk_order order = {.id = second->disk.id,
-                                      .slot = second->slot,
-                                      .order = disk_order_of(&second->disk),
-                                      .opening = second->disk.is_opening ? second->generation : 0};
-
-    memcpy(order.name, second->name.text, SECOND_DISK_NAME_LENGTH_MAX);
-    memcpy(order.key_box, second->key_box.data, sizeof order.key_box);
-    return order;
-}
-
-struct second_disk_orders vm_disks_second_orders(const struct vm *vm)
-{
-    struct second_disk_orders all = {.count = vm->second_count};
-
-    for (unsigned i = 0; i < all.count; i++) {
-        all.at[i] = second_order_of(vm->seconds[i]);
-    }
-    return all;
-}
-
-/* To whom a command about disks is addressed, and what it says of them. */
+/* A command about disks: the VM or disk that it is addressed to, and what it says of them. */
 struct disk_command {
     const struct digest *id;
     uint64_t generation, number;
@@ -125,7 +98,7 @@ enum status vm_disks_tell_all(struct vm_orders *orders, const struct vm *vm,
                                                .generation = vm->generation,
                                                .action = TCCP__VM_ACTION__VM_ACTION_DISK,
                                                .disk = &vm->disk,
-                                               .seconds = vm_disks_second_orders(vm)});
+                                               .seconds = second_disk_orders_of(vm)});
 }
 
 void vm_disks_tell(struct vm_orders *orders, const struct disk *disk, const struct node *node,
@@ -137,7 +110,7 @@ void vm_disks_tell(struct vm_orders *orders, const struct disk *disk, const stru
                                    .number = number};
 
     if (disk->second) {
-        command.seconds.at[command.seconds.count++] = second_order_of(disk->second);
+        command.seconds.at[command.seconds.count++] = second_disk_order_of(disk->second);
     } else {
         command.disk = disk;
     }

@@ -70,7 +70,6 @@ struct guest_condition vm_orders_guest(const struct vm_orders *orders, const str
 {
     const bool has_news = vm->guest_version >= GUEST_VERSION_SETUP && vm->state != VM_DELETED;
     const struct guest_news *news = has_news ? news_of(orders, vm) : NULL;
-    const struct disk_in_guest first = vm_orders_disk(orders, &vm->disk);
 
     return (struct guest_condition){
         .is_allow_pending = is_allow_pending(vm, news),
@@ -78,8 +77,6 @@ struct guest_condition vm_orders_guest(const struct vm_orders *orders, const str
         .problem = news && !vm_has_ended(vm) ? news->problem : "",
         .last_words = bytes_view(news && vm->guest.last_words.size == 0 ? &news->last_words
                                                                         : &vm->guest.last_words),
-        .disk_size = first.size,
-        .disk_problem = first.problem,
     };
 }
 

@@ -206,8 +206,8 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
                             "the copy of its disk comes no further");
             }
         } else if (vm_orders_is_due(orders, &state->told_ms, TICKET_REPEAT_MS)) {
-            /* Which snapshots go along. */
-            if (vm_disk_is_local(vm)) {
+            /* Which disks it has, and which snapshots go along. */
+            if (vm_disk_lasts(vm)) {
                 (void)vm_disks_tell_all(orders, vm, pending->node);
             }
             send_ticket(orders, vm, pending->node);

@@ -65,9 +65,6 @@ struct guest_condition {
     uint64_t panicked_at_s; /* since its last start; 0: it did not */
     const char *problem;    /* with its cards; "": none */
     struct view last_words; /* sealed under K_VM */
-    /* Of its first disk, as vm_orders_disk() has them. */
-    uint64_t disk_size;
-    const char *disk_problem;
 };
 struct guest_condition vm_orders_guest(const struct vm_orders *orders, const struct vm *vm);
 

@@ -11,7 +11,6 @@
 #include "lib/protocol/launch_proof.h"
 #include "lib/protocol/launched.h"
 #include "lib/protocol/migration_ticket.h"
-#include "lib/protocol/second_disk_order.h"
 #include "tcd/core/pending.h"
 #include "tcd/core/recovery.h"
 #include "tcd/vms/vm_orders.h"
@@ -211,8 +210,6 @@ struct disk_news *vm_disks_news(struct vm_orders *orders, const struct disk *dis
 /* It is deleted, and no files of it are left to erase. */
 bool vm_disks_is_gone(const struct disk *disk);
 void vm_disks_clear(struct vm_orders *orders);
-/* What a node is told of the VM's second disks. */
-struct second_disk_orders vm_disks_second_orders(const struct vm *vm);
 /* VM_ACTION_DISK, with what the state remembers of all of its disks. */
 enum status vm_disks_tell_all(struct vm_orders *orders, const struct vm *vm,
                               const struct node *node);

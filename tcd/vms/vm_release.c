@@ -3,6 +3,7 @@
 #include "lib/protocol/launch_request.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/networks.h"
+#include "tcd/core/second_disks.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/vms/vm_orders_internal.h"
 
@@ -42,7 +43,7 @@ static struct guest_order guest_order_of(const struct registry *registry, const 
                                 .disk = vm_disk_lasts(vm) ? disk : NULL,
                                 .vcpu_count = vm->vcpu_count,
                                 .memory_size = vm->memory_size,
-                                .second_disks = vm_disks_second_orders(vm)};
+                                .second_disks = second_disk_orders_of(vm)};
 
     for (unsigned i = 0; i < order.card_count; i++) {
         order.cards[i] = registry_card(registry, &vm->guest.cards[i]);

@@ -227,6 +227,113 @@ static const char *const released[] = {
           "SnapshotEnd 1 2\n"
           "ReferenceRecord 1 2 3 4\n"
           "ReferenceData 1\n",
+    [4] = "Command 1 2 3 4 5 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 "
+          "32 33 34 40 41 42 43 44 45 46 47 48 49 50 51 52 53 54 55 56 57 60 61 62 63 64 65 70 "
+          "71 72 73 74 75 76 77 78 79 80 81 82\n"
+          "Rests 1 2 3 4 5 6 7 8 9 10\n"
+          "PerimeterAdopted 1\n"
+          "PerimeterChange 1 2 3\n"
+          "ManifestExpired\n"
+          "MemberJoined 1 2 3 4 5 6\n"
+          "BootCounters 1 2 3\n"
+          "MemberRemoved 1 2\n"
+          "SessionOpenedCommand\n"
+          "AuditNoteCommand 1\n"
+          "UserAdded 1 2 3\n"
+          "UserRole 0 1 2 3\n"
+          "UserRemoved 1\n"
+          "NodeCordoned 1 2\n"
+          "NodeRevoked 1 2\n"
+          "ReferenceChunk 1 2 3 4\n"
+          "LevelRaised 1\n"
+          "Recovered 1 2 3 4\n"
+          "NetworkAdded 1\n"
+          "NetworkSettings 1 2 3 4 5 6 7 8\n"
+          "Subnet 1 2 3 4\n"
+          "NetworkRemoved 1\n"
+          "QuotaChange 1\n"
+          "Quota 1 2 3 4 5 6\n"
+          "QuotaLimit 1 2\n"
+          "NodeRegistered 1 2 3 4 5 6 7 8 9 10 11\n"
+          "AppraisalProgress 1 2 3 4 5\n"
+          "RenewalBatch 1\n"
+          "Renewal 1 2 3 4 5\n"
+          "LeaseExpired\n"
+          "NodeQuarantined 1 2 3\n"
+          "Finding 1 2 3\n"
+          "HostReported 1\n"
+          "HostResources 1 2 3 4 5 6 7 8 9 10\n"
+          "LaunchAuthorized 1 2 3 4 5 6 7 8 9 10 11\n"
+          "VmPolicy 1 2 3 4 5 6 7 8\n"
+          "AttributeRule 1 2\n"
+          "LostLeaseAction 0 1 2\n"
+          "QuarantineResponse 0 1 2 3\n"
+          "GuestLaunch 1 2 3\n"
+          "GuestTraits 1 2 3 4 5 6\n"
+          "RestartAuthorized 1 2\n"
+          "KeyReissued 1 2\n"
+          "Launched 1 2 3\n"
+          "VmStopRequested 1 2\n"
+          "VmStopped 1 2 3 4 5 6\n"
+          "StopCause 0 1 2 3\n"
+          "DiskState 1 2 3 4\n"
+          "VmFenced 1\n"
+          "VmDeleted 1\n"
+          "VmReadopted 1 2\n"
+          "GrantIssued 1\n"
+          "CopyDestroyed 1\n"
+          "TombstonesPurged 1\n"
+          "GrantWithdrawn 1\n"
+          "VmLocated 1 2 3 4\n"
+          "VmRebootRequested 1 2\n"
+          "VmRebooted 1 2\n"
+          "VmAllowed 1 2\n"
+          "VmResized 1 2 3\n"
+          "MigrationAuthorized 1 2 3 4 5 6\n"
+          "MigrationReported 1 2 3 4 5\n"
+          "MigrationRole 0 1 2\n"
+          "MigrationDone 1\n"
+          "MigrationAborted 1 2\n"
+          "Resumed 1\n"
+          "OwnershipReverted 1 2\n"
+          "DisksOpened 1 2\n"
+          "DisksNoted 1\n"
+          "DiskNote 1 2 3\n"
+          "DiskAccepted 1 2\n"
+          "DiskResized 1 2\n"
+          "DiskErased 1\n"
+          "SnapshotNamed 1 2\n"
+          "SnapshotNumbered 1 2\n"
+          "SnapshotTaken 1 2 3\n"
+          "SnapshotFailed 1 2 3\n"
+          "RestoreCancelled 1\n"
+          "SnapshotRecord 1 2 3 4 5 6 7 8 9 10 11 12 13\n"
+          "SnapshotHeader 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17\n"
+          "PerimeterRecord 1 2 3 4 5 6 7\n"
+          "MemberRecord 1 2 3 4 5 6 7\n"
+          "UserRecord 1 2 3 4 5\n"
+          "NodeRecord 1 2 3 4 5 6 7 8 9 10 11 12 20 21 22 23 24 25 26 27 28 29 30 31 32 33 34 "
+          "35 36 37 38 39 50\n"
+          "Attribute 1 2\n"
+          "NodeStanding 0 1 2 3\n"
+          "SessionRecord 1 2 3 4 5\n"
+          "ResultRecord 1 2 3 4 5 6 7\n"
+          "SeenRecord 1\n"
+          "VmRecord 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 30 31 32 33 34 35 "
+          "36 37 38 39 40 41 42 43 44 45\n"
+          "VmState 0 1 2 3 4 5 6 7 8\n"
+          "VmPlace 1 2\n"
+          "GuestRecord 1 2 3 4 5 6 7 8 9 10 11\n"
+          "CardRecord 1 2 3 4\n"
+          "DiskRecord 1 2 3 4 5 6 7 8\n"
+          "DiskLeftover 1 2\n"
+          "DiskSnapshots 1 2 3 4 5 6\n"
+          "DiskSnapshot 1 2 3 4 5 6 7 8\n"
+          "DiskSnapshotStatus 0 1 2 3\n"
+          "SnapshotEnd 1 2\n"
+          "ReferenceRecord 1 2 3 4\n"
+          "ReferenceData 1\n"
+          "NetworkRecord 1 2 3 4 5\n",
 };
 
 enum { SCHEMA_SIZE = 16384 };
@@ -415,9 +522,9 @@ TEST(a_level_of_a_later_version_is_unsupported)
     assert_status(command_decode(bytes_view(&bytes), &decoded), STATUS_UNSUPPORTED);
 }
 
-/* core/level-1.log: commands, each after its size, that release 995389f applied;
+/* core/level-N.log: commands, each after its size, that the last release of that level applied;
  * then a size of 0, its digest, and its snapshot after its size. */
-static void assert_leads_to_the_same_state(const char *name)
+static void assert_leads_to_the_same_state(const char *name, uint32_t level)
 {
     OWN(registry) struct registry *registry = registry_new(), *restored = NULL;
     OWN(bytes) struct bytes log = vector_load(name);
@@ -447,16 +554,19 @@ static void assert_leads_to_the_same_state(const char *name)
     assert_ok(registry_restore(expected, &restored));
     own = registry_digest(restored);
     assert_true(digest_equal(&own, &digest));
-    assert_int_equal(registry_level(restored), LEVEL_FIRST);
+    assert_int_equal(registry_level(restored), level);
     assert_ok(registry_snapshot(restored, &again));
     assert_true(view_equal(bytes_view(&again), expected));
 }
 
 TEST(what_an_older_release_wrote_leads_to_the_same_state)
 {
-    assert_leads_to_the_same_state("core/level-1.log");
+    assert_leads_to_the_same_state("core/level-1.log", LEVEL_FIRST);
     /* VMs that are fenced, lost, readopted, reverted, started anew and deleted; refusals. */
-    assert_leads_to_the_same_state("core/level-1-vms.log");
+    assert_leads_to_the_same_state("core/level-1-vms.log", LEVEL_FIRST);
+    /* Two runs of tests/property/test_disks_property.c. */
+    assert_leads_to_the_same_state("core/level-4-local-disk.log", LEVEL_GUESTS);
+    assert_leads_to_the_same_state("core/level-4-shared-disk.log", LEVEL_GUESTS);
 }
 
 TEST(a_snapshot_holds_the_level)

@@ -103,16 +103,30 @@ void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64
     played->told_generation = generation;
     played->told = action;
 }
-void vm_disks_opened(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+void vm_disks_opened(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                      const Tccp__VmReport *report)
 {
-    (void)orders, (void)vm, (void)node, (void)report;
+    (void)orders, (void)disk, (void)node, (void)report;
     fail();
 }
 
-void vm_disks_erased(struct vm_orders *orders, const struct vm *vm, const struct node *node)
+const struct disk *vm_disks_named(const struct vm *vm, const Tccp__VmReport *report)
 {
-    (void)orders, (void)vm, (void)node;
+    (void)report;
+    return &vm->disk;
+}
+
+void vm_disks_not_attached(struct vm_orders *orders, const struct disk *disk,
+                           const struct node *node, const Tccp__VmReport *report,
+                           const char *detail)
+{
+    (void)orders, (void)disk, (void)node, (void)report, (void)detail;
+    fail();
+}
+
+void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const struct node *node)
+{
+    (void)orders, (void)disk, (void)node;
     fail();
 }
 
@@ -122,31 +136,31 @@ void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct
     assert_false(vm_disk_lasts(vm));
 }
 
-void vm_snapshots_ended(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+void vm_snapshots_ended(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                         const Tccp__VmReport *report, const char *detail)
 {
-    (void)orders, (void)vm, (void)node, (void)report, (void)detail;
+    (void)orders, (void)disk, (void)node, (void)report, (void)detail;
     fail();
 }
 
-void vm_snapshots_tidied(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+void vm_snapshots_tidied(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                          const Tccp__VmReport *report)
 {
-    (void)orders, (void)vm, (void)node, (void)report;
+    (void)orders, (void)disk, (void)node, (void)report;
     fail();
 }
 
-void vm_snapshots_copying(struct vm_orders *orders, const struct vm *vm, const struct node *node,
-                          const Tccp__VmReport *report)
+void vm_snapshots_copying(struct vm_orders *orders, const struct disk *disk,
+                          const struct node *node, const Tccp__VmReport *report)
 {
-    (void)orders, (void)vm, (void)node, (void)report;
+    (void)orders, (void)disk, (void)node, (void)report;
     fail();
 }
 
-void vm_exports_heard(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+void vm_exports_heard(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                       const Tccp__VmReport *report, const char *detail)
 {
-    (void)orders, (void)vm, (void)node, (void)report, (void)detail;
+    (void)orders, (void)disk, (void)node, (void)report, (void)detail;
     fail();
 }
 
