@@ -30,7 +30,7 @@ static bool order_read(const Tccp__SecondDisk *message, struct second_disk_order
         !disk_order_of_message(message->order, &order->order)) {
         return false;
     }
-    strcpy(order->name, message->name);
+    memcpy(order->name, message->name, strlen(message->name) + 1);
     order->slot = message->slot;
     order->opening = message->opening;
     return true;

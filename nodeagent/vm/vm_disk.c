@@ -282,8 +282,9 @@ void entry_disks_free(struct vm_entry *entry)
     if (!disks) {
         return;
     }
-    while (disks->first.next) {
-        disk_forget(disks->first.next);
+    for (struct entry_disk *disk = disks->first.next, *next; disk; disk = next) {
+        next = disk->next;
+        disk_forget(disk);
     }
     disk_empty(&disks->first);
     secret_free(&disks->box_key);

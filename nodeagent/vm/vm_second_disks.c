@@ -68,7 +68,7 @@ static bool is_bound(const struct entry_disk *disk)
     return disk->has_run || !disk->entry->record.is_whole || disk->phase == DISK_PLUGGED;
 }
 
-/* An opening that an earlier agent began is not: nobody knows how far it came. */
+/* Not where an earlier agent began to open it: nobody knows how far that came. */
 static bool is_wanted(const struct entry_disk *disk)
 {
     const struct second_disk_order *order = order_of(disk);
@@ -86,8 +86,10 @@ bool entry_seconds_compare(struct vm_entry *entry)
         return false;
     }
     for (struct entry_disk *disk = disks->first.next; disk; disk = disk->next) {
-        if (is_wanted(disk)) {
-            order_take(disk, order_of(disk));
+        const struct second_disk_order *order = order_of(disk);
+
+        if (order && is_wanted(disk)) {
+            order_take(disk, order);
         } else {
             agrees &= !is_bound(disk);
         }
@@ -169,7 +171,7 @@ static void fail(struct entry_disk *disk, const char *why)
     }
     disk_log(disk, LOG_WARNING, "disk-not-attached", why);
     vms_tell_not_attached(disk, why);
-    if (is_wanted(disk)) {
+    if (order && is_wanted(disk)) {
         order->id = (struct digest){{0}}; /* Not again before it is asked for again. */
     }
     drop(disk);

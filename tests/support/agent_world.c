@@ -236,7 +236,7 @@ int agent_world_open(void **state)
     assert_non_null(mkdtemp(world->folder));
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         (void)snprintf(image, sizeof image, "%s/%s", world->folder, names[i]);
-        strcpy(world->paths[i], image);
+        memcpy(world->paths[i], image, sizeof image);
     }
     assert_int_equal(uv_loop_init(&world->loop), 0);
     world->perimeter = perimeter_test_new();

@@ -144,7 +144,7 @@ TEST(a_guest_does_not_run_with_a_disk_whose_opening_is_not_committed)
     opened = agent_world_expect(world, EVENT(DISK_OPENED));
     world->first.state.writer = world->generation;
     agent_world_grant(world);
-    assert_false(loop_turn(&world->loop, &world->runs, 500));
+    assert_false(loop_turn(&world->loop, &world->runs, checks_all() ? 5000 : 500));
     agent_world_commit(disk, opened->second_disks[0]->state);
     agent_world_tell(world);
     loop_wait(&world->loop, &world->runs, NODE_PATIENCE_MS);
