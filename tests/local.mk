@@ -58,8 +58,19 @@ check_LIBRARIES += tests/support/libstorefolder.a
 tests_support_libstorefolder_a_SOURCES = %D%/support/store_folder.c %D%/support/store_folder.h
 LINK_STORE_FOLDER = tests/support/libstorefolder.a $(LINK_DISK)
 
-# What takes longest begins first.
+# ./check says UNIT_OPTIMIZE=-O0: optimizing a unit test takes longer than running it. What it tests is optimized.
+UNIT_OPTIMIZE =
+tests/unit/%.o: CFLAGS += $(UNIT_OPTIMIZE)
+
+# For ./check: what `make check` would build, one a line.
+.PHONY: list-test-programs
+list-test-programs:
+	@printf '%s\n' $(check_PROGRAMS)
+
+# What takes longest begins first, and short tests come last: so no core is idle at the end.
 include tests/hosts/local.mk
+include tests/rules/local.mk
+include tests/formal/local.mk
 include tests/unit/lib/base/local.mk
 include tests/unit/lib/crypto/local.mk
 include tests/unit/lib/attest/local.mk
@@ -77,10 +88,8 @@ include tests/unit/tcd/core/local.mk
 include tests/unit/tcd/local.mk
 include tests/unit/nodeagent/local.mk
 include tests/unit/cli/local.mk
-include tests/property/local.mk
-include tests/protocol/local.mk
-include tests/simulation/local.mk
 include tests/fault/local.mk
 include tests/system/local.mk
-include tests/rules/local.mk
-include tests/formal/local.mk
+include tests/simulation/local.mk
+include tests/property/local.mk
+include tests/protocol/local.mk
