@@ -55,6 +55,7 @@ perimeter_port()
 perimeter_host()
 {
     local kind=$1 name=$2 program
+    local - && set +T
 
     program=$programs/tcd/tcd
     [ "$kind" = member ] || program=$programs/nodeagent/nodeagent
@@ -81,6 +82,7 @@ perimeter_policy()
 perimeter_manifest()
 {
     local version=$1 name
+    local - && set +T
 
     {
         printf 'manifest {\n    perimeter = %s\n    version = %s\n    epoch = %s\n' "$(cat "$perimeter/id")" "$version" \
@@ -123,6 +125,7 @@ perimeter_manifest()
 perimeter_step()
 {
     local printed
+    local - && set +T
 
     printed=$("$@" 2>&1) || {
         printf '%s\n' "$printed" | tail -n 5 >&2
@@ -191,6 +194,7 @@ END
 perimeter_make()
 {
     local members=$1 nodes=$2 ports i
+    local - && set +T
 
     mkdir -p "$perimeter/shared" "$perimeter/exports" "$run" && chmod 700 "$perimeter" || return 1
     mapfile -t ports < <(free_ports $((2 * members + nodes + 1)))
@@ -272,6 +276,7 @@ perimeter_qemus()
 perimeter_guest_count()
 {
     local pid memory
+    local - && set +T
 
     pid=$(perimeter_qemus "$1" | head -n 1)
     [ -n "$pid" ] || return 1
@@ -286,6 +291,7 @@ perimeter_guest_count()
 perimeter_end()
 {
     local state
+    local - && set +T
 
     processes_end
     for state in "$perimeter"/tpm/*/; do
@@ -305,6 +311,7 @@ perimeter_addresses()
 perimeter_ctl()
 {
     local addresses
+    local - && set +T
 
     mapfile -t addresses < <(perimeter_addresses)
     perimeter_tool "$@" "${addresses[@]}" --perimeter "$(cat "$perimeter/id")" --identity "$perimeter/operator.key"
@@ -347,6 +354,7 @@ perimeter_enroll()
 perimeter_json()
 {
     local filter=$1
+    local - && set +T
 
     shift
     perimeter_ctl "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null
@@ -356,6 +364,7 @@ perimeter_json()
 perimeter_local_json()
 {
     local name=$1 filter=$2
+    local - && set +T
 
     shift 2
     perimeter_local "$name" "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null

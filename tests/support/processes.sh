@@ -13,6 +13,9 @@
 #   processes                       prints their names
 #   wait_until SECONDS COMMAND...   runs the command until it succeeds; fails when the time is up
 #   free_ports COUNT                prints so many TCP ports of the loopback on which nobody listens
+#
+# bats records a stack trace before every command, which costs far more than the command. A function that says
+# `local - && set +T` keeps that from all that it calls; a failure there is reported at its own line.
 # shellcheck shell=bash disable=SC2154  # run is the caller's
 
 process_end_s=5
@@ -37,6 +40,7 @@ pid_alive()
 process_start()
 {
     local name=$1 pid try
+    local - && set +T
 
     shift
     mkdir -p "$run"
@@ -61,6 +65,7 @@ process_start()
 process_pid()
 {
     local pid start
+    local - && set +T
 
     read -r pid start 2>/dev/null <"$run/$1.pid" || return 1
     [ -n "$start" ] && [ "$(process_field "$pid" 20)" = "$start" ] && pid_alive "$pid" || return 1
@@ -75,6 +80,7 @@ process_alive()
 process_signal()
 {
     local pid
+    local - && set +T
 
     pid=$(process_pid "$1") || return 1
     kill "$2" "$pid"
@@ -114,6 +120,7 @@ sessions_are_empty()
 sessions_end()
 {
     local limit=$1 name pid
+    local - && set +T
 
     shift
     for name in "$@"; do
@@ -142,6 +149,7 @@ process_end()
 processes_end()
 {
     local names
+    local - && set +T
 
     mapfile -t names < <(processes)
     [ ${#names[@]} = 0 ] || sessions_end "$process_end_s" "${names[@]}"
@@ -151,6 +159,7 @@ processes_end()
 wait_until()
 {
     local wait_begun=${EPOCHREALTIME/[.,]/} wait_us=$(($1 * 1000000)) wait_asked wait_now wait_pause
+    local - && set +T
 
     shift
     until wait_asked=${EPOCHREALTIME/[.,]/} && "$@"; do

@@ -103,6 +103,7 @@ outside()
 leader()
 {
     local name pid
+    local - && set +T
 
     for name in $(perimeter_names member); do
         if pid=$(process_pid "$name") && [ "$(process_field "$pid" 1)" != T ] &&
@@ -239,6 +240,7 @@ customer_make()
 customer()
 {
     local addresses
+    local - && set +T
 
     mapfile -t addresses < <(perimeter_addresses)
     perimeter_tool "$@" "${addresses[@]}" --perimeter "$(cat "$perimeter/id")" --identity "$perimeter/carol.key"
