@@ -35,21 +35,17 @@ swtpm_check_path() {
 }
 
 swtpm_ca() {
-    local ca=$1 name
+    local ca=$1 name new=(-x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -sha256 -days 3650)
     swtpm_check_path "$ca" && swtpm_need openssl swtpm_localca || return 1
     [[ -e $ca/issuer.der ]] && return 0
     (umask 077 && mkdir -p "$ca") || return 1
     {
-        openssl ecparam -name prime256v1 -genkey -noout -out "$ca/root.key" &&
-        openssl ecparam -name prime256v1 -genkey -noout -out "$ca/issuer.key" &&
-        openssl req -x509 -new -key "$ca/root.key" -sha256 -days 3650 -subj "/CN=TCCP development TPM root" \
+        openssl req "${new[@]}" -keyout "$ca/root.key" -subj "/CN=TCCP development TPM root" \
             -addext "basicConstraints=critical,CA:TRUE" -addext "keyUsage=critical,keyCertSign,cRLSign" \
             -out "$ca/root.pem" &&
-        openssl req -new -key "$ca/issuer.key" -subj "/CN=TCCP development TPM issuer" -out "$ca/issuer.csr" &&
-        openssl x509 -req -in "$ca/issuer.csr" -CA "$ca/root.pem" -CAkey "$ca/root.key" -sha256 -days 3650 \
-            -set_serial 2 -out "$ca/issuer.pem" -extfile <(printf '%s\n' \
-                "basicConstraints=critical,CA:TRUE,pathlen:0" "keyUsage=critical,keyCertSign,cRLSign" \
-                "subjectKeyIdentifier=hash" "authorityKeyIdentifier=keyid")
+        openssl req "${new[@]}" -keyout "$ca/issuer.key" -subj "/CN=TCCP development TPM issuer" \
+            -addext "basicConstraints=critical,CA:TRUE,pathlen:0" -addext "keyUsage=critical,keyCertSign,cRLSign" \
+            -CA "$ca/root.pem" -CAkey "$ca/root.key" -set_serial 2 -out "$ca/issuer.pem"
     } 2>"$ca/log" || { swtpm_fail "$ca: $(tail -1 "$ca/log")"; return 1; }
     cat >"$ca/localca.conf" <<END
 statedir = $ca
@@ -69,7 +65,7 @@ create_certs_tool_options = $ca/localca.options
 active_pcr_banks = sha256
 END
     for name in root issuer; do
-        openssl x509 -in "$ca/$name.pem" -outform DER -out "$ca/$name.der" || return 1
+        sed '/^-----/d' "$ca/$name.pem" | base64 -d >"$ca/$name.der" || return 1
     done
 }
 
@@ -82,9 +78,9 @@ swtpm_add_p256() {
     TPM2TOOLS_TCTI=$(swtpm_tcti "$state")
     mkdir -p "$work" && swtpm_start "$state" || return 1
     {
-        tpm2_createek -Q -c "$work/ek.ctx" -G ecc -f pem -u "$work/ek.pem" &&
+        tpm2_createek -Q -c "$work/ek.ctx" -G ecc -f der -u "$work/ek.der" &&
         tpm2_flushcontext -Q -t &&
-        point=$(openssl ec -pubin -in "$work/ek.pem" -outform DER 2>/dev/null | tail -c 64 | od -An -v -tx1 | tr -d ' \n') &&
+        point=$(tail -c 64 "$work/ek.der" | od -An -v -tx1 | tr -d ' \n') &&
         swtpm_localca --type ek --ek "x=${point:0:64},y=${point:64:64},id=secp256r1" --dir "$work" \
             --vmid "${state##*/}" --tpm-spec-family 2.0 --tpm-spec-level 0 --tpm-spec-revision 164 \
             --tpm-manufacturer id:00001014 --tpm-model swtpm --tpm-version id:20191023 --tpm2 \
