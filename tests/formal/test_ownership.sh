@@ -8,14 +8,14 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 count=0
 
-# verify NAME [-D...]: prints what spin's verifier says.
+# verify OPTIMIZATION NAME [-D...]: prints what spin's verifier says.
 verify()
 {
-    local folder=$scratch/$1
+    local optimization=$1 folder=$scratch/$2
 
-    shift
+    shift 2
     mkdir -p "$folder" && cd "$folder" && spin -a "$@" "$model" 2>&1 &&
-        gcc -w -O2 -DSAFETY -DCOLLAPSE -o pan pan.c 2>&1 && ./pan -m200000 2>&1
+        gcc -w "$optimization" -DSAFETY -DCOLLAPSE -o pan pan.c 2>&1 && ./pan -m200000 2>&1
 }
 
 result()
@@ -25,12 +25,11 @@ result()
     [ "$1" = ok ] || printf '%s\n' "$3" | tail -n 20 | sed 's/^/#   /'
 }
 
+# holds CLAIM PRINTED
 holds()
 {
-    local claim=$1 printed
+    local claim=$1 printed=$2
 
-    shift
-    printed=$(verify "$@")
     if grep -q 'errors: 0' <<<"$printed" && ! grep -qE 'max search depth too small|out of memory' <<<"$printed"; then
         result ok "$claim"
     else
@@ -41,9 +40,8 @@ holds()
 # A model in which something never happens proves nothing about it.
 reaches_everything()
 {
-    local printed
+    local printed=$1
 
-    printed=$(verify "$@")
     if grep -qE '\(0 of [0-9]+ states\)' <<<"$printed"; then
         result ok every_step_of_the_model_happens
     else
@@ -51,12 +49,13 @@ reaches_everything()
     fi
 }
 
+# A fault is found sooner than the verifier is optimized.
 breaks()
 {
     local claim=$1 violated=$2 printed
 
     shift 2
-    printed=$(verify "$@")
+    printed=$(verify -O0 "$@")
     if grep -q 'errors: 1' <<<"$printed" && grep 'assertion violated' <<<"$printed" | grep -qF "$violated"; then
         result ok "$claim"
     else
@@ -72,9 +71,10 @@ if [ "${TCCP_CHECK_LEVEL:-normal}" = all ]; then
 else
     migrations=(-DRESTARTS_MAX=1 -DWITHDRAWALS_MAX=0) withdrawals=(-DRESTARTS_MAX=1 -DMIGRATIONS_MAX=1)
 fi
-holds the_vm_runs_exactly_once all "${migrations[@]}"
-holds a_withdrawn_grant_serves_no_more withdrawn "${withdrawals[@]}"
-reaches_everything reach "${withdrawals[@]}"
+holds the_vm_runs_exactly_once "$(verify -O2 all "${migrations[@]}")"
+withdrawn=$(verify -O2 withdrawn "${withdrawals[@]}")
+holds a_withdrawn_grant_serves_no_more "$withdrawn"
+reaches_everything "$withdrawn"
 breaks without_generations_two_copies_run "$two_run" a -DWITHOUT_A
 breaks a_source_that_resumes_by_itself_makes_two_copies "$two_run" b -DWITHOUT_B
 breaks a_losing_copy_destroyed_too_early_loses_the_vm "$vm_lost" c -DWITHOUT_C
