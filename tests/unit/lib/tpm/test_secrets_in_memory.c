@@ -55,12 +55,14 @@ static unsigned copies_in(uintptr_t start, uintptr_t end)
         struct iovec here = {chunk, size};
         struct iovec there = {(void *)at, size};
         ssize_t count = process_vm_readv(getpid(), &here, 1, &there, 1, 0);
+        size_t starts = count < SECRET_SIZE ? 0 : (size_t)count - SECRET_SIZE + 1;
 
-        for (ssize_t i = 0; i + SECRET_SIZE <= count; i++) {
-            bool is_own_chunk = at + (uintptr_t)i >= (uintptr_t)chunk &&
-                                at + (uintptr_t)i < (uintptr_t)chunk + CHUNK_SIZE;
+        for (const uint8_t *next = chunk;
+             (next = memchr(next, masked[0] ^ MASK, starts - (size_t)(next - chunk))); next++) {
+            uintptr_t place = at + (uintptr_t)(next - chunk);
+            bool is_own_chunk = place >= (uintptr_t)chunk && place < (uintptr_t)chunk + CHUNK_SIZE;
 
-            copies += !is_own_chunk && is_secret_at(chunk + i);
+            copies += !is_own_chunk && is_secret_at(next);
         }
         memset(chunk, 0, CHUNK_SIZE);
     }
