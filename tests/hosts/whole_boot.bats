@@ -189,6 +189,7 @@ changed_root() {
 @test "after a reboot it is another registration of another key, and its TPM counted one reset more" {
     local registration key
 
+    needs_all
     host_evidence host "$perimeter/before"
     registration=$(host_field registered registration)
     key=$(host_field registered key)

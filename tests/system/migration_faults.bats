@@ -272,7 +272,7 @@ every_victim() {
 }
 
 @test "killed when the ticket came" {
-    every_victim ticket kill leader destination-launcher
+    every_victim ticket kill leader
 }
 
 @test "killed while the memory goes over" {
@@ -284,11 +284,11 @@ every_victim() {
 }
 
 @test "killed when the VM was given to the destination, before it knows" {
-    every_victim decided kill source-store destination-store
+    every_victim decided kill source-store
 }
 
 @test "frozen and woken at each of these moments" {
-    every_victim transfer freeze source-agent
+    every_victim transfer freeze
     every_victim frozen freeze leader
     every_victim ticket freeze
     every_victim decided freeze

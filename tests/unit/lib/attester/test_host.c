@@ -17,7 +17,8 @@
 #include <uv.h>
 
 enum {
-    QUOTES = 10000,
+    ALL_QUOTES = 10000,
+    USUAL_QUOTES = 3000, /* each fault at each command, once */
     DISTURBED_EVERY = 100,
     CREDENTIAL_EVERY = 25,
     LOOK_EVERY = 97,
@@ -211,13 +212,13 @@ static void disturb_next(struct fixture *fixture, unsigned number)
                       command == RELAY_ANY ? number % 13 : number % 2, 1 + number % 3);
 }
 
-TEST(ten_thousand_quotes_with_failures_leave_nothing_behind)
+TEST(thousands_of_quotes_with_failures_leave_nothing_behind)
 {
     struct fixture *fixture = *state;
     unsigned disturbances = 0, hits = 0;
     struct tpm_content content;
 
-    for (unsigned i = 0; i < QUOTES; i++) {
+    for (unsigned i = 0; i < (checks_all() ? ALL_QUOTES : USUAL_QUOTES); i++) {
         if (i % DISTURBED_EVERY == 0) {
             hits += tpm_relay_disturbed(fixture->relay) > 0;
             disturb_next(fixture, disturbances++);

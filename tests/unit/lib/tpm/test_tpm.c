@@ -424,11 +424,11 @@ TEST_WITH(what_is_too_large_is_not_sealed, setup, teardown)
     assert_int_equal(opened.size, largest.size);
 }
 
-TEST_WITH(ten_thousand_quotes_leak_nothing, setup, teardown)
+TEST_WITH(many_quotes_leak_nothing, setup, teardown)
 {
     struct fixture *fixture = *state;
 
-    for (unsigned i = 0; i < 10000; i++) {
+    for (unsigned i = 0; i < (checks_all() ? 10000U : 500U); i++) {
         struct digest nonce = sha256((struct view){(const uint8_t *)&i, sizeof i});
         OWN(bytes) struct bytes attest = {0};
         OWN(bytes) struct bytes signature = {0};
