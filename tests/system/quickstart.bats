@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# ./quickstart does what it says, a customer does an ordinary job there with Debian's cloud image, and `stop` leaves
-# nothing behind.
+# ./quickstart does what it says, and `stop` leaves nothing behind. With TCCP_CHECK_LEVEL=all a customer does an ordinary
+# job there with Debian's cloud image.
 # network: its own
 
 bats_require_minimum_version 1.5.0
@@ -76,6 +76,9 @@ status_is() {
         tccpctl vm migrate demo --wait --timeout 180s
         tccpctl vm stop demo --wait
     fi
+    # shellcheck disable=SC1091  # made by quickstart
+    . "$TCCP_DEV/customer"
+    [ "$(tccpctl vm list -o json | jq length)" = 0 ]
 }
 
 # --- a customer who has no VM yet ---
@@ -84,6 +87,8 @@ MARK=marked-in-the-user-data
 
 as_customer() {
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    # guest.bats, disks.bats and backups.bats do the like with a small guest.
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "building and booting this image takes minutes: ./check --all"
     mkdir -p "${TCCP_DEV%/dev}/home"
     cd "${TCCP_DEV%/dev}/home" || return
     # shellcheck disable=SC1091  # made by quickstart
@@ -149,7 +154,6 @@ boot_id_is_not() {
 @test "the VM reboots on its new node, and keeps its address, its host key and what it wrote" {
     local boot
 
-    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "two more emulated boots: ./check --all; guest.bats reboots a small guest"
     as_customer
     boot=$(in_web 'touch written; cat /proc/sys/kernel/random/boot_id')
     tccpctl vm reboot web --grace 10m --wait
@@ -161,7 +165,6 @@ boot_id_is_not() {
 }
 
 @test "what it wrote is there after a stop and a start, on a disk that has grown" {
-    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "one more emulated boot: ./check --all; disks.bats starts a small guest"
     as_customer
     in_web 'echo kept >written'
     tccpctl vm stop web --grace 10m --wait
@@ -172,7 +175,6 @@ boot_id_is_not() {
 }
 
 @test "its backup is imported as a new instance, with what it wrote and its users' keys" {
-    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "one more emulated boot: ./check --all; backups.bats imports a small guest"
     as_customer
     in_web 'echo kept >written && sudo rm /etc/mark && sync'
     tccpctl vm export web backup
