@@ -48,7 +48,7 @@ LINK_ATTEST = lib/attest/libattest.a $(LINK_PROTO) $(LINK_CRYPTO)
 LINK_PREDICT = lib/predict/libpredict.a $(LINK_ATTEST)
 LINK_POLICY = lib/policy/libpolicy.a $(LINK_ATTEST)
 LINK_PERIMETER = lib/perimeter/libperimeter.a $(LINK_ATTEST)
-LINK_PROTOCOL = lib/protocol/libprotocol.a $(LINK_PERIMETER)
+LINK_PROTOCOL = lib/protocol/libprotocol.a lib/health/libhealth.a $(LINK_PERIMETER)
 LINK_TPM = lib/tpm/libtpm.a $(LINK_ATTEST) $(TSS2_LIBS)
 LINK_NET = lib/net/libnet.a $(LINK_CRYPTO) $(SSL_LIBS) $(LIBUV_LIBS)
 LINK_DAEMON = lib/daemon/libdaemon.a $(LINK_BASE) $(CONFUSE_LIBS) $(LIBUV_LIBS)
@@ -57,11 +57,14 @@ LINK_CORE = tcd/core/libcore.a $(LINK_BASE) $(LINK_PROTO)
 
 include proto/local.mk
 include lib/base/local.mk
+include lib/health/local.mk
 include lib/crypto/local.mk
 include lib/attest/local.mk
 include lib/predict/local.mk
 include lib/policy/local.mk
 include lib/perimeter/local.mk
+include lib/profile/local.mk
+include lib/scan/local.mk
 include lib/protocol/local.mk
 include lib/disk/local.mk
 include lib/image/local.mk

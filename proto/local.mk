@@ -3,6 +3,7 @@ PROTO_SCHEMAS = \
 	proto/admin.proto \
 	proto/command.proto \
 	proto/console.proto \
+	proto/health.proto \
 	proto/member.proto \
 	proto/node.proto \
 	proto/perimeter.proto \

@@ -25,7 +25,9 @@
     X(LAUNCH_REPORT, "tccp-launch-report", "launch report")                /* tc_sign */           \
     X(MIGRATION_TICKET, "tccp-migration-ticket", "migration ticket")       /* tc_sign */           \
     X(MIGRATION_REPORT, "tccp-migration-report", "migration report")       /* tk_sign */           \
-    X(MIGRATION_DECISION, "tccp-migration-decision", "migration decision") /* tc_sign */
+    X(MIGRATION_DECISION, "tccp-migration-decision", "migration decision") /* tc_sign */           \
+    X(HEALTH_MEASUREMENT, "tccp-health-measurement", "health measurement") /* tk_sign */           \
+    X(HEALTH_REPORT, "tccp-health-report", "health report")                /* tc_sign */
 
 enum signed_kind {
 #define X(kind, tag, name) SIGNED_##kind,

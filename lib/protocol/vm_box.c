@@ -6,10 +6,9 @@ enum status vm_box_key(struct view key, enum vm_box kind, const struct digest *v
                        struct secret *ret_box_key)
 {
     static const char *const tags[] = {
-        [BOX_IMAGE_KEY] = "tccp-box-image-key",
-        [BOX_BOOT_DATA] = "tccp-box-boot-data",
-        [BOX_LAST_WORDS] = "tccp-box-last-words",
-        [BOX_BACKUP] = "tccp-box-backup",
+        [BOX_IMAGE_KEY] = "tccp-box-image-key",   [BOX_BOOT_DATA] = "tccp-box-boot-data",
+        [BOX_LAST_WORDS] = "tccp-box-last-words", [BOX_BACKUP] = "tccp-box-backup",
+        [BOX_HEALTH] = "tccp-box-health",
     };
 
     return vm_subkey(key, tags[kind], vm, ret_box_key);

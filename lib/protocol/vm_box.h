@@ -19,6 +19,7 @@ enum vm_box {
     BOX_BOOT_DATA,  /* "tccp-box-boot-data" */
     BOX_LAST_WORDS, /* "tccp-box-last-words": the end of the console's log */
     BOX_BACKUP,     /* "tccp-box-backup": of an image instead of a VM (backup_settings.h) */
+    BOX_HEALTH,     /* "tccp-box-health": what findings are about (health_message.h) */
 };
 
 /* The key of one kind of box of one VM. key: K_VM. */

@@ -1,0 +1,71 @@
+/*
+ * Findings: all that can be said about a VM's health, each with a stable name (docs/PROPERTIES.md).
+ * A node only reports them; what they mean for a verdict is their weight.
+ */
+#ifndef TCCP_HEALTH_FINDING_H
+#define TCCP_HEALTH_FINDING_H
+
+#include "lib/base/status.h"
+
+#include <stdbool.h>
+
+enum finding_weight {
+    WEIGHT_NOTE,    /* worth knowing, and no more */
+    WEIGHT_TRACING, /* honest tools do that, and so do rootkits: the VM's policy says */
+    WEIGHT_UNKNOWN, /* something could not be seen */
+    WEIGHT_BAD,
+};
+
+/* kind, stable name, weight, what it means */
+#define HEALTH_FINDING_LIST(X)                                                                     \
+    X(NOT_RUNNING, "not-running", UNKNOWN, "the VM does not run")                                  \
+    X(NO_ANSWER, "no-answer", UNKNOWN, "its node has not answered")                                \
+    X(NODE_TOO_OLD, "node-too-old", UNKNOWN, "its node's software cannot measure this")            \
+    X(NODE_NOT_GOOD, "node-not-good", BAD, "its node does not prove approved software any more")   \
+    X(STARTUP_DIFFERS, "startup-differs", BAD, "it was not started from its signed image")         \
+    X(CONSTANTS_CHANGED, "constants-changed", BAD, "what the kernel has set at boot was changed")  \
+    X(CPU_STARVED, "cpu-starved", BAD, "its CPUs get less time than its policy asks for")          \
+    X(HOST_SWAPS, "host-swaps", BAD, "its memory can be written to the host's swap")               \
+    X(QEMU_TRACED, "qemu-traced", BAD, "a process on its host traces its QEMU")                    \
+    X(HOST_UNREADABLE, "host-unreadable", UNKNOWN, "its node cannot read the host's figures")      \
+    X(NO_MONITOR, "no-monitor", UNKNOWN, "its monitor did not start or did not answer")            \
+    X(NO_REGISTERS, "no-registers", UNKNOWN, "its CPUs' registers cannot be read now")             \
+    X(NO_PROFILE, "no-profile", UNKNOWN, "its image has no profile of a kernel")                   \
+    X(KERNEL_NOT_IN_PROFILE, "kernel-not-in-profile", UNKNOWN, "it runs another kernel")           \
+    X(BOOTING, "booting", UNKNOWN, "its kernel has not finished booting")
+
+enum health_finding {
+#define X(kind, name, weight, meaning) FOUND_##kind,
+    HEALTH_FINDING_LIST(X)
+#undef X
+        FOUND_COUNT
+};
+
+const char *health_finding_name(enum health_finding finding);
+const char *health_finding_meaning(enum health_finding finding);
+enum finding_weight health_finding_weight(enum health_finding finding);
+/* False for a name that this version does not know. */
+bool health_finding_by_name(const char *name, enum health_finding *ret_finding);
+
+enum {
+    HEALTH_SUBJECT_LENGTH_MAX = 95,
+    HEALTH_ITEM_COUNT_MAX = 24,
+};
+
+/* What one look has found. All zeroes: nothing. */
+struct health_findings {
+    bool has[FOUND_COUNT];
+    unsigned count;    /* of those with a subject; where room is short, the heaviest stay */
+    unsigned left_out; /* so many more had one */
+    struct finding_item {
+        enum health_finding finding;
+        char subject[HEALTH_SUBJECT_LENGTH_MAX + 1];
+    } items[HEALTH_ITEM_COUNT_MAX];
+};
+
+/* subject: NULL for none. It is cut to fit, and what is not printable ASCII becomes '?'. The same
+ * finding about the same subject counts once. */
+void health_findings_add(struct health_findings *findings, enum health_finding finding,
+                         const char *subject);
+
+#endif

@@ -1,0 +1,6 @@
+# PURE: what can be asked and found about a VM's health, and what it means.
+noinst_LIBRARIES += lib/health/libhealth.a
+lib_health_libhealth_a_SOURCES = \
+	%D%/finding.c %D%/finding.h \
+	%D%/property.c %D%/property.h
+LINK_HEALTH = lib/health/libhealth.a $(LINK_BASE)

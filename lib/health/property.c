@@ -1,0 +1,38 @@
+#include "lib/health/property.h"
+
+#include <string.h>
+
+static const struct {
+    const char *name, *question;
+    bool is_the_hosts;
+} rows[PROPERTY_COUNT] = {
+#define X(kind, name, is_the_hosts, question) {name, question, is_the_hosts},
+    HEALTH_PROPERTY_LIST(X)
+#undef X
+};
+
+const char *health_property_name(enum health_property property)
+{
+    return rows[property].name;
+}
+
+const char *health_property_question(enum health_property property)
+{
+    return rows[property].question;
+}
+
+bool health_property_is_the_hosts(enum health_property property)
+{
+    return rows[property].is_the_hosts;
+}
+
+bool health_property_by_name(const char *name, enum health_property *ret_property)
+{
+    for (unsigned i = 0; i < PROPERTY_COUNT; i++) {
+        if (strcmp(rows[i].name, name) == 0) {
+            *ret_property = (enum health_property)i;
+            return true;
+        }
+    }
+    return false;
+}
