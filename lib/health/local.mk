@@ -2,5 +2,6 @@
 noinst_LIBRARIES += lib/health/libhealth.a
 lib_health_libhealth_a_SOURCES = \
 	%D%/finding.c %D%/finding.h \
+	%D%/finding_names.c %D%/finding_names.h \
 	%D%/property.c %D%/property.h
 LINK_HEALTH = lib/health/libhealth.a $(LINK_BASE)
