@@ -32,7 +32,26 @@ enum finding_weight {
     X(NO_REGISTERS, "no-registers", UNKNOWN, "its CPUs' registers cannot be read now")             \
     X(NO_PROFILE, "no-profile", UNKNOWN, "its image has no profile of a kernel")                   \
     X(KERNEL_NOT_IN_PROFILE, "kernel-not-in-profile", UNKNOWN, "it runs another kernel")           \
-    X(BOOTING, "booting", UNKNOWN, "its kernel has not finished booting")
+    X(BOOTING, "booting", UNKNOWN, "its kernel has not finished booting")                          \
+    X(NO_TYPES, "no-types", UNKNOWN, "its kernel's file does not tell enough to check all")        \
+    X(UNPROTECTED, "unprotected", UNKNOWN, "its kernel was booted so that code cannot be checked") \
+    X(STRUCTURE_BROKEN, "structure-broken", UNKNOWN, "its kernel's lists or tables do not end")    \
+    X(UNSETTLED, "unsettled", UNKNOWN, "a change that its kernel has begun does not end")          \
+    X(SYSCALL_HOOKED, "syscall-hooked", BAD, "a system call leads to other code")                  \
+    X(CODE_PATCHED, "code-patched", BAD, "its kernel's code is not that of the file")              \
+    X(TABLE_PATCHED, "table-patched", BAD, "its kernel's constant data was changed")               \
+    X(KERNEL_REMAPPED, "kernel-remapped", BAD, "page tables lead to a copy of its kernel")         \
+    X(ENTRY_HOOKED, "entry-hooked", BAD, "a CPU enters system calls at other code")                \
+    X(INTERRUPT_HOOKED, "interrupt-hooked", BAD, "an interrupt leads to other code")               \
+    X(PROTECTION_OFF, "protection-off", BAD, "a CPU's protection of the kernel is off")            \
+    X(UNOWNED_CODE, "unowned-code", BAD, "there is code in its kernel that is nobody's")           \
+    X(WRITABLE_CODE, "writable-code", BAD, "code in its kernel can be written to")                 \
+    X(HIDDEN_MODULE, "hidden-module", BAD, "a module is missing in its kernel's lists")            \
+    X(HIDDEN_TASK, "hidden-task", BAD, "a task is missing in its kernel's lists")                  \
+    X(FTRACE_HOOK, "ftrace-hook", TRACING, "ftrace calls a module from its kernel's functions")    \
+    X(KPROBE_HOOK, "kprobe-hook", TRACING, "a kprobe calls a module")                              \
+    X(CALL_HOOK, "call-hook", TRACING, "a static call leads to a module from elsewhere")           \
+    X(TRACED, "traced", TRACING, "a tracer of its kernel, BPF or a live patch is at work")
 
 enum health_finding {
 #define X(kind, name, weight, meaning) FOUND_##kind,
