@@ -42,10 +42,9 @@ enum kernel_gap {
         KERNEL_GAP_COUNT
 };
 
-/* The tables of a profile. A later version may add some: a reader skips those that it does not
- * know, and one that a file lacks is empty. */
+/* The tables of a profile (profile_format.h). A later version may add some: a reader skips those
+ * that it does not know, and one that a file lacks is empty. */
 enum kernel_part {
-    KERNEL_PART_LAYOUT,
     KERNEL_PART_PAGES,
     KERNEL_PART_RELOCATIONS,
     KERNEL_PART_SITES,
@@ -53,7 +52,6 @@ enum kernel_part {
     KERNEL_PART_SYMBOLS,
     KERNEL_PART_SYMBOL_INDEX,
     KERNEL_PART_SYMBOL_NAMES,
-    KERNEL_PART_TYPES,
     KERNEL_PART_MEMBERS,
     KERNEL_PART_ENUMERATORS,
     KERNEL_PART_COUNT
@@ -68,7 +66,6 @@ static inline bool kernel_range_has(struct kernel_range range, uint64_t address)
 }
 
 struct kernel_profile {
-    struct digest file;       /* SHA-256 of the kernel's file */
     struct view banner;       /* "Linux version ...\n", without its NUL; not empty */
     uint64_t banner_address;  /* within rodata */
     struct kernel_range text; /* _text to _etext; begins at a page */
