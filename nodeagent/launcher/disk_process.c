@@ -11,104 +11,131 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static enum status spawn(struct disk_process *disk, const struct guest_settings *settings,
-                         struct guest *guest, int program_fd)
+static const struct {
+    const char *name, *end_event;
+    uid_t uid_offset;
+} kinds[] = {
+    [HELPER_DISK] = {"tccp-disk", "disk-ended", DISK_UID_OFFSET},
+    [HELPER_MONITOR] = {"tccp-monitor", "monitor-ended", MONITOR_UID_OFFSET},
+};
+
+static enum status spawn(struct helper_process *helper, const struct guest_settings *settings,
+                         struct guest *guest, const char *program, int program_fd, int socket)
 {
+    const bool is_disk = helper->kind == HELPER_DISK;
+    const char *variables = is_disk ? guest->variables : NULL;
     const struct hex_short vm = hex_short(digest_view(&guest->fence.record.vm));
-    const char *const arguments[] = {settings->disk_program,
-                                     "--log-level",
-                                     settings->log_level,
+    /* tccp-monitor has no log: its arguments end behind the VM. */
+    const char *const arguments[] = {program,
                                      vm.text,
-                                     guest->variables ? "--uefi" : NULL,
+                                     is_disk ? "--log-level" : NULL,
+                                     settings->log_level,
+                                     variables ? "--uefi" : NULL,
                                      NULL};
-    const uid_t uid = settings->uid_first + DISK_UID_OFFSET + disk->uid_slot;
+    const uid_t uid = settings->uid_first + kinds[helper->kind].uid_offset + helper->uid_slot;
     const struct sandbox sandbox = {.uid = uid,
                                     .gid = (gid_t)uid,
+                                    .lacks_proc = !is_disk,
                                     .qemu = settings->qemu,
-                                    .board.flash_variables = guest->variables};
+                                    .board.flash_variables = variables};
     struct qemu_descriptors descriptors;
     enum status status;
-    int ends[2];
 
-    TRY(channel_pair(ends));
-    guest->disk_fd = ends[0];
     memset(descriptors.inherited, -1, sizeof descriptors.inherited);
-    descriptors.inherited[SANDBOX_FD_CONTROL] = ends[1];
+    descriptors.inherited[SANDBOX_FD_CONTROL] = socket;
     descriptors.inherited[SANDBOX_FD_PROGRAM] = program_fd;
-    descriptors.inherited[SANDBOX_FD_VARIABLES] = guest->variables_fd;
-    status = sandbox_start_disk(&sandbox, arguments, &descriptors, &disk->process);
-    (void)close(ends[1]);
+    if (is_disk) {
+        descriptors.inherited[SANDBOX_FD_VARIABLES] = guest->variables_fd;
+    } else {
+        descriptors.inherited[SANDBOX_FD_MEMORY] = guest->memory_fd;
+    }
+    status = sandbox_start_helper(&sandbox, arguments, &descriptors, &helper->process);
     /* QEMU would wait for ever for a tccp-disk that has ended. */
-    if (guest->variables) {
+    if (variables) {
         (void)close(guest->variables_fd);
         guest->variables_fd = -1;
     }
     return status;
 }
 
-enum status disk_process_start(const struct guest_settings *settings, struct guest *guest,
-                               struct disk_process **ret_disk, struct refusal *ret_refusal)
+enum status helper_process_start(const struct guest_settings *settings, struct guest *guest,
+                                 enum helper_kind kind, struct helper_process **ret_helper,
+                                 int *ret_socket, struct refusal *ret_refusal)
 {
-    OWN(disk_process) struct disk_process *disk = malloc(sizeof *disk);
+    const char *program = kind == HELPER_DISK ? settings->disk_program : settings->monitor_program;
+    OWN(helper_process) struct helper_process *helper = malloc(sizeof *helper);
+    int program_fd, ends[2] = {-1, -1};
     enum status status;
-    int program_fd;
 
-    if (!disk) {
+    if (!helper) {
         return STATUS_NO_MEMORY;
     }
-    *disk = (struct disk_process){
-        .fence = &guest->fence, .uid_slot = guest->uid_slot, .process.pidfd = -1};
-    program_fd = open(settings->disk_program, O_PATH | O_CLOEXEC);
+    *helper = (struct helper_process){
+        .kind = kind, .fence = &guest->fence, .uid_slot = guest->uid_slot, .process.pidfd = -1};
+    program_fd = open(program, O_PATH | O_CLOEXEC);
     if (program_fd < 0) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "tccp-disk is not installed: %s: %s",
-                      settings->disk_program, strerror(errno));
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%s is not installed: %s: %s",
+                      kinds[kind].name, program, strerror(errno));
     }
-    status = spawn(disk, settings, guest, program_fd);
+    status = channel_pair(ends);
+    if (status == STATUS_OK) {
+        *ret_socket = ends[0];
+        status = spawn(helper, settings, guest, program, program_fd, ends[1]);
+        (void)close(ends[1]);
+    }
     (void)close(program_fd);
     TRY(status);
-    *ret_disk = TAKE(disk);
+    *ret_helper = TAKE(helper);
     return STATUS_OK;
 }
 
-void disk_process_free(struct disk_process *disk)
+void helper_process_free(struct helper_process *helper)
 {
-    if (disk->process.pidfd >= 0) {
-        guest_signal_process(&disk->process, FENCE_KILL);
-        (void)waitid(P_PIDFD, (id_t)disk->process.pidfd, NULL, WEXITED);
-        (void)close(disk->process.pidfd);
+    if (helper->process.pidfd >= 0) {
+        guest_signal_process(&helper->process, FENCE_KILL);
+        (void)waitid(P_PIDFD, (id_t)helper->process.pidfd, NULL, WEXITED);
+        (void)close(helper->process.pidfd);
     }
-    free(disk);
+    free(helper);
 }
 
-void disk_process_orphan(struct disk_process *disk, uint64_t now_ms)
+void helper_process_orphan(struct helper_process *helper, uint64_t now_ms)
 {
-    disk->last_fence = *disk->fence;
-    disk->fence = &disk->last_fence;
-    (void)fence_destroy(disk->fence);
-    disk->own.kill_at_ms = now_ms + DISK_GRACE_MS;
+    helper->last_fence = *helper->fence;
+    helper->fence = &helper->last_fence;
+    (void)fence_destroy(helper->fence);
+    helper->own.kill_at_ms = now_ms + DISK_GRACE_MS;
+    if (helper->kind == HELPER_MONITOR) {
+        guest_signal_process(&helper->process, FENCE_KILL);
+    }
 }
 
-uint64_t disk_process_tick(struct disk_process *disk, uint64_t now_ms)
+uint64_t helper_process_tick(struct helper_process *helper, uint64_t now_ms)
 {
-    uint64_t next_ms;
+    uint64_t next_ms = UINT64_MAX;
 
-    guest_signal_process(&disk->process,
-                         fence_tick_disk(disk->fence, &disk->own, now_ms, &next_ms));
+    if (helper->kind == HELPER_DISK) {
+        guest_signal_process(&helper->process,
+                             fence_tick_disk(helper->fence, &helper->own, now_ms, &next_ms));
+    }
     return next_ms;
 }
 
-bool disk_process_collect(struct disk_process *disk)
+bool helper_process_collect(struct helper_process *helper)
 {
     siginfo_t info = {0};
+    bool is_expected;
 
-    if (waitid(P_PIDFD, (id_t)disk->process.pidfd, &info, WEXITED | WNOHANG) != 0 ||
+    if (waitid(P_PIDFD, (id_t)helper->process.pidfd, &info, WEXITED | WNOHANG) != 0 ||
         info.si_pid == 0) {
         return false;
     }
-    log_event(info.si_status == 0 ? LOG_INFO : LOG_WARNING, "disk-ended", "vm=%s %s=%d",
-              hex_short(digest_view(&disk->fence->record.vm)).text,
+    is_expected = info.si_status == 0 ||
+                  (helper->kind == HELPER_MONITOR && helper->fence->state == GUEST_KILLED);
+    log_event(is_expected ? LOG_INFO : LOG_WARNING, kinds[helper->kind].end_event, "vm=%s %s=%d",
+              hex_short(digest_view(&helper->fence->record.vm)).text,
               info.si_code == CLD_EXITED ? "status" : "signal", info.si_status);
-    (void)close(disk->process.pidfd);
-    disk->process.pidfd = -1;
+    (void)close(helper->process.pidfd);
+    helper->process.pidfd = -1;
     return true;
 }

@@ -31,9 +31,9 @@ struct guest {
 
 /* What every guest of this launcher has in common. */
 struct guest_settings {
-    const char *qemu;         /* absolute path */
-    const char *disk_program; /* tccp-disk, likewise */
-    const char *log_level;    /* its name, for tccp-disk */
+    const char *qemu;                           /* absolute path */
+    const char *disk_program, *monitor_program; /* tccp-disk and tccp-monitor, likewise */
+    const char *log_level;                      /* its name, for tccp-disk */
     enum accelerator accelerator;
     enum cpu_level cpu_level; /* the highest */
     uint64_t fence_ms; /* from SIGSTOP at a deadline to SIGKILL, where the VM's policy says stop */

@@ -112,8 +112,8 @@ static void tick(struct launcher *launcher)
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         guest_enforce(guest, fence_tick(&guest->fence, now));
     }
-    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
-        next = earlier(next, disk_process_tick(disk, now));
+    for (struct helper_process *helper = launcher->helpers; helper; helper = helper->next) {
+        next = earlier(next, helper_process_tick(helper, now));
     }
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         launcher_tell_fenced(launcher, guest);
@@ -161,7 +161,7 @@ static void on_guest_event(struct launcher *launcher, int fd)
         guest = guest->next;
     }
     if (!guest) {
-        launcher_collect_disk(launcher, fd);
+        launcher_collect_helper(launcher, fd);
     } else if (fd == guest->process.pidfd) {
         launcher_collect(launcher, guest);
     } else if (fd == guest->witness_fd) {
@@ -236,18 +236,18 @@ static void launcher_free(struct launcher *launcher)
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         guest_signal(guest, FENCE_KILL);
     }
-    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
-        guest_signal_process(&disk->process, FENCE_KILL);
+    for (struct helper_process *helper = launcher->helpers; helper; helper = helper->next) {
+        guest_signal_process(&helper->process, FENCE_KILL);
     }
     child_stop(&launcher->agent, CHILD_PATIENCE_MS);
     while (launcher->guests) {
         launcher_remove_guest(launcher, launcher->guests);
     }
-    while (launcher->disks) {
-        struct disk_process *disk = launcher->disks;
+    while (launcher->helpers) {
+        struct helper_process *helper = launcher->helpers;
 
-        launcher->disks = disk->next;
-        disk_process_free(disk);
+        launcher->helpers = helper->next;
+        helper_process_free(helper);
     }
     /* Last: no card is without its filter. */
     child_stop(&launcher->port, CHILD_PATIENCE_MS);
@@ -278,7 +278,7 @@ enum status launcher_run(const struct launcher_settings *settings,
     TRY(launcher_open(launcher));
     tick(launcher);
     while (!launcher->is_stopping ||
-           ((launcher->guests || launcher->disks) && launcher_now_ms() < launcher->end_at_ms)) {
+           ((launcher->guests || launcher->helpers) && launcher_now_ms() < launcher->end_at_ms)) {
         struct epoll_event event;
         /* One at a time: handling one may end what the next would be about. */
         int count = epoll_wait(launcher->epoll_fd, &event, 1, -1);

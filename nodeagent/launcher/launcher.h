@@ -1,5 +1,5 @@
 /*
- * The launcher: privileged, small, without keys and without network. It starts QEMU and tccp-disk
+ * The launcher: privileged, small, without keys and without network. It starts QEMU and its helpers
  * in sandboxes, holds what must outlive the agent, lets a guest run only under a grant that the
  * coordinator signed, and supervises the agent and tccp-port. Its death kills its VMs.
  */

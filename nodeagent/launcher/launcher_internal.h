@@ -15,8 +15,8 @@ struct launcher {
     struct guest *guests;
     unsigned guest_count;
     uint64_t memory_mib;
-    struct disk_process *disks;                     /* also those whose guests have ended */
-    uint8_t slot_users[GUESTS_MAX];                 /* a guest, its tccp-disk, both or none */
+    struct helper_process *helpers;                 /* also those whose guests have ended */
+    uint8_t slot_users[GUESTS_MAX];                 /* how many of a guest and its helpers */
     struct grant_record remembered[REMEMBERED_MAX]; /* a ring, oldest overwritten */
     size_t remembered_count;
     struct channel_message message;
@@ -41,7 +41,7 @@ void launcher_look(struct launcher *launcher, struct guest *guest);
 /* If its QEMU has ended: tells the agent, and removes the guest. */
 void launcher_collect(struct launcher *launcher, struct guest *guest);
 void launcher_remove_guest(struct launcher *launcher, struct guest *guest);
-/* If it is the pidfd of a tccp-disk that has ended: removes that. */
-void launcher_collect_disk(struct launcher *launcher, int fd);
+/* If it is the pidfd of a helper that has ended: removes that. */
+void launcher_collect_helper(struct launcher *launcher, int fd);
 
 #endif

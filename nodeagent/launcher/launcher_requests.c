@@ -4,8 +4,11 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <sys/epoll.h>
+#include <unistd.h>
 
 /* --- what is remembered of VMs that are not here any more --- */
 
@@ -107,9 +110,9 @@ void launcher_remove_guest(struct launcher *launcher, struct guest *guest)
     }
     *at = guest->next;
     remember(launcher, &guest->fence.record);
-    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
-        if (disk->fence == &guest->fence) {
-            disk_process_orphan(disk, launcher_now_ms());
+    for (struct helper_process *helper = launcher->helpers; helper; helper = helper->next) {
+        if (helper->fence == &guest->fence) {
+            helper_process_orphan(helper, launcher_now_ms());
         }
     }
     launcher->slot_users[guest->uid_slot]--;
@@ -154,32 +157,34 @@ void launcher_collect(struct launcher *launcher, struct guest *guest)
     }
 }
 
-/* --- their disks --- */
+/* --- their helpers --- */
 
-static enum status disk_add(struct launcher *launcher, struct guest *guest, struct refusal *refusal)
+static enum status helper_add(struct launcher *launcher, struct guest *guest, enum helper_kind kind,
+                              int *ret_socket, struct refusal *refusal)
 {
-    OWN(disk_process) struct disk_process *disk = NULL;
+    OWN(helper_process) struct helper_process *helper = NULL;
 
-    TRY(disk_process_start(&launcher->settings->guests, guest, &disk, refusal));
-    TRY(launcher_watch(launcher, disk->process.pidfd));
-    launcher->slot_users[disk->uid_slot]++;
-    disk->next = launcher->disks;
-    launcher->disks = TAKE(disk);
+    TRY(helper_process_start(&launcher->settings->guests, guest, kind, &helper, ret_socket,
+                             refusal));
+    TRY(launcher_watch(launcher, helper->process.pidfd));
+    launcher->slot_users[helper->uid_slot]++;
+    helper->next = launcher->helpers;
+    launcher->helpers = TAKE(helper);
     return STATUS_OK;
 }
 
-void launcher_collect_disk(struct launcher *launcher, int fd)
+void launcher_collect_helper(struct launcher *launcher, int fd)
 {
-    struct disk_process **at = &launcher->disks, *disk;
+    struct helper_process **at = &launcher->helpers, *helper;
 
     while (*at && (*at)->process.pidfd != fd) {
         at = &(*at)->next;
     }
-    disk = *at;
-    if (disk && disk_process_collect(disk)) {
-        *at = disk->next;
-        launcher->slot_users[disk->uid_slot]--;
-        disk_process_free(disk);
+    helper = *at;
+    if (helper && helper_process_collect(helper)) {
+        *at = helper->next;
+        launcher->slot_users[helper->uid_slot]--;
+        helper_process_free(helper);
     }
 }
 
@@ -221,9 +226,9 @@ static enum status do_start(struct launcher *launcher, const struct launcher_req
     unsigned slot = 0;
 
     TRY(check_start(launcher, request, refusal));
-    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
-        if (digest_equal(&disk->fence->record.vm, &request->vm)) {
-            guest_signal_process(&disk->process, FENCE_KILL);
+    for (struct helper_process *helper = launcher->helpers; helper; helper = helper->next) {
+        if (digest_equal(&helper->fence->record.vm, &request->vm)) {
+            guest_signal_process(&helper->process, FENCE_KILL);
         }
     }
     while (launcher->slot_users[slot] > 0) {
@@ -237,7 +242,7 @@ static enum status do_start(struct launcher *launcher, const struct launcher_req
     TRY(launcher_watch(launcher, guest->process.output));
     TRY(launcher_watch(launcher, guest->witness_fd));
     if (request->has_disk) {
-        TRY(disk_add(launcher, guest, refusal));
+        TRY(helper_add(launcher, guest, HELPER_DISK, &guest->disk_fd, refusal));
     }
     launcher->slot_users[slot]++;
     launcher->guest_count++;
@@ -320,6 +325,42 @@ static enum status do_prolong(struct launcher *launcher, const struct launcher_r
     return STATUS_OK;
 }
 
+/* One that is there may hang. Its successor starts at once, but they do not pile up. */
+static enum status monitor_replace(struct launcher *launcher, struct guest *guest, int *ret_fd,
+                                   struct refusal *refusal)
+{
+    unsigned count = 0;
+
+    for (struct helper_process *helper = launcher->helpers; helper; helper = helper->next) {
+        if (helper->kind == HELPER_MONITOR && helper->fence == &guest->fence) {
+            guest_signal_process(&helper->process, FENCE_KILL);
+            count++;
+        }
+    }
+    return count > 1 ? refuse(refusal, REFUSAL_LIMIT, "its last monitors have not ended yet")
+                     : helper_add(launcher, guest, HELPER_MONITOR, ret_fd, refusal);
+}
+
+static enum status do_health(struct launcher *launcher, const struct launcher_request *request,
+                             struct launcher_notice *answer, int *ret_fd)
+{
+    struct guest *guest = guest_find(launcher, &request->vm);
+    char path[32];
+
+    if (!guest) {
+        return refuse(&answer->refusal, REFUSAL_NOT_FOUND, "no such VM here");
+    }
+    if (request->kind == LAUNCHER_MONITOR) {
+        return monitor_replace(launcher, guest, ret_fd, &answer->refusal);
+    }
+    launcher_look(launcher, guest);
+    answer->reset_count = guest->witness.reset_count;
+    /* It has not been collected, so the number is still its own. */
+    (void)snprintf(path, sizeof path, "/proc/%d/task", (int)guest->process.pid);
+    *ret_fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return *ret_fd >= 0 ? STATUS_OK : STATUS_IO;
+}
+
 static void do_list(struct launcher *launcher, const struct launcher_request *request)
 {
     for (const struct guest *guest = launcher->guests; guest; guest = guest->next) {
@@ -354,8 +395,8 @@ static enum status do_trust(struct launcher *launcher, const struct launcher_req
         for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
             guest->fence.record.registration = 0;
         }
-        for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
-            disk->last_fence.record.registration = 0;
+        for (struct helper_process *helper = launcher->helpers; helper; helper = helper->next) {
+            helper->last_fence.record.registration = 0;
         }
     }
     return STATUS_OK;
@@ -369,8 +410,8 @@ static enum status do_lease(struct launcher *launcher, const struct launcher_req
 
     TRY(lease_mark_check(&launcher->lease, &lease, now, refusal));
     launcher->lease = lease;
-    for (struct disk_process *disk = launcher->disks; disk; disk = disk->next) {
-        grant_renew(&disk->last_fence.record, &lease);
+    for (struct helper_process *helper = launcher->helpers; helper; helper = helper->next) {
+        grant_renew(&helper->last_fence.record, &lease);
     }
     for (struct guest *guest = launcher->guests; guest; guest = guest->next) {
         enum guest_state before = guest->fence.state;
@@ -384,8 +425,10 @@ static enum status do_lease(struct launcher *launcher, const struct launcher_req
 }
 
 static enum status request_do(struct launcher *launcher, const struct launcher_request *request,
-                              struct refusal *refusal)
+                              struct launcher_notice *answer, int *ret_fd)
 {
+    struct refusal *refusal = &answer->refusal;
+
     if (launcher->message.fd_count != launcher_request_fd_count(request)) {
         return refuse(refusal, REFUSAL_MALFORMED, "%u descriptors", launcher->message.fd_count);
     }
@@ -404,6 +447,9 @@ static enum status request_do(struct launcher *launcher, const struct launcher_r
         return do_vm(launcher, request, refusal);
     case LAUNCHER_PROLONG:
         return do_prolong(launcher, request, refusal);
+    case LAUNCHER_INSPECT:
+    case LAUNCHER_MONITOR:
+        return do_health(launcher, request, answer, ret_fd);
     case LAUNCHER_LIST:
         do_list(launcher, request);
         return STATUS_OK;
@@ -414,8 +460,9 @@ static enum status request_do(struct launcher *launcher, const struct launcher_r
 static void request_answer(struct launcher *launcher, const struct launcher_request *request)
 {
     struct launcher_notice answer = {.kind = LAUNCHER_ANSWER, .tag = request->tag};
+    int fd = -1;
 
-    answer.status = request_do(launcher, request, &answer.refusal);
+    answer.status = request_do(launcher, request, &answer, &fd);
     if (answer.status != STATUS_OK) {
         log_event(LOG_WARNING, "request-refused", "kind=%d reason=%s detail=\"%s\"",
                   (int)request->kind, refusal_name(answer.refusal.code), answer.refusal.detail);
@@ -423,7 +470,10 @@ static void request_answer(struct launcher *launcher, const struct launcher_requ
     if (answer.status == STATUS_OK && request->kind == LAUNCHER_START) {
         tell_with_fds(launcher, &answer, launcher->guests, true);
     } else {
-        tell(launcher, &answer, NULL, 0);
+        tell(launcher, &answer, &fd, answer.status == STATUS_OK && fd >= 0);
+    }
+    if (fd >= 0) {
+        (void)close(fd);
     }
 }
 

@@ -89,7 +89,7 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     uint8_t kind = reader_u8(&reader);
 
     reader_require(&reader, message.size <= LAUNCHER_MESSAGE_SIZE_MAX);
-    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_PROLONG);
+    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_MONITOR);
     request.tag = reader_u32(&reader);
     if (reader.bad) {
         return STATUS_MALFORMED;
@@ -112,6 +112,8 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     case LAUNCHER_SETTLE:
     case LAUNCHER_FREEZE:
     case LAUNCHER_DESTROY:
+    case LAUNCHER_INSPECT:
+    case LAUNCHER_MONITOR:
         request.vm = read_digest(&reader);
         break;
     case LAUNCHER_PROLONG:
@@ -149,6 +151,9 @@ enum status launcher_notice_encode(const struct launcher_notice *notice, struct 
     }
     switch (notice->kind) {
     case LAUNCHER_ANSWER:
+        if (notice->reset_count != 0) {
+            writer_u64(&writer, notice->reset_count);
+        }
         break;
     case LAUNCHER_INVENTORY:
         writer_u8(&writer, (uint8_t)notice->state);

@@ -48,6 +48,11 @@ enum launcher_request_kind {
     LAUNCHER_LIST,
     /* A QEMU that still waits for its first grant has prepare_ms from now. Of guest version 2. */
     LAUNCHER_PROLONG,
+    /* Of health version 1, each answered with one descriptor. QEMU's folder of threads in /proc,
+     * which gives no right that its holder lacks, and how often the machine was reset. */
+    LAUNCHER_INSPECT,
+    /* Starts a tccp-monitor in the place of the VM's last: the agent's end of its socket. */
+    LAUNCHER_MONITOR,
 };
 
 /* A START's flags, in its message. */
@@ -62,7 +67,7 @@ enum {
 struct launcher_request {
     enum launcher_request_kind kind;
     uint32_t tag;          /* returned with the answer */
-    struct digest vm;      /* START, SETTLE, FREEZE, DESTROY, PROLONG */
+    struct digest vm;      /* START, SETTLE, FREEZE, DESTROY, PROLONG, INSPECT, MONITOR */
     uint64_t generation;   /* START */
     uint64_t registration; /* LEASE */
     uint64_t renewed_ms;   /* LEASE: CLOCK_BOOTTIME at which the end of the evidence was sent on
@@ -119,6 +124,7 @@ struct launcher_notice {
 
     enum status status;     /* ANSWER */
     struct refusal refusal; /* ANSWER with STATUS_REFUSED */
+    uint64_t reset_count;   /* ANSWER to INSPECT; 0 is not sent */
 
     struct digest vm;                  /* INVENTORY, STATE, GONE */
     uint64_t generation, registration; /* INVENTORY, STATE, GONE: the highest it saw */

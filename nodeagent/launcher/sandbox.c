@@ -104,8 +104,8 @@ static const char *enter_root(const struct sandbox *sandbox, const char *program
         return failed;
     }
     /* The process namespace is new: this shows QEMU to itself, and nothing else. */
-    if (mount("proc", NEW_ROOT "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, "subset=pid") !=
-        0) {
+    if (!sandbox->lacks_proc && mount("proc", NEW_ROOT "/proc", "proc",
+                                      MS_NOSUID | MS_NODEV | MS_NOEXEC, "subset=pid") != 0) {
         return "proc";
     }
     if (chdir(NEW_ROOT) != 0 || syscall(SYS_pivot_root, ".", ".") != 0 ||
@@ -211,7 +211,7 @@ static const char *confine(const struct sandbox *sandbox, const char *program)
                   : sandbox_drop_privileges(sandbox->uid, sandbox->gid, groups, group_count);
 }
 
-/* All that comes before exec(). qemu: its program; NULL for a tccp-disk. */
+/* All that comes before exec(). qemu: its program; NULL for a helper. */
 static const char *child_prepare(const struct sandbox *sandbox, const char *qemu,
                                  const struct qemu_descriptors *descriptors, int output)
 {
@@ -281,8 +281,8 @@ enum status sandbox_start(const struct sandbox *sandbox, const struct qemu_comma
     return STATUS_OK;
 }
 
-_Noreturn static void disk_run(const struct sandbox *sandbox, const char *const *arguments,
-                               const struct qemu_descriptors *descriptors)
+_Noreturn static void helper_run(const struct sandbox *sandbox, const char *const *arguments,
+                                 const struct qemu_descriptors *descriptors)
 {
     const char *journal = getenv("JOURNAL_STREAM"), *failed;
     char variable[64];
@@ -295,18 +295,18 @@ _Noreturn static void disk_run(const struct sandbox *sandbox, const char *const 
         (void)fexecve(SANDBOX_FD_PROGRAM, (char *const *)(uintptr_t)arguments,
                       (char *const[]){variable, NULL});
     }
-    child_fail(failed ? failed : "exec of tccp-disk");
+    child_fail(failed ? failed : arguments[0]);
 }
 
-enum status sandbox_start_disk(const struct sandbox *sandbox, const char *const *arguments,
-                               const struct qemu_descriptors *descriptors,
-                               struct qemu_process *ret_process)
+enum status sandbox_start_helper(const struct sandbox *sandbox, const char *const *arguments,
+                                 const struct qemu_descriptors *descriptors,
+                                 struct qemu_process *ret_process)
 {
     int pidfd = -1;
     const long pid = child_fork(&pidfd);
 
     if (pid == 0) {
-        disk_run(sandbox, arguments, descriptors);
+        helper_run(sandbox, arguments, descriptors);
     }
     if (pid < 0) {
         return STATUS_IO;

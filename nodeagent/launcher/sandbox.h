@@ -2,7 +2,7 @@
  * What a QEMU is locked into before it runs its first instruction: own namespaces (a root that
  * holds /usr read-only and little else, no network, no other process), own user, no capability, no
  * way to gain one, no core. QEMU's own seccomp filter comes on top (command.h). A
- * tccp-disk gets the same, without a folder of firmware.
+ * helper gets the same, without a folder of firmware.
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_SANDBOX_H
 #define TCCP_NODEAGENT_LAUNCHER_SANDBOX_H
@@ -15,6 +15,7 @@ struct sandbox {
     uid_t uid;
     gid_t gid;
     bool needs_kvm;           /* /dev/kvm is visible, and its group is kept */
+    bool lacks_proc;          /* else /proc shows it itself */
     const char *qemu;         /* absolute path */
     struct guest_board board; /* whose files of UEFI it is given, from beside that */
 };
@@ -39,16 +40,17 @@ WARN_UNUSED enum status sandbox_start(const struct sandbox *sandbox,
                                       const struct qemu_descriptors *descriptors,
                                       struct qemu_process *ret_process);
 
-/* Descriptors that a tccp-disk is started with, under these numbers. The second ends at exec(); the
- * third is QEMU's socket for UEFI variables, whose template is QEMU_FD_FLASH_VARIABLES. */
-enum { SANDBOX_FD_CONTROL = 3, SANDBOX_FD_PROGRAM, SANDBOX_FD_VARIABLES };
+/* Descriptors that a helper is started with, under these numbers. The second ends at exec(). For
+ * tccp-disk: QEMU's socket for UEFI variables, whose template is QEMU_FD_FLASH_VARIABLES. For
+ * tccp-monitor: the guest's memory. */
+enum { SANDBOX_FD_CONTROL = 3, SANDBOX_FD_PROGRAM, SANDBOX_FD_VARIABLES, SANDBOX_FD_MEMORY };
 
-/* The same for a tccp-disk, whose program may lie anywhere. It has no `output`, but writes to the
+/* The same for a helper, whose program may lie anywhere. It has no `output`, but writes to the
  * launcher's log. */
-WARN_UNUSED enum status sandbox_start_disk(const struct sandbox *sandbox,
-                                           const char *const *arguments,
-                                           const struct qemu_descriptors *descriptors,
-                                           struct qemu_process *ret_process);
+WARN_UNUSED enum status sandbox_start_helper(const struct sandbox *sandbox,
+                                             const char *const *arguments,
+                                             const struct qemu_descriptors *descriptors,
+                                             struct qemu_process *ret_process);
 
 /*
  * For a child of the launcher, before it becomes QEMU or the agent: from here on it ends with the

@@ -59,6 +59,7 @@ static const struct config_key keys[] = {
     {.name = "networks", .type = CONFIG_STRINGS},
     {.name = "port-helper", .type = CONFIG_STRING},
     {.name = "disk-helper", .type = CONFIG_STRING},
+    {.name = "monitor-helper", .type = CONFIG_STRING},
     {.name = "log-level", .type = CONFIG_STRING, .default_string = "notice"},
 };
 
@@ -133,7 +134,7 @@ static enum status numbers_read(struct launcher_config *settings, char *ret_erro
     launcher->shutdown_ms = config_number(settings->file, "shutdown-seconds") * 1000;
     launcher->guests.uid_first = (uid_t)config_number(settings->file, "vm-uid-first");
     if (launcher->agent.uid >= launcher->guests.uid_first &&
-        launcher->agent.uid - launcher->guests.uid_first < DISK_UID_OFFSET + GUESTS_MAX) {
+        launcher->agent.uid - launcher->guests.uid_first < MONITOR_UID_OFFSET + GUESTS_MAX) {
         return config_error(settings->file, "vm-uid-first", ret_error,
                             "the agent's own user is among the VMs'");
     }
@@ -182,14 +183,18 @@ static enum status helper_find(const struct config_file *file, const char *key, 
                : config_error(file, key, ret_error, "name %s by its absolute path", name);
 }
 
-static enum status disk_read(struct launcher_config *settings, char *ret_error)
+static enum status helpers_read(struct launcher_config *settings, char *ret_error)
 {
     settings->disk_program = calloc(1, PATH_MAX);
-    if (!settings->disk_program) {
+    settings->monitor_program = calloc(1, PATH_MAX);
+    if (!settings->disk_program || !settings->monitor_program) {
         return config_error(settings->file, "disk-helper", ret_error, "out of memory");
     }
     settings->launcher.guests.disk_program = settings->disk_program;
+    settings->launcher.guests.monitor_program = settings->monitor_program;
     settings->launcher.guests.log_level = config_string(settings->file, "log-level");
+    TRY(helper_find(settings->file, "monitor-helper", "tccp-monitor", settings->monitor_program,
+                    ret_error));
     return helper_find(settings->file, "disk-helper", "tccp-disk", settings->disk_program,
                        ret_error);
 }
@@ -264,7 +269,7 @@ enum status launcher_config_read(const char *path, struct launcher_config *ret_s
     TRY(agent_user_read(&settings, ret_error));
     TRY(numbers_read(&settings, ret_error));
     TRY(port_read(&settings, ret_error));
-    TRY(disk_read(&settings, ret_error));
+    TRY(helpers_read(&settings, ret_error));
     *ret_settings = TAKE(settings);
     return STATUS_OK;
 }
@@ -276,5 +281,6 @@ void launcher_config_free(struct launcher_config *settings)
     }
     free(settings->port_texts);
     free(settings->disk_program);
+    free(settings->monitor_program);
     *settings = (struct launcher_config){0};
 }

@@ -1,11 +1,12 @@
 /*
  * The launcher's own eye on a guest: a second QMP monitor, on which it says nothing but the
- * handshake (and WITNESS_BUTTON when it ends itself) and looks for one event, RESUME: the guest
+ * handshake (and WITNESS_BUTTON when it ends itself) and looks for the event RESUME: the guest
  * runs. So a guest that runs without a grant (an agent's mistake, or QEMU's own resumption after a
- * failed migration) is stopped at once. PURE.
+ * failed migration) is stopped at once. It also counts RESET, of which an agent that restarts
+ * would miss some. PURE.
  *
  * This is no JSON parser: QEMU writes each event as one line, and a quotation mark inside a string
- * is always escaped there, so the text below cannot come from a guest.
+ * is always escaped there, so the text of an event cannot come from a guest.
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_WITNESS_H
 #define TCCP_NODEAGENT_LAUNCHER_WITNESS_H
@@ -18,9 +19,10 @@
     "{\"execute\":\"set-action\",\"arguments\":{\"shutdown\":\"poweroff\"}}\n"                     \
     "{\"execute\":\"system_powerdown\"}\n"
 
-/* The text that is looked for, and how much of it has been seen. All zeroes at the start. */
+/* All zeroes at the start. */
 struct guest_witness {
-    size_t matched;
+    size_t resume_matched, reset_matched; /* how much of each event's text has been seen */
+    uint64_t reset_count;
 };
 
 /* Takes in what came; the number of RESUME events in it. */

@@ -14,6 +14,7 @@
 struct request {
     struct request *next;
     uint32_t tag;
+    bool wants_one_fd;
     enum status preset; /* what came out before anything was sent */
     launcher_on_reply on_reply;
     void *argument;
@@ -59,6 +60,13 @@ unsigned launcher_client_guest_version(void)
 
     return text && strtoul(text, NULL, 10) >= GUEST_VERSION_SETUP ? GUEST_VERSION_SETUP
                                                                   : GUEST_VERSION_FIRST;
+}
+
+unsigned launcher_client_health_version(void)
+{
+    const char *text = getenv(AGENT_HEALTH_ENVIRONMENT);
+
+    return text && strtoul(text, NULL, 10) >= AGENT_HEALTH_VERSION ? AGENT_HEALTH_VERSION : 0;
 }
 
 static struct launcher_reply reply_of(enum status status, const struct refusal *refusal)
@@ -171,9 +179,14 @@ static enum status take_answer(struct launcher_client *client, const struct laun
     while (*at && (*at)->tag != notice->tag) {
         at = &(*at)->next;
     }
+    if (*at && (*at)->wants_one_fd && message->fd_count == 1) {
+        reply.fds[0] = message->fds[0];
+        message->fd_count = 0;
+    }
     if (!*at || (message->fd_count != 0 && !fds_take(message, reply.fds))) {
         return STATUS_MALFORMED;
     }
+    reply.reset_count = notice->reset_count;
     request_answer(client, request_take(client, at), &reply);
     return STATUS_OK;
 }
@@ -262,6 +275,7 @@ void launcher_client_request(struct launcher_client *client, struct launcher_req
     request->tag = ++client->last_tag;
     request->knows_setup = launcher_client_guest_version() >= GUEST_VERSION_SETUP;
     *waiting = (struct request){.tag = request->tag, .on_reply = on_reply, .argument = argument};
+    waiting->wants_one_fd = request->kind == LAUNCHER_INSPECT || request->kind == LAUNCHER_MONITOR;
     while (*at) {
         at = &(*at)->next;
     }

@@ -26,7 +26,10 @@ struct launcher_client_handlers {
 struct launcher_reply {
     enum status status; /* STATUS_REFUSED: see refusal */
     const struct refusal *refusal;
-    int fds[VM_FD_COUNT]; /* of a START that succeeded: the callback's own; -1 otherwise */
+    /* The callback's own: those of a START that succeeded, or the one of INSPECT or MONITOR. -1
+     * otherwise. */
+    int fds[VM_FD_COUNT];
+    uint64_t reset_count; /* INSPECT */
 };
 typedef void (*launcher_on_reply)(void *argument, const struct launcher_reply *reply);
 
@@ -37,6 +40,8 @@ WARN_UNUSED enum status launcher_client_inherited(int *ret_fd);
 /* The highest guest version that this process's launcher starts. It would kill an agent that asked
  * for more. */
 unsigned launcher_client_guest_version(void);
+/* Likewise: 1 where it takes INSPECT and MONITOR, else 0. */
+unsigned launcher_client_health_version(void);
 
 /* Takes `fd` when it succeeds. */
 WARN_UNUSED enum status launcher_client_open(struct uv_loop_s *loop, int fd,

@@ -26,6 +26,10 @@ static void parse_answer(struct reader *reader, struct launcher_notice *notice)
     notice->refusal.code = refusal_of_name(name);
     reader_require(reader, status < STATUS_COUNT && notice->refusal.code < REFUSAL_CODE_COUNT);
     notice->status = (enum status)status;
+    if (!reader_done(reader)) {
+        notice->reset_count = reader_u64(reader);
+        reader_require(reader, notice->reset_count != 0);
+    }
 }
 
 static void read_state(struct reader *reader, enum guest_state *ret_state)

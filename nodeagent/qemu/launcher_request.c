@@ -50,6 +50,8 @@ enum status launcher_request_encode(const struct launcher_request *request,
     case LAUNCHER_SETTLE:
     case LAUNCHER_FREEZE:
     case LAUNCHER_DESTROY:
+    case LAUNCHER_INSPECT:
+    case LAUNCHER_MONITOR:
         writer_view(&writer, digest_view(&request->vm));
         break;
     case LAUNCHER_PROLONG:

@@ -56,14 +56,17 @@ int main(int argc, char **argv)
         .prepare_max_ms = 60000,
         .shutdown_ms = 60000,
     };
-    char disk_program[PATH_MAX];
+    char disk_program[PATH_MAX], monitor_program[PATH_MAX];
 
     if (argc != 4) {
         return 64;
     }
     (void)snprintf(disk_program, sizeof disk_program, "%s/nodeagent/launcher/tccp-disk",
                    getenv("TOP_BUILDDIR"));
+    (void)snprintf(monitor_program, sizeof monitor_program, "%s/nodeagent/launcher/tccp-monitor",
+                   getenv("TOP_BUILDDIR"));
     settings.guests.disk_program = disk_program;
+    settings.guests.monitor_program = monitor_program;
     settings.guests.log_level = getenv("TCCP_TEST_VERBOSE") ? "debug" : "error";
     settings.guests.uid_first = (uid_t)strtoul(argv[1], NULL, 10);
     settings.agent.guests = &settings.guests;
