@@ -88,7 +88,7 @@ static enum status file_hash(const struct errand *errand, int fd, struct refusal
         return size > 0 ? STATUS_CLOSED : STATUS_IO;
     }
     seen = sha256_final(&hash);
-    return total == blob->size && digest_equal(&seen, &blob->digest)
+    return (blob->size == 0 || total == blob->size) && digest_equal(&seen, &blob->digest)
                ? STATUS_OK
                : refuse(ret_refusal, REFUSAL_IMAGE_DIGEST, "SHA-256 %s..., expected %s...",
                         hex_short(digest_view(&seen)).text,
@@ -162,6 +162,7 @@ static bool file_is_unchanged(const struct stat *before, const struct stat *now)
 static enum status whole_open(struct errand *errand, int *ret_fd)
 {
     struct shelf_file *whole = errand->whole;
+    const uint64_t size = errand->request->blob->size;
     const int fd = file_open(errand, whole, O_RDONLY);
     enum status status = STATUS_OK;
     struct stat info;
@@ -172,7 +173,7 @@ static enum status whole_open(struct errand *errand, int *ret_fd)
     if (fd < 0 || fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) || fcntl(fd, F_SETFL, 0) != 0) {
         status = STATUS_NOT_FOUND;
     } else if (!whole->is_hashed || !file_is_unchanged(&whole->hashed, &info) ||
-               (uint64_t)info.st_size != errand->request->blob->size) {
+               (size != 0 && (uint64_t)info.st_size != size)) {
         claim_begin(errand->cache, whole);
         status = file_hash(errand, fd, NULL);
         claim_end(errand->cache, whole);
@@ -225,12 +226,12 @@ static enum status part_fetch(struct errand *errand, struct refusal *ret_refusal
 {
     struct shelf *shelf = &errand->cache->shelf;
     struct shelf_file *part = errand->part;
-    const uint64_t size = errand->request->blob->size;
-    const bool goes_on = part->exists && part->size <= size;
+    const struct image_blob *blob = errand->request->blob;
+    const bool goes_on = part->exists && part->size <= blob->size;
     struct stat hashed = {0};
     enum status status;
 
-    TRY(shelf_reserve(shelf, part, size, ret_refusal));
+    TRY(shelf_reserve(shelf, part, image_blob_size_max(blob), ret_refusal));
     claim_begin(errand->cache, part);
     status = part_complete(errand, goes_on, &hashed, ret_refusal);
     /* The fault may lie in the beginning: a power cut, or a file that has been replaced since. */

@@ -23,6 +23,7 @@ void image_set_close(struct image_set *set)
     close_fd(&set->initrd);
     close_fd(&set->disk);
     close_fd(&set->overlay);
+    close_fd(&set->profile);
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         close_fd(&set->store[i]);
     }
@@ -60,11 +61,6 @@ static enum status order_check(const struct image_order *order, struct refusal *
 {
     const struct image_manifest *manifest = order->manifest;
 
-    if (!image_location_folder(order->location) && !image_location_is_url(order->location)) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "the image's location is none of /FOLDER, file:///FOLDER, http://... and "
-                      "https://...");
-    }
     if (manifest->kernel.size > 0 && manifest->initrd.size == 0) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "a kernel without an initrd");
     }
@@ -114,6 +110,15 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     };
     uint64_t disk_size;
 
+    if (!image_location_folder(order->location) && !image_location_is_url(order->location)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "the image's location is none of /FOLDER, file:///FOLDER, http://... and "
+                      "https://...");
+    }
+    if (order->profile) {
+        return blob_get(order, "kernel profile", &(struct image_blob){.digest = *order->profile},
+                        &set->profile, ret_refusal);
+    }
     TRY(order_check(order, ret_refusal));
     TRY(order->disk_folder ? disk_get(order, set, ret_refusal)
                            : image_overlay_check(&overlay, ret_refusal));

@@ -15,9 +15,10 @@ struct image_set {
     int kernel, initrd; /* sealed memory; only with a kernel */
     int disk;           /* only to be read */
     int overlay;
+    int profile;                 /* only to be read; see image_order */
     int store[STORE_FILE_COUNT]; /* of a disk that lasts, instead of an overlay */
 };
-#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, {-1, -1, -1, -1}})
+#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, -1, {-1, -1, -1, -1}})
 void image_set_close(struct image_set *set);
 
 struct image_order {
@@ -38,6 +39,8 @@ struct image_order {
     enum disk_opening disk_opening;
     uint64_t restore; /* the snapshot whose files take the disk's place first; 0: none */
     struct disk_copying *restoring; /* of that */
+    /* Not NULL: only the kernel profile with this digest is fetched, by location and image_key. */
+    const struct digest *profile;
 };
 
 /*

@@ -22,7 +22,7 @@ struct image_jobs {
     uv_async_t over_signal;
     struct image_cache *cache;
     struct image_job *first;
-    unsigned count;
+    unsigned count, profile_count;
     bool is_closing;
 };
 
@@ -35,12 +35,17 @@ static void job_work(void *argument)
     (void)uv_async_send(&job->jobs->over_signal);
 }
 
+static unsigned *count_of(struct image_jobs *jobs, const struct image_order *order)
+{
+    return order->profile ? &jobs->profile_count : &jobs->count;
+}
+
 static void job_finish(struct image_jobs *jobs, struct image_job **place)
 {
     struct image_job *job = *place;
 
     *place = job->next;
-    jobs->count--;
+    --*count_of(jobs, &job->order);
     (void)uv_thread_join(&job->thread);
     job->done(job->argument, &job->result);
     free(job);
@@ -68,7 +73,8 @@ enum status image_job_start(struct image_jobs *jobs, const struct image_order *o
     const uv_thread_options_t options = {UV_THREAD_HAS_STACK_SIZE, STACK_SIZE};
     struct image_job *job;
 
-    if (jobs->is_closing || jobs->count == IMAGE_JOBS_MAX) {
+    if (jobs->is_closing ||
+        *count_of(jobs, order) == (order->profile ? IMAGE_PROFILE_JOBS_MAX : IMAGE_JOBS_MAX)) {
         return jobs->is_closing ? STATUS_CLOSED : STATUS_BUSY;
     }
     job = malloc(sizeof *job);
@@ -89,7 +95,7 @@ enum status image_job_start(struct image_jobs *jobs, const struct image_order *o
         return STATUS_NO_MEMORY;
     }
     jobs->first = *ret_job = job;
-    jobs->count++;
+    ++*count_of(jobs, order);
     return STATUS_OK;
 }
 

@@ -7,7 +7,8 @@
 
 #include "nodeagent/vm/image_fetch.h"
 
-enum { IMAGE_JOBS_MAX = 256 };
+/* Counted apart: no VM's start fails for a profile that is slow to come. */
+enum { IMAGE_JOBS_MAX = 256, IMAGE_PROFILE_JOBS_MAX = 64 };
 
 struct uv_loop_s;
 struct image_jobs;
@@ -28,7 +29,7 @@ void image_jobs_close(struct image_jobs *jobs);
 
 /* done() runs once, on the loop, and the job is gone then. What the order points to has to last
  * until then; its cache, is_cancelled and restoring are set here. STATUS_BUSY beyond
- * IMAGE_JOBS_MAX. */
+ * the limits above. */
 WARN_UNUSED enum status image_job_start(struct image_jobs *jobs, const struct image_order *order,
                                         void (*done)(void *argument, struct image_result *result),
                                         void *argument, struct image_job **ret_job);

@@ -41,19 +41,22 @@ bool image_location_is_url(const char *location)
 
 /* --- a folder --- */
 
-static enum status file_append(int source_fd, const char *path, uint64_t size, int fd,
-                               const struct image_interest *interest, struct refusal *ret_refusal)
+static enum status file_append(int source_fd, const char *path, const struct image_blob *blob,
+                               int fd, const struct image_interest *interest,
+                               struct refusal *ret_refusal)
 {
     off_t offset = lseek(fd, 0, SEEK_END);
     struct stat info;
+    uint64_t size;
 
     if (fstat(source_fd, &info) != 0 || !S_ISREG(info.st_mode)) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s is no regular file", path);
     }
-    if ((uint64_t)info.st_size != size) {
+    size = (uint64_t)info.st_size;
+    if (size < blob->size || size > image_blob_size_max(blob)) {
         return refuse(ret_refusal, REFUSAL_IMAGE_DIGEST,
                       "the image is %s than the %" PRIu64 " bytes of its manifest",
-                      (uint64_t)info.st_size < size ? "shorter" : "longer", size);
+                      size < blob->size ? "shorter" : "longer", image_blob_size_max(blob));
     }
     while ((uint64_t)offset < size) {
         const uint64_t left = size - (uint64_t)offset;
@@ -87,7 +90,7 @@ static enum status folder_read(const char *folder, const struct image_blob *blob
     if (source_fd < 0) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s: %s", path, strerror(errno));
     }
-    status = file_append(source_fd, path, blob->size, fd, interest, ret_refusal);
+    status = file_append(source_fd, path, blob, fd, interest, ret_refusal);
     (void)close(source_fd);
     return status;
 }
@@ -188,7 +191,7 @@ static enum status server_read(const struct download_settings *settings, const c
                                const struct image_interest *interest, struct refusal *ret_refusal)
 {
     const struct hex_digest name = hex_digest(&blob->digest);
-    char size[32], patience[32];
+    char size[40], patience[32];
     char variable[sizeof FETCH_LOCATION_ENVIRONMENT "=" + REQUEST_LOCATION_LENGTH_MAX];
     const char *const arguments[] = {
         settings->program,
@@ -209,7 +212,8 @@ static enum status server_read(const struct download_settings *settings, const c
     if (lseek(fd, 0, SEEK_END) < 0) {
         return STATUS_IO;
     }
-    (void)snprintf(size, sizeof size, "--size=%" PRIu64, blob->size);
+    (void)snprintf(size, sizeof size, "--%s=%" PRIu64, blob->size != 0 ? "size" : "size-max",
+                   image_blob_size_max(blob));
     (void)snprintf(patience, sizeof patience, "--patience=%u", settings->patience_s);
     (void)snprintf(variable, sizeof variable, FETCH_LOCATION_ENVIRONMENT "=%s", location);
     return fetcher_run(arguments, (char *const[]){variable, NULL}, fd, interest, ret_refusal);

@@ -5,7 +5,14 @@
 #ifndef TCCP_NODEAGENT_IMAGE_SOURCE_H
 #define TCCP_NODEAGENT_IMAGE_SOURCE_H
 
+#include "lib/profile/kernel_profile.h"
 #include "lib/protocol/image_manifest.h"
+
+/* A manifest states no size of its kernel profile, which is asked for as a blob of the size 0. */
+static inline uint64_t image_blob_size_max(const struct image_blob *blob)
+{
+    return blob->size != 0 ? blob->size : KERNEL_PROFILES_SIZE_MAX;
+}
 
 /* The operator's word about servers (docs/man/nodeagent.conf.5). */
 struct download_settings {
