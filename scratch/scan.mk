@@ -1,1 +1,2 @@
 #
+lib_crypto_libcrypto_a_SOURCES += lib/crypto/gmac.c lib/crypto/gmac.h

@@ -22,6 +22,11 @@ enum finding_weight {
     X(NO_ANSWER, "no-answer", UNKNOWN, "its node has not answered")                                \
     X(NODE_TOO_OLD, "node-too-old", UNKNOWN, "its node's software cannot measure this")            \
     X(NODE_NOT_GOOD, "node-not-good", BAD, "its node does not prove approved software any more")   \
+    X(NODE_NOT_BELIEVED, "node-not-believed", UNKNOWN, "its node is not trusted to measure it")    \
+    X(KERNEL_MOVED, "kernel-moved", UNKNOWN,                                                       \
+      "its kernel was replaced without a reset, as by kexec")                                      \
+    X(MOVED_BY_BAD_NODE, "moved-by-bad-node", BAD,                                                 \
+      "a node was found bad while it had a part in its migration")                                 \
     X(STARTUP_DIFFERS, "startup-differs", BAD, "it was not started from its signed image")         \
     X(CONSTANTS_CHANGED, "constants-changed", BAD, "what the kernel has set at boot was changed")  \
     X(CPU_STARVED, "cpu-starved", BAD, "its CPUs get less time than its policy asks for")          \

@@ -34,6 +34,7 @@ struct scan_cpu {
         sysenter_eip; /* where system calls enter; 0 for the last two: not known */
     uint64_t idt_base;
     uint64_t dr[4], dr7; /* hardware breakpoints; 0: none, or not known */
+    bool is_elsewhere;   /* in a nested guest or in SMM: these are not the kernel's registers */
 };
 
 struct scan_guest {

@@ -1,0 +1,112 @@
+/* Code that runs needs an executable page, however well it hides from lists. */
+#include "lib/scan/checks.h"
+
+#include <inttypes.h>
+
+enum {
+    TABLE_STEPS = 16,
+    THUNK_STEPS = 64,
+    UNMASK_COUNT_MAX = 4,
+    /* Below this lies the code with which other CPUs begin, in real mode. */
+    REAL_MODE_END = 1 << 20,
+};
+
+struct survey {
+    struct look *look;
+    uint64_t unowned_end, writable_end; /* pages that follow each other are one suspicion */
+    unsigned unmask_count;
+};
+
+bool check_executable_is_thunks(struct look *look, uint64_t page)
+{
+    uint8_t code[GUEST_PAGE_SIZE];
+
+    if (!address_space_read(&look->space, page, code, sizeof code)) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof code; i++) {
+        if (code[i] == 0xcc) {
+            continue;
+        }
+        i += code[i] == 0x41;
+        if (i + 1 >= sizeof code || code[i] != 0xff || (code[++i] & 0xf8) != 0xe0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* How many bytes from this page on are somebody's. */
+static uint64_t owned_size(struct survey *survey, uint64_t page, uint64_t physical)
+{
+    struct look *look = survey->look;
+    const struct owner *owner = owners_find(look->owners, page);
+
+    if (look_is_text(look, page)) {
+        return ((look->place.profile->text.end + look->place.slide - page - 1) |
+                (GUEST_PAGE_SIZE - 1)) +
+               1;
+    }
+    if (owner) {
+        return owner->range.end - page;
+    }
+    if ((physical < REAL_MODE_END && page < KERNEL_MAP) ||
+        (look_spend(look, THUNK_STEPS) && check_executable_is_thunks(look, page))) {
+        return GUEST_PAGE_SIZE;
+    }
+    if (page != survey->unowned_end && survey->unmask_count++ < UNMASK_COUNT_MAX &&
+        check_modules_unmask(look, page)) {
+        return GUEST_PAGE_SIZE;
+    }
+    return 0;
+}
+
+static bool see_table(void *context)
+{
+    return look_spend(((struct survey *)context)->look, TABLE_STEPS);
+}
+
+static bool see_code(void *context, uint64_t address, struct guest_mapping mapping)
+{
+    struct survey *survey = context;
+    struct look *look = survey->look;
+
+    if (mapping.is_writable) {
+        if (address != survey->writable_end) {
+            look_suspect(look, FOUND_WRITABLE_CODE, SUSPICION_SLOW, address, "%s, at %#" PRIx64,
+                         look_name_of(look, address).text, address);
+        }
+        survey->writable_end = address + mapping.size;
+    }
+    for (uint64_t done = 0, size; done < mapping.size && look_spend(look, 1); done += size) {
+        uint64_t page = address + done;
+
+        size = owned_size(survey, page, mapping.physical + done);
+        if (size == 0) {
+            /* What a module needed to start is nobody's until RCU lets it be freed. */
+            if (page != survey->unowned_end) {
+                look_suspect(look, FOUND_UNOWNED_CODE, SUSPICION_SLOW, page, "at %#" PRIx64, page);
+            }
+            size = GUEST_PAGE_SIZE;
+            survey->unowned_end = page + size;
+        }
+        size = size < mapping.size ? size : mapping.size;
+    }
+    return !look_has_failed(look);
+}
+
+void check_executable(struct look *look)
+{
+    struct survey survey = {.look = look};
+    bool is_off = look_has_symbol(look, SYMBOL_rodata_enabled) &&
+                  !look_u8(look, look_symbol(look, SYMBOL_rodata_enabled));
+
+    if (is_off) {
+        look_list(look, FOUND_UNPROTECTED, "rodata=off");
+    } else if (!look->knows_owners) {
+        look->sighting->is_incomplete = look->is_in_doubt;
+    } else {
+        address_space_visit_code(&look->space,
+                                 &(struct code_visitor){see_table, see_code, &survey});
+    }
+}
