@@ -10,6 +10,7 @@ enum { SECTION_FULL = 4, BEFORE_NAME_SIZE = 5, CPU_VERSION = 12 };
 /* Where the fields of that version lie. QEMU keeps them as they are, for migrations to work, and
  * adds what is new in subsections behind them. */
 enum {
+    AT_HFLAGS = 144, /* QEMU's own flags; this one has 4 bytes */
     AT_IDT_BASE = 420,
     AT_SYSENTER_EIP = 448,
     AT_CR0 = 456,
@@ -22,6 +23,8 @@ enum {
     AT_CSTAR = 840,
     FIELDS_SIZE = 848, /* as far as they are read */
 };
+
+enum { HFLAG_SMM = 1 << 19, HFLAG_NESTED_GUEST = 1 << 21 };
 
 static uint64_t field(struct view fields, size_t offset)
 {
@@ -43,6 +46,7 @@ static struct scan_cpu cpu_of(struct view fields)
         .sysenter_eip = field(fields, AT_SYSENTER_EIP),
         .idt_base = field(fields, AT_IDT_BASE),
         .dr7 = field(fields, AT_DR7),
+        .is_elsewhere = (field(fields, AT_HFLAGS) >> 32) & (HFLAG_SMM | HFLAG_NESTED_GUEST),
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(cpu.dr); i++) {

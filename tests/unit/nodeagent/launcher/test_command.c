@@ -357,6 +357,16 @@ TEST(other_events_and_text_from_a_guest_are_not_a_guest_that_runs)
     assert_int_equal(guest_witness_read(&witness, view_string("{\"event\": \"RESUME\"}\r\n")), 1);
 }
 
+TEST(resets_are_counted_beside_it)
+{
+    struct guest_witness witness = {0};
+
+    assert_int_equal(guest_witness_read(&witness, view_string("{\"event\": \"RES")), 0);
+    assert_int_equal(
+        guest_witness_read(&witness, view_string("ET\"}\r\n{\"event\": \"RESUME\"}\r\n")), 1);
+    assert_int_equal(witness.reset_count, 1);
+}
+
 TEST(guest_memory_keeps_its_size_and_is_read_only_to_the_agent)
 {
     int fd, readable;

@@ -211,3 +211,17 @@ TEST(a_refusal_comes_through_with_its_reason)
     assert_int_equal(parsed.refusal.code, REFUSAL_GENERATION);
     assert_string_equal(parsed.refusal.detail, "grant of generation 1");
 }
+
+TEST(an_answer_without_a_count_of_resets_keeps_its_bytes)
+{
+    struct launcher_notice notice = {.kind = LAUNCHER_ANSWER}, parsed;
+    OWN(bytes) struct bytes plain = {0};
+    OWN(bytes) struct bytes counted = {0};
+
+    assert_ok(launcher_notice_encode(&notice, &plain));
+    notice.reset_count = 5;
+    assert_ok(launcher_notice_encode(&notice, &counted));
+    assert_int_equal(counted.size, plain.size + sizeof notice.reset_count);
+    assert_ok(launcher_notice_parse(bytes_view(&counted), &parsed));
+    assert_int_equal(parsed.reset_count, 5);
+}
