@@ -53,7 +53,7 @@ LINK_TPM = lib/tpm/libtpm.a $(LINK_ATTEST) $(TSS2_LIBS)
 LINK_NET = lib/net/libnet.a $(LINK_CRYPTO) $(SSL_LIBS) $(LIBUV_LIBS)
 LINK_DAEMON = lib/daemon/libdaemon.a $(LINK_BASE) $(CONFUSE_LIBS) $(LIBUV_LIBS)
 LINK_ATTESTER = lib/attester/libattester.a lib/tpm/libtpm.a lib/net/libnet.a lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(TSS2_LIBS) $(SSL_LIBS) $(CONFUSE_LIBS) $(LIBUV_LIBS)
-LINK_CORE = tcd/core/libcore.a $(LINK_BASE) $(LINK_PROTO)
+LINK_CORE = tcd/core/libcore.a $(LINK_HEALTH) $(LINK_PROTO)
 
 include proto/local.mk
 include lib/base/local.mk

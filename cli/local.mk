@@ -26,6 +26,9 @@ cli_libcli_a_SOURCES = \
 	%D%/file_measurements_root.c \
 	%D%/files.c %D%/files.h \
 	%D%/guest_options.c %D%/guest_options.h \
+	%D%/health_options.c %D%/health_options.h \
+	%D%/health_reports.c %D%/health_reports.h \
+	%D%/health_show.c %D%/health_show.h \
 	%D%/help.c \
 	%D%/identity.c %D%/identity.h \
 	%D%/image.c \
@@ -93,6 +96,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm_snapshot.c %D%/vm_snapshot.h \
 	%D%/vm_snapshot_restore.c \
 	%D%/vm_ssh.c %D%/vm_ssh.h \
+	%D%/vm_health.c \
 	%D%/vm_launch.c %D%/vm_launch.h \
 	%D%/vm_migrate.c \
 	%D%/vm_proof.c \

@@ -1,5 +1,7 @@
 #include "cli/policy_options.h"
 
+#include "cli/health_options.h"
+
 #include "lib/daemon/config_file.h"
 
 #include <string.h>
@@ -14,9 +16,14 @@ static const struct config_key keys[] = {
     {.name = "may-restart", .type = CONFIG_FLAG},
     {.name = "may-revert", .type = CONFIG_FLAG},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
+    {.name = "on-unhealthy", .type = CONFIG_STRINGS},
+    {.name = "attest-every", .type = CONFIG_STRING},
+    {.name = "cpu-share", .type = CONFIG_STRING},
+    {.name = "forbid-tracing", .type = CONFIG_FLAG},
+    {.name = "unknown-is-bad", .type = CONFIG_FLAG},
 };
 #define X(type, name, max) +1
-_Static_assert(ARRAY_SIZE(keys) == 3 /* require, on-... */ POLICY_SETTING_LIST(X),
+_Static_assert(ARRAY_SIZE(keys) == 3 /* require, on-... */ + 5 /* health */ POLICY_SETTING_LIST(X),
                "each setting of a policy needs a key here, and an option of vm launch");
 #undef X
 
@@ -125,6 +132,9 @@ static const struct setter {
     {"on-lost-lease", "on-lost-lease", false, lost_lease_set},
     {"on-quarantine", "on-quarantine", false, quarantine_set},
     {"after", "after", false, after_set},
+    {"on-unhealthy", "on-unhealthy", true, health_rule_add},
+    {"attest-every", "attest-every", false, health_period_set},
+    {"cpu-share", "cpu-share", false, health_cpu_set},
 };
 
 /* Of the file, or of the options where that is NULL. NULL: there are no more. */
@@ -187,6 +197,8 @@ static enum exit_code file_read(const struct cli *cli, const char *path,
     *ret_names_restart = config_has(file, "may-restart");
     policy->may_revert = config_flag(file, "may-revert");
     policy->needs_host_profile = config_flag(file, "needs-host-profile");
+    policy->health.forbids_tracing = config_flag(file, "forbid-tracing");
+    policy->health.counts_unknown = config_flag(file, "unknown-is-bad");
     return values_set(cli, file, policy);
 }
 
@@ -216,9 +228,19 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
     policy.may_restart = restarts || (policy.may_restart && !stays_down);
     policy.may_revert |= option_is_set(cli, "may-revert");
     policy.needs_host_profile |= option_is_set(cli, "needs-host-profile");
+    policy.health.forbids_tracing |= option_is_set(cli, "forbid-tracing");
+    policy.health.counts_unknown |= option_is_set(cli, "unknown-is-bad");
     if (exit_code == EXIT_DONE && policy.on_quarantine == ON_QUARANTINE_MIGRATE &&
         !policy.may_migrate) {
         return report_usage(cli, "on-quarantine migrate needs may-migrate");
+    }
+    if (exit_code == EXIT_DONE && launch_policy_contradiction(&policy)) {
+        return report_usage(cli, "on-unhealthy: %s", launch_policy_contradiction(&policy));
+    }
+    if (exit_code == EXIT_DONE && policy.health.rule_count == 0 &&
+        (policy.health.period_s || policy.health.counts_unknown)) {
+        return report_usage(cli, "attest-every and unknown-is-bad need a rule of on-unhealthy; "
+                                 "`tccpctl vm attest --every` watches a VM without one");
     }
     *ret_policy = policy;
     *ret_names_restart = restarts || stays_down || file_names_restart;

@@ -9,8 +9,13 @@
  *     may-restart = false
  *     may-revert = false
  *     needs-host-profile = false
+ *     on-unhealthy = {"runtime-integrity=suspend", "cpu-availability=notify:3"}
+ *     attest-every = "1m"
+ *     cpu-share = "50%"
+ *     forbid-tracing = false
+ *     unknown-is-bad = false
  *
- * What the command line says comes last; its requirements are added to those of the file.
+ * What the command line says comes last; its requirements and rules are added to those of the file.
  */
 #ifndef TCCP_CLI_POLICY_OPTIONS_H
 #define TCCP_CLI_POLICY_OPTIONS_H

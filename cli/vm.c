@@ -23,6 +23,7 @@ static const struct column columns[] = {
     {"VCPU", "vcpu_count", 0},
     {"MEMORY", "memory_size", COLUMN_BYTES},
     {"ADDRESS", "addresses", 0},
+    {"HEALTH", "health", 0},
     {"SINCE", "changed_at", 0},
     {"DETAIL", "detail", 0},
     {"NEXT", "next", COLUMN_ALONE},
@@ -37,6 +38,7 @@ static const struct column columns[] = {
     {"NETWORK", "networks", COLUMN_WIDE},
     {"ALLOW", "allow", COLUMN_WIDE},
     {"PANICKED", "panicked_at", COLUMN_WIDE},
+    {"HEALTH AT", "health_at", COLUMN_WIDE},
     {"SECOND KEY", "second_key", COLUMN_WIDE},
     {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
     {"DISK LASTS", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
@@ -66,6 +68,9 @@ static const struct answer_rule vm_rules[] = {
     {"disk", .show = SHOW_NEVER},
     {"copied_size", .show = SHOW_IF_SET, .set_with = "copy_size"},
     {"copy_size", .show = SHOW_IF_SET},
+    {"health", .show = SHOW_OR_NULL},
+    {"health_response", .show = SHOW_OR_NULL},
+    {"health_property", .show = SHOW_OR_NULL},
     {"request", .show = SHOW_NEVER},
     {"last_words", .show = SHOW_NEVER},
     {0},
@@ -104,6 +109,23 @@ static const char *remark_on(const Tccp__VmStatus *vm)
     return *vm->network_problem ? vm->network_problem : NULL;
 }
 
+/* What its policy has done about its health, or else what is not healthy. */
+static void health_remark_set(struct value *object, const Tccp__VmStatus *vm)
+{
+    const bool is_suspended = strcmp(vm->health_response, "suspend") == 0;
+    char text[512];
+
+    if (*vm->health_response) {
+        (void)snprintf(text, sizeof text, "%s by its policy, for its %s: see `tccpctl vm health`%s",
+                       vm->health_response, vm->health_property,
+                       is_suspended && !vm_has_ended(vm) ? ", then `tccpctl vm resume`" : "");
+    } else {
+        (void)snprintf(text, sizeof text, "its %s is %s: see `tccpctl vm health`",
+                       vm->health_property, vm->health);
+    }
+    value_set_string(object, "detail", text);
+}
+
 static struct value *vm_shown(const struct answer_plan *plan, const Tccp__VmStatus *vm)
 {
     struct value *object = vm_value(plan, vm);
@@ -113,6 +135,8 @@ static struct value *vm_shown(const struct answer_plan *plan, const Tccp__VmStat
 
     if (!yields && vm_disk_remark(vm, &remark)) {
         value_set_string(object, "detail", remark.text);
+    } else if (*vm->health_response || (strcmp(vm->health, "unhealthy") == 0 && !remark_on(vm))) {
+        health_remark_set(object, vm);
     } else if (!*vm->detail && remark_on(vm)) {
         value_set_string(object, "detail", remark_on(vm));
     }

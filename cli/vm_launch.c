@@ -420,6 +420,11 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
     if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
         return report_refusal(cli, "launch the VM", refusal);
     }
+    if (!health_policy_is_empty(&launch->policy.health)) {
+        return report_refusal_with(cli, "launch the VM", refusal,
+                                   "a policy on health needs members and nodes of this release: "
+                                   "ask the operator");
+    }
     if (launch->guest.is_asked_for || option_is_set(cli, "disk-size") ||
         !guest_platform_is_first(&launch->image.manifest.platform)) {
         return report_refusal_with(

@@ -43,6 +43,13 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
      "be newer"}, \
     {"needs-host-profile", 0, NULL, \
      "nodes of the hardened host profile only; this version can tell of none"}, \
+    {"on-unhealthy", 0, "RULE", \
+     "PROPERTY=notify, migrate, suspend or terminate, with :N after N bad verdicts in a row; may " \
+     "be repeated"}, \
+    {"attest-every", 0, "DURATION", "how often the properties of --on-unhealthy are looked at (1m)"}, \
+    {"cpu-share", 0, "PERCENT", "cpu-availability is unhealthy below this (50)"}, \
+    {"forbid-tracing", 0, NULL, "tracers in the guest's kernel make runtime-integrity unhealthy"}, \
+    {"unknown-is-bad", 0, NULL, "--on-unhealthy counts the verdict unknown as a bad one"}, \
     {"location", 0, "URL", \
      "where the node finds the image's files: a folder, or HTTP(S) (file://DIR)"}, \
     {"validity", 0, "DURATION", "how long the ticket can be used (1d)"}

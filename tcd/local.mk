@@ -29,6 +29,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_disks.c %D%/admin/admin_disks.h \
 	%D%/admin/admin_evidence.c \
 	%D%/admin/admin_export.c \
+	%D%/admin/admin_health.c %D%/admin/admin_health.h \
 	%D%/admin/admin_launch.c \
 	%D%/admin/admin_list.c %D%/admin/admin_list.h \
 	%D%/admin/admin_members.c %D%/admin/admin_members.h \
@@ -78,6 +79,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/vms/vm_disks.c \
 	%D%/vms/vm_exports.c %D%/vms/vm_exports.h \
 	%D%/vms/vm_guests.c \
+	%D%/vms/vm_health.c \
+	%D%/vms/vm_health_verdicts.c \
 	%D%/vms/vm_hosts.c \
 	%D%/vms/vm_migrations.c \
 	%D%/vms/vm_orders.c %D%/vms/vm_orders.h \

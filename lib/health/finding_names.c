@@ -56,6 +56,23 @@ bool finding_names_add(struct finding_names *names, const char *name)
     return true;
 }
 
+void finding_names_note(struct finding_names *names, enum health_finding finding)
+{
+    ASSERT(finding_names_add(names, health_finding_name(finding)));
+}
+
+bool finding_names_have(const struct finding_names *names, enum health_finding finding)
+{
+    char name[HEALTH_NAME_LENGTH_MAX + 1];
+
+    for (const char *at = names->text; finding_names_next(&at, name);) {
+        if (strcmp(name, health_finding_name(finding)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool finding_names_are_valid(const char *text)
 {
     char name[HEALTH_NAME_LENGTH_MAX + 1];

@@ -7,9 +7,9 @@
 
 enum {
     HEALTH_NAME_LENGTH_MAX = 39,
-    FINDING_NAMES_LENGTH_MAX = 1023,
+    FINDING_NAMES_LENGTH_MAX = 511,
     /* What a node may use of that. The rest is for what the coordinator adds. */
-    FINDING_NAMES_OF_NODE_LENGTH_MAX = 895,
+    FINDING_NAMES_OF_NODE_LENGTH_MAX = 383,
 };
 
 /* Sorted, each once, with a space between them. All zeroes: none. */
@@ -24,6 +24,9 @@ bool finding_names_are_valid(const char *text);
 struct finding_names finding_names_of(const struct health_findings *findings);
 /* False where there is no room. */
 bool finding_names_add(struct finding_names *names, const char *name);
+/* One of the coordinator's own, for which a node leaves room. */
+void finding_names_note(struct finding_names *names, enum health_finding finding);
+bool finding_names_have(const struct finding_names *names, enum health_finding finding);
 /* The next name of a valid text; false at its end. */
 bool finding_names_next(const char **at, char ret_name[HEALTH_NAME_LENGTH_MAX + 1]);
 

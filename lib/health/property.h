@@ -10,7 +10,8 @@
     X(STARTUP, "startup-integrity", true, "was it started from its image, on an approved host?")   \
     X(RUNTIME, "runtime-integrity", false, "is its kernel as it was shipped?")                     \
     X(CPU, "cpu-availability", true, "do its CPUs run when they want to?")                         \
-    X(MEMORY, "memory-isolation", true, "does its memory stay with its QEMU?")
+    X(MEMORY, "memory-isolation", true, "does its memory stay with its QEMU?")                     \
+    X(MIGRATION, "migration-confidentiality", false, "has it moved between good nodes only?")
 
 enum health_property {
 #define X(kind, name, may_migrate, question) PROPERTY_##kind,

@@ -3,7 +3,7 @@
 #ifndef TCCP_PROTOCOL_HEALTH_MESSAGE_H
 #define TCCP_PROTOCOL_HEALTH_MESSAGE_H
 
-#include "lib/health/property.h"
+#include "lib/health/verdict.h"
 #include "lib/protocol/health_details.h"
 #include "lib/protocol/launched.h"
 
@@ -20,13 +20,6 @@ WARN_UNUSED enum status health_order_make(const struct health_order *order,
 /* REFUSAL_MALFORMED. */
 WARN_UNUSED enum status health_order_parse(struct view bytes, struct health_order *ret_order,
                                            struct refusal *refusal);
-
-/* One boot of a guest's kernel. All zeroes: not known. */
-struct kernel_boot {
-    uint64_t reset_count;    /* of the machine, since this QEMU was started */
-    struct digest place;     /* over where the kernel has put itself */
-    struct digest constants; /* over what it has set at boot and then made read-only */
-};
 
 /* What a node has seen of one property. What belongs to another property stays zero. */
 struct health_reading {

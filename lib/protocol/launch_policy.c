@@ -34,6 +34,51 @@ static bool read_quarantine(Tccp__OnQuarantine message, enum on_quarantine *ret_
     return false;
 }
 
+/* A HealthPolicy, and what it points to. */
+struct health_message {
+    Tccp__HealthPolicy policy;
+    Tccp__HealthRule rules[HEALTH_RULE_COUNT_MAX], *pointers[HEALTH_RULE_COUNT_MAX];
+};
+
+static Tccp__HealthPolicy *write_health(const struct health_policy *health,
+                                        struct health_message *room)
+{
+    tccp__health_policy__init(&room->policy);
+    for (unsigned i = 0; i < health->rule_count; i++) {
+        tccp__health_rule__init(&room->rules[i]);
+        room->rules[i].property = health->rules[i].property;
+        room->rules[i].response = health->rules[i].response;
+        room->rules[i].in_a_row = health->rules[i].in_a_row;
+        room->pointers[i] = &room->rules[i];
+    }
+    room->policy.rules = room->pointers;
+    room->policy.n_rules = health->rule_count;
+    room->policy.period_s = health->period_s;
+    room->policy.cpu_percent = health->cpu_percent;
+    room->policy.forbids_tracing = health->forbids_tracing;
+    room->policy.counts_unknown = health->counts_unknown;
+    return health_policy_is_empty(health) ? NULL : &room->policy;
+}
+
+/* Its numbers are checked with the rest of the policy. */
+static bool read_health(const Tccp__HealthPolicy *message, struct health_policy *health)
+{
+    if (message->n_rules > HEALTH_RULE_COUNT_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < message->n_rules; i++) {
+        const Tccp__HealthRule *rule = message->rules[i];
+
+        health->rules[i] = (struct health_rule){rule->property, rule->response, rule->in_a_row};
+    }
+    health->rule_count = (unsigned)message->n_rules;
+    health->period_s = message->period_s;
+    health->cpu_percent = message->cpu_percent;
+    health->forbids_tracing = message->forbids_tracing;
+    health->counts_unknown = message->counts_unknown;
+    return !health_policy_is_empty(health);
+}
+
 enum status launch_policy_build(const struct launch_policy *policy, struct bytes *ret_bytes)
 {
     Tccp__LaunchPolicy message = TCCP__LAUNCH_POLICY__INIT;
@@ -41,9 +86,11 @@ enum status launch_policy_build(const struct launch_policy *policy, struct bytes
     Tccp__AttributeRequirement *rule_pointers[POLICY_RULE_COUNT_MAX];
     char *values[POLICY_RULE_COUNT_MAX][POLICY_VALUE_COUNT_MAX];
     OWN(bytes) struct bytes bytes = {0};
+    struct health_message health;
     struct launch_policy again;
 
-    if (policy->rule_count > POLICY_RULE_COUNT_MAX) {
+    if (policy->rule_count > POLICY_RULE_COUNT_MAX ||
+        policy->health.rule_count > HEALTH_RULE_COUNT_MAX) {
         return STATUS_MALFORMED;
     }
     for (unsigned i = 0; i < policy->rule_count; i++) {
@@ -68,6 +115,7 @@ enum status launch_policy_build(const struct launch_policy *policy, struct bytes
                                 ? TCCP__ON_LOST_LEASE__ON_LOST_LEASE_STOP
                                 : TCCP__ON_LOST_LEASE__ON_LOST_LEASE_PAUSE;
     message.on_quarantine = quarantine_wire[policy->on_quarantine];
+    message.health = write_health(&policy->health, &health);
 #define X(type, name, max) message.name = (__typeof__(message.name))policy->name;
     POLICY_SETTING_LIST(X)
 #undef X
@@ -142,6 +190,9 @@ enum status launch_policy_parse(struct view bytes, struct launch_policy *ret_pol
 #undef X
     if (!read_quarantine(message->on_quarantine, &policy.on_quarantine)) {
         return refuse(refusal, REFUSAL_MALFORMED, "policy: on_quarantine");
+    }
+    if (message->health && !read_health(message->health, &policy.health)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "policy: health");
     }
     contradiction = launch_policy_contradiction(&policy);
     if (contradiction) {

@@ -7,6 +7,7 @@
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
 #include "lib/base/typed.h"
+#include "lib/health/health_policy.h"
 
 enum {
     POLICY_SIZE_MAX = 3584, /* bytes: fits into a ticket with all else */
@@ -54,6 +55,7 @@ struct launch_policy {
     POLICY_SETTING_LIST(X)
 #undef X
     enum on_quarantine on_quarantine;
+    struct health_policy health;
 };
 
 /* How its fields contradict each other; NULL where they do not. Inline: the pure core asks too. */
@@ -62,7 +64,7 @@ static inline const char *launch_policy_contradiction(const struct launch_policy
     if (policy->on_quarantine == ON_QUARANTINE_MIGRATE && !policy->may_migrate) {
         return "on_quarantine migrate needs may_migrate";
     }
-    return NULL;
+    return health_policy_fault(&policy->health, policy->may_migrate);
 }
 
 /* STATUS_MALFORMED where launch_policy_parse() would refuse it; STATUS_TOO_LARGE. */

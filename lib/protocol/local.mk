@@ -21,6 +21,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/guest_setup_message.h \
 	%D%/health_details.c %D%/health_details.h \
 	%D%/health_message.c %D%/health_message.h \
+	%D%/health_report.c %D%/health_report.h \
 	%D%/inputs.c %D%/inputs.h \
 	%D%/iso9660.c %D%/iso9660.h \
 	%D%/node_message.c %D%/node_message.h \

@@ -208,6 +208,17 @@ static void look_at_guests(const struct finder *finder)
              "`tccpctl vm list` names them; to an owner `tccpctl vm get NAME` quotes the log",
              "the kernels of VMs have panicked (%u)", status->vms_panicked);
     }
+    if (status->vms_unhealthy) {
+        tell(finder, "vms-unhealthy", "",
+             "`tccpctl vm list` names them; to an owner `tccpctl vm health NAME` says why",
+             "VMs are unhealthy (%u)", status->vms_unhealthy);
+    }
+    if (status->vms_held) {
+        tell(
+            finder, "vms-held", "",
+            "an owner reads `tccpctl vm health NAME`, and may `tccpctl vm resume NAME` or start it",
+            "VMs are held for their health (%u)", status->vms_held);
+    }
     if (status->vms_network_problem) {
         tell(finder, "vms-network-problem", "",
              "`tccpctl vm list` names them, `tccpctl vm get NAME` says what it is",

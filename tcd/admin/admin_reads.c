@@ -2,6 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
 #include "tcd/admin/admin_disks.h"
+#include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_members.h"
 #include "tcd/admin/admin_networks.h"
 #include "tcd/admin/admin_vms.h"
@@ -64,6 +65,7 @@ static void count_guest(const struct admin_session *session, struct disk_survey 
     reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
     reply->vms_network_problem += condition.problem[0] != '\0';
     admin_disk_count(survey, session, vm, &condition, reply);
+    admin_health_count(vm, reply);
 }
 
 static void count_vms(const struct admin_session *session, const struct registry *registry,

@@ -66,6 +66,11 @@ enum admin_when {
     X(VM_SNAPSHOT_DELETE, CUSTOMER, AT_ONCE, admin_vm_snapshot_delete)                             \
     X(VM_RESTORE_CANCEL, CUSTOMER, AT_ONCE, admin_vm_restore_cancel)                               \
     X(VM_EXPORT, CUSTOMER, CONFIRMED, admin_vm_export)                                             \
+    /* What goes on inside a guest is its owners' business, and so is whether it runs on. */       \
+    X(VM_ATTEST, CUSTOMER, CONFIRMED, admin_vm_attest)                                             \
+    X(VM_HEALTH_WATCH, CUSTOMER, AT_ONCE, admin_vm_health_watch)                                   \
+    X(VM_HEALTH_GET, CUSTOMER, CONFIRMED, admin_vm_health_get)                                     \
+    X(VM_RESUME, CUSTOMER, AT_ONCE, admin_vm_resume)                                               \
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \

@@ -2,6 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "tcd/admin/admin_disks.h"
+#include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/vms/vm_orders.h"
@@ -57,6 +58,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->panicked_at_s = condition.panicked_at_s;
     item->network_problem = protobuf_string(condition.problem);
     admin_disk_fill(survey, vm, &condition, item);
+    admin_health_fill(vm, item);
     item->copied_size = copy.copied_size;
     item->copy_size = copy.size;
     if (!digest_is_zero(&guest->traits.second_key)) {
@@ -168,7 +170,7 @@ static bool list_go_on(const struct registry *registry, struct view after, size_
 static size_t size_of(const Tccp__VmStatus *item)
 {
     enum {
-        REST_SIZE_MAX = 512,
+        REST_SIZE_MAX = 640,
         CARD_SIZE_MAX = 160,
         DISK_PART_SIZE_MAX = 1024,
         SNAPSHOT_PART_SIZE_MAX = CORE_DETAIL_LENGTH_MAX + 160

@@ -59,7 +59,7 @@ enum status admin_find_customer(const struct registry *registry, const char *nam
     return STATUS_OK;
 }
 
-bool admin_has_guests(struct admin_call *call, const char *what)
+bool admin_has_level(struct admin_call *call, uint32_t needed, const char *what)
 {
     const uint32_t level = registry_level(tcd_registry(call->session->tcd));
     struct refusal refusal;
@@ -68,14 +68,19 @@ bool admin_has_guests(struct admin_call *call, const char *what)
         admin_fail(call, STATUS_NOT_LEADER);
         return false;
     }
-    if (level < LEVEL_GUESTS) {
+    if (level < needed) {
         refusal =
-            refusal_make(REFUSAL_LEVEL, "%s need command level %d, and the perimeter is at %u",
-                         what, LEVEL_GUESTS, level);
+            refusal_make(REFUSAL_LEVEL, "%s need command level %u, and the perimeter is at %u",
+                         what, needed, level);
         admin_refuse(call, &refusal);
         return false;
     }
     return true;
+}
+
+bool admin_has_guests(struct admin_call *call, const char *what)
+{
+    return admin_has_level(call, LEVEL_GUESTS, what);
 }
 
 /* --- one VM --- */

@@ -23,7 +23,9 @@ void admin_change_vm(struct admin_call *call, const struct vm *vm, struct comman
 WARN_UNUSED enum status admin_find_customer(const struct registry *registry, const char *name,
                                             struct digest *ret_key_id, struct refusal *ret_refusal);
 
-/* This member leads, at LEVEL_GUESTS or later. False: the call was answered. `what`: "networks". */
+/* This member leads, at that level or later. False: the call was answered. `what`: "networks". */
+bool admin_has_level(struct admin_call *call, uint32_t needed, const char *what);
+/* The same of LEVEL_GUESTS. */
 bool admin_has_guests(struct admin_call *call, const char *what);
 
 #endif

@@ -14,6 +14,7 @@
 #include "lib/base/firewall.h"
 #include "lib/base/ip_range.h"
 #include "lib/base/refusal.h"
+#include "lib/health/verdict.h"
 #include "lib/protocol/disk_state.h"
 #include "lib/protocol/guest_card.h"
 #include "lib/protocol/guest_platform.h"
@@ -92,7 +93,10 @@
     X(SNAPSHOT_DELETED, "snapshot-deleted", RESTS_GENERATION, BY_CUSTOMER)                         \
     X(SNAPSHOT_RESTORED, "snapshot-restored", RESTS_GENERATION, BY_CUSTOMER)                       \
     X(RESTORE_CANCELLED, "restore-cancelled", RESTS_GENERATION, BY_CUSTOMER)                       \
-    X(DISK_TIDIED, "disk-tidied", RESTS_REGISTRATION | RESTS_GENERATION, 0)
+    X(DISK_TIDIED, "disk-tidied", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
+    X(HEALTH_WATCHED, "health-watched", RESTS_GENERATION, BY_CUSTOMER)                             \
+    X(HEALTH_JUDGED, "health-judged", RESTS_GENERATION, 0)                                         \
+    X(HEALTH_RESUMED, "health-resumed", RESTS_GENERATION, BY_CUSTOMER)
 
 enum command_kind {
 #define X(kind, name, rests, roles) COMMAND_##kind,
@@ -188,6 +192,7 @@ struct host_resources {
     struct core_name *networks;
     char storage[NAME_LENGTH_MAX + 1]; /* the name of its shared folder */
     uint64_t disk_space;               /* bytes for its local disks together; 0: not counted */
+    uint32_t health_version;           /* from LEVEL_HEALTH on */
 };
 
 enum ip_family { FAMILY_IP4, FAMILY_IP6, FAMILY_COUNT };
@@ -272,6 +277,38 @@ struct disk_note {
     struct digest vm;
     uint64_t registration; /* that said so */
     struct disk_state state;
+};
+
+struct health_subscription {
+    struct digest vm;    /* first, as in all commands about a VM */
+    uint32_t properties; /* bit n: enum health_property n */
+    uint32_t period_s;   /* 0: it ends */
+    struct digest nonce;
+};
+
+/* What a report says of one property. */
+struct health_result {
+    enum health_verdict verdict;
+    struct finding_names findings;
+    struct digest details; /* of what they are about; zero: there is nothing */
+    uint32_t cpu_percent;
+    struct digest nonce; /* of the subscription, when the look began; zero: there was none */
+    uint32_t period_s;
+};
+
+struct health_item {
+    enum health_property property;
+    struct health_result result;
+    struct view details; /* sealed under K_VM */
+};
+
+struct health_judgement {
+    struct digest vm; /* first */
+    unsigned count;
+    struct health_item items[PROPERTY_COUNT];
+    struct digest measurement; /* zero: no node was heard */
+    uint64_t registration;     /* that signed it */
+    struct kernel_baseline baseline;
 };
 
 struct command {
@@ -406,6 +443,8 @@ struct command {
             unsigned count;
             struct disk_note *items;
         } disks_noted;
+        struct health_subscription health_watched;
+        struct health_judgement health_judged;
         struct {
             uint64_t horizon_s;
         } tombstones_purged;

@@ -73,7 +73,8 @@ static bool launch_is_possible(const struct command *command)
            guest_platform_is_valid(&guest->traits.platform) &&
            (!guest->traits.disk_lasts || disk_size_is_good(guest->traits.disk_size)) &&
            (guest_launch_is_present(guest) ||
-            command->launch_authorized.request.size <= LAUNCH_REQUEST_SIZE_MAX);
+            (command->launch_authorized.request.size <= LAUNCH_REQUEST_SIZE_MAX &&
+             health_policy_is_empty(&command->launch_authorized.policy.health)));
 }
 
 /* For the few kinds of which a layout cannot say all. */

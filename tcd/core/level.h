@@ -12,7 +12,8 @@
 enum {
     LEVEL_FIRST = 1,
     LEVEL_GUESTS = 4, /* networks, quotas, and VMs of guest version 2 */
-    LEVEL_LATEST = 4, /* that this version knows */
+    LEVEL_HEALTH = 5, /* the health of VMs */
+    LEVEL_LATEST = 5, /* that this version knows */
 };
 
 /*

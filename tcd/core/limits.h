@@ -27,6 +27,7 @@ enum {
     CORE_DISK_NOTE_COUNT_MAX = 4096,             /* in one batch of notes */
     CORE_DISK_SNAPSHOT_COUNT_MAX = 200000,       /* of all VMs */
     DISK_LEFTOVER_COUNT_MAX = 4,                 /* of one disk */
+    HEALTH_EVENT_COUNT_MAX = 16,                 /* of one VM */
     CORE_NETWORK_COUNT_MAX = 4096,
     CORE_QUOTA_COUNT_MAX = CORE_USER_COUNT_MAX,
     /* What requests have beyond their ordinary size: of all VMs, of those of one customer. */
@@ -54,6 +55,7 @@ enum {
     LAUNCH_REQUEST_SIZE_MAX = 16 * 1024,
     CORE_GUEST_REQUEST_SIZE_MAX = 40 * 1024, /* one with a GuestSetup */
     CORE_LAST_WORDS_SIZE_MAX = 4200,
+    CORE_HEALTH_DETAILS_SIZE_MAX = 4200,
     CORE_GRACE_MAX_MS = 3600 * 1000,
     CORE_HOST_NETWORK_COUNT_MAX = 256,
     CORE_NETWORK_CUSTOMER_COUNT_MAX = 64,

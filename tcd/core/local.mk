@@ -15,6 +15,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/documents.c %D%/documents.h \
 	%D%/fields.c %D%/fields.h \
 	%D%/guests.c %D%/guests.h \
+	%D%/health.c %D%/health.h \
 	%D%/layout.c %D%/layout.h %D%/layout_rows.h \
 	%D%/leases.c \
 	%D%/level.c %D%/level.h \

@@ -5,6 +5,7 @@
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
+#include "tcd/core/health.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/responses.h"
 #include "tcd/core/vms.h"
@@ -14,6 +15,7 @@
 static void migration_close(struct registry *registry, struct vm *vm, bool is_done)
 {
     ASSERT(table_remove(&registry->migrations, &vm->migration) == vm);
+    health_migration_closed(registry, vm, is_done);
     vm->last_migration = vm->migration;
     vm->last_migration_done = is_done;
     vm->migration = 0;
@@ -28,6 +30,9 @@ static enum refusal_code check_source(struct registry *registry, const struct vm
 
     if (vm->owner.registration != command->rests.registration) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "the VM's owner is another");
+    }
+    if (health_holds(vm)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "it is held for its health");
     }
     if (verdict != REFUSAL_NONE) {
         return state_refuse(registry, verdict, "node %s", source->name.text);

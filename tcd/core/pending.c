@@ -3,6 +3,7 @@
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
+#include "tcd/core/health.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/recovery.h"
 #include "tcd/core/responses.h"
@@ -64,7 +65,7 @@ static bool holds(const struct node *node, const struct vm_place *place)
 static bool is_open(const struct registry *registry, const struct vm *vm, const struct node *owner,
                     const struct node *peer)
 {
-    return holds(owner, &vm->owner) && holds(peer, &vm->peer) &&
+    return !health_holds(vm) && holds(owner, &vm->owner) && holds(peer, &vm->peer) &&
            response_may_leave(vm, owner) == REFUSAL_NONE &&
            registry_node_admits(registry, peer) != REFUSAL_MANIFEST_EXPIRED &&
            peer->standing == NODE_GOOD && peer->in_manifest &&
@@ -107,7 +108,8 @@ static void of_response(enum response response, const struct node *owner,
 
 uint64_t pending_stop_grace_ms(const struct vm *vm, const struct node *owner)
 {
-    return owner->standing == NODE_GOOD && (vm->state == VM_RUNNING || vm->state == VM_RESUMING)
+    return owner->standing == NODE_GOOD && !health_holds(vm) &&
+                   (vm->state == VM_RUNNING || vm->state == VM_RESUMING)
                ? vm->guest.stop_grace_ms
                : 0;
 }
@@ -146,8 +148,8 @@ static void of_owner(const struct registry *registry, const struct node *owner, 
         of_stop(owner, list);
         return;
     }
-    if (owner->standing != NODE_GOOD) {
-        response = response_of(registry, vm, owner, &destination);
+    response = response_of(registry, vm, owner, &destination);
+    if (owner->standing != NODE_GOOD || response != RESPONSE_NONE) {
         of_response(response, owner, destination, list);
         return;
     }
@@ -200,7 +202,7 @@ bool pending_is_to_restart(const struct registry *registry, const struct vm *vm)
     const struct node *peer = registry_node(registry, vm->peer.node);
 
     return vm->state == VM_LOST && vm->lost_with_node && vm->policy.may_restart &&
-           !may_be_back(vm, owner) && !waits_for_node(vm, owner) &&
+           !health_holds(vm) && !may_be_back(vm, owner) && !waits_for_node(vm, owner) &&
            !(peer && peer->registration.live);
 }
 
@@ -208,6 +210,9 @@ bool pending_seeks_place(const struct registry *registry, const struct vm *vm)
 {
     const struct node *owner = registry_node(registry, vm->owner.node);
 
+    if (vm->state == VM_RUNNING && vm->health.response == HEALTH_MIGRATE) {
+        return true;
+    }
     if (vm_disk_is_local(vm)) {
         return false;
     }

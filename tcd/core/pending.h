@@ -24,8 +24,8 @@ enum pending_kind {
     PENDING_REVERT,   /* the owner's copy is lost, `node` has another that may run: propose
                          OWNERSHIP_REVERTED */
     PENDING_DESTROY,  /* have `node` destroy its copy, then COPY_DESTROYED */
-    PENDING_EVACUATE, /* its owner is quarantined: propose MIGRATION_AUTHORIZED to `node` */
-    PENDING_WITHDRAW, /* `node` is quarantined or revoked: propose GRANT_WITHDRAWN */
+    PENDING_EVACUATE, /* its policy has it leave its node: propose MIGRATION_AUTHORIZED to `node` */
+    PENDING_WITHDRAW, /* its policy has it paused: propose GRANT_WITHDRAWN */
     PENDING_PAUSE,    /* have `node` freeze it: its grant was withdrawn */
     PENDING_RESTART,  /* it was lost with its node, and its policy has it started anew: propose
                          RESTART_AUTHORIZED to `node` */
@@ -54,7 +54,7 @@ enum { PENDING_COUNT_MAX = 6 + DISK_LEFTOVER_COUNT_MAX }; /* for one VM */
 bool pending_is_to_restart(const struct registry *registry, const struct vm *vm);
 
 /* How long the guest has to shut down at PENDING_STOP: not at all on a bad node, or where it does
- * not run. */
+ * not run or is held. */
 uint64_t pending_stop_grace_ms(const struct vm *vm, const struct node *owner);
 
 /* Is a new place sought for it, or a node that reaches its files? Then pending_of_vm() looks at all

@@ -128,6 +128,9 @@ static enum objection guest_objection(const struct host_resources *host,
     if (host->guest_version < demand->guest_version) {
         return OBJECTION_RELEASE;
     }
+    if (host->health_version == 0 && !health_policy_is_empty(&demand->policy->health)) {
+        return OBJECTION_HEALTH;
+    }
     /* The BIOS comes with QEMU. */
     if (demand->platform.firmware != FIRMWARE_BIOS &&
         (host->firmwares & 1U << demand->platform.firmware) == 0) {
@@ -305,6 +308,7 @@ static void write_objectors(struct writer *writer, const struct placement_demand
         [OBJECTION_CORDONED] = "cordoned",
         [OBJECTION_RELEASE] = "of a release without networks, consoles and boot data",
         [OBJECTION_FIRMWARE] = "without the firmware",
+        [OBJECTION_HEALTH] = "of a release that does not watch the health of VMs",
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_STORAGE] = "without the shared folder",

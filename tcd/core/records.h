@@ -219,12 +219,46 @@ struct vm_snapshots {
     struct disk_state before_restore; /* what was remembered until then */
 };
 
+/* One property of a VM (health.h). */
+struct health_watch {
+    enum health_property property;
+    uint32_t period_s;   /* of its owners' subscription; 0: there is none */
+    struct digest nonce; /* likewise */
+    uint32_t in_a_row;   /* bad verdicts */
+    /* The last verdict; all zeroes before the first. */
+    struct health_result last;
+    struct bytes details; /* sealed under K_VM */
+    uint64_t sequence, generation, time_s;
+    struct digest measurement;
+    uint8_t pseudonym[PSEUDONYM_SIZE];
+};
+
+/* A verdict that differed from the one before, or called for a response. */
+struct health_event {
+    enum health_property property;
+    enum health_verdict verdict;
+    enum health_response response;
+    uint64_t sequence, time_s;
+    char findings[128]; /* as many as fit */
+};
+
+struct vm_health {
+    uint64_t sequence; /* of the last verdict */
+    unsigned watch_count, event_count;
+    struct health_watch *watches;
+    struct health_event *events;   /* the oldest first */
+    enum health_response response; /* that is in force; never HEALTH_NOTIFY */
+    enum health_property cause;    /* of it */
+    struct kernel_baseline baseline;
+    uint64_t exposed_generation; /* of the last migration that ended with a bad node; 0: none */
+};
+
 enum vm_state {
     VM_LAUNCHING, /* its key was released, the node has not reported yet */
     VM_RUNNING,
     VM_MIGRATING,
     VM_PAUSED,   /* its grant was withdrawn, its node being quarantined or revoked: until that node
-                    registers anew */
+                    registers anew; or for its health: until an owner says so */
     VM_RESUMING, /* a decision on its migration was made, the owner has not reported yet */
     VM_STOPPED,
     VM_LOST,    /* the owner's copy is no more, or fenced for so long that it cannot run */
@@ -279,6 +313,7 @@ struct vm {
     struct vm_guest guest;
     struct vm_disk disk;
     struct vm_snapshots snapshots;
+    struct vm_health health;
 };
 
 /* Is this the key of its customer, or its second key? */

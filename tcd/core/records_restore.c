@@ -6,6 +6,7 @@
 #include "tcd/core/disks.h"
 #include "tcd/core/documents.h"
 #include "tcd/core/fields.h"
+#include "tcd/core/health.h"
 #include "tcd/core/manifest.h"
 #include "tcd/core/members.h"
 #include "tcd/core/networks.h"
@@ -353,7 +354,7 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !place_is_known(registry, &owner) || !place_is_known(registry, &peer) ||
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
-        vm_disk_lasts(vm) != (message->disk != NULL) ||
+        !health_is_consistent(vm) || vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, vm, owner.node)) ||
         !leftovers_are_consistent(registry, vm, peer.node) ||
         (message->snapshots && !snapshots_are_consistent(registry, vm)) ||

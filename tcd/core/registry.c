@@ -6,6 +6,7 @@
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
+#include "tcd/core/health.h"
 #include "tcd/core/manifest.h"
 #include "tcd/core/members.h"
 #include "tcd/core/networks.h"
@@ -266,6 +267,9 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_SNAPSHOT_RESTORED] = snapshot_restore,
     [COMMAND_RESTORE_CANCELLED] = restore_cancel,
     [COMMAND_DISK_TIDIED] = snapshots_tidied,
+    [COMMAND_HEALTH_WATCHED] = health_watch,
+    [COMMAND_HEALTH_JUDGED] = health_judge,
+    [COMMAND_HEALTH_RESUMED] = health_resume,
 };
 
 static enum refusal_code check_level(struct registry *registry, const struct command *command)

@@ -149,9 +149,9 @@ const struct reference_blob *registry_reference_next(const struct registry *regi
 struct digest reference_prefix(const struct reference_blob *reference);
 
 /*
- * Why a VM is paused, stopped or moved whose node is quarantined or revoked, for its record and the
- * audit log: "quarantine of node PSEUDONYM: reason". Customers read it: it names the node as they
- * know it. "" where the node is good.
+ * Why a VM is paused, stopped or moved by its policy, for its record and the
+ * audit log: "quarantine of node PSEUDONYM: reason", "runtime-integrity is unhealthy". Customers
+ * read it: it names the node as they know it. "" where there is no cause.
  */
 struct response_cause {
     char text[CORE_DETAIL_LENGTH_MAX + 1];

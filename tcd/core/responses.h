@@ -1,18 +1,19 @@
 /*
  * Internal to the core: what becomes of a VM when its node is found bad, that is quarantined or
- * revoked (docs/PROTOCOL.md, section 5). The customer's policy says it; it is derived from the
- * state and holds as long as the state says so.
+ * revoked, or when it is unhealthy itself (docs/PROTOCOL.md, sections 5 and 14). The customer's
+ * policy says it; it is derived from the state and holds as long as the state says so.
  */
 #ifndef TCCP_CORE_RESPONSES_H
 #define TCCP_CORE_RESPONSES_H
 
 #include "tcd/core/state.h"
 
+/* Each is stricter than the one before. */
 enum response {
     RESPONSE_NONE,    /* it may go on until its fence; or its node is good */
+    RESPONSE_MIGRATE, /* bring it away, to `destination`, while the node's lease lasts */
     RESPONSE_PAUSE,   /* it is not to run there any more: withdraw its grant, have it frozen */
     RESPONSE_STOP,    /* end it */
-    RESPONSE_MIGRATE, /* bring it away, to `destination`, while the node's lease lasts */
 };
 
 /*

@@ -65,7 +65,7 @@ static bool host_is_empty(const void *part)
 
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
-           !host->storage[0] && !host->disk_space;
+           !host->storage[0] && !host->disk_space && !host->health_version;
 }
 
 static bool subnet_is_empty(const void *part)
@@ -109,6 +109,28 @@ static bool snapshots_are_empty(const void *snapshots)
     return ((const struct vm_snapshots *)snapshots)->last_number == 0;
 }
 
+static bool health_rules_are_empty(const void *policy)
+{
+    return health_policy_is_empty(policy);
+}
+
+static bool result_is_empty(const void *result)
+{
+    return ((const struct health_result *)result)->verdict == VERDICT_NONE;
+}
+
+static bool baseline_is_empty(const void *baseline)
+{
+    return ((const struct kernel_baseline *)baseline)->start_generation == 0;
+}
+
+static bool health_is_empty(const void *part)
+{
+    const struct vm_health *health = part;
+
+    return health->watch_count == 0 && health->exposed_generation == 0;
+}
+
 static bool place_is_empty(const void *place)
 {
     return ((const struct vm_place *)place)->node == 0;
@@ -140,7 +162,8 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE_IN(firmwares, firmwares, 0, (1U << FIRMWARE_COUNT) - 1),
     NAME_LIST(networks, networks, network_count, CORE_HOST_NETWORK_COUNT_MAX),
     TEXT(storage, storage),
-    VALUE(disk_space, disk_space));
+    VALUE(disk_space, disk_space),
+    VALUE(health_version, health_version));
 
 static LAYOUT(subnet, struct subnet,
     IP_ADDRESS(first, range.first),
@@ -193,11 +216,44 @@ static LAYOUT(attribute_rule, struct policy_rule,
     NONEMPTY_TEXT(key, key),
     TEXT_LIST(values, values, value_count, 1));
 
+#define PROPERTY(f, m) VALUE_IN(f, m, 0, PROPERTY_COUNT - 1)
+#define RESPONSE(f, m) VALUE_IN(f, m, 0, HEALTH_RESPONSE_COUNT - 1)
+#define VERDICT(f, m) VALUE_IN(f, m, VERDICT_NONE + 1, VERDICT_COUNT - 1)
+
+static LAYOUT(health_rule, struct health_rule,
+    PROPERTY(property, property),
+    RESPONSE(response, response),
+    VALUE(in_a_row, in_a_row));
+
+static LAYOUT(health_policy, struct health_policy,
+    PART_LIST(rules, rules, rule_count, health_rule, 0, HEALTH_RULE_COUNT_MAX),
+    VALUE(period_s, period_s),
+    VALUE(cpu_percent, cpu_percent),
+    VALUE(forbids_tracing, forbids_tracing),
+    VALUE(counts_unknown, counts_unknown));
+
+static LAYOUT(health_result, struct health_result,
+    VERDICT(verdict, verdict),
+    TEXT(findings, findings.text),
+    OPTIONAL_DIGEST(details, details),
+    VALUE_IN(cpu_percent, cpu_percent, 0, 100),
+    OPTIONAL_DIGEST(nonce, nonce),
+    VALUE_IN(period_s, period_s, 0, HEALTH_PERIOD_MAX_S));
+
+static LAYOUT(kernel_baseline, struct kernel_baseline,
+    VALUE(reset_count, boot.reset_count),
+    DIGEST(place, boot.place),
+    DIGEST(constants, boot.constants),
+    VALUE_IN(start_generation, start_generation, 1, UINT64_MAX),
+    VALUE(node, node),
+    VALUE(last_migration, last_migration));
+
 #define SETTING(type, name, most) VALUE_IN(name, name, 0, most),
 static LAYOUT(vm_policy, struct launch_policy,
     PART_LIST(attributes, rules, rule_count, attribute_rule, 0, POLICY_RULE_COUNT_MAX),
     ENUM(on_lost_lease, on_lost_lease, lost_lease_actions),
     ENUM(on_quarantine, on_quarantine, quarantine_responses),
+    OPTIONAL_PART(health, health, health_policy, health_rules_are_empty),
     POLICY_SETTING_LIST(SETTING));
 
 /* --- commands --- */
@@ -453,6 +509,25 @@ BODY(DISK_TIDIED, snapshot_numbered,
     DIGEST(vm, vm.vm),
     VALUE(number, vm.snapshot_number));
 
+static LAYOUT(health_item, struct health_item,
+    PROPERTY(property, property),
+    PART(result, result, health_result),
+    VIEW(details, details, 0, CORE_HEALTH_DETAILS_SIZE_MAX));
+
+BODY(HEALTH_WATCHED, health_watched,
+    DIGEST(vm, health_watched.vm),
+    VALUE_IN(properties, health_watched.properties, 1, (1U << PROPERTY_COUNT) - 1),
+    VALUE_IN(period_s, health_watched.period_s, 0, HEALTH_PERIOD_MAX_S),
+    OPTIONAL_DIGEST(nonce, health_watched.nonce));
+BODY(HEALTH_JUDGED, health_judged,
+    DIGEST(vm, health_judged.vm),
+    PART_LIST(items, health_judged.items, health_judged.count, health_item, 1, PROPERTY_COUNT),
+    OPTIONAL_DIGEST(measurement, health_judged.measurement),
+    VALUE(registration, health_judged.registration),
+    OPTIONAL_PART(baseline, health_judged.baseline, kernel_baseline, baseline_is_empty));
+BODY(HEALTH_RESUMED, health_resumed,
+    DIGEST(vm, vm.vm));
+
 const struct command_body command_bodies[COMMAND_KIND_COUNT] = {
 #define X(kind, name, rests, roles) {TCCP__LOG__COMMAND__KIND_##kind, kind##_layout},
     COMMAND_LIST(X)
@@ -617,6 +692,36 @@ static LAYOUT(disk_snapshots, struct vm_snapshots,
     VALUE(restore, restore),
     OPTIONAL_PART(before_restore, before_restore, disk_state, disk_state_is_empty));
 
+static LAYOUT(health_watch, struct health_watch,
+    PROPERTY(property, property),
+    VALUE_IN(period_s, period_s, 0, HEALTH_PERIOD_MAX_S),
+    OPTIONAL_DIGEST(nonce, nonce),
+    VALUE(in_a_row, in_a_row),
+    OPTIONAL_PART(last, last, health_result, result_is_empty),
+    BYTES(details, details, 0, CORE_HEALTH_DETAILS_SIZE_MAX),
+    VALUE(sequence, sequence),
+    VALUE(generation, generation),
+    VALUE(time_s, time_s),
+    OPTIONAL_DIGEST(measurement, measurement),
+    FIXED(pseudonym, pseudonym));
+
+static LAYOUT(health_event, struct health_event,
+    PROPERTY(property, property),
+    VERDICT(verdict, verdict),
+    RESPONSE(response, response),
+    VALUE(sequence, sequence),
+    VALUE(time_s, time_s),
+    TEXT(findings, findings));
+
+static LAYOUT(health_record, struct vm_health,
+    VALUE(sequence, sequence),
+    PART_LIST(watches, watches, watch_count, health_watch, 0, PROPERTY_COUNT),
+    PART_LIST(events, events, event_count, health_event, 0, HEALTH_EVENT_COUNT_MAX),
+    RESPONSE(response, response),
+    PROPERTY(cause, cause),
+    OPTIONAL_PART(baseline, baseline, kernel_baseline, baseline_is_empty),
+    VALUE(exposed_generation, exposed_generation));
+
 LAYOUT(vm_record, struct vm,
     DIGEST(id, id),
     ENUM(state, state, vm_states),
@@ -653,6 +758,7 @@ LAYOUT(vm_record, struct vm,
     VALUE(lifetime_ms, lifetime_ms),
     VALUE(last_migration, last_migration),
     VALUE(last_migration_done, last_migration_done),
+    OPTIONAL_PART(health, health, health_record, health_is_empty),
     OPTIONAL_PART(guest, guest, guest_record, guest_is_empty),
     OPTIONAL_PART(disk, disk, disk_record, disk_is_empty),
     OPTIONAL_PART(snapshots, snapshots, disk_snapshots, snapshots_are_empty));

@@ -9,6 +9,7 @@
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
+#include "tcd/core/health.h"
 #include "tcd/core/networks.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/pending.h"
@@ -140,6 +141,10 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     struct placement_demand demand = placement_demand_of(vm, NULL);
     struct refusal refusal;
 
+    if (health_holds(vm) && !vm_is_owned_by(vm, &command->actor)) {
+        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
+                            "it is held for its health: only an owner starts it");
+    }
     if (vm_was_cut_off(vm) && !vm->policy.may_restart &&
         (registry_level(registry) < 2 || !vm_is_owned_by(vm, &command->actor))) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
@@ -204,6 +209,7 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     vm->release_count++;
     restart_note(registry, vm, command);
     disk_restart(vm);
+    health_begin_anew(vm);
     vm_decide(registry, vm, VM_LAUNCHING);
     vm->start_generation = vm->generation;
     if (vm->detail[0]) {
@@ -376,6 +382,7 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     vm->peer_complete = false;
     vm->lost_with_node = false;
     bytes_free(&vm->request);
+    health_forget(vm);
     if (vm->guest.cards_held_until_s <= registry->time_s) {
         cards_take_back(registry, &vm->guest);
     }
@@ -432,6 +439,9 @@ enum refusal_code vm_grant(struct registry *registry, const struct command *comm
                             node->standing == NODE_REVOKED ? REFUSAL_NODE_REVOKED
                                                            : REFUSAL_NODE_QUARANTINED,
                             "node %s", node->name.text);
+    }
+    if (health_holds(vm)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "it is held for its health");
     }
     if (vm->granted_generation == vm->generation) {
         return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "granted before");

@@ -6,6 +6,7 @@
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
+#include "tcd/core/health.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/recovery.h"
@@ -54,6 +55,9 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_SNAPSHOT_RESTORED] = IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_RESTORE_CANCELLED] = IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_DISK_TIDIED] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
+    [COMMAND_HEALTH_WATCHED] = ~IN(VM_DELETED),
+    [COMMAND_HEALTH_JUDGED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_RESUMING),
+    [COMMAND_HEALTH_RESUMED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_PAUSED) | IN(VM_RESUMING),
 };
 
 /* ... and from level 2 on (tcd/core/level.h). */
@@ -163,6 +167,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_STORAGE:
     case OBJECTION_LEFTOVER:
     case OBJECTION_RELEASE:
+    case OBJECTION_HEALTH:
     case OBJECTION_FIRMWARE:
     case OBJECTION_CPU_LEVEL:
     case OBJECTION_NETWORK:
@@ -337,6 +342,7 @@ void vm_free(struct vm *vm)
     bytes_free(&vm->guest.last_words);
     free(vm->guest.cards);
     free(vm->guest.allow);
+    health_forget(vm);
     free(vm->snapshots.items);
     free(vm);
 }

@@ -81,12 +81,16 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            known->guest_version == host->guest_version && known->cpu_level == host->cpu_level &&
            known->firmwares == host->firmwares && known->network_count == host->network_count &&
            strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
+           known->health_version == host->health_version &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
                                                host->network_count * sizeof *host->networks) == 0);
 }
 
 static struct host_resources at_level(struct host_resources host, uint32_t level)
 {
+    if (level < LEVEL_HEALTH) {
+        host.health_version = 0;
+    }
     if (level < LEVEL_GUESTS) {
         host.guest_version = host.firmwares = host.network_count = 0;
         host.cpu_level = CPU_HOST;
@@ -129,6 +133,7 @@ static void take_guests(const Tccp__HostReport *message, struct host_resources *
         message->cpu_level < CPU_LEVEL_COUNT ? message->cpu_level : CPU_LEVEL_COUNT - 1;
     host->firmwares = message->firmwares & ((1U << FIRMWARE_COUNT) - 1);
     host->disk_space = message->disk_space;
+    host->health_version = message->health_version;
     if (typed_is_valid(TYPED_NAME, message->storage, NULL)) {
         strcpy(host->storage, message->storage);
     }

@@ -6,6 +6,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/net/timer.h"
 #include "lib/protocol/run_grant.h"
+#include "tcd/core/health.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/state/proposals.h"
 
@@ -44,22 +45,24 @@ enum status vm_orders_new(struct tcd *tcd, struct vm_orders **ret_orders)
     return STATUS_OK;
 }
 
-static void state_free(struct order_state *state)
+/* status: for who waits. */
+static void state_free(struct order_state *state, enum status status)
 {
     bytes_free(&state->measurement);
     bytes_free(&state->leaf);
     bytes_free(&state->guest.last_words);
+    vm_health_free(state->health, status);
     free(state->sightings);
     free(state);
 }
 
-static void clear(struct vm_orders *orders)
+static void clear(struct vm_orders *orders, enum status status)
 {
     struct order_state *state;
     size_t cursor = 0;
 
     while ((state = table_next(&orders->table, &cursor))) {
-        state_free(table_remove(&orders->table, &state->vm));
+        state_free(table_remove(&orders->table, &state->vm), status);
     }
 }
 
@@ -75,7 +78,7 @@ static void obligations_clear(struct vm_orders *orders)
 void vm_orders_free(struct vm_orders *orders)
 {
     if (orders) {
-        clear(orders);
+        clear(orders, STATUS_BUSY);
         obligations_clear(orders);
         vm_unknown_clear(orders);
         table_free(&orders->unknown);
@@ -91,7 +94,7 @@ void vm_orders_free(struct vm_orders *orders)
 
 void vm_orders_restart(struct vm_orders *orders, uint64_t now_ms)
 {
-    clear(orders);
+    clear(orders, STATUS_NOT_LEADER);
     vm_unknown_clear(orders);
     vm_hosts_clear(orders, STATUS_NOT_LEADER);
     vm_search_clear(orders);
@@ -279,7 +282,7 @@ void vm_orders_resumed(struct vm_orders *orders, const struct node *node)
     }
     while ((vm = registry_vm_next(registry, &cursor))) {
         if (vm->owner.node != node->id || vm->owner.registration != node->registration.id ||
-            (vm->stop_requested && pending_stop_grace_ms(vm, node) == 0)) {
+            health_holds(vm) || (vm->stop_requested && pending_stop_grace_ms(vm, node) == 0)) {
             continue;
         }
         if (vm->state == VM_LAUNCHING) {
@@ -541,7 +544,7 @@ static void forget_deleted(struct vm_orders *orders)
 
         if (!vm ||
             (vm->state == VM_DELETED && !vm->disk.is_to_erase && vm->disk.leftover_count == 0)) {
-            state_free(table_remove(&orders->table, &state->vm));
+            state_free(table_remove(&orders->table, &state->vm), STATUS_REFUSED);
         }
     }
 }
@@ -596,6 +599,7 @@ static void look_at(struct vm_orders *orders, const struct vm *vm)
         carry_out(orders, &pending[i]);
     }
     vm_guests_look(orders, vm);
+    vm_health_look(orders, vm);
     vm_search_look(orders, vm);
 }
 

@@ -18,6 +18,9 @@ struct vm_orders;
 WARN_UNUSED enum status vm_orders_new(struct tcd *tcd, struct vm_orders **ret_orders);
 void vm_orders_free(struct vm_orders *orders);
 
+/* tc_sign, in the authority's custody. */
+struct signer vm_orders_signer(const struct tcd *tcd);
+
 /* Every few hundred milliseconds, on the leader: what is pending is proposed, or sent. */
 void vm_orders_tick(struct vm_orders *orders, uint64_t now_ms);
 /* The same for one VM, at once: a decision about it was just committed. */
@@ -54,6 +57,8 @@ void vm_orders_migration_report(struct vm_orders *orders, const struct node *nod
                                 struct view message);
 void vm_orders_guest_status(struct vm_orders *orders, const struct node *node, struct view message);
 void vm_orders_disk_notes(struct vm_orders *orders, const struct node *node, struct view message);
+void vm_orders_health_measurement(struct vm_orders *orders, const struct node *node,
+                                  struct view message);
 void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node,
                                struct view message);
 
@@ -82,6 +87,20 @@ struct copy_progress vm_orders_copy_progress(const struct vm_orders *orders, con
  * failure when the leadership ends before. */
 typedef void (*hosts_awaited)(void *argument, enum status status);
 bool vm_orders_await_hosts(struct vm_orders *orders, hosts_awaited done, void *argument);
+
+/* An owner's request for one look at a VM. */
+struct health_question {
+    bool wants[PROPERTY_COUNT];
+    struct digest nonce;
+    /* Called once, and never before vm_orders_attest() has returned. STATUS_OK: the VM's last
+     * verdicts about these properties are of a look that began after the question. STATUS_REFUSED:
+     * it does not run any more. May be NULL. */
+    void (*answered)(void *argument, enum status status);
+    void *argument;
+};
+/* Of a VM that is measurable (tcd/core/health.h). STATUS_BUSY: too many wait for it. */
+WARN_UNUSED enum status vm_orders_attest(struct vm_orders *orders, const struct vm *vm,
+                                         const struct health_question *question);
 
 /* A VM that a node holds and the state does not know, frozen there (vm_unknown.c). */
 struct unknown_vm {

@@ -1,13 +1,14 @@
 /* Inside vm_orders: what its files share. vm_orders.c carries out what is pending; vm_release.c
  * seals keys; vm_migrations.c leads migrations; vm_reports.c takes what nodes say;
  * vm_hosts.c what they have; vm_guests.c how their guests are; vm_disks.c of their disks,
- * vm_snapshots.c of copies of those. */
+ * vm_snapshots.c of copies of those; vm_health.c has their health measured. */
 #ifndef TCCP_TCD_VM_ORDERS_INTERNAL_H
 #define TCCP_TCD_VM_ORDERS_INTERNAL_H
 
 #include "lib/base/table.h"
 #include "lib/net/timer.h"
 #include "lib/protocol/disk_export.h"
+#include "lib/protocol/health_message.h"
 #include "lib/protocol/launch_proof.h"
 #include "lib/protocol/launched.h"
 #include "lib/protocol/migration_ticket.h"
@@ -88,6 +89,7 @@ struct order_state {
     bool has_proof;
     struct guest_news guest;
     struct disk_news disk;
+    struct health_news *health; /* NULL until it is first looked at */
 };
 
 /* A registration of a bad node that is still to hear of its VMs. */
@@ -114,8 +116,6 @@ struct vm_orders {
 
 /* What is known of this VM; made where there was nothing. */
 struct order_state *vm_orders_state(struct vm_orders *orders, const struct digest *vm);
-/* tc_sign, in the authority's custody. */
-struct signer vm_orders_signer(const struct tcd *tcd);
 /* refusal may be NULL. */
 void vm_orders_log_failure(const char *event, const struct digest *vm, enum status status,
                            const struct refusal *refusal);
@@ -233,6 +233,29 @@ const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders, c
 /* EXPORTING, EXPORTED or EXPORT_FAILED, with its detail made fit for people. */
 void vm_exports_heard(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                       const Tccp__VmReport *report, const char *detail);
+
+/* --- vm_health.c --- */
+
+/* Begins a look that is due, and repeats or gives up one that is open. */
+void vm_health_look(struct vm_orders *orders, const struct vm *vm);
+/* Who waits hears the status. news may be NULL. */
+void vm_health_free(struct health_news *news, enum status status);
+
+/* --- vm_health_verdicts.c --- */
+
+/* What is asked in one look. */
+struct health_look {
+    struct health_order order;   /* wants: what the node is asked for, which may be nothing */
+    bool judges[PROPERTY_COUNT]; /* that, and what the coordinator knows by itself */
+    struct digest nonces[PROPERTY_COUNT]; /* of the subscriptions, when it began */
+};
+/* Is its owner's node to be asked about this? */
+bool vm_health_asks_node(const struct node *owner, enum health_property property);
+/* The verdicts on a look; they point into the measurement, which is NULL where no node has
+ * answered. */
+void vm_health_judge(const struct registry *registry, const struct vm *vm,
+                     const struct health_look *look, const struct health_measurement *measurement,
+                     struct health_judgement *ret_judgement);
 
 /* --- vm_migrations.c --- */
 

@@ -6,7 +6,7 @@
 # A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
 # stand above its main(), is here.
 SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/members tcd/nodes tcd/vms tcd/admin
-nodeagent/launcher nodeagent/port nodeagent/disk nodeagent/fetch nodeagent/registration nodeagent/qmp nodeagent/qemu
+nodeagent/launcher nodeagent/port nodeagent/disk nodeagent/fetch nodeagent/monitor nodeagent/registration nodeagent/qmp nodeagent/qemu
 nodeagent/console nodeagent/migration nodeagent/vm"
 # The headers that are included against that order, and by whom: the whole that each part of a member is handed, the
 # head of its sessions, and where a node's messages about VMs go.
@@ -26,7 +26,11 @@ jansson.h     nodeagent/qmp/ tests/
 confuse.h     lib/daemon/
 archive.h     cli/ tests/
 archive_entry.h cli/ tests/
-seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/port/ nodeagent/disk/ nodeagent/fetch/ tests/
+seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/port/ nodeagent/disk/ nodeagent/fetch/ nodeagent/monitor/ tests/
+lz4.h         lib/profile/ tests/
+lzma.h        lib/profile/ tests/
+zlib.h        lib/profile/ tests/
+zstd.h        lib/profile/ tests/
 libmnl/       nodeagent/port/
 nftables/     nodeagent/port/
 curl/         nodeagent/fetch/
@@ -38,7 +42,7 @@ argp.h        tcd/main.c nodeagent/ cli/ bench/ tests/
 
 # Pure libraries may import nothing but what is named here, or defined by themselves, the schemas and libprotobuf-c's
 # message functions.
-PURE_LIBRARIES="lib/base/libbase.a tcd/core/libcore.a"
+PURE_LIBRARIES="lib/base/libbase.a lib/health/libhealth.a tcd/core/libcore.a"
 PURE_IMPORTS='
 abort calloc free malloc realloc reallocarray
 memchr memcmp memcpy memmem memmove memset strchr strcmp strcpy strdup strlen strncmp strndup strnlen strrchr strspn strcspn
@@ -58,7 +62,7 @@ libbase.a:log.o fprintf fputs fputc fwrite __fprintf_chk vfprintf __vfprintf_chk
 # Sans-I/O libraries get time and entropy as arguments, and touch neither files nor sockets nor threads.
 SANS_IO_LIBRARIES="lib/base/libbase.a lib/crypto/libcrypto.a lib/attest/libattest.a lib/predict/libpredict.a
 lib/policy/libpolicy.a lib/perimeter/libperimeter.a lib/protocol/libprotocol.a lib/disk/libdisk.a
-tcd/core/libcore.a"
+lib/health/libhealth.a lib/profile/libprofile.a lib/scan/libscan.a tcd/core/libcore.a"
 SANS_IO_FORBIDDEN='
 socket connect bind listen accept accept4 send sendto sendmsg recv recvfrom recvmsg getaddrinfo poll ppoll select epoll_.*
 open open64 openat openat64 __open_2 __open64_2 creat fopen fopen64 fdopen freopen popen opendir read write pread.* pwrite.*
