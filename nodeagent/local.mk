@@ -6,7 +6,7 @@ nodeagent_launcher_liblauncher_a_SOURCES = \
 	%D%/launcher/agent_config.c %D%/launcher/agent_config.h \
 	%D%/launcher/channel.c %D%/launcher/channel.h \
 	%D%/launcher/command.c %D%/launcher/command.h \
-	%D%/launcher/disk_process.c %D%/launcher/disk_process.h \
+	%D%/launcher/helper_process.c %D%/launcher/helper_process.h \
 	%D%/launcher/fence.c %D%/launcher/fence.h \
 	%D%/launcher/firmware.c %D%/launcher/firmware.h \
 	%D%/launcher/grants.c %D%/launcher/grants.h \
@@ -160,6 +160,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_disk.c \
 	%D%/vm/vm_disk_move.c %D%/vm/vm_disk_move.h \
 	%D%/vm/vm_guest.c \
+	%D%/vm/vm_health.c %D%/vm/vm_health.h \
 	%D%/vm/vm_launch.c \
 	%D%/vm/vm_migration.c \
 	%D%/vm/vm_pause.c \

@@ -152,8 +152,11 @@ static void answer_examine(struct download *download)
     (void)curl_easy_getinfo(download->curl, CURLINFO_RESPONSE_CODE, &code);
     (void)curl_easy_getinfo(download->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     if (code == HTTP_OK) {
-        if (length >= 0 && (uint64_t)length != download->order->size) {
-            attempt_end_by_size(download, (uint64_t)length > download->order->size);
+        const bool is_longer = (uint64_t)length > download->order->size;
+
+        if (length >= 0 && (uint64_t)length != download->order->size &&
+            (is_longer || !download->order->may_be_shorter)) {
+            attempt_end_by_size(download, is_longer);
         }
     } else if (asked_range && code == HTTP_PARTIAL_CONTENT && range_is_as_asked(download)) {
         download->position = download->present;
@@ -262,7 +265,9 @@ static void attempt_run(struct download *download)
     if (error == CURLE_OK && !download->is_answered) {
         answer_examine(download);
     }
-    if (download->outcome == OUTCOME_OPEN && download->present == download->order->size) {
+    if (download->outcome == OUTCOME_OPEN &&
+        (download->present == download->order->size ||
+         (download->order->may_be_shorter && error == CURLE_OK))) {
         download->outcome = OUTCOME_WHOLE;
     } else if (error != CURLE_OK) {
         attempt_fail(download, error);

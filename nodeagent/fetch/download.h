@@ -12,6 +12,7 @@ struct download_order {
     const char *location; /* the URL of a folder; a query stays at the end */
     const char *name;     /* of the blob in it */
     uint64_t size;        /* of the whole blob */
+    bool may_be_shorter;  /* that size is only a bound */
     int fd;               /* appends */
     uint64_t present;     /* bytes in the file */
     struct reach reach;

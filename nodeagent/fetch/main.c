@@ -19,6 +19,7 @@ enum { PATIENCE_S_DEFAULT = 60 };
 
 static const struct argp_option option_list[] = {
     {"size", 's', "BYTES", 0, "Of the whole blob", 0},
+    {"size-max", 'm', "BYTES", 0, "Instead, where only a bound is known", 0},
     {"networks", 'n', "LIST", 0, "Addresses that may be connected to (default: none)", 0},
     {"ca", 'c', "FILE", 0, "Trust these CAs, and not the system's", 0},
     {"patience", 'p', "SECONDS", 0, "Give up after so long without progress (default 60)", 0},
@@ -42,6 +43,8 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
 
     switch (key) { /* characters, not an enum */
     case 's':
+    case 'm':
+        order->may_be_shorter = key == 'm';
         order->size = number_of(state, value, INT64_MAX);
         return 0;
     case 'n':

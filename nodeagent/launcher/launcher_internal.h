@@ -3,7 +3,7 @@
 #ifndef TCCP_NODEAGENT_LAUNCHER_LAUNCHER_INTERNAL_H
 #define TCCP_NODEAGENT_LAUNCHER_LAUNCHER_INTERNAL_H
 
-#include "nodeagent/launcher/disk_process.h"
+#include "nodeagent/launcher/helper_process.h"
 #include "nodeagent/launcher/launcher.h"
 
 struct launcher {

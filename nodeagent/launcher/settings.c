@@ -2,7 +2,7 @@
 
 #include "lib/daemon/daemon.h"
 #include "lib/perimeter/root.h"
-#include "nodeagent/launcher/disk_process.h"
+#include "nodeagent/launcher/helper_process.h"
 
 #include <grp.h>
 #include <limits.h>

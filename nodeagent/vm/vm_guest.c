@@ -1,6 +1,7 @@
 /* What a VM of guest version 2 has beside its disk: boot data, cards and a console. */
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/boot_volume.h"
+#include "nodeagent/vm/vm_health.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <fcntl.h>
@@ -208,6 +209,7 @@ enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_orde
         TRY(first_order_take(entry, order->guest, key));
         guest->is_ordered = true;
     }
+    entry_health_ordered(entry, order, key);
     return cards_take(entry, order->guest, refusal);
 }
 

@@ -3,6 +3,7 @@
 #include "lib/base/text.h"
 #include "nodeagent/migration/migration.h"
 #include "nodeagent/vm/host_memory.h"
+#include "nodeagent/vm/vm_health.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
@@ -48,6 +49,7 @@ static void monitor_drop(struct vm_entry *entry)
 {
     entry_move_drop(entry);
     entry_power_close(entry);
+    entry_health_free(entry);
     vm_close(TAKE(entry->vm));
     close_fd(&entry->qmp_fd);
     close_fd(&entry->memory_fd);
@@ -408,6 +410,9 @@ static void on_monitor_event(void *argument, const char *name, const struct qmp_
     struct vm_entry *entry = argument;
     bool by_guest = false;
 
+    if (entry_health_event(entry, name)) {
+        return;
+    }
     entry_move_event(entry, name, data);
     entry_power_event(entry, name);
     entry_disk_event(entry, name);

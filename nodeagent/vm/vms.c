@@ -7,6 +7,7 @@
 #include "lib/net/timer.h"
 #include "lib/protocol/run_grant.h"
 #include "nodeagent/vm/host_memory.h"
+#include "nodeagent/vm/vm_health.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <dirent.h>
@@ -230,6 +231,7 @@ static const struct {
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET, vms_take_ticket},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vms_take_ready},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, vms_take_decision},
+    {TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, vms_take_health_order},
 };
 
 bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)

@@ -39,6 +39,7 @@ struct vms {
 };
 
 struct vm_move;
+struct entry_health;
 
 /* What one agent leaves the next of a guest, in the launcher's VM_FD_NOTES. A later release may add
  * fields behind the numbers, and finds them zero. */
@@ -160,9 +161,10 @@ struct vm_entry {
     bool runs_when_ready;         /* the launcher took the grant before the monitor was ready, or
                                      before the keys or the disk's state were there */
 
-    struct entry_guest *guest; /* NULL: of guest version 1 */
-    struct entry_disk *disk;   /* NULL: what it writes ends with it */
-    struct vm_move *move;      /* vm_migration.c; NULL: it took part in none */
+    struct entry_guest *guest;   /* NULL: of guest version 1 */
+    struct entry_disk *disk;     /* NULL: what it writes ends with it */
+    struct entry_health *health; /* vm_health.c; NULL: it cannot be measured */
+    struct vm_move *move;        /* vm_migration.c; NULL: it took part in none */
 
     /* For the coordinator; `has_launched` once an order with the key came. */
     struct launched launched;

@@ -254,6 +254,7 @@ void vms_send_inventory(struct vms *vms)
     host.accelerator = protobuf_string(vms->launcher ? resources.accelerator : "none");
     host.cpu_model = protobuf_string(resources.cpu_model);
     host.guest_version = resources.guest_version;
+    host.health_version = launcher_client_health_version();
     host.cpu_level = resources.cpu_level;
     host.firmwares = resources.firmwares;
     for (; vms->cards && host.n_networks < resources.network_count; host.n_networks++) {

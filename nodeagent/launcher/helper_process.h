@@ -2,8 +2,8 @@
  * A program that the launcher runs beside one VM's QEMU, in a sandbox and under a user of its own,
  * and that talks to the agent over a socket: tccp-disk and tccp-monitor.
  */
-#ifndef TCCP_NODEAGENT_LAUNCHER_DISK_PROCESS_H
-#define TCCP_NODEAGENT_LAUNCHER_DISK_PROCESS_H
+#ifndef TCCP_NODEAGENT_LAUNCHER_HELPER_PROCESS_H
+#define TCCP_NODEAGENT_LAUNCHER_HELPER_PROCESS_H
 
 #include "nodeagent/launcher/guest.h"
 

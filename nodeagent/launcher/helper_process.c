@@ -1,4 +1,4 @@
-#include "nodeagent/launcher/disk_process.h"
+#include "nodeagent/launcher/helper_process.h"
 
 #include "lib/base/log.h"
 #include "lib/base/text.h"
