@@ -1,6 +1,6 @@
 #include "cli/health_options.h"
 
-#include "lib/base/statement.h"
+#include "cli/size_text.h"
 
 #include <ctype.h>
 #include <stdio.h>
