@@ -127,9 +127,7 @@ static uint32_t size_of(struct btf *btf, uint32_t number)
 
 static void member_write(struct btf *btf, uint64_t key, uint32_t offset, uint32_t size)
 {
-    writer_u64(btf->members, key);
-    writer_u32(btf->members, offset);
-    writer_u32(btf->members, size);
+    record_write(btf->members, MEMBER_RECORD_SIZE, key, fields_pair(offset, size));
 }
 
 /* A compound type that is being listed, within another or by itself. */
@@ -187,9 +185,10 @@ static void enumerators_list(struct btf *btf, const struct btf_type *type)
 {
     for (size_t at = 0; at < type->items.size; at += kind_sizes[type->kind].each) {
         struct reader item = reader_from(type->items, at);
+        const uint64_t key = key_extend(btf, NAME_KEY_EMPTY, reader_u32_le(&item));
 
-        writer_u64(btf->enumerators, key_extend(btf, NAME_KEY_EMPTY, reader_u32_le(&item)));
-        writer_u32(btf->enumerators, reader_u32_le(&item));
+        record_write(btf->enumerators, ENUMERATOR_RECORD_SIZE, key,
+                     fields_pair(reader_u32_le(&item), 0));
     }
 }
 

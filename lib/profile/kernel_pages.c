@@ -2,9 +2,6 @@
  */
 #include "lib/profile/profile_format.h"
 
-#include <endian.h>
-#include <string.h>
-
 /* --- sites --- */
 
 size_t kernel_site_count(const struct kernel_profile *profile)
@@ -14,13 +11,14 @@ size_t kernel_site_count(const struct kernel_profile *profile)
 
 struct kernel_site kernel_site_get(const struct kernel_profile *profile, size_t index)
 {
-    struct reader record = reader_from(profile->parts[KERNEL_PART_SITES], index * SITE_RECORD_SIZE);
-    struct kernel_site site = {.address = kernel_address(reader_u32(&record))};
-    uint32_t detail;
+    const struct view table = profile->parts[KERNEL_PART_SITES];
+    const size_t at = index * SITE_RECORD_SIZE;
+    const uint32_t about = field_at(table, at + 4), detail = field_at(table, at + 6);
+    struct kernel_site site = {.address = kernel_address(field_at(table, at)),
+                               .kind = about >> 24,
+                               .length = about >> 16 & 0xff};
+    struct reader record;
 
-    site.kind = reader_u8(&record);
-    site.length = reader_u8(&record);
-    detail = reader_u32(&record);
     if (site.kind != SITE_ALTERNATIVE) {
         site.target = kernel_address(detail);
         return site;
@@ -56,12 +54,11 @@ void kernel_relocate(const struct kernel_profile *profile, uint64_t address, uin
 {
     const struct view table = profile->parts[KERNEL_PART_RELOCATIONS];
     const uint64_t skipped = address > profile->text.begin ? address - profile->text.begin : 0;
-    struct reader reader =
-        reader_from(table, records_search(table, RELOCATION_RECORD_SIZE, 4, skipped << 2) *
-                               RELOCATION_RECORD_SIZE);
+    const size_t count = slide ? table.size / RELOCATION_RECORD_SIZE : 0;
 
-    while (reader.left >= RELOCATION_RECORD_SIZE && slide != 0) {
-        const uint32_t record = reader_u32(&reader);
+    for (size_t i = records_search(table, RELOCATION_RECORD_SIZE, 4, skipped << 2); i < count;
+         i++) {
+        const uint32_t record = field_at(table, i * RELOCATION_RECORD_SIZE);
         const uint64_t at = profile->text.begin + (record >> 2) - address;
         const size_t field_size = (record & 3) == RELOCATION_64 ? 8 : 4;
 
@@ -163,8 +160,7 @@ void page_pieces_visit(const struct kernel_profile *profile, size_t index,
     struct page_piece piece = {.address = page, .is_head = true};
 
     while (piece.address < page_end) {
-        struct reader record = reader_from(symbols, next * SYMBOL_RECORD_SIZE);
-        uint64_t end = kernel_address(reader_u32(&record));
+        uint64_t end = kernel_address(field_at(symbols, next * SYMBOL_RECORD_SIZE));
 
         if (end < piece.address + !piece.is_head || end > page_end) {
             end = page_end;

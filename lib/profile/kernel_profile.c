@@ -44,16 +44,18 @@ bool kernel_layout_holds(const struct kernel_profile *profile)
 
 static bool relocations_hold(const struct kernel_profile *profile)
 {
-    struct reader reader = reader_of(profile->parts[KERNEL_PART_RELOCATIONS]);
+    const struct view table = profile->parts[KERNEL_PART_RELOCATIONS];
     uint32_t last = 0;
 
-    while (reader.left > 0 && !reader.bad) {
-        const uint32_t record = reader_u32(&reader);
+    for (size_t at = 0; at < table.size; at += RELOCATION_RECORD_SIZE) {
+        const uint32_t record = field_at(table, at);
 
-        reader_require(&reader, record >= last && (record & 3) < RELOCATION_KIND_COUNT);
+        if (record < last || (record & 3) >= RELOCATION_KIND_COUNT) {
+            return false;
+        }
         last = record;
     }
-    return reader_done(&reader);
+    return true;
 }
 
 static bool sites_hold(const struct kernel_profile *profile)

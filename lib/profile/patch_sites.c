@@ -33,10 +33,10 @@ static void site_add(struct listing *listing, uint64_t address, unsigned length,
     const struct kernel_range text = listing->profile->text;
 
     if (length > 0 && kernel_range_has(text, address) && length <= text.end - address) {
-        writer_u32(listing->sites, (uint32_t)address);
-        writer_u8(listing->sites, (uint8_t)kind);
-        writer_u8(listing->sites, (uint8_t)length);
-        writer_u32(listing->sites, (uint32_t)detail);
+        const uint64_t rest = (uint64_t)kind << 40 | (uint64_t)length << 32 | (uint32_t)detail;
+
+        record_write(listing->sites, SITE_RECORD_SIZE, fields_pair(address, rest >> 16),
+                     rest << 48);
     }
 }
 
@@ -86,6 +86,11 @@ static void endbr_add(struct listing *listing, struct entry entry)
 static void pointer_add(struct listing *listing, struct entry entry)
 {
     site_add(listing, relative_read(&entry.fields, entry.address), 8, SITE_CONSTANT, 0);
+}
+
+static void mask_add(struct listing *listing, struct entry entry)
+{
+    site_add(listing, relative_read(&entry.fields, entry.address), 4, SITE_CONSTANT, 0);
 }
 
 static void shift_add(struct listing *listing, struct entry entry)
@@ -153,6 +158,7 @@ static const struct {
     {".ibt_endbr_seal", 4, endbr_add},
     {".parainstructions", 16, paravirt_add},
     {"runtime_ptr_", 4, pointer_add},
+    {"runtime_mask_", 4, mask_add},
     {"runtime_shift_", 4, shift_add},
     {".call_sites", 4, NULL},
 };
@@ -298,13 +304,13 @@ static void trampolines_list(struct listing *listing)
 {
     static const char prefix[] = "__SCT__";
     const struct view *parts = listing->profile->parts;
-    struct reader symbols = reader_of(parts[KERNEL_PART_SYMBOLS]);
+    const struct view symbols = parts[KERNEL_PART_SYMBOLS];
 
-    while (symbols.left >= SYMBOL_RECORD_SIZE) {
-        const uint64_t address = kernel_address(reader_u32(&symbols));
-        const struct view name = name_at(parts[KERNEL_PART_SYMBOL_NAMES], reader_u32(&symbols));
+    for (size_t at = 0; at < symbols.size; at += SYMBOL_RECORD_SIZE) {
+        const uint64_t address = kernel_address(field_at(symbols, at));
+        const struct view name =
+            name_at(parts[KERNEL_PART_SYMBOL_NAMES], field_at(symbols, at + 4));
 
-        (void)reader_u16(&symbols);
         if (view_begins_with(name, prefix)) {
             char key_name[KERNEL_NAME_LENGTH_MAX + 1];
             uint64_t key;

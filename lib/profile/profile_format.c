@@ -28,9 +28,11 @@ size_t records_search(struct view table, size_t record_size, size_t key_size, ui
 
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
-        struct reader record = reader_from(table, middle * record_size);
+        const uint64_t high_half = field_at(table, middle * record_size);
 
-        if ((key_size == 4 ? reader_u32(&record) : reader_u64(&record)) < key) {
+        if ((key_size == 4
+                 ? high_half
+                 : fields_pair(high_half, field_at(table, middle * record_size + 4))) < key) {
             low = middle + 1;
         } else {
             high = middle;

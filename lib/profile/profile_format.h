@@ -25,6 +25,9 @@
 
 #include "lib/profile/kernel_profile.h"
 
+#include <endian.h>
+#include <string.h>
+
 #define PROFILE_MAGIC "TCCPKERN"
 #define KERNEL_BANNER_BEGINNING "Linux version "
 enum { PROFILE_VERSION = 1 };
@@ -54,6 +57,31 @@ static inline struct reader reader_from(struct view view, uint64_t offset)
 {
     return offset < view.size ? (struct reader){view.data + offset, view.size - offset, false}
                               : (struct reader){.bad = true};
+}
+
+/* A field of 4 bytes, or 0 where it does not lie in the table. A first scan reads half a million
+ * of them, several times faster than through a reader. */
+static inline uint32_t field_at(struct view table, size_t offset)
+{
+    uint32_t field = 0;
+
+    if (offset < table.size && table.size - offset >= sizeof field) {
+        memcpy(&field, table.data + offset, sizeof field);
+    }
+    return be32toh(field);
+}
+
+/* Appends a record of `size` bytes, at most 16: the first so many of two numbers of 8. */
+static inline void record_write(struct writer *table, size_t size, uint64_t first, uint64_t second)
+{
+    const uint64_t record[] = {htobe64(first), htobe64(second)};
+
+    writer_view(table, (struct view){(const uint8_t *)record, size});
+}
+
+static inline uint64_t fields_pair(uint64_t high, uint64_t low)
+{
+    return high << 32 | (uint32_t)low;
 }
 
 /* Up to a NUL, the end, or KERNEL_NAME_LENGTH_MAX. */

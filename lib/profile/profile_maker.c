@@ -51,8 +51,7 @@ static uint64_t symbol_or(const struct making *making, const char *name, uint64_
 
 static void index_add(struct writer *index, struct view name, uint64_t address)
 {
-    writer_u64(index, name_key(NAME_KEY_EMPTY, name));
-    writer_u32(index, (uint32_t)address);
+    record_write(index, INDEX_RECORD_SIZE, name_key(NAME_KEY_EMPTY, name), fields_pair(address, 0));
 }
 
 /* What modules may use has a name even in a kernel that names no other variable. */
@@ -83,9 +82,7 @@ static void name_add(struct making *making, const struct kallsyms_symbol *symbol
     } else if (symbol->address <= *last) {
         return;
     }
-    writer_u32(symbols, (uint32_t)symbol->address);
-    writer_u32(symbols, (uint32_t)names->size);
-    writer_u16(symbols, 0);
+    record_write(symbols, SYMBOL_RECORD_SIZE, fields_pair(symbol->address, names->size), 0);
     writer_view(names, symbol->name);
     writer_u8(names, 0);
     *last = symbol->address;
