@@ -8,7 +8,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/refusal.h"
-#include "lib/image/image_progress.h"
+#include "lib/image/tool.h"
 
 /*
  * Writes the content of the raw image at source_fd into the encrypted image at target_fd, which is
@@ -23,8 +23,5 @@ WARN_UNUSED enum status qemu_img_convert(int source_fd, int target_fd, struct vi
 WARN_UNUSED enum status qemu_img_to_raw(int source_fd, const char *driver, int target_fd,
                                         const struct image_progress *progress,
                                         struct refusal *ret_refusal);
-
-/* Does somebody who blocked those signals have one waiting? */
-bool interruption_waits(void);
 
 #endif
