@@ -4,6 +4,7 @@
 #include "cli/image_disk.h"
 #include "cli/image_folder.h"
 #include "cli/image_platform.h"
+#include "cli/image_profile.h"
 #include "cli/output.h"
 #include "cli/passphrase.h"
 #include "cli/settings.h"
@@ -20,6 +21,9 @@ static const struct column columns[] = {
     {"KERNEL", "kernel", 0},
     {"INITRD", "initrd", 0},
     {"COMMAND LINE", "command_line", 0},
+    {"KERNEL PROFILE", "kernel_profile", 0},
+    {"PROFILED", "profiled_kernels", 0},
+    {"NOT COVERED", "profile_gaps", 0},
     {"VCPU", "vcpu_count", 0},
     {"MEMORY", "memory_size", COLUMN_BYTES},
     {"FIRMWARE", "firmware", 0},
@@ -42,7 +46,7 @@ static void set_blob(struct value *object, const char *name, const struct image_
     value_set_number(object, key, blob->size);
 }
 
-static struct value *manifest_value(const struct image_manifest *manifest,
+static struct value *manifest_value(const char *folder, const struct image_manifest *manifest,
                                     const struct digest *image)
 {
     struct value *object = value_object();
@@ -54,6 +58,7 @@ static struct value *manifest_value(const struct image_manifest *manifest,
     if (manifest->kernel.size) {
         value_set_string(object, "command_line", manifest->command_line);
     }
+    image_profile_describe(folder, &manifest->kernel_profile, object);
     value_set_number(object, "vcpu_count", manifest->vcpu_count);
     value_set_number(object, "memory_size", manifest->memory_size);
     value_set_string(object, "firmware", guest_firmware_name(manifest->platform.firmware));
@@ -78,6 +83,9 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
     if (!option_is_set(cli, "kernel") && (append || option_is_set(cli, "initrd"))) {
         return report_usage(cli, "--initrd and --append need --kernel");
     }
+    if (option_is_set(cli, "no-kernel-profile") && option_is_set(cli, "guest-kernel")) {
+        return report_usage(cli, "--guest-kernel and --no-kernel-profile exclude each other");
+    }
     if (append && strlen(append) > IMAGE_COMMAND_LINE_LENGTH_MAX) {
         return report_usage(cli, "--append is longer than %d characters",
                             IMAGE_COMMAND_LINE_LENGTH_MAX);
@@ -90,8 +98,11 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
 static enum exit_code disk_seal(const struct cli *cli, struct image_work *work)
 {
     OWN(plain_disk) struct plain_disk plain = {.fd = -1};
-    const enum exit_code exit_code = plain_disk_open(cli, work, &plain);
+    enum exit_code exit_code = plain_disk_open(cli, work, &plain);
 
+    if (exit_code == EXIT_DONE && !option_is_set(cli, "no-kernel-profile")) {
+        exit_code = image_profile_make(cli, plain.fd, work);
+    }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
@@ -154,7 +165,7 @@ static enum exit_code seal(const struct cli *cli, const struct image_manifest *s
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    object = manifest_value(&work.manifest, &work.image);
+    object = manifest_value(work.out, &work.manifest, &work.image);
     value_set_string(object, "key_file", work.key_path);
     return output_object(cli, object, columns);
 }
@@ -199,7 +210,7 @@ static enum exit_code image_inspect(struct cli *cli)
         return exit_code;
     }
     note(cli, "neither signature nor files were verified: `tccpctl image verify` does that");
-    object = manifest_value(&folder.manifest, &folder.image);
+    object = manifest_value(folder.path, &folder.manifest, &folder.image);
     return output_object(cli, object, columns);
 }
 
@@ -241,7 +252,7 @@ static enum exit_code image_verify(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    object = manifest_value(&folder.manifest, &folder.image);
+    object = manifest_value(folder.path, &folder.manifest, &folder.image);
     value_set_bool(object, "verified", true);
     return output_object(cli, object, columns);
 }
@@ -253,6 +264,9 @@ OPTIONS(image_seal_options) = {
     {"kernel", 0, "FILE", "boot this kernel, instead of what the disk boots by itself"},
     {"initrd", 0, "FILE", "with this initrd"},
     {"append", 0, "TEXT", "and this command line"},
+    {"guest-kernel", 0, "FILE",
+     "a kernel that the disk boots, for the profile (those in /boot); may be repeated"},
+    {"no-kernel-profile", 0, NULL, "make no profile: the guest's kernel cannot be checked then"},
     {"vcpu", 0, "NUMBER", "virtual processors of the VM"},
     {"memory", 0, "SIZE", "its memory, in whole MiB (512M, 4G)"},
     {"format", 0, "FORMAT", "what DISK is, or unpacks to: raw, qcow2, vmdk, vhd, vhdx, ..."},
@@ -277,9 +291,12 @@ const struct cli_command image_commands[] = {
      "written.\n"
      "With --cpu host a VM has all that its node's processor has; a level lets it migrate between\n"
      "different processors.\n"
-     "Writes DIR: the encrypted disk, kernel and initrd, each named by its SHA-256; the manifest,\n"
-     "its signature by --identity, and the image's key, from which each VM's own key is derived.\n"
-     "All but the key may be published.",
+     "The kernel profile lets nodes check the running guest's kernel (runtime-integrity). It is "
+     "made\n"
+     "of --kernel and --guest-kernel, or else of the kernels in DISK, and tells which they are.\n"
+     "Writes DIR: the encrypted disk, kernel, initrd and profile, each named by its SHA-256; the\n"
+     "manifest, its signature by --identity, and the image's key, from which each VM's own key is\n"
+     "derived. All but the key may be published.",
      image_seal_options, image_seal},
     {"image", "inspect", "DIR", 1, 1, "show what a sealed image's manifest says", NULL, NULL,
      image_inspect},

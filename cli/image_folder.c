@@ -5,6 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
+#include "lib/profile/kernel_profile.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +15,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+enum { READ_SIZE = 64 * 1024 };
 
 void image_folder_free(struct image_folder *folder)
 {
@@ -157,6 +160,68 @@ static enum exit_code blob_check(const struct cli *cli, const struct image_folde
     return status == STATUS_OK ? EXIT_DONE : report_either(cli, sentence, status, &refusal);
 }
 
+enum status image_profile_read(const char *folder, const struct digest *digest,
+                               struct bytes *ret_file)
+{
+    char path[IMAGE_PATH_SIZE + HEX_SIZE(SHA256_SIZE)];
+    OWN(writer) struct writer file = writer_new(KERNEL_PROFILES_SIZE_MAX);
+    uint8_t chunk[READ_SIZE];
+    struct digest found;
+    ssize_t size;
+    int fd;
+
+    (void)snprintf(path, sizeof path, "%s/%s", folder, hex_digest(digest).text);
+    fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    if (fd < 0) {
+        return errno == ENOENT ? STATUS_NOT_FOUND : STATUS_IO;
+    }
+    while (file.status == STATUS_OK && (size = read(fd, chunk, sizeof chunk)) > 0) {
+        writer_view(&file, (struct view){chunk, (size_t)size});
+    }
+    (void)close(fd);
+    found = sha256((struct view){file.data, file.size});
+    return digest_equal(&found, digest) ? writer_take(&file, ret_file) : STATUS_UNTRUSTED;
+}
+
+/* A VM runs without it. */
+static enum exit_code profile_check(const struct cli *cli, const struct image_folder *folder,
+                                    bool whole)
+{
+    const struct digest *digest = &folder->manifest.kernel_profile;
+    OWN(bytes) struct bytes file = {0};
+    char path[IMAGE_PATH_SIZE];
+    enum status status;
+
+    if (digest_is_zero(digest)) {
+        return EXIT_DONE;
+    }
+    if (path_in(cli, folder->path, hex_digest(digest).text, path) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    if (!whole) {
+        if (!file_exists(path)) {
+            note(cli,
+                 "warning: runtime-integrity will be unknown: the image's kernel profile %s is "
+                 "missing",
+                 path);
+        }
+        return EXIT_DONE;
+    }
+    status = image_profile_read(folder->path, digest, &file);
+    if (status == STATUS_UNTRUSTED) {
+        const struct refusal refusal =
+            refusal_make(REFUSAL_IMAGE_DIGEST, "the file has another SHA-256");
+
+        return report_refusal(cli, "trust the image's kernel profile", &refusal);
+    }
+    return status == STATUS_OK
+               ? EXIT_DONE
+               : report(cli, status == STATUS_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED,
+                        "its VMs start without it, but their kernel cannot be checked",
+                        "cannot open the image's kernel profile: %s: %s", path,
+                        status_text(status));
+}
+
 enum exit_code image_folder_check_blobs(const struct cli *cli, const struct image_folder *folder,
                                         bool whole)
 {
@@ -166,8 +231,10 @@ enum exit_code image_folder_check_blobs(const struct cli *cli, const struct imag
     if (exit_code == EXIT_DONE) {
         exit_code = blob_check(cli, folder, "kernel", &manifest->kernel, whole);
     }
-    return exit_code == EXIT_DONE ? blob_check(cli, folder, "initrd", &manifest->initrd, whole)
-                                  : exit_code;
+    if (exit_code == EXIT_DONE) {
+        exit_code = blob_check(cli, folder, "initrd", &manifest->initrd, whole);
+    }
+    return exit_code == EXIT_DONE ? profile_check(cli, folder, whole) : exit_code;
 }
 
 uint64_t image_folder_disk_size(const struct image_folder *folder)

@@ -3,7 +3,7 @@
  *
  *     manifest        ImageManifest (proto/vm.proto), the exact bytes that are signed
  *     manifest.sig    the customer's signature
- *     HEX             blobs, named by their SHA-256: disk, kernel, initrd
+ *     HEX             blobs, named by their SHA-256: disk, kernel, initrd, kernel profile
  *     settings        of a backup only (lib/protocol/backup_settings.h)
  *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
  *                     own key is derived from it
@@ -47,9 +47,14 @@ enum exit_code image_folder_check_signature(const struct cli *cli,
                                             const struct digest *perimeter_id,
                                             const struct public_key *cust_sign);
 /* image-digest unless all blobs are there as the manifest says; the disk must be encrypted. Without
- * `whole` sizes only, which takes no time. */
+ * `whole` sizes only, which takes no time, and a kernel profile may be missing. */
 enum exit_code image_folder_check_blobs(const struct cli *cli, const struct image_folder *folder,
                                         bool whole);
+
+/* The file of kernel profiles with that SHA-256, from a folder of blobs. STATUS_NOT_FOUND;
+ * STATUS_UNTRUSTED where something else has its name. Reports nothing. */
+WARN_UNUSED enum status image_profile_read(const char *folder, const struct digest *digest,
+                                           struct bytes *ret_file);
 
 /* The disk's size as the guest sees it, in bytes; 0 where its blob is not in the folder, or is no
  * sealed disk. */

@@ -135,11 +135,15 @@ enum exit_code image_work_begin(const struct cli *cli, const char *what, const c
     return EXIT_DONE;
 }
 
-/* Not O_TMPFILE, which some file systems lack; the name is gone before the first byte comes. */
+/* Where the file system lacks O_TMPFILE, the name is gone before the first byte comes. */
 enum status image_work_scratch(const struct image_work *work, int *ret_fd)
 {
     char path[IMAGE_PATH_SIZE + sizeof "/scratch"];
 
+    *ret_fd = open(work->folder, O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
+    if (*ret_fd >= 0) {
+        return STATUS_OK;
+    }
     (void)snprintf(path, sizeof path, "%s/scratch", work->folder);
     *ret_fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     return *ret_fd >= 0 && unlink(path) == 0 ? STATUS_OK : STATUS_IO;

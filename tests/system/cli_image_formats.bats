@@ -180,7 +180,7 @@ platform() {
     for label in gpt dos; do
         truncate -s 4M "$label"
         printf 'label: %s\nsize=1MiB\ntype=uefi\n' "$label" | PATH=$PATH:/usr/sbin sfdisk -q --no-tell-kernel "$label"
-        seal "$label"
+        seal "$label" --no-kernel-profile
         platform "uefi host pc-i440fx-7.2"
         [[ $errors == *"get the firmware uefi"* && $errors != *warning* ]]
     done
@@ -190,7 +190,7 @@ platform() {
     seal gpt --kernel kernel --initrd initrd
     platform "bios host pc-i440fx-7.2"
     poke gpt 0 '\xeb\x63'
-    seal gpt
+    seal gpt --no-kernel-profile
     platform "bios host pc-i440fx-7.2"
     [[ $errors != *warning* ]]
 }

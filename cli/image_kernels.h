@@ -1,0 +1,27 @@
+/*
+ * The kernels in a raw disk, found by GRUB's own readers of partitions, LVM and file systems
+ * (grub-fstest): without root, and without a mount. The disk may be hostile, so that program runs
+ * with limits, and what it prints is taken only where it is a plain name.
+ */
+#ifndef TCCP_CLI_IMAGE_KERNELS_H
+#define TCCP_CLI_IMAGE_KERNELS_H
+
+#include "lib/base/bytes.h"
+
+enum { DISK_KERNEL_COUNT_MAX = 32, DISK_KERNEL_PATH_SIZE = 320 };
+
+struct disk_kernels {
+    size_t count;
+    struct disk_kernel {
+        char path[DISK_KERNEL_PATH_SIZE]; /* "(loop0,gpt1)/boot/vmlinuz-6.1.0-18-amd64" */
+    } kernels[DISK_KERNEL_COUNT_MAX];     /* the newest first, by their names */
+};
+
+/* disk_fd: of a device, or of a file that has a name. STATUS_NOT_FOUND where there is no
+ * grub-fstest, STATUS_CLOSED after an interruption, STATUS_IO where it fails. */
+WARN_UNUSED enum status disk_kernels_find(int disk_fd, struct disk_kernels *ret_kernels);
+/* The content of one of them; fails likewise. */
+WARN_UNUSED enum status disk_kernel_read(int disk_fd, const struct disk_kernel *kernel,
+                                         struct bytes *ret_content);
+
+#endif
