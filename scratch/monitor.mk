@@ -32,8 +32,23 @@ tests_unit_nodeagent_monitor_test_monitor_LDADD = $(LINK_MONITOR) $(LINK_TEST)
 tests_unit_nodeagent_monitor_test_monitor_client_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_host_threads_LDADD = $(LINK_VMS) $(LINK_TEST)
 
+# --- tests/system/local.mk
+# A node's answers about health.
+check_LIBRARIES += tests/support/libhealthworld.a
+tests_support_libhealthworld_a_SOURCES = tests/support/health_world.c tests/support/health_world.h
+LINK_HEALTH_WORLD = tests/support/libhealthworld.a tests/support/libnodeworld.a $(LINK_MONITOR) $(LINK_VMS) \
+	$(LINK_PROFILE_MAKER) $(LINK_TEST)
+check_PROGRAMS += tests/system/test_vm_health
+TESTS += tests/system/test_vm_health
+tests_system_test_vm_health_LDADD = $(LINK_HEALTH_WORLD)
+
 # --- fuzz/local.mk
 FUZZ_TARGETS += fuzz/fuzz_monitor
 fuzz_fuzz_monitor_SOURCES = fuzz/fuzz_monitor.c $(FUZZ_DRIVER)
 fuzz_fuzz_monitor_LDADD = $(LINK_MONITOR) $(LINK_VMS)
 fuzz_fuzz_monitor_LDFLAGS = $(FUZZ_LDFLAGS)
+
+# --- bench/local.mk
+# bench/health: see its head
+check_PROGRAMS += bench/health
+bench_health_LDADD = $(LINK_HEALTH_WORLD)

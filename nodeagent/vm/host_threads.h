@@ -13,7 +13,7 @@ enum {
 struct thread_facts {
     uint64_t inner_id; /* in QEMU's own namespace, as QEMU names it */
     bool is_traced, is_runnable;
-    uint64_t run_ns, wait_ns; /* on a CPU, and for one */
+    uint64_t run_ns, wait_ns; /* on a CPU, and for one: also while its cgroup is throttled */
 };
 /* PURE. What a thread's files `status` and `schedstat` hold. STATUS_MALFORMED. */
 WARN_UNUSED enum status thread_facts_parse(struct view status, struct view schedstat,

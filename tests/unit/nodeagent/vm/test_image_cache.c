@@ -4,6 +4,7 @@
 #include "lib/base/text.h"
 
 #include <sched.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
@@ -55,6 +56,28 @@ TEST(who_lacks_the_images_key_gets_nothing_learns_nothing_and_spoils_nothing)
     stranger.location = place->folder;
     assert_refused(place_get(place, stranger, &after), after, REFUSAL_IMAGE_DIGEST);
     place_expect_blob(place, "/nowhere");
+}
+
+TEST(a_blob_of_no_stated_size_comes_by_its_digest_alone_and_not_without_end)
+{
+    struct place *place = *state;
+    struct image_blob first = {.digest = place->blob.digest};
+    struct image_blob second = {.digest = place_blob_add(place, 2, 1000).digest};
+    struct image_blob large = {.digest = {{1}}};
+    struct refusal refusal;
+
+    assert_refused(blob_get(place, &first, place_url(place, "no-length").text, &refusal), refusal,
+                   REFUSAL_IMAGE_DIGEST);
+    assert_refused(blob_get(place, &first, place_url(place, "endless").text, &refusal), refusal,
+                   REFUSAL_IMAGE_DIGEST);
+    assert_true(place_shell(place, "truncate -s %d %s", KERNEL_PROFILES_SIZE_MAX + 1,
+                            hex_digest(&large.digest).text));
+    assert_refused(blob_get(place, &large, place->folder, &refusal), refusal, REFUSAL_IMAGE_DIGEST);
+    assert_non_null(strstr(refusal.detail, "longer"));
+    assert_ok(blob_get(place, &first, place_url(place, "breaks").text, &refusal));
+    blob_fetch(place, &second);
+    place_reopen(place);
+    assert_ok(blob_get(place, &first, "/nowhere", &refusal));
 }
 
 TEST(a_new_agent_believes_nothing_that_it_finds)
