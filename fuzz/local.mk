@@ -303,3 +303,7 @@ FUZZ_TARGETS += fuzz/fuzz_store
 fuzz_fuzz_store_SOURCES = fuzz/fuzz_store.c $(FUZZ_DRIVER)
 fuzz_fuzz_store_LDADD = $(LINK_STORE_FOLDER)
 fuzz_fuzz_store_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_health
+fuzz_fuzz_health_SOURCES = fuzz/fuzz_health.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
+fuzz_fuzz_health_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_health_LDFLAGS = $(FUZZ_LDFLAGS)

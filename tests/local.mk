@@ -61,6 +61,7 @@ LINK_STORE_FOLDER = tests/support/libstorefolder.a $(LINK_DISK)
 # What takes longest begins first.
 include tests/hosts/local.mk
 include tests/unit/lib/base/local.mk
+include tests/unit/lib/health/local.mk
 include tests/unit/lib/crypto/local.mk
 include tests/unit/lib/attest/local.mk
 include tests/unit/lib/predict/local.mk

@@ -109,6 +109,7 @@ host_root()
         [/usr/sbin/nodeagent]=nodeagent/nodeagent
         [/usr/sbin/tccp-launcher]=nodeagent/launcher/tccp-launcher
         [/usr/sbin/tccp-disk]=nodeagent/launcher/tccp-disk
+        [/usr/sbin/tccp-monitor]=nodeagent/launcher/tccp-monitor
     )
 
     files=$(host_files) || return 1

@@ -48,7 +48,8 @@ installation_make()
     done
     getent passwd tccp >/dev/null || useradd --system --user-group --home-dir /var/lib/tccp tccp
     install "$TOP_BUILDDIR/tcd/tcd" "$TOP_BUILDDIR/nodeagent/nodeagent" "$TOP_BUILDDIR/cli/tccpctl" \
-        "$TOP_BUILDDIR/nodeagent/launcher/tccp-launcher" "$TOP_BUILDDIR/nodeagent/launcher/tccp-disk" /usr/sbin
+        "$TOP_BUILDDIR/nodeagent/launcher/tccp-launcher" "$TOP_BUILDDIR/nodeagent/launcher/tccp-disk" \
+        "$TOP_BUILDDIR/nodeagent/launcher/tccp-monitor" /usr/sbin
 }
 
 # machine_make NAME: its network, its folders, its TPM.

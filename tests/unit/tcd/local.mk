@@ -32,6 +32,7 @@ UNIT_TCD = \
 	tests/unit/tcd/state/test_reference_sets \
 	tests/unit/tcd/vms/test_vm_disks \
 	tests/unit/tcd/vms/test_vm_guests \
+	tests/unit/tcd/vms/test_vm_health \
 	tests/unit/tcd/vms/test_vm_orders \
 	tests/unit/tcd/vms/test_vm_release \
 	tests/unit/tcd/vms/test_vm_reports \
@@ -78,6 +79,7 @@ tests_unit_tcd_vms_test_vm_orders_LDADD = $(LINK_TCD) tests/support/libcorefixtu
 tests_unit_tcd_vms_test_vm_release_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_vms_test_vm_search_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
 tests_unit_tcd_vms_test_vm_disks_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
+tests_unit_tcd_vms_test_vm_health_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
 tests_unit_tcd_vms_test_vm_guests_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
 tests_unit_tcd_nodes_test_console_relay_LDADD = $(LINK_TCD) $(LINK_TEST)
 # The records and the node's connection are the test's.

@@ -5,6 +5,7 @@ UNIT_PROTOCOL_VM = \
 	%D%/test_boot_data \
 	%D%/test_evidence_transfer \
 	%D%/test_guest_setup \
+	%D%/test_health \
 	%D%/test_image_manifest \
 	%D%/test_inputs \
 	%D%/test_launch_order \
@@ -21,6 +22,7 @@ TESTS += $(UNIT_PROTOCOL_VM)
 tests_unit_lib_protocol_test_backup_settings_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_image_manifest_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_evidence_transfer_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+tests_unit_lib_protocol_test_health_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_inputs_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_problems_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_launch_order_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)

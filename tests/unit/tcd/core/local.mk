@@ -3,6 +3,7 @@ check_LIBRARIES += tests/support/libcorefixture.a
 tests_support_libcorefixture_a_SOURCES = \
 	tests/support/core_fixture.c tests/support/core_fixture.h \
 	tests/support/guest_fixture.c tests/support/guest_fixture.h \
+	tests/support/health_fixture.h \
 	tests/unit/tcd/core/disk_steps.h
 LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
@@ -12,6 +13,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_disk_snapshots \
 	tests/unit/tcd/core/test_disks \
 	tests/unit/tcd/core/test_guests \
+	tests/unit/tcd/core/test_health \
 	tests/unit/tcd/core/test_level \
 	tests/unit/tcd/core/test_networks \
 	tests/unit/tcd/core/test_nodes \
@@ -32,6 +34,7 @@ tests_unit_tcd_core_test_disk_moves_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_snapshots_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_health_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_level_LDADD = tests/support/libsofttpm.a $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_networks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_nodes_LDADD = $(LINK_CORE_TEST)
