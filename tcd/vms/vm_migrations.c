@@ -6,6 +6,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/net/address.h"
 #include "lib/protocol/migration_report.h"
+#include "tcd/core/health.h"
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/vms/vm_orders_internal.h"
@@ -106,6 +107,9 @@ static const char *abort_reason(const struct registry *registry, const struct vm
 
     if (vm->stop_requested) {
         return "the VM is to be stopped";
+    }
+    if (health_holds(vm)) {
+        return "the VM is held for its health";
     }
     if (!owner->registration.live || owner->registration.id != vm->owner.registration) {
         return "the source has no lease any more";

@@ -70,11 +70,12 @@ TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 TESTS += %D%/guest.bats %D%/console.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
 TESTS += %D%/disks.bats
-TESTS += %D%/disks.bats
 # Export, import and copy.
 TESTS += %D%/backups.bats
 # The programs of the last release beside these.
 TESTS += %D%/upgrade.bats
+# Reports on real guests whose kernels are changed, and the responses.
+TESTS += %D%/health.bats
 # Processes that die, freeze and wake up at the worst moment.
 TESTS += %D%/faults.bats
 check_PROGRAMS += tests/support/slow_folder

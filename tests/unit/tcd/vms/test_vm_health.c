@@ -60,10 +60,15 @@ void propose(struct replica *replica, struct command *command, proposal_done don
     done(argument, STATUS_OK, &world.core.outcome);
 }
 
+/* As if the order had been sent. */
 void vm_orders_release(struct vm_orders *orders, const struct digest *vm,
                        enum order_purpose purpose)
 {
-    (void)orders, (void)vm, (void)purpose;
+    struct order_state *state = vm_orders_state(orders, vm);
+
+    (void)purpose;
+    state->released_generation = registry_vm(world.core.registry, vm)->generation;
+    state->sent_ms = world.now_ms;
 }
 
 /* These two are not reached by these tests. */
@@ -304,8 +309,8 @@ TEST(a_migration_has_the_look_begun_anew_and_its_blind_moments_are_no_verdict)
     assert_int_equal(orders_after(0), 1);
     before = world.order;
     fixture_must(&world.core, fixture_migration(&world.core, VM, 1));
-    /* The first tick begins the migration, by the real clock. */
-    assert_int_equal(orders_after(SOON_MS) + orders_after(SOON_MS), 1);
+    vm_orders_release(world.orders, &vm()->id, ORDER_MIGRATE);
+    assert_int_equal(orders_after(SOON_MS), 1);
     measure_as(0, &before, FOUND_COUNT, 1);
     measure_as(0, &world.order, FOUND_NO_REGISTERS, 0);
     assert_null(watch(PROPERTY_RUNTIME));

@@ -1,0 +1,246 @@
+#!/usr/bin/env bats
+# The health of VMs, through all programs: three members, two nodes with launchers, and a guest with a module that
+# changes its kernel when it is told to (tests/guest/modules). The tests of this file build on each other.
+
+load_support() {
+    bats_require_minimum_version 1.5.0
+    # shellcheck source=tests/system/support.bash
+    . "$TOP_SRCDIR/tests/system/support.bash"
+    perimeter_lease=30s
+    perimeter_accelerator=tcg
+}
+
+setup_file() {
+    local demo=$TOP_BUILDDIR/tests/guest/demo
+
+    load_support
+    [ "$(id -u)" = 0 ] || return 0
+    cluster_with_launchers 801000
+    cd "$perimeter" || return
+    customer_user_make
+    outside "$TOP_SRCDIR/tests/guest/build-modules" "$demo" >&2
+    perimeter_step customer image seal "$demo/disk.raw" --out image --kernel "$demo/kernel" --memory 128M --vcpu 1 \
+        --initrd "$demo/initrd-tamper" --append "$(cat "$demo/cmdline") rdinit=/tamper-init tccp.shell tccp.quiet"
+}
+
+teardown_file() {
+    load_support
+    [ ! -f "$perimeter_place" ] || perimeter_finish
+}
+
+setup() {
+    load_support
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+    cd "$perimeter" || return
+}
+
+only_with_all() {
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
+}
+
+# --- what is seen ---
+
+log_has() {
+    customer vm log "$1" 2>/dev/null | grep -aq -- "$2"
+}
+
+# last NAME PROPERTY FILTER
+last() {
+    customer vm health "$1" -o json 2>/dev/null | jq -r ".properties[] | select(.property == \"$2\") | $3"
+}
+
+last_has() {
+    [ "$(last "$@")" = true ]
+}
+
+vm_has() {
+    [ "$(perimeter_json "$2" vm get "$1")" = true ]
+}
+
+# The next verdict but one, whose look has begun after this moment.
+is_looked_at_again() {
+    local sequence
+
+    for _ in 1 2; do
+        sequence=$(last "$1" "$2" '.sequence // 0')
+        eventually 60 n1 n2 tc1 tc2 tc3 -- last_has "$1" "$2" ".sequence > $sequence" || return 1
+    done
+}
+
+is_healthy() {
+    customer vm attest "$1" --property runtime-integrity --wait
+}
+
+qemu_is_frozen() {
+    [ "$(process_field "$(perimeter_qemus "$1")" 1)" = T ]
+}
+
+offline() {
+    perimeter_tool vm health verify "$@" --perimeter "$(cat id)"
+}
+
+# --- what is done ---
+
+launch() {
+    customer vm launch image --name "$1" --node n1 --wait "${@:2}"
+    eventually 120 n1 -- log_has "$1" 'guest# '
+}
+
+# A line that is typed twice does no harm.
+is_typed() {
+    echo "$2 && echo done-\$((0 + $3))" | customer vm console "$1" >/dev/null
+    log_has "$1" "done-$3"
+}
+
+in_guest() {
+    eventually 60 n1 n2 -- is_typed "$1" "$2" "$(date +%s%N)"
+}
+
+agent_restart() {
+    local registration
+
+    registration=$(perimeter_json .registration_id node get "$1")
+    process_signal "$1" -HUP
+    eventually 60 "$1" -- node_has "$1" ".state == \"live\" and .registration_id > $registration"
+}
+
+@test "what cannot be a policy on health is refused before anybody is asked" {
+    run -64 customer vm launch image --name x --may-migrate --on-unhealthy runtime-integrity=migrate
+    [[ $output == *"the guest would bring along"* ]]
+    run -64 customer vm launch image --name x --on-unhealthy cpu-availability=migrate
+    [[ $output == *"needs may-migrate"* ]]
+    run -64 customer vm launch image --name x --on-unhealthy kernel=suspend
+    [[ $output == *'no property "kernel"; there are startup-integrity, '* ]]
+    run -64 customer vm launch image --name x --on-unhealthy runtime-integrity=suspend:0
+    run -64 customer vm launch image --name x --cpu-share 101
+    run -64 customer vm launch image --name x --attest-every 5s
+    run -64 customer vm attest x --every 0s
+    run -64 customer vm attest x --nonce 00
+    run -4 customer vm attest x
+}
+
+@test "an honest guest is healthy, and the reports hold offline for their nonce and perimeter only" {
+    local nonce
+
+    printf 'on-unhealthy = {"Runtime_Integrity = suspend:2"}\r\nattest-every = "24h"\r\ncpu-share = "1%%"\r\n' >policy
+    launch web --may-migrate --policy policy
+    eventually 60 n1 -- is_healthy web
+    nonce=$(openssl rand -hex 32)
+    run -0 --separate-stderr customer vm attest web --property runtime-integrity,migration-confidentiality \
+        --nonce "$nonce" --out good.health -o json
+    [ "$(jq -r '[.properties[] | "\(.property)=\(.verdict)"] | join(" ")' <<<"$output")" = \
+        "startup-integrity=healthy runtime-integrity=healthy migration-confidentiality=healthy" ]
+    refute grep -aq n1 <<<"$output"
+    offline good.health --healthy --nonce "$nonce"
+    run -3 offline good.health --nonce "$(openssl rand -hex 32)"
+    [[ $output == *"answers another request"* ]]
+    run -3 offline policy
+    vm_has web '.health == "healthy"'
+    run -5 perimeter_ctl vm attest web --wait
+    run -5 perimeter_ctl vm health web
+}
+
+@test "a subscription outlasts its leader, its agent and a migration" {
+    local leading
+
+    customer vm attest web --property cpu-availability --every 1s
+    leading=$(leader)
+    process_signal "$leading" -KILL
+    process_end "$leading"
+    eventually 30 tc1 tc2 tc3 -- others_lead "$leading"
+    perimeter_start "$leading"
+    agent_restart n1
+    eventually 60 n1 -- customer vm migrate web --wait
+    is_looked_at_again web cpu-availability
+    last_has web cpu-availability '.period == 1 and .nonce != null and .verdict == "healthy"'
+    customer vm attest web --stop
+    last_has web cpu-availability '.period == null'
+    last_has web runtime-integrity '.period == 86400'
+    eventually 60 n2 -- is_healthy web
+}
+
+@test "a hooked system call is named to the owner alone, and no report can be made to say otherwise" {
+    in_guest web 'tamper syscall'
+    run -3 customer vm attest web --property runtime-integrity --out bad.health
+    [[ $output == *"syscall-hooked"*"getdents64 -> module tamper"* ]]
+    run -0 offline bad.health
+    [[ $output == *"getdents64 -> module tamper"*UNHEALTHY* ]]
+    run -3 offline bad.health --healthy
+    LC_ALL=C sed 's/module tamper/module honest/' bad.health >forged.health
+    run -3 offline forged.health
+    LC_ALL=C sed 's/syscall-hooked/syscall-booked/g' bad.health >forged.health
+    run -3 offline forged.health
+    refute grep -rqa --exclude='*.health' --exclude-dir=image --exclude-dir=images 'getdents64 -> ' tc1 tc2 tc3 "$run"
+    [ "$(perimeter_json '.problems[] | select(.code == "vms-unhealthy") | .code' status)" = vms-unhealthy ]
+}
+
+@test "the next bad verdict suspends it, and neither a new agent nor an operator lets it go on" {
+    local generation
+
+    # A new leader may have looked by itself.
+    run customer vm attest web --property runtime-integrity --wait
+    eventually 30 n2 -- vm_has web '.state == "paused" and .health_response == "suspend"'
+    eventually 30 n2 -- qemu_is_frozen n2
+    generation=$(perimeter_json .generation vm get web)
+    agent_restart n2
+    eventually 60 n2 -- vm_has web ".state == \"paused\" and .generation > $generation"
+    qemu_is_frozen n2
+    run -5 perimeter_ctl vm resume web
+    run -1 customer vm attest web --wait
+    [[ $output == *"held for its health"* ]]
+    run -0 customer vm health web
+    [[ $output == *"getdents64 -> module tamper"*"unhealthy"*suspend* ]]
+    [[ $(customer vm list) == *"tccpctl vm resume"* ]]
+}
+
+@test "its owner does, and when the hook is gone it is healthy again" {
+    customer vm resume web --wait
+    in_guest web 'tamper none'
+    eventually 60 n2 -- is_healthy web
+    vm_has web '.state == "running" and .health_response == null'
+}
+
+@test "a changed constant stays found after a migration and a new agent, until a reboot" {
+    only_with_all
+    customer vm stop web --force --wait
+    launch constant --may-migrate
+    eventually 60 n1 -- is_healthy constant
+    in_guest constant 'tamper constant'
+    customer vm migrate constant --wait
+    agent_restart n2
+    run -3 customer vm attest constant --property runtime-integrity --wait
+    [[ $output == *constants-changed* ]]
+    customer vm reboot constant --force --wait
+    eventually 120 n2 -- is_healthy constant
+    customer vm stop constant --force --wait
+}
+
+@test "a tracer that the policy forbids has the VM terminated, and only its owner starts it" {
+    only_with_all
+    launch traced --on-unhealthy runtime-integrity=terminate --attest-every 1s --forbid-tracing
+    echo 'tamper ftrace' | customer vm console traced >/dev/null || true # It ends meanwhile.
+    eventually 60 n1 -- vm_has traced '.state == "stopped" and .health_response == "terminate"'
+    last_has traced runtime-integrity 'any(.findings[]; . == "ftrace-hook")'
+    run -5 perimeter_ctl vm start traced
+    customer vm start traced --wait
+    eventually 120 n1 -- customer vm health traced --healthy
+    customer vm stop traced --force --wait
+}
+
+@test "a VM that another load starves is moved" {
+    local hogs=()
+
+    only_with_all
+    customer vm launch image --name busy --node n1 --may-migrate --on-unhealthy cpu-availability=migrate:2 \
+        --attest-every 2s --cpu-share 60 --wait
+    taskset -a -p -c 0 "$(perimeter_qemus n1)" >/dev/null
+    for _ in 1 2 3; do
+        setsid timeout 120 taskset -c 0 sh -c 'while :; do :; done' 3>&- &
+        hogs+=($!)
+    done
+    run eventually 100 n1 -- vm_has busy '.last_migration_done == true'
+    kill "${hogs[@]}"
+    [ "$status" = 0 ]
+    [[ $(customer vm health busy) == *"cpu-availability"*unhealthy*migrate*cpu-starved* ]]
+    customer vm stop busy --force --wait
+}
