@@ -56,11 +56,30 @@ static enum status blob_load(const struct image_order *order, const char *what,
     return status;
 }
 
+static enum status location_check(const struct image_order *order, struct refusal *ret_refusal)
+{
+    if (!image_location_folder(order->location) && !image_location_is_url(order->location)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "the image's location is none of /FOLDER, file:///FOLDER, http://... and "
+                      "https://...");
+    }
+    return STATUS_OK;
+}
+
+static enum status profile_get(const struct image_order *order, int *ret_fd,
+                               struct refusal *ret_refusal)
+{
+    TRY(location_check(order, ret_refusal));
+    return blob_get(order, "kernel profile", &(struct image_blob){.digest = *order->profile},
+                    ret_fd, ret_refusal);
+}
+
 /* A server sends as much as a manifest asks for, so the manifest has to be modest. */
 static enum status order_check(const struct image_order *order, struct refusal *ret_refusal)
 {
     const struct image_manifest *manifest = order->manifest;
 
+    TRY(location_check(order, ret_refusal));
     if (manifest->kernel.size > 0 && manifest->initrd.size == 0) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "a kernel without an initrd");
     }
@@ -110,15 +129,6 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     };
     uint64_t disk_size;
 
-    if (!image_location_folder(order->location) && !image_location_is_url(order->location)) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "the image's location is none of /FOLDER, file:///FOLDER, http://... and "
-                      "https://...");
-    }
-    if (order->profile) {
-        return blob_get(order, "kernel profile", &(struct image_blob){.digest = *order->profile},
-                        &set->profile, ret_refusal);
-    }
     TRY(order_check(order, ret_refusal));
     TRY(order->disk_folder ? disk_get(order, set, ret_refusal)
                            : image_overlay_check(&overlay, ret_refusal));
@@ -143,7 +153,8 @@ enum status image_fetch(const struct image_order *order, struct image_set *ret_s
                         struct refusal *ret_refusal)
 {
     struct image_set set = IMAGE_SET_NONE;
-    enum status status = fetch(order, &set, ret_refusal);
+    enum status status = order->profile ? profile_get(order, &set.profile, ret_refusal)
+                                        : fetch(order, &set, ret_refusal);
 
     if (status != STATUS_OK) {
         image_set_close(&set);

@@ -125,6 +125,19 @@ TEST(orders_share_a_look_and_one_that_comes_again_gets_none)
     assert_int_equal(health->hidden_stop_count, 3);
 }
 
+TEST(a_profile_that_is_not_where_the_image_lies_is_missed_and_no_more)
+{
+    struct health_world *health = *state;
+    const struct health_measured *reading;
+
+    health->manifest.kernel_profile.bytes[0] = 1;
+    health_world_run(health, &in_bios);
+    reading = health_world_measure(health, PROPERTY_RUNTIME);
+    assert_string_equal(reading->findings.text, "no-profile");
+    assert_true(reading->details.size > 0);
+    assert_int_equal(health_world_monitor(health), 0);
+}
+
 /* --- the monitor --- */
 
 TEST(a_monitor_has_its_own_user_the_memory_to_read_and_nothing_else)

@@ -132,6 +132,24 @@ TEST(silent_servers_hold_up_neither_another_launch_nor_a_stop_nor_the_end)
     assert_status(launch_await(fixture, 2), STATUS_CLOSED);
 }
 
+TEST(profiles_that_do_not_come_take_no_launchs_place)
+{
+    struct fixture *fixture = *state;
+    struct launch *waiting = &fixture->launches[1];
+    const struct image_order order = {.profile = &fixture->place->blob.digest,
+                                      .location = waiting->location.text,
+                                      .image_key = view_string("a key")};
+
+    waiting->location = place_url(fixture->place, "silent");
+    for (unsigned i = 0; i < IMAGE_PROFILE_JOBS_MAX; i++) {
+        assert_ok(image_job_start(fixture->jobs, &order, on_done, waiting, &waiting->job));
+    }
+    assert_status(image_job_start(fixture->jobs, &order, on_done, waiting, &waiting->job),
+                  STATUS_BUSY);
+    launch_start(fixture, 0, "plain", "a key");
+    assert_ok(launch_await(fixture, 0));
+}
+
 TEST(a_blob_that_comes_from_another_location_ends_the_wait_for_a_slow_one)
 {
     struct fixture *fixture = *state;
