@@ -10,3 +10,27 @@ LINK_WATCHED_GUEST = tests/support/libwatchedguest.a $(LINK_SCAN) $(LINK_PROFILE
 check_PROGRAMS += tests/system/test_scan
 TESTS += tests/system/test_scan
 tests_system_test_scan_LDADD = $(LINK_WATCHED_GUEST)
+# (LONG_TESTS and TESTS)
+check_PROGRAMS += tests/system/test_scan_honest
+LONG_TESTS += tests/system/test_scan_honest
+tests_system_test_scan_honest_LDADD = $(LINK_WATCHED_GUEST)
+SCAN_HONEST = tests/system/test_scan_honest
+$(SCAN_HONEST).log: TEST_LIMIT_S = 5400
+# --- tests/local.mk
+# A guest of a few pages, for lib/scan.
+check_LIBRARIES += tests/support/libtoyguest.a
+tests_support_libtoyguest_a_SOURCES = tests/support/toy_guest.c tests/support/toy_guest.h
+LINK_TOY_GUEST = tests/support/libtoyguest.a $(LINK_SCAN)
+# --- tests/unit/lib/scan/local.mk
+check_PROGRAMS += tests/unit/lib/scan/test_scan
+TESTS += tests/unit/lib/scan/test_scan
+tests_unit_lib_scan_test_scan_LDADD = $(LINK_TOY_GUEST) $(LINK_TEST)
+# --- tests/property/local.mk
+check_PROGRAMS += tests/property/test_scan_property
+TESTS += tests/property/test_scan_property
+tests_property_test_scan_property_LDADD = $(LINK_TOY_GUEST) $(LINK_TEST)
+# --- fuzz/local.mk
+FUZZ_TARGETS += fuzz/fuzz_scan
+fuzz_fuzz_scan_SOURCES = fuzz/fuzz_scan.c $(FUZZ_DRIVER)
+fuzz_fuzz_scan_LDADD = $(LINK_TOY_GUEST)
+fuzz_fuzz_scan_LDFLAGS = $(FUZZ_LDFLAGS)

@@ -100,9 +100,12 @@ static uint64_t branch_at(const struct copy *copy, size_t offset)
 
 static uint64_t pointer_at(const struct copy *copy, size_t offset)
 {
-    struct reader reader = reader_of((struct view){copy->bytes + offset, copy->size - offset});
+    uint64_t pointer = 0;
 
-    return reader_u64_le(&reader);
+    if (copy->size - offset >= sizeof pointer) {
+        memcpy(&pointer, copy->bytes + offset, sizeof pointer);
+    }
+    return pointer;
 }
 
 /* The first branch or pointer that leads into a module's code, or nobody's. */
@@ -131,6 +134,25 @@ static unsigned call_count(const struct copy *table)
     return count < SYSCALL_COUNT_MAX ? (unsigned)count : SYSCALL_COUNT_MAX;
 }
 
+/* Whether an entry leads to what is no system call, or to one that has another number. */
+static bool is_misled(const struct look *look, const struct copy *table, unsigned number)
+{
+    uint64_t target = pointer_at(table, number * sizeof(uint64_t));
+    struct look_name name = look_name_of(look, target);
+    const char *call = changes_system_call_of(name.text);
+
+    if (!call || strcmp(call, "ni_syscall") == 0) {
+        return !call;
+    }
+    for (unsigned i = 0; i < call_count(table); i++) {
+        if (i != number && pointer_at(table, i * sizeof(uint64_t)) == target &&
+            strcmp(call, syscall_name(i).text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void suspect_table(struct look *look, const struct copy *table, enum suspicion_kind kind)
 {
     bool has_name = false;
@@ -139,7 +161,7 @@ static void suspect_table(struct look *look, const struct copy *table, enum susp
         uint64_t target = pointer_at(table, i * sizeof(uint64_t));
 
         /* Zeroes pad it. */
-        if (target && !look_is_text(look, target)) {
+        if (target && (!look_is_text(look, target) || is_misled(look, table, i))) {
             suspect(look, FOUND_SYSCALL_HOOKED, kind, i, syscall_name(i).text, target);
             has_name = true;
         }

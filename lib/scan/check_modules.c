@@ -10,6 +10,7 @@ enum {
     MODULE_COUNT_MAX = 2048,
     MODULE_PART_COUNT_MAX = 8, /* nodes of the tree */
     MODULE_STATE_LIVE = 0,
+    MODULE_STATE_UNFORMED = 3, /* the kernel shows no module in this state */
     MODULE_ALIGNMENT = 64,
     TREE_DEPTH_MAX = 64,
     SEARCH_SIZE = 4 << 20, /* bytes behind its code in which a module's record is looked for */
@@ -104,6 +105,16 @@ static struct part part_of(struct look *look, bool is_init)
                          at + look_member(look, MEMBER_module_layout_text_size)};
 }
 
+/* A module is unformed when it enters and leaves list and tree. In between it is coming, enters
+ * sysfs, lives, is going, and leaves sysfs. Its memory is freed last. */
+static enum suspicion_kind kind_of(uint32_t state, unsigned views)
+{
+    if (state == MODULE_STATE_LIVE || (views & IN_SYSFS)) {
+        return SUSPICION_FIRM;
+    }
+    return views & IN_LIST ? SUSPICION_EXCUSED : SUSPICION_SLOW;
+}
+
 static void judge(struct look *look, uint64_t module, unsigned views)
 {
     struct owner owner = {.kind = OWNER_MODULE,
@@ -120,9 +131,11 @@ static void judge(struct look *look, uint64_t module, unsigned views)
             look->is_broken = true;
         }
     }
-    if (views != IN_ALL) {
-        look_suspect(look, FOUND_HIDDEN_MODULE,
-                     state == MODULE_STATE_LIVE ? SUSPICION_FIRM : SUSPICION_EXCUSED, module,
+    if (views == IN_ALL && state == MODULE_STATE_UNFORMED) {
+        look_suspect(look, FOUND_HIDDEN_MODULE, SUSPICION_FIRM, module,
+                     "%s, which calls itself unformed", owner.name);
+    } else if (views != IN_ALL) {
+        look_suspect(look, FOUND_HIDDEN_MODULE, kind_of(state, views), module,
                      "%s, missing in:%s%s%s", owner.name, views & IN_LIST ? "" : " list",
                      views & IN_SYSFS ? "" : " sysfs", views & IN_TREE ? "" : " tree");
     }

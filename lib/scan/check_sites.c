@@ -155,11 +155,9 @@ static bool is_overruled(const struct kernel_profile *profile, const struct kern
         if (other.address >= site->address + site->length) {
             break;
         }
-        if (other.address + other.length > site->address && other.kind != site->kind &&
-            (other.kind == SITE_ALTERNATIVE || other.kind == SITE_PARAVIRT ||
-             (is_live(other.kind) && !is_live(site->kind)))) {
-            return !(other.kind == SITE_PARAVIRT && site->kind == SITE_ALTERNATIVE) &&
-                   site->kind != SITE_PARAVIRT;
+        if (other.address + other.length > site->address && site->kind != SITE_ALTERNATIVE &&
+            (other.kind == SITE_ALTERNATIVE || (is_live(other.kind) && !is_live(site->kind)))) {
+            return true;
         }
     }
     return false;

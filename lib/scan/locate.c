@@ -78,14 +78,9 @@ bool locate_again(const struct guest_memory *memory, struct location *location)
     bool has_own = place->facts->has_symbol[SYMBOL_init_top_pgt];
     /* Variables cannot be copied while the kernel runs, so they say where it was loaded. The table
      * of user mode does not have them. */
-    uint64_t anchor =
-        has_own ? place->facts->symbols[SYMBOL_init_top_pgt] : place->profile->image_end - 1;
+    uint64_t anchor = place->facts->symbols[has_own ? SYMBOL_init_top_pgt : SYMBOL_init_task];
     struct guest_mapping mapping = address_space_find(&space, anchor + place->slide);
 
-    if (!mapping.is_present && !has_own) {
-        anchor = place->profile->rodata.end + SLIDE_STEP;
-        mapping = address_space_find(&space, anchor + place->slide);
-    }
     if (!mapping.is_present || (has_own && !copy_top(memory, mapping.physical, location))) {
         return false;
     }

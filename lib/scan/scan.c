@@ -26,8 +26,8 @@ _Static_assert(SHORT_PAUSE_MS *SUSPICION_FIRM_LOOKS +
 enum check {
     MODULES,
     GENERATED,
-    EXECUTABLE,
     PROBES,
+    EXECUTABLE,
     CODE,
     GATES,
     CPUS,
@@ -42,8 +42,8 @@ static const struct {
 } checks[CHECK_COUNT] = {
     [MODULES] = {"modules", check_modules, true},
     [GENERATED] = {"generated code", check_generated_code, true},
-    [EXECUTABLE] = {"executable pages", check_executable, true},
     [PROBES] = {"kprobes", check_probes, true},
+    [EXECUTABLE] = {"executable pages", check_executable, true},
     [CODE] = {"code", check_code, false},
     [GATES] = {"interrupt gates", check_gates, false},
     [CPUS] = {"registers", check_cpus, false},
@@ -201,11 +201,15 @@ static bool is_pending(const struct scanner *scanner, enum check check)
 static void run_check(struct scanner *scanner, struct look *look, enum check check)
 {
     struct sighting *sighting = look->sighting;
+    /* What has no end in one check leaves steps for the others. */
+    uint64_t reserve = check == CHECK_COUNT - 1 ? 0 : look->steps_left / 2;
 
     memset(sighting, 0, sizeof *sighting);
     look->is_broken = false;
     look->lacks = NULL;
+    look->steps_left -= reserve;
     checks[check].run(look);
+    look->steps_left += reserve;
     if (look_has_failed(look)) {
         memset(sighting, 0, sizeof *sighting);
         if (look->lacks) {
