@@ -41,6 +41,7 @@ static void on_event(void *argument, const char *name, UNUSED const struct qmp_v
     struct health_world *health = argument;
     const bool is_hidden = entry_health_event(health->entry, name);
 
+    health->was_reset |= strcmp(name, "RESET") == 0;
     if (strcmp(name, "STOP") == 0) {
         ++*(is_hidden ? &health->hidden_stop_count : &health->stop_count);
     }
@@ -248,5 +249,15 @@ const struct health_measured *health_world_await_boot(struct health_world *healt
 
 pid_t health_world_monitor(const struct health_world *health)
 {
-    return process_child_named(health->world->node.launcher, "(tccp-monitor)");
+    char command[64];
+    FILE *output;
+    int pid = 0;
+
+    (void)snprintf(command, sizeof command, "pgrep -nxP %d tccp-monitor",
+                   (int)health->world->node.launcher);
+    output = popen(command, "r");
+    assert_non_null(output);
+    (void)!fscanf(output, "%d", &pid);
+    (void)pclose(output);
+    return pid;
 }

@@ -20,6 +20,7 @@ struct health_world {
     unsigned answer_count;
     struct bytes answer;
     struct health_measurement measurement;
+    bool was_reset;
     unsigned stop_count;        /* that the rest of the agent heard of */
     unsigned hidden_stop_count; /* and that it did not */
 };
@@ -49,7 +50,7 @@ const struct health_measured *health_world_measure(struct health_world *health,
                                                    enum health_property property);
 /* Asks for runtime-integrity until the guest has booted. */
 const struct health_measured *health_world_await_boot(struct health_world *health);
-/* 0: there is none. */
+/* The newest; 0: there is none. */
 pid_t health_world_monitor(const struct health_world *health);
 
 #endif

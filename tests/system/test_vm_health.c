@@ -386,6 +386,29 @@ TEST(resets_are_counted_whichever_agent_is_there)
     assert_status(node_ask(&world->node, LAUNCHER_MONITOR, &(struct digest){{9}}), STATUS_REFUSED);
 }
 
+TEST(what_was_seen_across_a_reset_or_a_pause_does_not_count)
+{
+    struct health_world *health = *state;
+    struct world *world = health->world;
+    const pid_t pid = run_with_monitor(health);
+    struct health_order order = health_world_order(health, PROPERTY_RUNTIME);
+
+    expect_stopped(health, pid);
+    health_world_send(health, &order);
+    health->was_reset = false;
+    node_guest_command(&world->vm, "system_reset", NULL);
+    loop_wait(&world->loop, &health->was_reset, NODE_PATIENCE_MS);
+    assert_int_equal(kill(pid, SIGCONT), 0);
+    assert_string_equal(health_world_await(health, &order, PROPERTY_RUNTIME)->findings.text,
+                        "booting");
+
+    order = health_world_order(health, PROPERTY_MEMORY);
+    health_world_send(health, &order);
+    health->entry->record.state = RECORD_PREPARED;
+    assert_string_equal(health_world_await(health, &order, PROPERTY_MEMORY)->findings.text,
+                        "not-running");
+}
+
 /* --- the host --- */
 
 /* A child of the test that ends with it. */
@@ -453,6 +476,8 @@ TEST(a_cpu_that_shares_its_core_with_a_stronger_load_is_seen_to_starve)
     CPU_ZERO(&cores);
     CPU_SET((size_t)core, &cores);
     while (load == 0) {
+        /* As QEMU is: a kernel may share the time among sessions first. */
+        (void)setsid();
         (void)sched_setaffinity(0, sizeof cores, &cores);
     }
     do {
