@@ -1,6 +1,6 @@
 /*
  * Internal to the core: what becomes of a VM when its node is found bad, that is quarantined or
- * revoked, or when it is unhealthy itself (docs/PROTOCOL.md, sections 5 and 14). The customer's
+ * revoked, or when it is unhealthy itself (docs/PROTOCOL.md, sections 5 and 6). The customer's
  * policy says it; it is derived from the state and holds as long as the state says so.
  */
 #ifndef TCCP_CORE_RESPONSES_H

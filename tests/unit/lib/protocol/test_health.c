@@ -1,5 +1,5 @@
 /* Measurements and reports of a VM's health: what is refused on each leg (docs/PROTOCOL.md,
- * section 14). */
+ * section 6). */
 #include "lib/protocol/health_message.h"
 #include "lib/protocol/health_report.h"
 #include "tests/support/vm.h"

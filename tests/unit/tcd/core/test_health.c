@@ -1,4 +1,4 @@
-/* Subscriptions, verdicts and responses in the state (docs/PROTOCOL.md, section 14). */
+/* Subscriptions, verdicts and responses in the state (docs/PROTOCOL.md, section 6). */
 #include "lib/perimeter/era.h"
 #include "tcd/core/health.h"
 #include "tcd/core/pending.h"
