@@ -54,12 +54,21 @@ enum status policy_require(struct launch_policy *policy, const char *text,
     if (!typed_is_valid(TYPED_ASCII, text, &fault)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "%s", fault.text);
     }
+    for (enum host_trait trait = 0; trait < TRAIT_COUNT; trait++) {
+        if (strcasecmp(text, host_trait_name(trait)) == 0) {
+            policy->health.host_traits |= 1U << trait;
+            return STATUS_OK;
+        }
+    }
     if (policy->rule_count == POLICY_RULE_COUNT_MAX) {
         return refuse(ret_refusal, REFUSAL_LIMIT, "more than %d requirements",
                       POLICY_RULE_COUNT_MAX);
     }
     if (!at || !text_copy(rule.key, text, (size_t)(at - text))) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "key=value is expected, not %.100s", text);
+        return refuse(
+            ret_refusal, REFUSAL_MALFORMED,
+            "key=value is expected, not %.100s (or secure-boot, hardware-tpm, memory-isolation)",
+            text);
     }
     do {
         size_t length = strcspn(++at, ",");

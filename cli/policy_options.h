@@ -29,7 +29,7 @@
 enum exit_code policy_read(const struct cli *cli, const struct launch_policy *former,
                            struct launch_policy *ret_policy, bool *ret_names_restart);
 
-/* Adds "key=value,value". Pure. REFUSAL_MALFORMED, REFUSAL_LIMIT. */
+/* Adds "key=value,value", or the name of a host's trait. Pure. REFUSAL_MALFORMED, REFUSAL_LIMIT. */
 WARN_UNUSED enum status policy_require(struct launch_policy *policy, const char *text,
                                        struct refusal *ret_refusal);
 

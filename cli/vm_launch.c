@@ -493,6 +493,60 @@ static enum exit_code launched_show(const struct cli *cli, const struct vm_launc
     return output_object(cli, object, columns);
 }
 
+/* --- a dry run: the same ticket and request, of which nothing is kept --- */
+
+static enum exit_code places_show(const struct cli *cli, const Tccp__LaunchPlaces *places)
+{
+    static const struct column columns[] = {
+        {"NODES", "node_count", 0},
+        {"WOULD DO", "would_do", 0},
+        {"WHY NOT", "reason", 0},
+        {NULL, NULL, 0},
+    };
+    OWN(value) struct value *list = value_list();
+    enum exit_code exit_code;
+
+    for (size_t i = 0; i <= places->n_objections; i++) {
+        const Tccp__LaunchObjection *objection = i > 0 ? places->objections[i - 1] : NULL;
+        struct value *row = value_object();
+
+        value_set_number(row, "node_count", objection ? objection->node_count : places->node_count);
+        value_set_bool(row, "would_do", !objection);
+        value_set_string(row, "reason", objection ? objection->reason : NULL);
+        value_add(list, row);
+    }
+    exit_code = output_list(cli, list, columns);
+    note(cli, "nothing was launched%s", places->node_count ? "" : ", and no node would take it");
+    return exit_code == EXIT_DONE && places->node_count == 0 ? EXIT_FAILED : exit_code;
+}
+
+static enum exit_code dry_run(const struct cli *cli, struct vm_launch *launch)
+{
+    static const char what[] = "try the launch";
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmLaunch message = TCCP__VM_LAUNCH__INIT;
+    enum exit_code exit_code = name_check(cli, launch);
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    status = record_make(cli, launch);
+    if (status != STATUS_OK) {
+        return report_status(cli, "seal the ticket", status);
+    }
+    message.request = protobuf_data(bytes_view(&launch->record.request));
+    message.node = protobuf_string(option_value(cli, "node") ?: "");
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH_CHECK;
+    request.vm_launch_check = &message;
+    exit_code = session_ask(launch->session, SESSION_READ, what, &request, &response);
+    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_LAUNCH_PLACES) {
+        return report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
+    }
+    return exit_code == EXIT_DONE ? places_show(cli, response->launch_places) : exit_code;
+}
+
 static enum exit_code launch_run(struct cli *cli, struct cli_session *session, bool is_backup)
 {
     OWN(vm_launch)
@@ -503,6 +557,9 @@ static enum exit_code launch_run(struct cli *cli, struct cli_session *session, b
 
     if (exit_code == EXIT_DONE) {
         exit_code = begin(cli, &launch);
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "dry-run")) {
+        return dry_run(cli, &launch);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = record_begin(cli, &launch);

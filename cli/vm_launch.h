@@ -17,6 +17,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
 #define NAME_OPTION \
     {"name", 0, "NAME", "the VM's name among the customer's own: letters, digits, - _ . @"}
 #define AGAIN_OPTION {"again", 0, NULL, "ask for the same launch again, as DIR/NAME.launch has it"}
+#define DRY_RUN_OPTION {"dry-run", 0, NULL, "launch nothing: show how many nodes would do, and why others would not"}
 #define KEY_FILE_OPTION {"key-file", 0, "FILE", "the image's key (vm.key beside the image)"}
 #define LAUNCH_OPTIONS \
     {"network", 0, "NETWORK", "a card on this network; may be repeated, up to 8 times"}, \
@@ -29,7 +30,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"ephemeral", 0, NULL, "its disk does not last: each start begins from the image"}, \
     {"node", 0, "NODE", "on this node; without it the coordinator picks one"}, \
     {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"}, \
-    {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; may be repeated"}, \
+    {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; or secure-boot, hardware-tpm, memory-isolation; may be repeated"}, \
     {"on-lost-lease", 0, "ACTION", "pause or stop, when the node lost its lease (pause)"}, \
     {"on-quarantine", 0, "ACTION", \
      "fence, pause, stop or migrate, when the node is found bad (fence: on-lost-lease, then)"}, \

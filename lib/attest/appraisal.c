@@ -284,6 +284,7 @@ static enum status quote_appraise(const struct evidence_view *evidence,
         status = status == STATUS_OK ? files : status;
     }
     TRY(status);
+    appraisal->has_secure_boot = !keeps_verdict && accepted_by && accepted_by->has_secure_boot;
     boot->references = keeps_verdict
                            ? inputs->previous->references
                            : reference_list_digest(&inputs->references.enforced, accepted_by);

@@ -3,6 +3,7 @@
 #include "lib/attest/ek_x509.h"
 
 #include <string.h>
+#include <strings.h>
 
 /* TCG EK Credential Profile. */
 #define OID_EK_CERTIFICATE "2.23.133.8.1"
@@ -32,21 +33,50 @@ static bool has_ek_usage(X509 *certificate)
     return found;
 }
 
-/* The directory name in the subject alternative name has a text for this attribute. */
-static bool name_has(const X509_NAME *name, const char *oid)
+/* The text that a directory name has for this attribute; empty where it has none. */
+static struct view name_text(const X509_NAME *name, const char *oid)
 {
     for (int i = 0; i < X509_NAME_entry_count(name); i++) {
         const X509_NAME_ENTRY *entry = X509_NAME_get_entry(name, i);
+        const ASN1_STRING *text = X509_NAME_ENTRY_get_data(entry);
 
-        if (oid_is(X509_NAME_ENTRY_get_object(entry), oid) &&
-            ASN1_STRING_length(X509_NAME_ENTRY_get_data(entry)) > 0) {
+        if (oid_is(X509_NAME_ENTRY_get_object(entry), oid) && ASN1_STRING_length(text) > 0) {
+            return (struct view){ASN1_STRING_get0_data(text), (size_t)ASN1_STRING_length(text)};
+        }
+    }
+    return (struct view){0};
+}
+
+static bool is_of_tpm(const X509_NAME *name)
+{
+    return name_text(name, OID_TPM_MANUFACTURER).size > 0 &&
+           name_text(name, OID_TPM_MODEL).size > 0 && name_text(name, OID_TPM_VERSION).size > 0;
+}
+
+/* By the TCG's Vendor ID Registry: four characters, in hexadecimal. */
+static bool is_of_chip(const X509_NAME *name)
+{
+    static const char makers[][sizeof "id:00000000"] = {
+        "id:414D4400", /* AMD */
+        "id:41544D4C", /* Atmel */
+        "id:49465800", /* Infineon */
+        "id:494E5443", /* Intel */
+        "id:4E544300", /* Nuvoton */
+        "id:4E545A00", /* Nationz */
+        "id:53544D20", /* STMicroelectronics */
+    };
+    const struct view maker = name_text(name, OID_TPM_MANUFACTURER);
+
+    for (size_t i = 0; i < ARRAY_SIZE(makers) && maker.size == sizeof *makers - 1; i++) {
+        if (strncasecmp((const char *)maker.data, makers[i], maker.size) == 0) {
             return true;
         }
     }
     return false;
 }
 
-static bool names_tpm(X509 *certificate)
+/* Is a directory name in the subject alternative name so? */
+static bool has_name(X509 *certificate, bool (*is_so)(const X509_NAME *name))
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     bool found = false;
@@ -54,13 +84,19 @@ static bool names_tpm(X509 *certificate)
     for (int i = 0; names && i < sk_GENERAL_NAME_num(names); i++) {
         const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
 
-        found |= name->type == GEN_DIRNAME &&
-                 name_has(name->d.directoryName, OID_TPM_MANUFACTURER) &&
-                 name_has(name->d.directoryName, OID_TPM_MODEL) &&
-                 name_has(name->d.directoryName, OID_TPM_VERSION);
+        found |= name->type == GEN_DIRNAME && is_so(name->d.directoryName);
     }
     GENERAL_NAMES_free(names);
     return found;
+}
+
+bool ek_certificate_is_of_chip(struct view der)
+{
+    OWN_X509 X509 *certificate = ek_x509_of(der);
+    const bool is = certificate && has_name(certificate, is_of_chip);
+
+    ERR_clear_error();
+    return is;
 }
 
 static enum status extensions_check(X509 *certificate, const struct tpm_public *ek,
@@ -81,7 +117,7 @@ static enum status extensions_check(X509 *certificate, const struct tpm_public *
     if (!(usage & needed) || (usage & (KU_KEY_CERT_SIGN | KU_CRL_SIGN))) {
         return refuse(refusal, REFUSAL_EK_CERTIFICATE, "key usage 0x%x", usage);
     }
-    if (!names_tpm(certificate)) {
+    if (!has_name(certificate, is_of_tpm)) {
         return refuse(refusal, REFUSAL_EK_CERTIFICATE,
                       "manufacturer, model or version of the TPM is missing");
     }

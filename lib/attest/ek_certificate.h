@@ -74,6 +74,11 @@ WARN_UNUSED enum status ek_certificate_check(struct view certificate, struct vie
                                              uint64_t *ret_not_after_s,
                                              struct refusal *ret_refusal);
 
+/* Of one that was checked: it names a maker whose TPMs are all chips, or firmware in chips. Those
+ * who make virtual ones under the same name, as IBM, Google and Microsoft do, are not among them.
+ */
+bool ek_certificate_is_of_chip(struct view certificate);
+
 /* --- for who puts together what is to be checked; nothing is verified here --- */
 
 /* Of the key in a certificate: `type`, and `rsa` or `ecc`. False for a CA, and for what can be no

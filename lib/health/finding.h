@@ -22,6 +22,7 @@ enum finding_weight {
     X(NO_ANSWER, "no-answer", UNKNOWN, "its node has not answered")                                \
     X(NODE_TOO_OLD, "node-too-old", UNKNOWN, "its node's software cannot measure this")            \
     X(NODE_NOT_GOOD, "node-not-good", BAD, "its node does not prove approved software any more")   \
+    X(NODE_UNFIT, "node-unfit", BAD, "its node is not as its policy requires any more")            \
     X(NODE_NOT_BELIEVED, "node-not-believed", UNKNOWN, "its node is not trusted to measure it")    \
     X(KERNEL_MOVED, "kernel-moved", UNKNOWN,                                                       \
       "its kernel was replaced without a reset, as by kexec")                                      \

@@ -18,7 +18,7 @@ const char *health_response_name(enum health_response response)
 bool health_policy_is_empty(const struct health_policy *policy)
 {
     return !policy->rule_count && !policy->period_s && !policy->cpu_percent &&
-           !policy->forbids_tracing && !policy->counts_unknown;
+           !policy->forbids_tracing && !policy->counts_unknown && !policy->host_traits;
 }
 
 static const char *rule_fault(const struct health_rule *rule, bool may_migrate)
@@ -42,7 +42,7 @@ const char *health_policy_fault(const struct health_policy *policy, bool may_mig
     const char *fault = NULL;
 
     if (policy->rule_count > HEALTH_RULE_COUNT_MAX || policy->period_s > HEALTH_PERIOD_MAX_S ||
-        policy->cpu_percent > 100) {
+        policy->cpu_percent > 100 || policy->host_traits > TRAITS_ALL) {
         return "a number about its health is too large";
     }
     for (unsigned i = 0; i < policy->rule_count && !fault; i++) {

@@ -3,6 +3,7 @@
 #ifndef TCCP_HEALTH_HEALTH_POLICY_H
 #define TCCP_HEALTH_HEALTH_POLICY_H
 
+#include "lib/health/host_trait.h"
 #include "lib/health/property.h"
 
 #include <stdint.h>
@@ -39,7 +40,8 @@ struct health_policy {
     uint32_t period_s;    /* at which properties with a rule are looked at; 0: the default */
     uint32_t cpu_percent; /* below which cpu-availability is unhealthy; 0: the default */
     bool forbids_tracing;
-    bool counts_unknown; /* as a bad verdict, for the rules */
+    bool counts_unknown;  /* as a bad verdict, for the rules */
+    uint32_t host_traits; /* that its node has to have */
 };
 
 bool health_policy_is_empty(const struct health_policy *policy);

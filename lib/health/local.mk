@@ -4,6 +4,7 @@ lib_health_libhealth_a_SOURCES = \
 	%D%/finding.c %D%/finding.h \
 	%D%/finding_names.c %D%/finding_names.h \
 	%D%/health_policy.c %D%/health_policy.h \
+	%D%/host_trait.h \
 	%D%/property.c %D%/property.h \
 	%D%/verdict.c %D%/verdict.h
 LINK_HEALTH = lib/health/libhealth.a $(LINK_BASE)

@@ -57,6 +57,7 @@ static Tccp__HealthPolicy *write_health(const struct health_policy *health,
     room->policy.cpu_percent = health->cpu_percent;
     room->policy.forbids_tracing = health->forbids_tracing;
     room->policy.counts_unknown = health->counts_unknown;
+    room->policy.host_traits = health->host_traits;
     return health_policy_is_empty(health) ? NULL : &room->policy;
 }
 
@@ -76,6 +77,7 @@ static bool read_health(const Tccp__HealthPolicy *message, struct health_policy 
     health->cpu_percent = message->cpu_percent;
     health->forbids_tracing = message->forbids_tracing;
     health->counts_unknown = message->counts_unknown;
+    health->host_traits = message->host_traits;
     return !health_policy_is_empty(health);
 }
 

@@ -159,6 +159,7 @@ struct registration_facts {
     const char *name; /* of the node or member in the manifest */
     struct tpm_name ek_name, ak_name;
     uint64_t ek_not_after_s;          /* ek_certificate_check() */
+    bool has_tpm_chip;                /* ek_certificate_is_of_chip() */
     struct view ak_public;            /* TPMT_PUBLIC, for the renewals' quotes */
     struct key_pair_view trusted_key; /* TK */
     uint8_t nonce[NONCE_SIZE];        /* n_TC */

@@ -89,6 +89,45 @@ static enum status launch_without_place(struct launch *launch,
     return STATUS_REFUSED;
 }
 
+static bool is_check(const struct admin_call *call)
+{
+    return call->request->kind_case == TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH_CHECK;
+}
+
+/* In the place of the launch. Ends it where that is STATUS_OK. */
+static enum status launch_show_places(struct launch *launch, struct refusal *ret_refusal)
+{
+    const struct registry *registry = tcd_registry(launch->call->session->tcd);
+    const struct placement_demand demand = placement_demand_of_launch(&launch->command);
+    const char *wanted = launch->call->request->vm_launch->node;
+    const struct node *only = registry_node_by_name(registry, wanted);
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__LaunchPlaces places = TCCP__LAUNCH_PLACES__INIT;
+    Tccp__LaunchObjection items[OBJECTION_COUNT], *pointers[OBJECTION_COUNT];
+    struct placement_group groups[OBJECTION_COUNT];
+
+    if (*wanted && !only) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "node %s", wanted);
+    }
+    TRY(vm_check_admission(registry, &launch->command, ret_refusal));
+    placement_survey(registry, &demand, only, groups);
+    for (unsigned i = OBJECTION_NONE + 1; i < OBJECTION_COUNT; i++) {
+        if (groups[i].count > 0) {
+            tccp__launch_objection__init(&items[i]);
+            items[i].reason = groups[i].reason;
+            items[i].node_count = groups[i].count;
+            pointers[places.n_objections++] = &items[i];
+        }
+    }
+    places.node_count = groups[OBJECTION_NONE].count;
+    places.objections = pointers;
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_LAUNCH_PLACES;
+    response.launch_places = &places;
+    admin_answer(launch->call, &response);
+    launch_free(launch);
+    return STATUS_OK;
+}
+
 static enum status launch_place(struct launch *launch, struct refusal *ret_refusal)
 {
     const struct admin_session *session = launch->call->session;
@@ -232,8 +271,6 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     }
     command->kind = COMMAND_LAUNCH_AUTHORIZED;
     command->actor = call->session->key_id;
-    command->session = id->session;
-    command->number = id->number;
     command->launch_authorized.vm = launch->vm;
     (void)snprintf(command->launch_authorized.name.text,
                    sizeof command->launch_authorized.name.text, "%s", launch->request.name);
@@ -245,6 +282,11 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
     command->launch_authorized.vcpu_count = machine.vcpus;
     command->launch_authorized.memory_size = machine.memory_mib * IMAGE_MEMORY_UNIT;
+    if (is_check(call)) {
+        return launch_show_places(launch, ret_refusal);
+    }
+    command->session = id->session;
+    command->number = id->number;
     return launch_place(launch, ret_refusal);
 }
 
@@ -278,7 +320,7 @@ void admin_vm_launch(struct admin_call *call)
     if (status == STATUS_OK && !tcd_leads(tcd)) {
         status = STATUS_NOT_LEADER;
     }
-    if (status == STATUS_OK && (!id || id->session == 0 || id->number == 0)) {
+    if (status == STATUS_OK && !is_check(call) && (!id || id->session == 0 || id->number == 0)) {
         status = refuse(&refusal, REFUSAL_MALFORMED, "a change without a request id");
     }
     if (status == STATUS_OK) {

@@ -83,10 +83,14 @@ static void fill_node(const struct tcd *tcd, Tccp__NodeStatus *item, const struc
 /* In a list of all nodes: so many names of their networks, which leaves room for the rest. */
 enum { LISTED_NETWORK_COUNT_MAX = 20000 };
 
-/* names: room for FIRMWARE_COUNT, and for the node's networks where they are wanted. */
-static void fill_guests(Tccp__NodeStatus *item, const struct host_resources *host,
-                        bool with_networks, char **names)
+enum { FIXED_NAME_COUNT = FIRMWARE_COUNT + TRAIT_COUNT };
+
+/* names: room for FIXED_NAME_COUNT, and for the node's networks where they are wanted. */
+static void fill_guests(Tccp__NodeStatus *item, const struct node *node, bool with_networks,
+                        char **names)
 {
+    const struct host_resources *host = &node->host;
+
     item->guest_version = host->guest_version;
     item->cpu_level = protobuf_string(host->cpu_level ? cpu_level_name(host->cpu_level) : "");
     item->firmwares = names;
@@ -95,7 +99,13 @@ static void fill_guests(Tccp__NodeStatus *item, const struct host_resources *hos
             item->firmwares[item->n_firmwares++] = protobuf_string(guest_firmware_name(firmware));
         }
     }
-    item->networks = names + item->n_firmwares;
+    item->traits = names + item->n_firmwares;
+    for (enum host_trait trait = 0; trait < TRAIT_COUNT; trait++) {
+        if (node_traits(node) & 1U << trait) {
+            item->traits[item->n_traits++] = protobuf_string(host_trait_name(trait));
+        }
+    }
+    item->networks = item->traits + item->n_traits;
     for (; with_networks && item->n_networks < host->network_count; item->n_networks++) {
         item->networks[item->n_networks] = protobuf_string(host->networks[item->n_networks].text);
     }
@@ -129,7 +139,7 @@ void admin_nodes_list(struct admin_call *call)
 
     count(registry, &node_count, &attribute_count, &network_count);
     network_count = network_count <= LISTED_NETWORK_COUNT_MAX ? network_count : 0;
-    if (!admin_list_make(call, node_count * FIRMWARE_COUNT + network_count, sizeof(char *),
+    if (!admin_list_make(call, node_count * FIXED_NAME_COUNT + network_count, sizeof(char *),
                          &names) ||
         !admin_list_make(call, node_count, sizeof *items, &list) ||
         !admin_list_make(call, attribute_count, sizeof(Tccp__Attribute), &attributes)) {
@@ -142,8 +152,8 @@ void admin_nodes_list(struct admin_call *call)
         fill_node(tcd, &items[i], node, (Tccp__Attribute *)attributes.items + used,
                   (Tccp__Attribute **)attributes.pointers + used);
         used += node->attribute_count;
-        fill_guests(&items[i], &node->host, network_count > 0, (char **)names.items + named);
-        named += items[i].n_firmwares + items[i].n_networks;
+        fill_guests(&items[i], node, network_count > 0, (char **)names.items + named);
+        named += items[i].n_firmwares + items[i].n_traits + items[i].n_networks;
     }
     reply.n_nodes = node_count;
     reply.nodes = (Tccp__NodeStatus **)list.pointers;
@@ -227,7 +237,7 @@ void admin_node_get(struct admin_call *call)
     const char *name = call->request->node_get->node;
     const struct node *node = find_node(tcd_registry(tcd), name);
     Tccp__Attribute attributes[CORE_ATTRIBUTE_COUNT_MAX], *pointers[CORE_ATTRIBUTE_COUNT_MAX];
-    char *names[FIRMWARE_COUNT + CORE_HOST_NETWORK_COUNT_MAX];
+    char *names[FIXED_NAME_COUNT + CORE_HOST_NETWORK_COUNT_MAX];
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__NodeDetail detail = TCCP__NODE_DETAIL__INIT;
     Tccp__NodeStatus status;
@@ -242,7 +252,7 @@ void admin_node_get(struct admin_call *call)
         return;
     }
     fill_node(tcd, &status, node, attributes, pointers);
-    fill_guests(&status, &node->host, true, names);
+    fill_guests(&status, node, true, names);
     detail.status = &status;
     detail.detail = protobuf_string(node->detail);
     detail.finding = fill_finding(&finding, &node->finding);

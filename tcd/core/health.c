@@ -262,6 +262,19 @@ static void take(struct registry *registry, struct vm *vm, const struct health_j
     }
 }
 
+/* What one VM has met there, others that require isolation are spared. */
+static void blame_node(struct registry *registry, const struct vm *vm,
+                       const struct health_item *item)
+{
+    struct node *node = node_find(registry, vm->owner.node);
+
+    if (item->property == PROPERTY_MEMORY && item->result.verdict == VERDICT_UNHEALTHY &&
+        !node->registration.failed_isolation) {
+        node->registration.failed_isolation = true;
+        digest_touch_node(registry, node);
+    }
+}
+
 /* A node speaks of its own VMs only, and only while it is believed. */
 static enum refusal_code check_witness(struct registry *registry, const struct vm *vm,
                                        const struct health_judgement *judgement)
@@ -299,6 +312,7 @@ enum refusal_code health_judge(struct registry *registry, const struct command *
     }
     for (unsigned i = 0; i < judgement->count; i++) {
         take(registry, vm, judgement, &judgement->items[i]);
+        blame_node(registry, vm, &judgement->items[i]);
     }
     if (judgement->baseline.start_generation != 0) {
         vm->health.baseline = judgement->baseline;

@@ -68,6 +68,9 @@ static const struct {
     {&tccp__log__host_resources__descriptor, 20 /* health_version */, 5},
     {&tccp__log__vm_policy__descriptor, 10 /* health */, 5},
     {&tccp__log__vm_record__descriptor, 50 /* health */, 5},
+    {&tccp__log__node_registered__descriptor, 20 /* traits */, 5},
+    {&tccp__log__node_record__descriptor, 60 /* traits */, 5},
+    {&tccp__log__node_record__descriptor, 61 /* failed_isolation */, 5},
 };
 
 uint32_t level_of(const void *descriptor, uint32_t number)

@@ -69,9 +69,17 @@ static bool rule_holds(const struct node *node, const struct policy_rule *rule)
     return false;
 }
 
+uint32_t node_traits(const struct node *node)
+{
+    const struct registration *registration = &node->registration;
+
+    return registration->traits | (registration->failed_isolation ? 0 : 1U << TRAIT_ISOLATION);
+}
+
 enum refusal_code placement_allows(const struct node *node, const struct launch_policy *policy)
 {
-    if (policy->needs_host_profile && !node->host_profile) {
+    if ((policy->needs_host_profile && !node->host_profile) ||
+        (policy->health.host_traits & ~node_traits(node)) != 0) {
         return REFUSAL_NO_PLACEMENT;
     }
     for (unsigned i = 0; i < policy->rule_count; i++) {
@@ -296,9 +304,8 @@ static void note_objector(struct objectors *objectors, const struct node *node, 
     }
 }
 
-static void write_objectors(struct writer *writer, const struct placement_demand *demand,
-                            enum objection objection, const struct objectors *objectors,
-                            bool names_nodes)
+static void write_objection(struct writer *writer, const struct placement_demand *demand,
+                            enum objection objection, const struct objectors *objectors)
 {
     static const char *const words[OBJECTION_COUNT] = {
         [OBJECTION_DISK_ELSEWHERE] = "not the node that holds its disk",
@@ -331,6 +338,11 @@ static void write_objectors(struct writer *writer, const struct placement_demand
         writer_format(writer, " %s%s", lacking_network(&objectors->first->host, demand),
                       objectors->count > 1 && demand->network_count > 1 ? ", or another" : "");
     }
+}
+
+static void write_objectors(struct writer *writer, const struct objectors *objectors,
+                            bool names_nodes)
+{
     if (!names_nodes) {
         writer_format(writer, ": %u node%s", objectors->count, objectors->count == 1 ? "" : "s");
         return;
@@ -341,14 +353,11 @@ static void write_objectors(struct writer *writer, const struct placement_demand
     }
 }
 
-struct placement_reasons placement_reasons(const struct registry *registry,
-                                           const struct placement_demand *demand,
-                                           const struct node *only, uint64_t besides,
-                                           bool names_nodes)
+/* objectors: all zeroes. */
+static void find_objectors(const struct registry *registry, const struct placement_demand *demand,
+                           const struct node *only, uint64_t besides,
+                           struct objectors objectors[OBJECTION_COUNT])
 {
-    struct objectors objectors[OBJECTION_COUNT] = {{0}};
-    struct placement_reasons reasons = {""};
-    OWN(writer) struct writer writer = writer_new(sizeof reasons.text * OBJECTION_COUNT);
     const struct node *node;
     size_t cursor = 0;
 
@@ -361,12 +370,47 @@ struct placement_reasons placement_reasons(const struct registry *registry,
                                                             : placement_memory_left(node));
         }
     }
+}
+
+static void text_of(const struct writer *writer, size_t size, char *ret_text)
+{
+    (void)snprintf(ret_text, size, "%.*s", (int)writer->size,
+                   writer->size ? (const char *)writer->data : "");
+}
+
+void placement_survey(const struct registry *registry, const struct placement_demand *demand,
+                      const struct node *only, struct placement_group ret_groups[OBJECTION_COUNT])
+{
+    struct objectors objectors[OBJECTION_COUNT] = {{0}};
+
+    find_objectors(registry, demand, only, 0, objectors);
+    for (unsigned i = 0; i < OBJECTION_COUNT; i++) {
+        OWN(writer) struct writer writer = writer_new(CORE_DETAIL_LENGTH_MAX);
+
+        if (i != OBJECTION_NONE && objectors[i].count > 0) {
+            write_objection(&writer, demand, (enum objection)i, &objectors[i]);
+        }
+        ret_groups[i].count = objectors[i].count;
+        text_of(&writer, sizeof ret_groups[i].reason, ret_groups[i].reason);
+    }
+}
+
+struct placement_reasons placement_reasons(const struct registry *registry,
+                                           const struct placement_demand *demand,
+                                           const struct node *only, uint64_t besides,
+                                           bool names_nodes)
+{
+    struct objectors objectors[OBJECTION_COUNT] = {{0}};
+    struct placement_reasons reasons = {""};
+    OWN(writer) struct writer writer = writer_new(sizeof reasons.text * OBJECTION_COUNT);
+
+    find_objectors(registry, demand, only, besides, objectors);
     for (unsigned i = OBJECTION_COUNT - 1; i > OBJECTION_NONE; i--) {
         if (objectors[i].count > 0) {
-            write_objectors(&writer, demand, (enum objection)i, &objectors[i], names_nodes);
+            write_objection(&writer, demand, (enum objection)i, &objectors[i]);
+            write_objectors(&writer, &objectors[i], names_nodes);
         }
     }
-    (void)snprintf(reasons.text, sizeof reasons.text, "%.*s", (int)writer.size,
-                   writer.size ? (const char *)writer.data : "");
+    text_of(&writer, sizeof reasons.text, reasons.text);
     return reasons;
 }

@@ -85,4 +85,12 @@ struct placement_reasons placement_reasons(const struct registry *registry,
                                            const struct node *only, uint64_t besides,
                                            bool names_nodes);
 
+/* The same in parts: how many nodes have each objection, or none. */
+struct placement_group {
+    unsigned count;
+    char reason[160];
+};
+void placement_survey(const struct registry *registry, const struct placement_demand *demand,
+                      const struct node *only, struct placement_group ret_groups[OBJECTION_COUNT]);
+
 #endif

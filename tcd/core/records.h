@@ -106,6 +106,8 @@ struct registration {
     struct boot_counters boot;
     uint64_t firmware_version;
     uint64_t ek_not_after_s; /* 0: not known */
+    uint32_t traits;         /* that its evidence has shown */
+    bool failed_isolation;   /* by a verdict on one of its VMs */
     struct appraisal_progress progress;
     struct digest evidence;
     uint64_t registered_at_s, renewed_at_s;
@@ -137,6 +139,8 @@ struct node {
     uint64_t disk_taken;   /* bytes, by local disks, snapshots and leftovers of VMs not deleted */
 };
 enum node_state node_state(const struct node *node);
+/* Bits of enum host_trait. */
+uint32_t node_traits(const struct node *node);
 
 enum { NETWORK_CARD_COUNT_MAX = 0xffffff }; /* three bytes of a MAC, and never zero */
 

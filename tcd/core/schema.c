@@ -230,7 +230,8 @@ static LAYOUT(health_policy, struct health_policy,
     VALUE(period_s, period_s),
     VALUE(cpu_percent, cpu_percent),
     VALUE(forbids_tracing, forbids_tracing),
-    VALUE(counts_unknown, counts_unknown));
+    VALUE(counts_unknown, counts_unknown),
+    VALUE(host_traits, host_traits));
 
 static LAYOUT(health_result, struct health_result,
     VERDICT(verdict, verdict),
@@ -368,7 +369,8 @@ BODY(NODE_REGISTERED, node_registered,
     VALUE(firmware_version, node_registered.firmware_version),
     OPTIONAL_PART(progress, node_registered.progress, appraisal_progress, NULL),
     DIGEST(evidence, node_registered.evidence),
-    VALUE(ek_not_after_s, node_registered.ek_not_after_s));
+    VALUE(ek_not_after_s, node_registered.ek_not_after_s),
+    VALUE_IN(traits, node_registered.traits, 0, (1U << TRAIT_ISOLATION) - 1));
 BODY(RENEWAL_BATCH, renewal_batch,
     PART_LIST(renewals, renewal_batch.items, renewal_batch.count, renewal, 1, RENEWAL_COUNT_MAX));
 BODY(LEASE_EXPIRED, lease_expired);
@@ -616,6 +618,8 @@ LAYOUT_OF(registration, tccp__log__node_record, struct registration,
     PART(boot, boot, boot_counters),
     VALUE(firmware_version, firmware_version),
     VALUE(ek_not_after_s, ek_not_after_s),
+    VALUE_IN(traits, traits, 0, (1U << TRAIT_ISOLATION) - 1),
+    VALUE(failed_isolation, failed_isolation),
     OPTIONAL_PART(progress, progress, appraisal_progress, NULL),
     DIGEST(evidence, evidence),
     VALUE(registered_at_s, registered_at_s),

@@ -323,6 +323,11 @@ static struct command node_registered(const struct node_session *session)
     if (registry_level(tcd_registry(session->server->tcd)) >= EK_ENDS_LEVEL) {
         command.node_registered.ek_not_after_s = facts->ek_not_after_s;
     }
+    if (registry_level(tcd_registry(session->server->tcd)) >= LEVEL_HEALTH) {
+        command.node_registered.traits = (uint32_t)facts->appraisal.has_secure_boot
+                                             << TRAIT_SECURE_BOOT |
+                                         (uint32_t)facts->has_tpm_chip << TRAIT_HARDWARE_TPM;
+    }
     return command;
 }
 

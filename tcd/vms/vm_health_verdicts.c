@@ -2,6 +2,7 @@
  * findings weigh is said in lib/health/verdict.h. */
 #include "lib/protocol/launch_request.h"
 #include "tcd/core/health.h"
+#include "tcd/core/placement.h"
 #include "tcd/vms/vm_orders_internal.h"
 
 struct judging {
@@ -39,6 +40,9 @@ static void judge_startup(const struct judging *judging)
     const struct health_measured *reading = judging->reading;
 
     judge_host(judging);
+    if (placement_allows(judging->node, &judging->vm->policy) != REFUSAL_NONE) {
+        note(judging, FOUND_NODE_UNFIT);
+    }
     /* A node that cannot say has to say why. */
     if (reading && !is_of_its_image(judging->vm, &reading->startup) &&
         !(digest_is_zero(&reading->startup.disk) &&

@@ -27,3 +27,7 @@ tests_property_test_store_property_LDADD = $(LINK_STORE_FOLDER) $(LINK_TEST)
 check_PROGRAMS += tests/property/test_disks_property
 TESTS += tests/property/test_disks_property
 tests_property_test_disks_property_LDADD = $(LINK_CORE_TEST)
+
+check_PROGRAMS += tests/property/test_health_property
+TESTS += tests/property/test_health_property
+tests_property_test_health_property_LDADD = $(LINK_CORE_TEST)

@@ -99,9 +99,9 @@ in_guest() {
 agent_restart() {
     local registration
 
-    registration=$(perimeter_json .registration_id node get "$1")
+    registration=$(perimeter_json .registration node get "$1")
     process_signal "$1" -HUP
-    eventually 60 "$1" -- node_has "$1" ".state == \"live\" and .registration_id > $registration"
+    eventually 60 "$1" -- node_has "$1" ".state == \"live\" and .registration > $registration"
 }
 
 @test "what cannot be a policy on health is refused before anybody is asked" {
@@ -117,6 +117,17 @@ agent_restart() {
     run -64 customer vm attest x --every 0s
     run -64 customer vm attest x --nonce 00
     run -4 customer vm attest x
+}
+
+@test "a dry run says how many nodes would do and why, names none, and leaves nothing" {
+    run -0 --separate-stderr customer vm launch image --name web --require memory-isolation --dry-run -o json
+    [ "$(jq -c . <<<"$output")" = '[{"node_count":2,"would_do":true,"reason":null}]' ]
+    run -1 customer vm launch image --name web --require hardware-tpm --dry-run
+    [[ $output == *"2 "*" no "*"policy"* && $output != *n1* ]]
+    run -1 customer vm launch image --name web --require secure-boot
+    [ ! -e image/web.launch ]
+    [ "$(perimeter_json length vm list)" = 0 ]
+    node_has n1 '.traits == ["memory-isolation"]'
 }
 
 @test "an honest guest is healthy, and the reports hold offline for their nonce and perimeter only" {

@@ -102,6 +102,23 @@ TEST(certificate_of_another_ca_is_refused)
         REFUSAL_EK_CHAIN);
 }
 
+TEST(only_a_maker_of_chips_makes_a_tpm_one_in_hardware)
+{
+    static const char *const makers[] = {"id:49465800", "id:53544d20", "id:00001014", "id:474F4F47",
+                                         "id:494658"};
+    OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
+    OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
+    struct soft_recipe recipe = soft_recipe_rsa;
+
+    for (size_t i = 0; i < ARRAY_SIZE(makers); i++) {
+        OWN(bytes) struct bytes der = {0};
+
+        recipe.manufacturer = makers[i];
+        der = soft_ca_issue(&recipe, &ek, &ca);
+        assert_int_equal(ek_certificate_is_of_chip(bytes_view(&der)), i < 2);
+    }
+}
+
 TEST(certificate_without_any_ca_is_refused)
 {
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);

@@ -83,14 +83,13 @@ static inline struct policy *policy_learned(const char *folder)
 }
 
 /* Appraises a folder's evidence by one set and nothing else. */
-static inline enum status appraise_by_set(const char *folder, const struct reference_set *set,
-                                          struct refusal *refusal)
+static inline enum status appraisal_by_set(const char *folder, const struct reference_set *set,
+                                           struct appraisal *ret_appraisal, struct refusal *refusal)
 {
     static const struct pcr_policy nothing_more;
     OWN(evidence_files) struct evidence_files files = evidence_load(folder);
     struct evidence_view evidence = evidence_view_of(&files);
     struct view cas[2] = {bytes_view(&files.cas[0]), bytes_view(&files.cas[1])};
-    struct appraisal appraisal;
 
     *refusal = (struct refusal){0};
     return appraisal_run(&evidence,
@@ -104,7 +103,15 @@ static inline enum status appraise_by_set(const char *folder, const struct refer
                              .ca_count = 2,
                              .now_s = EVIDENCE_NOW_S,
                          },
-                         &appraisal, refusal);
+                         ret_appraisal, refusal);
+}
+
+static inline enum status appraise_by_set(const char *folder, const struct reference_set *set,
+                                          struct refusal *refusal)
+{
+    struct appraisal appraisal;
+
+    return appraisal_by_set(folder, set, &appraisal, refusal);
 }
 
 #endif

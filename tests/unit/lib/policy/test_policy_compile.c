@@ -164,6 +164,21 @@ TEST(empty_list_accepts_nothing)
                    REFUSAL_POLICY_MISSING);
 }
 
+TEST(secure_boot_is_a_hosts_trait_only_where_its_set_has_checked_it)
+{
+    static const char *const folders[] = {"good", "uki-sb"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
+        OWN(policy) struct policy *policy = policy_learned(folders[i]);
+        OWN(reference_set) struct reference_set *set = set_of(policy);
+        struct appraisal appraisal;
+        struct refusal refusal;
+
+        assert_ok(appraisal_by_set(folders[i], set, &appraisal, &refusal));
+        assert_int_equal(appraisal.has_secure_boot, i == 1);
+    }
+}
+
 TEST(set_knows_what_the_policy_says)
 {
     OWN(policy) struct policy *policy = policy_learned("uki-sb");

@@ -157,6 +157,31 @@ TEST(a_vm_with_a_policy_on_health_goes_only_to_nodes_that_measure)
     assert_string_equal(fixture_try(&core, fixture_migration(&core, VM, 1)), "no-placement");
 }
 
+TEST(a_required_trait_is_shown_at_a_registration_or_lost_by_a_verdict)
+{
+    struct launch_policy secure = {.health.host_traits = 1U << TRAIT_SECURE_BOOT};
+    struct launch_policy isolated = {.health.host_traits = 1U << TRAIT_ISOLATION};
+    struct command command;
+
+    start(2, 0, HEALTH_IGNORE, 0);
+    command = fixture_registration(&core, 1);
+    command.node_registered.traits = 1U << TRAIT_SECURE_BOOT;
+    fixture_must(&core, command);
+    assert_int_equal(placement_allows(fixture_node(&core, 0), &secure), REFUSAL_NO_PLACEMENT);
+    assert_int_equal(placement_allows(fixture_node(&core, 1), &secure), REFUSAL_NONE);
+
+    judge(PROPERTY_CPU, VERDICT_UNHEALTHY);
+    judge(PROPERTY_MEMORY, VERDICT_UNKNOWN);
+    assert_int_equal(placement_allows(fixture_node(&core, 0), &isolated), REFUSAL_NONE);
+    judge(PROPERTY_MEMORY, VERDICT_UNHEALTHY);
+    fixture_restore(&core);
+    command = fixture_guest_launch(&core, VM + 1, 0);
+    command.launch_authorized.policy.health = isolated.health;
+    assert_string_equal(fixture_try(&core, command), "no-placement");
+    fixture_register(&core, 0);
+    assert_int_equal(placement_allows(fixture_node(&core, 0), &isolated), REFUSAL_NONE);
+}
+
 /* --- verdicts --- */
 
 TEST(no_sequence_number_comes_twice_not_even_after_a_recovery)

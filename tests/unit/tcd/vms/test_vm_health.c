@@ -103,7 +103,8 @@ static int start(void **state)
     fixture_start_health(&world.core, 2, VM,
                          (struct health_policy){.rule_count = 1,
                                                 .rules = {{PROPERTY_RUNTIME, HEALTH_SUSPEND, 1}},
-                                                .period_s = 3600});
+                                                .period_s = 3600,
+                                                .host_traits = 1U << TRAIT_ISOLATION});
     for (unsigned node = 0; node < 2; node++) {
         struct command command = fixture_registration(&world.core, node);
 
@@ -286,6 +287,12 @@ TEST(a_start_that_is_not_shown_is_not_the_images_and_no_detail_tells_of_the_host
     assert_string_equal(watch(PROPERTY_MEMORY)->last.findings.text, "qemu-traced");
     assert_int_equal(watch(PROPERTY_MEMORY)->details.size, 0);
     assert_int_equal(watch(PROPERTY_MIGRATION)->last.verdict, VERDICT_HEALTHY);
+
+    /* The node is not as the policy requires from then on. */
+    assert_ok(ask(PROPERTY_STARTUP));
+    assert_int_equal(orders_after(SOON_MS), 1);
+    measure();
+    assert_string_equal(watch(PROPERTY_STARTUP)->last.findings.text, "node-unfit startup-differs");
 }
 
 TEST(a_response_follows_its_commit_at_once_and_who_still_waits_is_refused)
