@@ -3,7 +3,7 @@
  * cpu-availability is: the demo guest with 1 GiB, under a real launcher, QEMU and tccp-monitor. As
  * root, in the build folder (two minutes):
  *
- *     TOP_SRCDIR=.. TOP_BUILDDIR=$PWD bench/health
+ *     TOP_SRCDIR=.. TOP_BUILDDIR=$PWD bench/health [scans | stops | speed]
  *
  * It prints medians as lines `name: value`.
  *
@@ -13,7 +13,8 @@
  *   monitor_own_mb        its resident memory without the guest's; monitor_private_mb: without the
  *                         libraries and the profile too, which all monitors share
  *   stopped_ms            QEMU's time for the command that stops the guest, an upper bound of the
- *                         stop; stopped_writing_ms: while the guest writes to its disk
+ *                         stop; stopped_writing_ms: while the guest writes to its disk. With _cpu:
+ *                         all that its main thread has worked meanwhile, which a load changes less
  *   guest_speed_ratio     of a loop in the guest's shell, by the host's clock: at one scan a second
  *                         and without, in turns
  *   cpu_percent_N         what is reported of a busy guest that shares its core with N loads; in
@@ -67,17 +68,27 @@ static double cpu_ms(pid_t pid)
     return (double)time.tv_sec * 1e3 + (double)time.tv_nsec / 1e6;
 }
 
+static double number_behind(pid_t pid, const char *file, const char *head)
+{
+    OWN(bytes) struct bytes text = {0};
+    const char *at;
+    char path[48];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, file);
+    assert_ok(file_read(path, 1 << 16, &text));
+    at = memmem(text.data, text.size, head, strlen(head));
+    assert_non_null(at);
+    return strtod(at + strlen(head), NULL);
+}
+
 static double memory_mb(pid_t pid, const char *field)
 {
-    OWN(bytes) struct bytes status = {0};
-    const char *at;
-    char path[32];
+    return number_behind(pid, "status", field) * 1024 / 1e6;
+}
 
-    (void)snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
-    assert_ok(file_read(path, 1 << 16, &status));
-    at = memmem(status.data, status.size, field, strlen(field));
-    assert_non_null(at);
-    return strtod(at + strlen(field), NULL) * 1024 / 1e6;
+static double main_thread_ms(pid_t pid)
+{
+    return number_behind(pid, "schedstat", "") / 1e6;
 }
 
 static void scan(struct health_world *health)
@@ -135,7 +146,7 @@ static void stops_time(struct world *world, const char *name)
 {
     static const struct registers_handlers handlers = {on_stop, on_saved};
     struct registers *registers;
-    double times[LATER_COUNT];
+    double times[LATER_COUNT], begun_ms = main_thread_ms(world->vm.qemu);
     struct stop stop;
 
     assert_ok(registers_new(vm_qmp(world->vm.vm), &handlers, &stop, &registers));
@@ -148,6 +159,8 @@ static void stops_time(struct world *world, const char *name)
     }
     registers_free(registers);
     median_print(name, times, LATER_COUNT);
+    printf("%s_cpu: %.3f (mean)\n", name,
+           (main_thread_ms(world->vm.qemu) - begun_ms) / LATER_COUNT);
 }
 
 /* Dots that the guest prints in a second. */
@@ -207,25 +220,39 @@ static void shares_print(struct health_world *health)
     }
 }
 
-TEST(health)
+static struct node_vm *guest_boot(struct health_world *health)
 {
-    struct health_world *health = *state;
-    struct node_vm *vm = &health->world->vm;
-    double ratios[TURN_COUNT];
-
     health->manifest.memory_size = 1024 * IMAGE_MEMORY_UNIT;
     health_world_publish_kernel(health);
     health_world_run(health, &(struct guest_plan){.user_data = "tccp.shell\ntccp.quiet"});
-    (void)node_guest_expect(vm, "guest# ");
-    scans_time(health);
+    (void)node_guest_expect(&health->world->vm, "guest# ");
+    return &health->world->vm;
+}
+
+TEST(scans)
+{
+    (void)guest_boot(*state);
+    scans_time(*state);
+}
+
+TEST(stops)
+{
+    struct health_world *health = *state;
+    struct node_vm *vm = guest_boot(health);
+
     stops_time(health->world, "stopped_ms");
     node_guest_type(vm, "while :; do dd if=/dev/zero of=/data/zeroes bs=64k count=32 oflag=direct "
                         "2>/dev/null; done &");
     stops_time(health->world, "stopped_writing_ms");
+}
 
-    /* The agent's own file for registers has to be the last that QEMU got. */
-    health_world_replace_agent(health);
-    node_guest_type(vm, "kill $!; while :; do for i in 1 2 3 4 5 6 7 8 9; do for j in 1 2 3 4 5 6 "
+TEST(speed)
+{
+    struct health_world *health = *state;
+    struct node_vm *vm = guest_boot(health);
+    double ratios[TURN_COUNT];
+
+    node_guest_type(vm, "while :; do for i in 1 2 3 4 5 6 7 8 9; do for j in 1 2 3 4 5 6 "
                         "7 8 9; do :; done; done; echo -n .; done");
     (void)node_guest_expect(vm, ".....");
     scan(health);
