@@ -149,6 +149,9 @@ enum exit_code backup_take_image(const struct cli *cli, const struct owned_vm *v
     if (exit_code == EXIT_DONE) {
         exit_code = blob_keep(cli, folder, &manifest->initrd, work);
     }
+    if (exit_code == EXIT_DONE) {
+        exit_code = image_profile_keep(cli, folder, work);
+    }
     return exit_code == EXIT_DONE ? blob_fetch(cli, folder, &manifest->disk, *ret_base_fd)
                                   : exit_code;
 }

@@ -17,6 +17,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
 #define NAME_OPTION \
     {"name", 0, "NAME", "the VM's name among the customer's own: letters, digits, - _ . @"}
 #define AGAIN_OPTION {"again", 0, NULL, "ask for the same launch again, as DIR/NAME.launch has it"}
+#define DRY_RUN_OPTION {"dry-run", 0, NULL, "launch nothing: show how many nodes would do, and why others would not"}
 #define KEY_FILE_OPTION {"key-file", 0, "FILE", "the image's key (vm.key beside the image)"}
 #define LAUNCH_OPTIONS \
     {"network", 0, "NETWORK", "a card on this network; may be repeated, up to 8 times"}, \
@@ -29,7 +30,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"ephemeral", 0, NULL, "its disk does not last: each start begins from the image"}, \
     {"node", 0, "NODE", "on this node; without it the coordinator picks one"}, \
     {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"}, \
-    {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; may be repeated"}, \
+    {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; or secure-boot, hardware-tpm, memory-isolation; may be repeated"}, \
     {"on-lost-lease", 0, "ACTION", "pause or stop, when the node lost its lease (pause)"}, \
     {"on-quarantine", 0, "ACTION", \
      "fence, pause, stop or migrate, when the node is found bad (fence: on-lost-lease, then)"}, \
@@ -43,6 +44,13 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
      "be newer"}, \
     {"needs-host-profile", 0, NULL, \
      "nodes of the hardened host profile only; this version can tell of none"}, \
+    {"on-unhealthy", 0, "RULE", \
+     "PROPERTY=notify, migrate, suspend or terminate, with :N after N bad verdicts in a row; may " \
+     "be repeated"}, \
+    {"attest-every", 0, "DURATION", "how often the properties of --on-unhealthy are looked at (1m)"}, \
+    {"cpu-share", 0, "PERCENT", "cpu-availability is unhealthy below this (50)"}, \
+    {"forbid-tracing", 0, NULL, "tracers in the guest's kernel make runtime-integrity unhealthy"}, \
+    {"unknown-is-bad", 0, NULL, "--on-unhealthy counts the verdict unknown as a bad one"}, \
     {"location", 0, "URL", \
      "where the node finds the image's files: a folder, or HTTP(S) (file://DIR)"}, \
     {"validity", 0, "DURATION", "how long the ticket can be used (1d)"}

@@ -72,6 +72,7 @@ include tests/hosts/local.mk
 include tests/rules/local.mk
 include tests/formal/local.mk
 include tests/unit/lib/base/local.mk
+include tests/unit/lib/health/local.mk
 include tests/unit/lib/crypto/local.mk
 include tests/unit/lib/attest/local.mk
 include tests/unit/lib/predict/local.mk

@@ -21,6 +21,7 @@ enum vm_box {
     BOX_BACKUP,     /* "tccp-box-backup": of an image instead of a VM (backup_settings.h) */
     BOX_BACKUP_GAP, /* "tccp-box-backup-gap": likewise; the second disks that a backup lacks */
     BOX_DISK_KEY,   /* "tccp-box-disk-key": the key of a second disk (second_disk.h) */
+    BOX_HEALTH,     /* "tccp-box-health": what findings are about (health_message.h) */
 };
 
 /* The key of one kind of box of one VM. key: K_VM. */

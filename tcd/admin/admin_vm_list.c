@@ -2,6 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "tcd/admin/admin_disks.h"
+#include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/vms/vm_orders.h"
@@ -56,6 +57,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->panicked_at_s = condition.panicked_at_s;
     item->network_problem = protobuf_string(condition.problem);
     admin_disk_fill(survey, vm, item);
+    admin_health_fill(vm, item);
     if (!digest_is_zero(&guest->traits.second_key)) {
         item->second_key = protobuf_data(digest_view(&guest->traits.second_key));
     }
@@ -165,7 +167,7 @@ static bool list_go_on(const struct registry *registry, struct view after, size_
 static size_t size_of(const Tccp__VmStatus *item)
 {
     enum {
-        REST_SIZE_MAX = 512,
+        REST_SIZE_MAX = 640,
         CARD_SIZE_MAX = 160,
         DISK_NAME_SIZE_MAX = 96,
         DISK_PART_SIZE_MAX = 1536,

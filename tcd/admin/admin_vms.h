@@ -34,9 +34,9 @@ bool admin_word_means(const char *word, const char *name, const struct digest *i
 WARN_UNUSED enum status admin_find_customer(const struct registry *registry, const char *name,
                                             struct digest *ret_key_id, struct refusal *ret_refusal);
 
-/* This member leads, at LEVEL_GUESTS or later. False: the call was answered. `what`: "networks". */
-bool admin_has_guests(struct admin_call *call, const char *what);
-/* Likewise, at this level or later. */
+/* This member leads, at that level or later. False: the call was answered. `what`: "networks". */
 bool admin_has_level(struct admin_call *call, uint32_t needed, const char *what);
+/* The same of LEVEL_GUESTS. */
+bool admin_has_guests(struct admin_call *call, const char *what);
 
 #endif

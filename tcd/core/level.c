@@ -83,6 +83,15 @@ static const struct {
     {&tccp__log__snapshot_taken__descriptor, 4 /* disk_id */, 5},
     {&tccp__log__snapshot_failed__descriptor, 4 /* disk_id */, 5},
     {&tccp__log__snapshot_record__descriptor, 14 /* second_disk */, 5},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_WATCHED, 5},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_JUDGED, 5},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_RESUMED, 5},
+    {&tccp__log__host_resources__descriptor, 20 /* health_version */, 5},
+    {&tccp__log__vm_policy__descriptor, 10 /* health */, 5},
+    {&tccp__log__vm_record__descriptor, 50 /* health */, 5},
+    {&tccp__log__node_registered__descriptor, 20 /* traits */, 5},
+    {&tccp__log__node_record__descriptor, 60 /* traits */, 5},
+    {&tccp__log__node_record__descriptor, 61 /* failed_isolation */, 5},
 };
 
 uint32_t level_of(const void *descriptor, uint32_t number)

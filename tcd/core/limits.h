@@ -29,6 +29,7 @@ enum {
     DISK_LEFTOVER_COUNT_MAX = 4,                 /* of one disk */
     CORE_SECOND_DISK_COUNT_MAX = 100000,         /* removed ones are counted too */
     CUSTOMER_SECOND_DISK_COUNT_MAX = 2000,
+    HEALTH_EVENT_COUNT_MAX = 16, /* of one VM */
     CORE_NETWORK_COUNT_MAX = 4096,
     CORE_QUOTA_COUNT_MAX = CORE_USER_COUNT_MAX,
     /* What requests have beyond their ordinary size: of all VMs, of those of one customer. */
@@ -58,6 +59,7 @@ enum {
     CORE_LAST_WORDS_SIZE_MAX = 4200,
     CORE_DEED_SIZE_MAX = 1024,
     CORE_KEY_BOX_SIZE = 60,
+    CORE_HEALTH_DETAILS_SIZE_MAX = 4200,
     CORE_GRACE_MAX_MS = 3600 * 1000,
     CORE_HOST_NETWORK_COUNT_MAX = 256,
     CORE_NETWORK_CUSTOMER_COUNT_MAX = 64,

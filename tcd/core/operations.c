@@ -5,16 +5,18 @@
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
+#include "tcd/core/health.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/responses.h"
-#include "tcd/core/vms.h"
 #include "tcd/core/second_disks.h"
+#include "tcd/core/vms.h"
 
 #include <string.h>
 
 static void migration_close(struct registry *registry, struct vm *vm, bool is_done)
 {
     ASSERT(table_remove(&registry->migrations, &vm->migration) == vm);
+    health_migration_closed(registry, vm, is_done);
     vm->last_migration = vm->migration;
     vm->last_migration_done = is_done;
     vm->migration = 0;
@@ -29,6 +31,9 @@ static enum refusal_code check_source(struct registry *registry, const struct vm
 
     if (vm->owner.registration != command->rests.registration) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "the VM's owner is another");
+    }
+    if (health_holds(vm)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "it is held for its health");
     }
     if (verdict != REFUSAL_NONE) {
         return state_refuse(registry, verdict, "node %s", source->name.text);
@@ -181,8 +186,7 @@ enum refusal_code migration_report(struct registry *registry, const struct comma
                                 "the other side reported another session");
         }
     }
-    if (side == SIDE_SOURCE &&
-        (verdict = disk_release(registry, vm, command)) != REFUSAL_NONE) {
+    if (side == SIDE_SOURCE && (verdict = disk_release(registry, vm, command)) != REFUSAL_NONE) {
         return verdict;
     }
     vm->session = command->migration.session;

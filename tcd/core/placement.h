@@ -41,7 +41,8 @@ enum objection {
     OBJECTION_IDLE,           /* it runs no VMs at all */
     OBJECTION_CORDONED,       /* no new VMs */
     OBJECTION_RELEASE,        /* it does not run VMs of that guest version */
-    OBJECTION_SECOND_DISKS, /* ... or VMs that have some */
+    OBJECTION_SECOND_DISKS,   /* ... or VMs that have some */
+    OBJECTION_HEALTH,         /* its software does not look after a VM's health */
     OBJECTION_FIRMWARE,
     OBJECTION_CPU_LEVEL,
     OBJECTION_NETWORK,    /* it lacks one of them */
@@ -85,5 +86,13 @@ struct placement_reasons placement_reasons(const struct registry *registry,
                                            const struct placement_demand *demand,
                                            const struct node *only, uint64_t besides,
                                            bool names_nodes);
+
+/* The same in parts: how many nodes have each objection, or none. */
+struct placement_group {
+    unsigned count;
+    char reason[160];
+};
+void placement_survey(const struct registry *registry, const struct placement_demand *demand,
+                      const struct node *only, struct placement_group ret_groups[OBJECTION_COUNT]);
 
 #endif

@@ -106,6 +106,8 @@ struct registration {
     struct boot_counters boot;
     uint64_t firmware_version;
     uint64_t ek_not_after_s; /* 0: not known */
+    uint32_t traits;         /* that its evidence has shown */
+    bool failed_isolation;   /* by a verdict on one of its VMs */
     struct appraisal_progress progress;
     struct digest evidence;
     uint64_t registered_at_s, renewed_at_s;
@@ -137,6 +139,8 @@ struct node {
     uint64_t disk_taken;   /* bytes, by local disks not deleted, their snapshots and leftovers */
 };
 enum node_state node_state(const struct node *node);
+/* Bits of enum host_trait. */
+uint32_t node_traits(const struct node *node);
 
 enum { NETWORK_CARD_COUNT_MAX = 0xffffff }; /* three bytes of a MAC, and never zero */
 
@@ -253,12 +257,46 @@ uint64_t disk_generation(const struct disk *disk);
 /* It was attached to a VM that ran, and is not opened yet. */
 bool disk_is_being_attached(const struct disk *disk);
 
+/* One property of a VM (health.h). */
+struct health_watch {
+    enum health_property property;
+    uint32_t period_s;   /* of its owners' subscription; 0: there is none */
+    struct digest nonce; /* likewise */
+    uint32_t in_a_row;   /* bad verdicts */
+    /* The last verdict; all zeroes before the first. */
+    struct health_result last;
+    struct bytes details; /* sealed under K_VM */
+    uint64_t sequence, generation, time_s;
+    struct digest measurement;
+    uint8_t pseudonym[PSEUDONYM_SIZE];
+};
+
+/* A verdict that differed from the one before, or called for a response. */
+struct health_event {
+    enum health_property property;
+    enum health_verdict verdict;
+    enum health_response response;
+    uint64_t sequence, time_s;
+    char findings[128]; /* as many as fit */
+};
+
+struct vm_health {
+    uint64_t sequence; /* of the last verdict */
+    unsigned watch_count, event_count;
+    struct health_watch *watches;
+    struct health_event *events;   /* the oldest first */
+    enum health_response response; /* that is in force; never HEALTH_NOTIFY */
+    enum health_property cause;    /* of it */
+    struct kernel_baseline baseline;
+    uint64_t exposed_generation; /* of the last migration that ended with a bad node; 0: none */
+};
+
 enum vm_state {
     VM_LAUNCHING, /* its key was released, the node has not reported yet */
     VM_RUNNING,
     VM_MIGRATING,
     VM_PAUSED,   /* its grant was withdrawn, its node being quarantined or revoked: until that node
-                    registers anew */
+                    registers anew; or for its health: until an owner says so */
     VM_RESUMING, /* a decision on its migration was made, the owner has not reported yet */
     VM_STOPPED,
     VM_LOST,    /* the owner's copy is no more, or fenced for so long that it cannot run */
@@ -314,6 +352,7 @@ struct vm {
     struct disk disk;
     unsigned second_count;
     struct second_disk *seconds[SECOND_DISK_COUNT_MAX]; /* by rising slot */
+    struct vm_health health;
 };
 
 /* Is this the key of its customer, or its second key? */

@@ -6,16 +6,17 @@
 #include "tcd/core/disks.h"
 #include "tcd/core/documents.h"
 #include "tcd/core/fields.h"
+#include "tcd/core/health.h"
 #include "tcd/core/manifest.h"
 #include "tcd/core/members.h"
 #include "tcd/core/networks.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/references.h"
 #include "tcd/core/schema.h"
+#include "tcd/core/second_disks.h"
 #include "tcd/core/sessions.h"
 #include "tcd/core/users.h"
 #include "tcd/core/vms.h"
-#include "tcd/core/second_disks.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -357,7 +358,7 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !place_is_known(registry, &owner) || !place_is_known(registry, &peer) ||
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
-        vm_disk_lasts(vm) != (message->disk != NULL) ||
+        !health_is_consistent(vm) || vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, &vm->disk, owner.node)) ||
         !leftovers_are_consistent(registry, &vm->disk, peer.node) ||
         (message->snapshots && !snapshots_are_consistent(registry, &vm->disk)) ||

@@ -4,9 +4,11 @@
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_erasure.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
+#include "tcd/core/health.h"
 #include "tcd/core/manifest.h"
 #include "tcd/core/members.h"
 #include "tcd/core/networks.h"
@@ -17,11 +19,10 @@
 #include "tcd/core/references.h"
 #include "tcd/core/responses.h"
 #include "tcd/core/rests.h"
+#include "tcd/core/second_disks.h"
 #include "tcd/core/sessions.h"
 #include "tcd/core/users.h"
 #include "tcd/core/vms.h"
-#include "tcd/core/second_disks.h"
-#include "tcd/core/disk_erasure.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -292,6 +293,9 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_DISK_DETACHED] = second_disk_detach,
     [COMMAND_DISK_REMOVED] = second_disk_remove,
     [COMMAND_SECOND_DISK_ERASED] = second_disk_erased,
+    [COMMAND_HEALTH_WATCHED] = health_watch,
+    [COMMAND_HEALTH_JUDGED] = health_judge,
+    [COMMAND_HEALTH_RESUMED] = health_resume,
 };
 
 static enum refusal_code check_level(struct registry *registry, const struct command *command)

@@ -6,6 +6,7 @@
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
+#include "tcd/core/health.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/recovery.h"
@@ -59,6 +60,9 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_DISK_ATTACHED] = ~IN(VM_DELETED),
     [COMMAND_DISK_DETACHED] = ~IN(VM_DELETED),
     [COMMAND_ATTACH_FAILED] = IN(VM_RUNNING),
+    [COMMAND_HEALTH_WATCHED] = ~IN(VM_DELETED),
+    [COMMAND_HEALTH_JUDGED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_RESUMING),
+    [COMMAND_HEALTH_RESUMED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_PAUSED) | IN(VM_RESUMING),
 };
 
 /* ... and from level 2 on (tcd/core/level.h). */
@@ -175,6 +179,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_LEFTOVER:
     case OBJECTION_RELEASE:
     case OBJECTION_SECOND_DISKS:
+    case OBJECTION_HEALTH:
     case OBJECTION_FIRMWARE:
     case OBJECTION_CPU_LEVEL:
     case OBJECTION_NETWORK:
@@ -330,6 +335,7 @@ void vm_free(struct vm *vm)
     free(vm->guest.cards);
     free(vm->guest.allow);
     free(vm->disk.snapshots.items);
+    health_forget(vm);
     free(vm);
 }
 

@@ -82,12 +82,16 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            known->firmwares == host->firmwares && known->network_count == host->network_count &&
            strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
            known->second_disks == host->second_disks &&
+           known->health_version == host->health_version &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
                                                host->network_count * sizeof *host->networks) == 0);
 }
 
 static struct host_resources at_level(struct host_resources host, uint32_t level)
 {
+    if (level < LEVEL_HEALTH) {
+        host.health_version = 0;
+    }
     if (level < LEVEL_GUESTS) {
         host.guest_version = host.firmwares = host.network_count = 0;
         host.cpu_level = CPU_HOST;
@@ -132,6 +136,7 @@ static void take_guests(const Tccp__HostReport *message, struct host_resources *
     host->firmwares = message->firmwares & ((1U << FIRMWARE_COUNT) - 1);
     host->disk_space = message->disk_space;
     host->second_disks = message->second_disks;
+    host->health_version = message->health_version;
     if (typed_is_valid(TYPED_NAME, message->storage, NULL)) {
         strcpy(host->storage, message->storage);
     }

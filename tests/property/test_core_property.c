@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SEED_COUNT = 400, COMMAND_COUNT = 400 };
+enum { SEED_COUNT = 80, ALL_SEED_COUNT = 400, COMMAND_COUNT = 400 };
 
 struct run {
     struct fixture fixture;
@@ -419,7 +419,7 @@ TEST_WITH(core_and_model_agree, NULL, say_seed)
         run_seed(test_program.only_seed);
         return;
     }
-    for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
+    for (uint64_t seed = 1; seed <= (checks_all() ? ALL_SEED_COUNT : SEED_COUNT); seed++) {
         run_seed(seed);
     }
     progress = "";

@@ -153,7 +153,7 @@ static bool runs_all(void)
 
 static uint64_t last_seed(void)
 {
-    return runs_all() ? CHECK_LAST : CHECK_FIRST + (CHECK_LAST - CHECK_FIRST) / 7;
+    return runs_all() ? CHECK_LAST : CHECK_FIRST + (CHECK_LAST - CHECK_FIRST) / 20;
 }
 
 int main(int argc, char **argv)

@@ -131,7 +131,7 @@ TEST(what_follows_a_message_makes_it_malformed)
 
 TEST(a_kind_that_does_not_exist_is_malformed)
 {
-    const uint8_t zero[] = {0, 0, 0, 0, 1}, next[] = {LAUNCHER_PROLONG + 1, 0, 0, 0, 1};
+    const uint8_t zero[] = {0, 0, 0, 0, 1}, next[] = {LAUNCHER_MONITOR + 1, 0, 0, 0, 1};
     struct launcher_request parsed;
 
     assert_status(launcher_request_parse(VIEW_OF_ARRAY(zero), &parsed), STATUS_MALFORMED);
@@ -210,4 +210,18 @@ TEST(a_refusal_comes_through_with_its_reason)
     assert_int_equal(parsed.status, STATUS_REFUSED);
     assert_int_equal(parsed.refusal.code, REFUSAL_GENERATION);
     assert_string_equal(parsed.refusal.detail, "grant of generation 1");
+}
+
+TEST(an_answer_without_a_count_of_resets_keeps_its_bytes)
+{
+    struct launcher_notice notice = {.kind = LAUNCHER_ANSWER}, parsed;
+    OWN(bytes) struct bytes plain = {0};
+    OWN(bytes) struct bytes counted = {0};
+
+    assert_ok(launcher_notice_encode(&notice, &plain));
+    notice.reset_count = 5;
+    assert_ok(launcher_notice_encode(&notice, &counted));
+    assert_int_equal(counted.size, plain.size + sizeof notice.reset_count);
+    assert_ok(launcher_notice_parse(bytes_view(&counted), &parsed));
+    assert_int_equal(parsed.reset_count, 5);
 }
