@@ -1,5 +1,6 @@
 #include "cli/backup_disk.h"
 
+#include "cli/image_profile.h"
 #include "cli/meter.h"
 
 #include "lib/base/text.h"

@@ -3,9 +3,8 @@ check_LIBRARIES += tests/support/libcorefixture.a
 tests_support_libcorefixture_a_SOURCES = \
 	tests/support/core_fixture.c tests/support/core_fixture.h \
 	tests/support/guest_fixture.c tests/support/guest_fixture.h \
-	tests/unit/tcd/core/disk_steps.h tests/unit/tcd/core/second_disk_steps.h
 	tests/support/health_fixture.h \
-	tests/unit/tcd/core/disk_steps.h
+	tests/unit/tcd/core/disk_steps.h tests/unit/tcd/core/second_disk_steps.h
 LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
 UNIT_CORE = \
