@@ -8,7 +8,7 @@ enum {
     /* Types refer to each other in any way that a file likes. */
     ALIAS_DEPTH_MAX = 32,
     NESTING_DEPTH_MAX = 16,
-    STEP_COUNT_MAX = 1 << 23,
+
     NAME_BYTES_PER_STEP = 16,
 };
 
@@ -60,7 +60,7 @@ struct btf_type {
 struct btf {
     struct writer types; /* struct btf_type, by number */
     struct view names;
-    size_t step_count;
+    size_t step_count, step_count_max; /* one for each byte; kernels take a fraction */
     struct writer *members, *enumerators;
 };
 
@@ -133,14 +133,14 @@ static void member_write(struct btf *btf, uint64_t key, uint32_t offset, uint32_
 /* A compound type that is being listed, within another or by itself. */
 struct nest {
     struct reader items;
-    bool has_bit_fields;
     uint64_t key; /* of "type." or "type.outer." */
     uint32_t offset;
+    bool has_bit_fields;
 };
 
 static struct nest nest_of(const struct btf_type *type, uint64_t key, uint32_t offset)
 {
-    return (struct nest){reader_of(type->items), type->has_bit_fields, key, offset};
+    return (struct nest){reader_of(type->items), key, offset, type->has_bit_fields};
 }
 
 /* Writes the next member. True where its own members belong to the type, too. */
@@ -172,7 +172,7 @@ static void compound_list(struct btf *btf, uint32_t name, const struct btf_type 
 
     member_write(btf, key, 0, type->size_or_type);
     nests[0] = nest_of(type, name_key(key, view_string(".")), 0);
-    while (depth > 0 && btf->step_count < STEP_COUNT_MAX) {
+    while (depth > 0 && btf->step_count < btf->step_count_max) {
         if (nests[depth - 1].items.left == 0) {
             depth--;
         } else if (member_list(btf, &nests[depth - 1], &inner) && depth < ARRAY_SIZE(nests)) {
@@ -183,7 +183,8 @@ static void compound_list(struct btf *btf, uint32_t name, const struct btf_type 
 
 static void enumerators_list(struct btf *btf, const struct btf_type *type)
 {
-    for (size_t at = 0; at < type->items.size; at += kind_sizes[type->kind].each) {
+    for (size_t at = 0; at < type->items.size && btf->step_count < btf->step_count_max;
+         at += kind_sizes[type->kind].each) {
         struct reader item = reader_from(type->items, at);
         const uint64_t key = key_extend(btf, NAME_KEY_EMPTY, reader_u32_le(&item));
 
@@ -245,7 +246,8 @@ static struct view area_read(struct reader *header, struct view section, uint64_
 enum status btf_parse(struct view section, struct writer *members, struct writer *enumerators)
 {
     OWN(btf)
-    struct btf btf = {writer_new(TYPE_COUNT_MAX * sizeof(struct btf_type)), .members = members,
+    struct btf btf = {writer_new(TYPE_COUNT_MAX * sizeof(struct btf_type)),
+                      .step_count_max = section.size, .members = members,
                       .enumerators = enumerators};
     struct reader header = reader_of(section);
     struct view types;
@@ -260,7 +262,7 @@ enum status btf_parse(struct view section, struct writer *members, struct writer
     TRY(header.bad ? STATUS_MALFORMED : types_read(types, &btf));
     for (uint32_t i = 0; i < btf.types.size / sizeof(struct btf_type); i++) {
         type_list(&btf, type_of(&btf, i));
-        if (btf.step_count >= STEP_COUNT_MAX) {
+        if (btf.step_count >= btf.step_count_max) {
             return STATUS_TOO_LARGE;
         }
     }

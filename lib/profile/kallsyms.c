@@ -13,7 +13,7 @@
 
 enum {
     NAMES_PER_MARKER = 256,
-    PACKED_NAME_SIZE_MAX = 2 + KERNEL_NAME_LENGTH_MAX + 1,
+    MARKER_DISTANCE_MAX = NAMES_PER_MARKER * (2 + 1 + KERNEL_NAME_LENGTH_MAX), /* bytes */
     ORDER_ENTRY_SIZE = 3,
     /* How often a file may make us look closely in vain. */
     TRY_COUNT_MAX = 32,
@@ -109,8 +109,7 @@ static size_t markers_place(const struct search *search, size_t names_at, bool h
         return 0;
     }
     last = names_at + u32_at(search, at + size - 4);
-    return last > names_at && last < at && at - last <= NAMES_PER_MARKER * PACKED_NAME_SIZE_MAX ? at
-                                                                                                : 0;
+    return last > names_at && last < at && at - last <= MARKER_DISTANCE_MAX ? at : 0;
 }
 
 /* Any number before the tokens may be the count. */

@@ -197,8 +197,9 @@ size_t kernel_page_changes(const struct kernel_profile *profile, size_t index,
                            const struct kernel_window *window, uint64_t *ret_addresses,
                            size_t count_max)
 {
-    struct changes changes = {profile, index, 0, count_max, ret_addresses};
+    struct changes changes = {profile, index, 0, count_max, NULL};
 
+    changes.addresses = ret_addresses;
     page_pieces_visit(profile, index, window, piece_compare, &changes);
     return changes.count;
 }

@@ -32,7 +32,8 @@ bool kernel_layout_holds(const struct kernel_profile *profile)
     const struct kernel_range text = profile->text, rodata = profile->rodata,
                               sealed = profile->sealed;
 
-    return text.begin >= KERNEL_MAP && text.begin <= UINT64_MAX - 2 * KERNEL_IMAGE_SIZE_MAX &&
+    return text.begin >= KERNEL_MAP &&
+           text.begin <= UINT64_MAX - UINT64_C(2) * KERNEL_IMAGE_SIZE_MAX &&
            text.begin % KERNEL_PAGE_SIZE == 0 && rodata.begin % KERNEL_PAGE_SIZE == 0 &&
            text.begin < text.end && text.end <= rodata.begin && rodata.begin <= sealed.begin &&
            sealed.begin <= sealed.end && sealed.end <= rodata.end &&
