@@ -46,7 +46,7 @@ static void set_blob(struct value *object, const char *name, const struct image_
     value_set_number(object, key, blob->size);
 }
 
-static struct value *manifest_value(const char *folder, const struct image_manifest *manifest,
+static struct value *manifest_value(const struct image_manifest *manifest, struct view profile,
                                     const struct digest *image)
 {
     struct value *object = value_object();
@@ -58,7 +58,10 @@ static struct value *manifest_value(const char *folder, const struct image_manif
     if (manifest->kernel.size) {
         value_set_string(object, "command_line", manifest->command_line);
     }
-    image_profile_describe(folder, &manifest->kernel_profile, object);
+    if (!digest_is_zero(&manifest->kernel_profile)) {
+        value_set_hex(object, "kernel_profile", digest_view(&manifest->kernel_profile));
+        image_profile_describe(profile, object);
+    }
     value_set_number(object, "vcpu_count", manifest->vcpu_count);
     value_set_number(object, "memory_size", manifest->memory_size);
     value_set_string(object, "firmware", guest_firmware_name(manifest->platform.firmware));
@@ -95,13 +98,14 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
     return platform_options_read(cli, &manifest->platform);
 }
 
-static enum exit_code disk_seal(const struct cli *cli, struct image_work *work)
+static enum exit_code disk_seal(const struct cli *cli, struct view kernel, struct image_work *work,
+                                struct bytes *ret_profile)
 {
     OWN(plain_disk) struct plain_disk plain = {.fd = -1};
     enum exit_code exit_code = plain_disk_open(cli, work, &plain);
 
     if (exit_code == EXIT_DONE && !option_is_set(cli, "no-kernel-profile")) {
-        exit_code = image_profile_make(cli, plain.fd, work);
+        exit_code = image_profile_make(cli, kernel, plain.fd, work, ret_profile);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -113,48 +117,49 @@ static enum exit_code disk_seal(const struct cli *cli, struct image_work *work)
 }
 
 static enum exit_code blob_copy(const struct cli *cli, const struct image_work *work,
-                                const char *option, struct image_blob *ret_blob)
+                                const char *option, struct bytes *ret_content,
+                                struct image_blob *ret_blob)
 {
     const char *source = option_value(cli, option);
-    OWN(bytes) struct bytes content = {0};
     enum exit_code exit_code;
 
     if (!source) {
         return EXIT_DONE;
     }
-    exit_code = file_load(cli, source, IMAGE_KERNEL_SIZE_MAX, &content);
-    if (exit_code == EXIT_DONE && content.size == 0) {
+    exit_code = file_load(cli, source, IMAGE_KERNEL_SIZE_MAX, ret_content);
+    if (exit_code == EXIT_DONE && ret_content->size == 0) {
         exit_code = report(cli, EXIT_FAILED, "", "%s is empty", source);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    if (ret_blob == &work->manifest.initrd && disk_is_kernel(bytes_view(&content))) {
+    if (ret_blob == &work->manifest.initrd && disk_is_kernel(bytes_view(ret_content))) {
         return report_usage(
             cli, "--initrd: %s is a kernel; have --kernel and --initrd changed places?", source);
     }
-    return image_work_store_blob(cli, work, bytes_view(&content), ret_blob);
+    return image_work_store_blob(cli, work, bytes_view(ret_content), ret_blob);
 }
 
 static enum exit_code seal(const struct cli *cli, const struct image_manifest *shape,
                            const struct private_key *key, const struct digest *perimeter_id)
 {
     OWN(image_work) struct image_work work = {.manifest = *shape};
+    OWN(bytes) struct bytes kernel = {0}, initrd = {0}, profile = {0};
     OWN(value) struct value *object = NULL;
     enum exit_code exit_code =
         image_work_begin(cli, "seal the image", option_value(cli, "out"), &work);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = blob_copy(cli, &work, "kernel", &work.manifest.kernel);
+        exit_code = blob_copy(cli, &work, "kernel", &kernel, &work.manifest.kernel);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = blob_copy(cli, &work, "initrd", &work.manifest.initrd);
+        exit_code = blob_copy(cli, &work, "initrd", &initrd, &work.manifest.initrd);
     }
     if (exit_code == EXIT_DONE && work.manifest.kernel.size && !work.manifest.initrd.size) {
         exit_code = report_usage(cli, "--kernel needs --initrd: nodes start no kernel without one");
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = disk_seal(cli, &work);
+        exit_code = disk_seal(cli, bytes_view(&kernel), &work, &profile);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = image_work_sign(cli, &work, key, perimeter_id);
@@ -165,7 +170,7 @@ static enum exit_code seal(const struct cli *cli, const struct image_manifest *s
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    object = manifest_value(work.out, &work.manifest, &work.image);
+    object = manifest_value(&work.manifest, bytes_view(&profile), &work.image);
     value_set_string(object, "key_file", work.key_path);
     return output_object(cli, object, columns);
 }
@@ -200,6 +205,16 @@ static enum exit_code image_seal(struct cli *cli)
 
 /* --- image inspect, image verify --- */
 
+static struct value *folder_value(const struct image_folder *folder)
+{
+    OWN(bytes) struct bytes profile = {0};
+    const bool has_profile =
+        image_profile_read(folder->path, &folder->manifest.kernel_profile, &profile) == STATUS_OK;
+
+    return manifest_value(&folder->manifest, has_profile ? bytes_view(&profile) : (struct view){0},
+                          &folder->image);
+}
+
 static enum exit_code image_inspect(struct cli *cli)
 {
     OWN(image_folder) struct image_folder folder = {.path = ""};
@@ -210,7 +225,7 @@ static enum exit_code image_inspect(struct cli *cli)
         return exit_code;
     }
     note(cli, "neither signature nor files were verified: `tccpctl image verify` does that");
-    object = manifest_value(folder.path, &folder.manifest, &folder.image);
+    object = folder_value(&folder);
     return output_object(cli, object, columns);
 }
 
@@ -252,7 +267,7 @@ static enum exit_code image_verify(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    object = manifest_value(folder.path, &folder.manifest, &folder.image);
+    object = folder_value(&folder);
     value_set_bool(object, "verified", true);
     return output_object(cli, object, columns);
 }

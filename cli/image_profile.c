@@ -130,24 +130,6 @@ static void set_try(const struct cli *cli, struct profile_set *set, const char *
     }
 }
 
-/* From its blob: --kernel may be a pipe. */
-static enum exit_code own_kernel_add(const struct cli *cli, const struct image_work *work,
-                                     struct profile_set *set)
-{
-    OWN(bytes) struct bytes kernel = {0};
-    char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code =
-        path_in(cli, work->folder, hex_digest(&work->manifest.kernel.digest).text, path);
-
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_load(cli, path, IMAGE_KERNEL_SIZE_MAX, &kernel);
-    }
-    if (exit_code == EXIT_DONE) {
-        set_try(cli, set, option_value(cli, "kernel"), bytes_view(&kernel));
-    }
-    return exit_code;
-}
-
 static enum exit_code guest_kernels_add(const struct cli *cli, struct profile_set *set)
 {
     const char *path;
@@ -217,23 +199,23 @@ static enum exit_code disk_kernels_add(const struct cli *cli, int disk_fd,
     return unlink(path) == 0 || errno == ENOENT ? EXIT_DONE : report_errno(cli, "remove", path);
 }
 
-enum exit_code image_profile_make(const struct cli *cli, int disk_fd, struct image_work *work)
+enum exit_code image_profile_make(const struct cli *cli, struct view kernel, int disk_fd,
+                                  struct image_work *work, struct bytes *ret_file)
 {
     OWN(profile_set) struct profile_set set = {.profiles.count = 0};
-    OWN(bytes) struct bytes file = {0};
     struct image_blob blob;
-    enum exit_code exit_code =
-        work->manifest.kernel.size ? own_kernel_add(cli, work, &set) : EXIT_DONE;
+    enum exit_code exit_code;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = work->manifest.kernel.size || option_is_set(cli, "guest-kernel")
-                        ? guest_kernels_add(cli, &set)
-                        : disk_kernels_add(cli, disk_fd, work, &set);
+    if (kernel.size > 0) {
+        set_try(cli, &set, option_value(cli, "kernel"), kernel);
     }
+    exit_code = kernel.size > 0 || option_is_set(cli, "guest-kernel")
+                    ? guest_kernels_add(cli, &set)
+                    : disk_kernels_add(cli, disk_fd, work, &set);
     if (exit_code != EXIT_DONE || interruption_waits()) {
         return exit_code != EXIT_DONE ? exit_code : report_interruption(cli);
     }
-    while (set.profiles.count > 0 && kernel_profiles_build(&set.profiles, &file) != STATUS_OK) {
+    while (set.profiles.count > 0 && kernel_profiles_build(&set.profiles, ret_file) != STATUS_OK) {
         note(cli, "warning: the profile has no room for its last kernel");
         bytes_free(&set.files[--set.profiles.count]);
     }
@@ -242,7 +224,7 @@ enum exit_code image_profile_make(const struct cli *cli, int disk_fd, struct ima
                   "--guest-kernel names a Linux kernel for one");
         return EXIT_DONE;
     }
-    exit_code = image_work_store_blob(cli, work, bytes_view(&file), &blob);
+    exit_code = image_work_store_blob(cli, work, bytes_view(ret_file), &blob);
     work->manifest.kernel_profile = blob.digest;
     return exit_code;
 }
@@ -266,20 +248,14 @@ enum exit_code image_profile_keep(const struct cli *cli, const char *folder,
 
 /* --- showing --- */
 
-void image_profile_describe(const char *folder, const struct digest *digest, struct value *object)
+void image_profile_describe(struct view file, struct value *object)
 {
-    OWN(bytes) struct bytes file = {0};
     OWN(value) struct value *gaps = NULL;
     struct value *kernels;
     struct kernel_profiles profiles;
     char line[LINE_SIZE];
 
-    if (digest_is_zero(digest)) {
-        return;
-    }
-    value_set_hex(object, "kernel_profile", digest_view(digest));
-    if (image_profile_read(folder, digest, &file) != STATUS_OK ||
-        kernel_profiles_parse(bytes_view(&file), &profiles) != STATUS_OK) {
+    if (kernel_profiles_parse(file, &profiles) != STATUS_OK) {
         return;
     }
     kernels = value_list();

@@ -10,16 +10,17 @@
 enum exit_code image_profile_of_kernel(const struct cli *cli, const char *path,
                                        struct bytes *ret_file);
 
-/* Gives the work a profile of its own kernel and of each --guest-kernel; without any, of the
- * kernels in the raw disk. Only a --guest-kernel has to have one: of the others it warns. */
-enum exit_code image_profile_make(const struct cli *cli, int disk_fd, struct image_work *work);
+/* Gives the work a profile of `kernel`, which is --kernel or empty, and of each --guest-kernel;
+ * without any, of the kernels in the raw disk. Only a --guest-kernel has to have one: of the others
+ * it warns. *ret_file stays empty where there is none. */
+enum exit_code image_profile_make(const struct cli *cli, struct view kernel, int disk_fd,
+                                  struct image_work *work, struct bytes *ret_file);
 /* For a work whose manifest is another image's: copies the profile from that one's folder. Where it
  * is not there as it should be, warns, and takes it out of the manifest. */
 enum exit_code image_profile_keep(const struct cli *cli, const char *folder,
                                   struct image_work *work);
 
-/* Sets kernel_profile unless the digest is zeroes; if the folder has the blob, profiled_kernels,
- * and profile_gaps where there are any. */
-void image_profile_describe(const char *folder, const struct digest *digest, struct value *object);
+/* Sets profiled_kernels, and profile_gaps where there are any; nothing for what is no profile. */
+void image_profile_describe(struct view file, struct value *object);
 
 #endif
