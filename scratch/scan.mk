@@ -1,5 +1,5 @@
 #
-lib_crypto_libcrypto_a_SOURCES += lib/crypto/gmac.c lib/crypto/gmac.h
+lib_crypto_libcrypto_a_SOURCES += lib/crypto/ghash.c lib/crypto/ghash.h
 # --- tests/system/local.mk
 # lib/scan on a real kernel, which modules of our own change.
 check_LIBRARIES += tests/support/libwatchedguest.a

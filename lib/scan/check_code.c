@@ -20,13 +20,9 @@ bool code_page_read(const struct address_space *space, const struct kernel_place
 }
 
 static bool has_tag(struct code_pages *pages, const struct code_page *known, const uint8_t *window,
-                    struct gmac_tag *ret_tag)
+                    struct ghash_tag *ret_tag)
 {
-    if (gmac_compute(pages->gmac, (struct view){window, sizeof(struct kernel_window)}, ret_tag) !=
-        STATUS_OK) {
-        *ret_tag = (struct gmac_tag){0};
-        return false;
-    }
+    *ret_tag = ghash_compute(pages->ghash, (struct view){window, sizeof(struct kernel_window)});
     return known->has_tag && memcmp(ret_tag, &known->tag, sizeof *ret_tag) == 0;
 }
 
@@ -74,7 +70,7 @@ static void examine(struct look *look, size_t index, uint64_t page, bool is_text
     const struct kernel_profile *profile = look->place.profile;
     struct code_page *known = &look->pages->items[index];
     struct kernel_window window;
-    struct gmac_tag tag;
+    struct ghash_tag tag;
     bool is_new, has_probes;
     uint64_t begin;
 
@@ -93,7 +89,7 @@ static void examine(struct look *look, size_t index, uint64_t page, bool is_text
                         : sealed.size ? sha256(sealed)
                                       : (struct digest){0};
         known->tag = tag;
-        known->has_tag = !view_is_zero(VIEW_OF_ARRAY(tag.bytes));
+        known->has_tag = true;
         look->pages->has_constants = false;
     } else if (known->matches || look->sighting->count == SUSPICION_COUNT_MAX) {
         look->sighting->is_incomplete |= !known->matches;
@@ -144,7 +140,7 @@ void check_code(struct look *look)
                                                sizeof(struct kernel_window));
         const struct code_page *known = &pages->items[i];
         bool is_text = page < profile->text.end;
-        struct gmac_tag tag;
+        struct ghash_tag tag;
 
         if (!mapping.is_present || mapping.physical != physical) {
             look_suspect(look, FOUND_KERNEL_REMAPPED, SUSPICION_FIRM, 0, "from %s on",

@@ -166,14 +166,6 @@ void check_modules(struct look *look)
     owners_sort(look->owners);
 }
 
-static bool holds(struct look *look, uint64_t address, uint64_t expected)
-{
-    uint64_t value = 0;
-
-    return look_spend(look, 1) && address_space_read(&look->space, address, &value, sizeof value) &&
-           value == expected;
-}
-
 bool check_modules_unmask(struct look *look, uint64_t address)
 {
     uint64_t base, self;
@@ -189,7 +181,7 @@ bool check_modules_unmask(struct look *look, uint64_t address)
             continue;
         }
         for (uint64_t at = page; at - page < GUEST_PAGE_SIZE; at += MODULE_ALIGNMENT) {
-            if (holds(look, at + base, address) && holds(look, at + self, at)) {
+            if (look_peek(look, at + base) == address && look_peek(look, at + self) == at) {
                 judge(look, at, 0);
                 owners_sort(look->owners);
                 return true;

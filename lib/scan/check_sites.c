@@ -221,33 +221,38 @@ struct digest check_sites_digest(const struct look *look, uint64_t page,
                                  const struct kernel_window *window)
 {
     const struct kernel_profile *profile = look->place.profile;
-    size_t count = kernel_site_count(profile), size = 0;
-    enum { SET_ONCE = 1, CHANGES = 2 };
-    uint8_t bytes[KERNEL_PAGE_SIZE] = {0};
+    size_t count = kernel_site_count(profile), span_count = 0;
+    struct {
+        uint16_t begin, size;
+    } spans[KERNEL_PAGE_SIZE];
+    uint8_t bytes[KERNEL_PAGE_SIZE];
+    struct sha256 hash;
 
-    for (size_t i = kernel_site_from(profile, page - KERNEL_SITE_LENGTH_MAX); i < count; i++) {
+    memcpy(bytes, window->bytes + KERNEL_PAGE_MARGIN, sizeof bytes);
+    for (size_t i = kernel_site_from(profile, page - KERNEL_SITE_LENGTH_MAX);
+         i < count && span_count < ARRAY_SIZE(spans); i++) {
         struct kernel_site site = kernel_site_get(profile, i);
-        /* A kernel that began on one CPU puts its locks back when a second comes. */
-        uint8_t mark = is_live(site.kind) || site.kind == SITE_LOCK ? CHANGES : SET_ONCE;
+        uint64_t end = site.address + site.length,
+                 begin = site.address > page ? site.address : page;
 
-        if (site.address >= page + KERNEL_PAGE_SIZE) {
+        if (begin >= page + KERNEL_PAGE_SIZE) {
             break;
         }
-        for (uint64_t at = site.address; at < site.address + site.length; at++) {
-            if (at - page < KERNEL_PAGE_SIZE) {
-                bytes[at - page] |= mark;
-            }
+        end = end < page + KERNEL_PAGE_SIZE ? end : page + KERNEL_PAGE_SIZE;
+        if (begin >= end) {
+            continue;
+        }
+        /* Sites overlap. A kernel that began on one CPU puts its locks back when a second comes. */
+        if (is_live(site.kind) || site.kind == SITE_LOCK) {
+            memset(bytes + (begin - page), 0, end - begin);
+        } else {
+            spans[span_count].begin = (uint16_t)(begin - page);
+            spans[span_count++].size = (uint16_t)(end - begin);
         }
     }
-    for (size_t i = 0; i < sizeof bytes; i += sizeof(uint64_t)) {
-        uint64_t marks;
-
-        memcpy(&marks, bytes + i, sizeof marks);
-        for (size_t at = i; marks; at++, marks >>= 8) {
-            if ((marks & 0xff) == SET_ONCE) {
-                bytes[size++] = window->bytes[KERNEL_PAGE_MARGIN + at];
-            }
-        }
+    sha256_init(&hash);
+    for (size_t i = 0; i < span_count; i++) {
+        sha256_update(&hash, (struct view){bytes + spans[i].begin, spans[i].size});
     }
-    return sha256((struct view){bytes, size});
+    return sha256_final(&hash);
 }

@@ -125,6 +125,20 @@ static void see_running(struct look *look, struct tasks *tasks)
     }
 }
 
+/* One that was seen only while it ran is still there as long as its link among threads holds. */
+static void see_suspects(struct look *look, struct tasks *tasks)
+{
+    for (unsigned i = 0; i < look->suspects->count; i++) {
+        uint64_t task = look->suspects->items[i].key;
+        uint64_t link = task + look_member(look, MEMBER_task_struct_thread_node);
+        uint64_t next = look_peek(look, link);
+
+        if (next != link && look_peek(look, next + sizeof next) == link) {
+            see(look, tasks, task, 0);
+        }
+    }
+}
+
 static bool has_ended(struct look *look, uint64_t task)
 {
     return look_u32(look, task + look_member(look, MEMBER_task_struct_exit_state)) != 0;
@@ -200,6 +214,7 @@ void check_tasks(struct look *look)
         look, look_symbol(look, SYMBOL_init_pid_ns) + look_member(look, MEMBER_pid_namespace_idr),
         see_id, &tasks);
     see_running(look, &tasks);
+    see_suspects(look, &tasks);
     for (size_t i = 0; i < tasks.count && !look_has_failed(look); i++) {
         see_kin(look, &tasks, tasks.addresses[i]);
     }

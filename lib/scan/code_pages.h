@@ -2,11 +2,11 @@
 #ifndef TCCP_SCAN_CODE_PAGES_H
 #define TCCP_SCAN_CODE_PAGES_H
 
-#include "lib/crypto/gmac.h"
+#include "lib/crypto/ghash.h"
 #include "lib/scan/look.h"
 
 struct code_page {
-    struct gmac_tag tag;  /* of the guest's bytes, without probes */
+    struct ghash_tag tag; /* of the guest's bytes, without probes */
     struct digest booted; /* of those that the kernel has set at boot */
     bool has_tag;
     bool matches;    /* the file */
@@ -15,7 +15,7 @@ struct code_page {
 
 /* For one kernel at one place. */
 struct code_pages {
-    struct gmac *gmac;
+    struct ghash *ghash;
     struct code_page *items; /* as many as the profile has */
     bool has_constants;      /* no `booted` has changed since the next was computed */
     struct digest constants;

@@ -60,6 +60,15 @@ uint8_t look_u8(struct look *look, uint64_t address)
     return value;
 }
 
+uint64_t look_peek(struct look *look, uint64_t address)
+{
+    uint64_t value = 0;
+
+    return look_spend(look, 1) && address_space_read(&look->space, address, &value, sizeof value)
+               ? value
+               : 0;
+}
+
 bool look_has_symbol(const struct look *look, enum fact_symbol symbol)
 {
     return look->place.facts->has_symbol[symbol];

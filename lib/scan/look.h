@@ -46,6 +46,7 @@ struct look {
 
     /* Of the check that runs. */
     struct sighting *sighting;
+    const struct sighting *suspects; /* of its earlier looks */
     bool is_broken;
     const char *lacks;
 };
@@ -60,6 +61,8 @@ void look_read(struct look *look, uint64_t address, void *target, size_t size);
 uint64_t look_u64(struct look *look, uint64_t address);
 uint32_t look_u32(struct look *look, uint64_t address);
 uint8_t look_u8(struct look *look, uint64_t address);
+/* Where an honest kernel may have nothing: 0, and not broken, if it is not mapped. */
+uint64_t look_peek(struct look *look, uint64_t address);
 
 /* Where a symbol is in the guest; that of a per-CPU variable is an offset. */
 uint64_t look_symbol(struct look *look, enum fact_symbol symbol);

@@ -97,7 +97,7 @@ enum status scanner_new(const struct kernel_profiles *profiles, struct view key,
     if (!scanner->pages.items) {
         return STATUS_NO_MEMORY;
     }
-    TRY(gmac_new(key, &scanner->pages.gmac));
+    TRY(ghash_new(key, &scanner->pages.ghash));
     scanner->next.is_done = true;
     *ret_scanner = TAKE(scanner);
     return STATUS_OK;
@@ -106,7 +106,7 @@ enum status scanner_new(const struct kernel_profiles *profiles, struct view key,
 void scanner_free(struct scanner *scanner)
 {
     if (scanner) {
-        gmac_free(scanner->pages.gmac);
+        ghash_free(scanner->pages.ghash);
         free(scanner->pages.items);
         free(scanner);
     }
@@ -205,6 +205,7 @@ static void run_check(struct scanner *scanner, struct look *look, enum check che
     uint64_t reserve = check == CHECK_COUNT - 1 ? 0 : look->steps_left / 2;
 
     memset(sighting, 0, sizeof *sighting);
+    look->suspects = &scanner->suspicions[check].kept;
     look->is_broken = false;
     look->lacks = NULL;
     look->steps_left -= reserve;

@@ -357,6 +357,28 @@ TEST(a_task_in_no_view_is_found_where_it_runs)
     assert_finds("unsettled: sh (3), missing in: ids threads; ");
 }
 
+static void run_another(struct toy_guest *guest, UNUSED unsigned looks)
+{
+    toy_put(guest, cpu_variable(0, SYMBOL_current_task), guest->tasks[1]);
+}
+
+TEST(such_a_task_need_not_run_in_each_look)
+{
+    uint64_t ids = toy_get(&toy, AT(toy_symbol(SYMBOL_init_pid_ns), pid_namespace_idr)) - 2;
+    uint64_t link = AT(toy.tasks[0], task_struct_thread_node),
+             shell = AT(toy.tasks[1], task_struct_sibling);
+
+    toy_unlink(&toy, shell);
+    toy_unlink(&toy, AT(toy.tasks[0], task_struct_sibling));
+    toy_put(&toy, shell, AT(toy_symbol(SYMBOL_init_task), task_struct_children));
+    toy_put(&toy, AT(toy_symbol(SYMBOL_init_task), task_struct_children), shell);
+    toy_unlink(&toy, AT(toy.tasks[0], task_struct_tasks));
+    toy_put(&toy, AT(ids, xa_node_slots) + 8, 0);
+    toy_put(&toy, toy_get(&toy, link) + 8, link);
+    toy.meanwhile = run_another;
+    assert_finds("hidden-task: init (1), missing in: list tree ids; ");
+}
+
 TEST(a_thread_may_be_a_parent)
 {
     uint64_t link = AT(toy.tasks[0], task_struct_sibling),
