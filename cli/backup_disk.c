@@ -61,18 +61,6 @@ static enum status sparse_read(int fd, uint64_t offset, uint8_t *data, size_t si
 
 static const char image_hint[] = "--image names a folder that has the files of the VM's image";
 
-static const char *image_folder_of(const struct cli *cli, const struct owned_vm *vm)
-{
-    static const char scheme[] = "file://";
-    const char *location = vm->request.image_location;
-
-    if (option_is_set(cli, "image")) {
-        return option_value(cli, "image");
-    }
-    location += view_begins_with(view_string(location), scheme) ? strlen(scheme) : 0;
-    return location[0] == '/' ? location : NULL;
-}
-
 /* To the empty file at target_fd. */
 static enum exit_code blob_fetch(const struct cli *cli, const char *folder,
                                  const struct image_blob *blob, int target_fd)
@@ -135,7 +123,7 @@ enum exit_code backup_take_image(const struct cli *cli, const struct owned_vm *v
                                  struct image_work *work, int *ret_base_fd)
 {
     const struct image_manifest *manifest = &vm->request.manifest;
-    const char *folder = image_folder_of(cli, vm);
+    const char *folder = image_folder_of_vm(cli, vm);
     enum exit_code exit_code;
 
     if (!folder) {

@@ -105,6 +105,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm_health.c \
 	%D%/vm_launch.c %D%/vm_launch.h \
 	%D%/vm_migrate.c \
+	%D%/vm_profile.c \
 	%D%/vm_proof.c \
 	%D%/vm_wait.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)

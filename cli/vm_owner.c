@@ -80,3 +80,15 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
     }
     return EXIT_DONE;
 }
+
+const char *image_folder_of_vm(const struct cli *cli, const struct owned_vm *vm)
+{
+    static const char scheme[] = "file://";
+    const char *location = vm->request.image_location;
+
+    if (option_is_set(cli, "image")) {
+        return option_value(cli, "image");
+    }
+    location += view_begins_with(view_string(location), scheme) ? strlen(scheme) : 0;
+    return location[0] == '/' ? location : NULL;
+}

@@ -27,4 +27,8 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
 WARN_UNUSED enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
                                       struct owned_vm *owned, struct refusal *refusal);
 
+/* Where its image's files are on this machine: --image, or the location of its launch. NULL where
+ * that is a server. */
+const char *image_folder_of_vm(const struct cli *cli, const struct owned_vm *vm);
+
 #endif

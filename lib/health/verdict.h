@@ -33,6 +33,11 @@ struct kernel_boot {
     struct digest constants; /* over what it has set at boot and then made read-only */
 };
 
+/* The kernel profile that an owner has given a VM in the place of its image's. All zeroes: none. */
+struct added_profile {
+    struct digest digest, mac;
+};
+
 /* A boot, and in which QEMU it was seen. */
 struct kernel_baseline {
     struct kernel_boot boot;

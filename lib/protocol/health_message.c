@@ -10,7 +10,21 @@
 
 enum { ORDER_SIZE_MAX = 1024, MEASUREMENT_SIZE_MAX = 32 * 1024 };
 
+static struct digest mac_for(const char *tag, struct view box_key, const struct digest *digest)
+{
+    struct digest key = hkdf_extract(view_string(tag), box_key);
+    struct digest mac = hmac_sha256(digest_view(&key), digest_view(digest));
+
+    secret_wipe(&key, sizeof key);
+    return mac;
+}
+
 /* ---- the order ---- */
+
+struct digest health_profile_mac(struct view box_key, const struct digest *profile)
+{
+    return mac_for("tccp-health-profile", box_key, profile);
+}
 
 enum status health_order_make(const struct health_order *order, struct bytes *ret_bytes)
 {
@@ -27,6 +41,10 @@ enum status health_order_make(const struct health_order *order, struct bytes *re
     message.registration = order->registration;
     message.properties = names;
     message.nonce = protobuf_data(digest_view(&order->nonce));
+    if (!digest_is_zero(&order->profile.digest)) {
+        message.profile = protobuf_data(digest_view(&order->profile.digest));
+        message.profile_mac = protobuf_data(digest_view(&order->profile.mac));
+    }
     return protobuf_pack(&message.base, ORDER_SIZE_MAX, ret_bytes);
 }
 
@@ -39,7 +57,9 @@ enum status health_order_parse(struct view bytes, struct health_order *ret_order
     struct health_order order = {0};
 
     if (!message || !message_digest(message->vm, &order.vm) ||
-        !message_digest(message->nonce, &order.nonce) || message->n_properties == 0) {
+        !message_digest(message->nonce, &order.nonce) || message->n_properties == 0 ||
+        (message->profile.len > 0 && (!message_digest(message->profile, &order.profile.digest) ||
+                                      !message_digest(message->profile_mac, &order.profile.mac)))) {
         return refuse(refusal, REFUSAL_MALFORMED, "health order");
     }
     for (size_t i = 0; i < message->n_properties; i++) {
@@ -80,16 +100,6 @@ static void packed_readings_free(struct packed_readings *packed)
 }
 DEFINE_OWN_VALUE(packed_readings, packed_readings_free)
 
-/* A kernel has few places to choose from: its digest alone would tell which it took. */
-static struct digest hidden(struct view box_key, const struct digest *digest)
-{
-    struct digest key = hkdf_extract(view_string("tccp-health-boot"), box_key);
-    struct digest mac = hmac_sha256(digest_view(&key), digest_view(digest));
-
-    secret_wipe(&key, sizeof key);
-    return mac;
-}
-
 static enum status reading_pack(const struct health_reading *reading, struct view box_key,
                                 const struct health_details_entropy *entropy,
                                 struct packed_reading *packed)
@@ -109,9 +119,10 @@ static enum status reading_pack(const struct health_reading *reading, struct vie
         message->details = protobuf_data(bytes_view(&packed->details));
         message->details_digest = protobuf_data(digest_view(&packed->details_digest));
     }
+    /* A kernel has few places to choose from: its digest alone would tell which it took. */
     if (box_key.size > 0 && !digest_is_zero(&reading->boot.constants)) {
-        packed->place = hidden(box_key, &reading->boot.place);
-        packed->constants = hidden(box_key, &reading->boot.constants);
+        packed->place = mac_for("tccp-health-boot", box_key, &reading->boot.place);
+        packed->constants = mac_for("tccp-health-boot", box_key, &reading->boot.constants);
         tccp__kernel_boot__init(&packed->boot);
         packed->boot.reset_count = reading->boot.reset_count;
         packed->boot.place = protobuf_data(digest_view(&packed->place));

@@ -14,12 +14,16 @@ struct health_order {
     uint64_t generation, registration;
     bool wants[PROPERTY_COUNT]; /* at least one */
     struct digest nonce;
+    struct added_profile profile;
 };
 WARN_UNUSED enum status health_order_make(const struct health_order *order,
                                           struct bytes *ret_bytes);
 /* REFUSAL_MALFORMED. */
 WARN_UNUSED enum status health_order_parse(struct view bytes, struct health_order *ret_order,
                                            struct refusal *refusal);
+
+/* An owner's word for a profile. box_key: vm_box_key() of BOX_HEALTH. */
+struct digest health_profile_mac(struct view box_key, const struct digest *profile);
 
 /* What a node has seen of one property. What belongs to another property stays zero. */
 struct health_reading {

@@ -7,6 +7,7 @@
 #include "lib/protocol/vm_box.h"
 #include "nodeagent/vm/vm_probe.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,7 +24,10 @@ struct kept_order {
 
 struct entry_health {
     struct secret box_key;
-    struct profile_copy *profile; /* NULL: its image has none */
+    struct secret image_key; /* with the location, for fetching a profile that is added */
+    char image_location[REQUEST_LOCATION_LENGTH_MAX + 1];
+    struct digest profile_digest;
+    struct profile_copy *profile; /* NULL: it has none */
     struct vm_probe *probe;       /* from the first order on */
     bool is_looking;
     bool expects_resume;       /* after the probe's STOP */
@@ -147,6 +151,35 @@ static enum status probe_open(struct vm_entry *entry)
                : vm_probe_new(&vm, entry->health->profile, on_looked, &entry->health->probe);
 }
 
+/* --- the profile --- */
+
+/* Never during a look. The next one has a new monitor. */
+static enum status profile_take(struct vm_entry *entry, const struct digest *digest)
+{
+    struct entry_health *health = entry->health;
+
+    vm_probe_free(TAKE(health->probe));
+    profile_copy_free(TAKE(health->profile));
+    TRY(profile_copy_new(entry->vms->image_jobs, digest, health->image_location,
+                         secret_view(&health->image_key), &health->profile));
+    health->profile_digest = *digest;
+    return STATUS_OK;
+}
+
+static bool profile_is_new(const struct entry_health *health, const struct added_profile *profile)
+{
+    return !digest_is_zero(&profile->digest) &&
+           !digest_equal(&profile->digest, &health->profile_digest);
+}
+
+static bool profile_is_the_owners(const struct entry_health *health,
+                                  const struct added_profile *profile)
+{
+    const struct digest mac = health_profile_mac(secret_view(&health->box_key), &profile->digest);
+
+    return secret_equal(digest_view(&mac), digest_view(&profile->mac));
+}
+
 /* --- orders --- */
 
 static bool order_equal(const struct health_order *one, const struct health_order *other)
@@ -184,6 +217,23 @@ static void order_keep(struct vm_entry *entry, const struct health_order *order)
     }
 }
 
+static void order_take(struct vm_entry *entry, const struct health_order *order)
+{
+    const bool is_new = profile_is_new(entry->health, &order->profile);
+
+    if (is_new && entry->health->is_looking) {
+        return; /* It comes again. */
+    }
+    if (is_new && (!profile_is_the_owners(entry->health, &order->profile) ||
+                   profile_take(entry, &order->profile.digest) != STATUS_OK)) {
+        excuse_send(entry->vms, order, FOUND_NO_PROFILE);
+    } else if (probe_open(entry) != STATUS_OK) {
+        excuse_send(entry->vms, order, FOUND_NO_MONITOR);
+    } else {
+        order_keep(entry, order);
+    }
+}
+
 void vms_take_health_order(struct vms *vms, struct view payload,
                            const struct registrant_identity *identity,
                            UNUSED const struct public_key *tc_sign)
@@ -205,10 +255,10 @@ void vms_take_health_order(struct vms *vms, struct view payload,
         excuse_send(vms, &order, FOUND_NOT_RUNNING);
     } else if (launcher_client_health_version() == 0) {
         excuse_send(vms, &order, FOUND_NODE_TOO_OLD);
-    } else if (!entry->health || probe_open(entry) != STATUS_OK) {
+    } else if (!entry->health) {
         excuse_send(vms, &order, FOUND_NO_MONITOR);
     } else {
-        order_keep(entry, &order);
+        order_take(entry, &order);
     }
 }
 
@@ -218,16 +268,15 @@ static enum status keys_take(struct vm_entry *entry, const struct launch_order *
                              struct view key)
 {
     const struct digest *vm = &entry->record.vm, *profile = &order->manifest.kernel_profile;
-    OWN(secret) struct secret image_key = {0};
+    struct entry_health *health = entry->health;
 
-    TRY(vm_box_key(key, BOX_HEALTH, vm, &entry->health->box_key));
-    if (digest_is_zero(profile)) {
-        return STATUS_OK;
-    }
+    (void)snprintf(health->image_location, sizeof health->image_location, "%s",
+                   order->image_location);
+    TRY(vm_box_key(key, BOX_HEALTH, vm, &health->box_key));
     TRY(vm_box_open_secret(key, BOX_IMAGE_KEY, vm,
-                           bytes_view(&order->guest->request.guest->image_key), &image_key));
-    return profile_copy_new(entry->vms->image_jobs, profile, order->image_location,
-                            secret_view(&image_key), &entry->health->profile);
+                           bytes_view(&order->guest->request.guest->image_key),
+                           &health->image_key));
+    return digest_is_zero(profile) ? STATUS_OK : profile_take(entry, profile);
 }
 
 void entry_health_ordered(struct vm_entry *entry, const struct launch_order *order, struct view key)
@@ -286,5 +335,6 @@ void entry_health_free(struct vm_entry *entry)
     vm_probe_free(health->probe);
     profile_copy_free(health->profile);
     secret_free(&health->box_key);
+    secret_free(&health->image_key);
     free(health);
 }

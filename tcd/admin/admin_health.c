@@ -152,6 +152,9 @@ static void answer(struct admin_call *call, const struct vm *vm,
     reply.message.properties = reply.property_pointers;
     reply.message.history = reply.change_pointers;
     reply.message.policy = protobuf_data(bytes_view(&reply.policy));
+    if (!digest_is_zero(&vm->health.profile.digest)) {
+        reply.message.profile = protobuf_data(digest_view(&vm->health.profile.digest));
+    }
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH;
     response.vm_health = &reply.message;
     admin_answer(call, &response);
@@ -297,6 +300,24 @@ void admin_vm_health_get(struct admin_call *call)
 
     if (vm) {
         answer(call, vm, NULL);
+    }
+}
+
+void admin_vm_profile_set(struct admin_call *call)
+{
+    const Tccp__VmProfileSet *request = call->request->vm_profile_set;
+    const struct vm *vm = find_vm(call, request->vm);
+    struct command command = {.kind = COMMAND_HEALTH_PROFILED};
+    struct added_profile *profile = &command.health_profiled.profile;
+
+    if (!vm) {
+        return;
+    }
+    if (digest_of_view(protobuf_view(request->profile), &profile->digest) != STATUS_OK ||
+        digest_of_view(protobuf_view(request->mac), &profile->mac) != STATUS_OK) {
+        admin_fail(call, STATUS_MALFORMED);
+    } else {
+        admin_change_vm(call, vm, &command);
     }
 }
 

@@ -77,6 +77,7 @@ enum admin_when {
     X(VM_ATTEST, CUSTOMER, CONFIRMED, admin_vm_attest)                                             \
     X(VM_HEALTH_WATCH, CUSTOMER, AT_ONCE, admin_vm_health_watch)                                   \
     X(VM_HEALTH_GET, CUSTOMER, CONFIRMED, admin_vm_health_get)                                     \
+    X(VM_PROFILE_SET, CUSTOMER, AT_ONCE, admin_vm_profile_set)                                     \
     X(VM_RESUME, CUSTOMER, AT_ONCE, admin_vm_resume)                                               \
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \

@@ -102,7 +102,8 @@
     X(SECOND_DISK_ERASED, "second-disk-erased", RESTS_REGISTRATION, 0)                             \
     X(HEALTH_WATCHED, "health-watched", RESTS_GENERATION, BY_CUSTOMER)                             \
     X(HEALTH_JUDGED, "health-judged", RESTS_GENERATION, 0)                                         \
-    X(HEALTH_RESUMED, "health-resumed", RESTS_GENERATION, BY_CUSTOMER)
+    X(HEALTH_RESUMED, "health-resumed", RESTS_GENERATION, BY_CUSTOMER)                             \
+    X(HEALTH_PROFILED, "health-profiled", RESTS_GENERATION, BY_CUSTOMER)
 
 enum command_kind {
 #define X(kind, name, rests, roles) COMMAND_##kind,
@@ -461,6 +462,10 @@ struct command {
         } disks_noted;
         struct health_subscription health_watched;
         struct health_judgement health_judged;
+        struct {
+            struct digest vm; /* first */
+            struct added_profile profile;
+        } health_profiled;
         struct {
             uint64_t horizon_s;
         } tombstones_purged;

@@ -170,7 +170,7 @@ void health_forget(struct vm *vm)
     vm->health = (struct vm_health){0};
 }
 
-/* --- HEALTH_WATCHED --- */
+/* --- HEALTH_WATCHED, HEALTH_PROFILED --- */
 
 static enum refusal_code check_guest(struct registry *registry, const struct vm *vm)
 {
@@ -204,6 +204,20 @@ enum refusal_code health_watch(struct registry *registry, const struct command *
         }
     }
     audit_number(registry, "period", subscription->period_s);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code health_profile(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = vm_of_command(registry, command);
+    const enum refusal_code verdict = check_guest(registry, vm);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    vm->health.profile = command->health_profiled.profile;
+    vm_note_aside(registry, vm);
+    audit_digest(registry, "profile", &vm->health.profile.digest);
     return REFUSAL_NONE;
 }
 

@@ -20,8 +20,9 @@ bool health_holds(const struct vm *vm);
 
 /* --- for the rest of the core --- */
 
-/* COMMAND_HEALTH_WATCHED, COMMAND_HEALTH_JUDGED, COMMAND_HEALTH_RESUMED. */
+/* COMMAND_HEALTH_WATCHED, _PROFILED, _JUDGED and _RESUMED. */
 enum refusal_code health_watch(struct registry *registry, const struct command *command);
+enum refusal_code health_profile(struct registry *registry, const struct command *command);
 enum refusal_code health_judge(struct registry *registry, const struct command *command);
 enum refusal_code health_resume(struct registry *registry, const struct command *command);
 

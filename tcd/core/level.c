@@ -86,6 +86,7 @@ static const struct {
     {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_WATCHED, 5},
     {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_JUDGED, 5},
     {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_RESUMED, 5},
+    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_PROFILED, 5},
     {&tccp__log__host_resources__descriptor, 20 /* health_version */, 5},
     {&tccp__log__vm_policy__descriptor, 10 /* health */, 5},
     {&tccp__log__vm_record__descriptor, 50 /* health */, 5},

@@ -288,6 +288,7 @@ struct vm_health {
     enum health_response response; /* that is in force; never HEALTH_NOTIFY */
     enum health_property cause;    /* of it */
     struct kernel_baseline baseline;
+    struct added_profile profile;
     uint64_t exposed_generation; /* of the last migration that ended with a bad node; 0: none */
 };
 

@@ -296,6 +296,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_HEALTH_WATCHED] = health_watch,
     [COMMAND_HEALTH_JUDGED] = health_judge,
     [COMMAND_HEALTH_RESUMED] = health_resume,
+    [COMMAND_HEALTH_PROFILED] = health_profile,
 };
 
 static enum refusal_code check_level(struct registry *registry, const struct command *command)

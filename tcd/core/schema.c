@@ -124,11 +124,17 @@ static bool baseline_is_empty(const void *baseline)
     return ((const struct kernel_baseline *)baseline)->start_generation == 0;
 }
 
+static bool profile_is_empty(const void *profile)
+{
+    return digest_is_zero(&((const struct added_profile *)profile)->digest);
+}
+
 static bool health_is_empty(const void *part)
 {
     const struct vm_health *health = part;
 
-    return health->watch_count == 0 && health->exposed_generation == 0;
+    return health->watch_count == 0 && health->exposed_generation == 0 &&
+           profile_is_empty(&health->profile);
 }
 
 static bool place_is_empty(const void *place)
@@ -241,6 +247,10 @@ static LAYOUT(health_result, struct health_result,
     VALUE_IN(cpu_percent, cpu_percent, 0, 100),
     OPTIONAL_DIGEST(nonce, nonce),
     VALUE_IN(period_s, period_s, 0, HEALTH_PERIOD_MAX_S));
+
+static LAYOUT(added_profile, struct added_profile,
+    DIGEST(digest, digest),
+    DIGEST(mac, mac));
 
 static LAYOUT(kernel_baseline, struct kernel_baseline,
     VALUE(reset_count, boot.reset_count),
@@ -576,6 +586,9 @@ BODY(HEALTH_JUDGED, health_judged,
     OPTIONAL_DIGEST(measurement, health_judged.measurement),
     VALUE(registration, health_judged.registration),
     OPTIONAL_PART(baseline, health_judged.baseline, kernel_baseline, baseline_is_empty));
+BODY(HEALTH_PROFILED, health_profiled,
+    DIGEST(vm, health_profiled.vm),
+    PART(profile, health_profiled.profile, added_profile));
 BODY(HEALTH_RESUMED, health_resumed,
     DIGEST(vm, vm.vm));
 
@@ -773,6 +786,7 @@ static LAYOUT(health_record, struct vm_health,
     RESPONSE(response, response),
     PROPERTY(cause, cause),
     OPTIONAL_PART(baseline, baseline, kernel_baseline, baseline_is_empty),
+    OPTIONAL_PART(profile, profile, added_profile, profile_is_empty),
     VALUE(exposed_generation, exposed_generation));
 
 LAYOUT(vm_record, struct vm,

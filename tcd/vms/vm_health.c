@@ -217,7 +217,8 @@ static bool look_plan(const struct vm_orders *orders, const struct vm *vm,
 {
     struct health_look look = {.order = {.vm = vm->id,
                                          .generation = vm->generation,
-                                         .registration = vm->owner.registration}};
+                                         .registration = vm->owner.registration,
+                                         .profile = vm->health.profile}};
     bool has_any = false;
     struct sha256 hash;
 

@@ -211,9 +211,25 @@ agent_restart() {
     vm_has web '.state == "running" and .health_response == null'
 }
 
+@test "a VM whose image has no profile is unknown until an owner adds one" {
+    local demo=$TOP_BUILDDIR/tests/guest/demo
+
+    customer vm stop web --force --wait
+    perimeter_step customer image seal "$demo/disk.raw" --out bare --kernel "$demo/kernel" --memory 96M --vcpu 1 \
+        --initrd "$demo/initrd" --append "$(cat "$demo/cmdline") tccp.quiet" --no-kernel-profile
+    customer vm launch bare --name bare --wait
+    run -2 is_healthy bare
+    [[ $output == *no-profile* ]]
+    run -1 customer vm profile add bare policy
+    run -5 perimeter_ctl vm profile add bare "$demo/kernel"
+    run -0 customer vm profile add bare "$demo/kernel"
+    [[ $output == *PROFILED*cloud-amd64* ]]
+    eventually 120 n1 n2 -- is_healthy bare
+    customer vm stop bare --force --wait
+}
+
 @test "a changed constant stays found after a migration and a new agent, until a reboot" {
     only_with_all
-    customer vm stop web --force --wait
     launch constant --may-migrate
     eventually 60 n1 -- is_healthy constant
     in_guest constant 'tamper constant'
