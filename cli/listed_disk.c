@@ -73,18 +73,18 @@ struct listed_disk listed_disk_remarked(const Tccp__VmStatus *vm)
 
 /* --- words --- */
 
-struct disk_words listed_disk_title(const struct listed_disk *disk)
+struct disk_phrase listed_disk_title(const struct listed_disk *disk)
 {
-    struct disk_words words;
+    struct disk_phrase words;
 
     (void)snprintf(words.text, sizeof words.text, "the disk %s%sof %s", disk->name,
                    *disk->name ? " " : "", disk->vm->name);
     return words;
 }
 
-struct disk_words listed_disk_holder(const struct listed_disk *disk)
+struct disk_phrase listed_disk_holder(const struct listed_disk *disk)
 {
-    struct disk_words words;
+    struct disk_phrase words;
 
     if (*disk->name) {
         return listed_disk_title(disk);
@@ -93,9 +93,9 @@ struct disk_words listed_disk_holder(const struct listed_disk *disk)
     return words;
 }
 
-struct disk_words listed_disk_option(const struct listed_disk *disk)
+struct disk_phrase listed_disk_option(const struct listed_disk *disk)
 {
-    struct disk_words words;
+    struct disk_phrase words;
 
     (void)snprintf(words.text, sizeof words.text, "%s%s", *disk->name ? " --disk " : "",
                    disk->name);

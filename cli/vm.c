@@ -308,9 +308,8 @@ const struct cli_command vm_commands[] = {
      "stop that is under way is waited for first.",
      vm_start_options, vm_start},
     {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, and its disk, for good",
-     "Its snapshots go with it; its second disks stay, detached. Says what is lost and asks, "
-     "unless\n"
-     "--yes. Operators may also have a VM destroyed that the coordinator does not know "
+     "Its snapshots go with it; its second disks stay, detached. Says what is lost and asks,\n"
+     "unless --yes. Operators may also have a VM destroyed that the coordinator does not know\n"
      "(`unknown`).",
      NULL, vm_delete_run},
     {0},

@@ -93,7 +93,7 @@ static enum exit_code report_nothing_found(const struct cli *cli, const char *wh
                                            const struct listed_disk *disk)
 {
     const struct listed_disk other = listed_disk_remarked(disk->vm);
-    char hint[3 * sizeof(struct disk_words)];
+    char hint[3 * sizeof(struct disk_phrase)];
     struct refusal refusal;
 
     if (disk_refusal(disk, &refusal)) {
@@ -117,7 +117,7 @@ static enum exit_code accept_confirm(const struct cli *cli, const char *what,
                                       "the guest has run on the new node "
                                       "unheard, all that it wrote there is lost.";
     struct disk_state remembered, found;
-    char question[sizeof(struct disk_words) + 64];
+    char question[sizeof(struct disk_phrase) + 64];
     struct cli telling = *cli;
 
     if (!disk_state_of_message(disk->status->state, &remembered) ||

@@ -60,7 +60,7 @@ bool disk_refusal(const struct listed_disk *disk, struct refusal *ret_refusal)
 
 static struct disk_text next_after(const struct listed_disk *disk, enum refusal_code code)
 {
-    const struct disk_words option = listed_disk_option(disk);
+    const struct disk_phrase option = listed_disk_option(disk);
 
     if (code == REFUSAL_DISK_OLDER) {
         return text_make("have its last files brought back and `tccpctl vm start` it, or `tccpctl "

@@ -184,7 +184,8 @@ static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
                                    const struct vm_subject *subject, const struct listed_disk *disk)
 {
     struct taking taking = {.cli = cli, .disk = disk, .name = argument_at(cli, 1)};
-    char until[NAME_LENGTH_MAX + 32], hint[HEX_SIZE(SHA256_SIZE) + sizeof(struct disk_words) + 128];
+    char until[NAME_LENGTH_MAX + 32],
+        hint[HEX_SIZE(SHA256_SIZE) + sizeof(struct disk_phrase) + 128];
     enum exit_code exit_code;
 
     (void)snprintf(until, sizeof until, "has the snapshot %s", taking.name);
@@ -257,7 +258,7 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
-    char question[sizeof(struct disk_words) + NAME_LENGTH_MAX + 128];
+    char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 128];
     const Tccp__SnapshotStatus *snapshot;
     struct listed_disk disk;
     enum exit_code exit_code = snapshot_look_up(cli, what, &vms, &disk, &snapshot);

@@ -65,7 +65,7 @@ static enum exit_code restore_check(const struct restore *restore)
 static enum exit_code restore_confirm(const struct restore *restore)
 {
     const char *name = restore->disk.vm->name;
-    char question[sizeof(struct disk_words) + NAME_LENGTH_MAX + 64];
+    char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 64];
     struct cli telling = *restore->cli;
 
     /* Nobody is asked without being told what about. */
