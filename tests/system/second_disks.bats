@@ -122,6 +122,11 @@ finds() {
     goes_on "$1" "$2"
 }
 
+# Any member may be asked, and one that follows may be a moment behind.
+detached_are() {
+    [ "$(perimeter_json .second_disks_detached status)" = "$1" ]
+}
+
 runs_after() {
     [ "$(perimeter_json ".state == \"running\" and .generation > $2" vm get "$1")" = true ]
 }
@@ -233,18 +238,24 @@ migration_meets() {
     run -1 grep -rlaF $MARK tc? n? run shared
 }
 
-@test "it outlives its VM, and another guest finds what the first has written" {
-    local record
-
-    record=$(written web data)
+@test "it outlives its VM, closed, and one that is removed does not" {
+    written web data >web.wrote
     stop web
-    launch db n1
+    customer vm disk add web scratch 8M
+    customer vm disk detach web scratch
+    customer vm disk remove scratch --yes
     run -0 customer vm delete web --yes
-    [[ $output == *"stay, detached"*data* ]]
-    disk_has data '.name == null and .closed'
-    [ "$(perimeter_json .second_disks_detached status)" = 1 ]
+    [[ $output == *"stay, detached"*": data"* ]]
+    disk_has data '.name == null and .closed and .sequence > 0'
+    [ "$(customer vm disk list -o name)" = data ]
+    eventually 30 tc1 tc2 tc3 -- detached_are 1
+}
+
+@test "another guest finds what the first has written" {
+    only_with_all
+    launch db n1
     customer vm disk attach db data --wait
-    finds db data "$record"
+    finds db data "$(cat web.wrote)"
 }
 
 @test "a stopped VM gets a disk at its next start, and the others keep what they had" {
