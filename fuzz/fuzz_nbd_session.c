@@ -37,10 +37,15 @@ static enum status on_flush(UNUSED void *argument)
     return STATUS_OK;
 }
 
+static void on_foresee(UNUSED void *argument, uint64_t offset, size_t size)
+{
+    (void)range_check(offset, size);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    const struct nbd_export export = {on_read, on_write,       on_flush,
-                                      NULL,    STORE_SIZE_MAX, STORE_BLOCK_SIZE};
+    const struct nbd_export export = {on_read,        on_write,         on_flush,  NULL,
+                                      STORE_SIZE_MAX, STORE_BLOCK_SIZE, on_foresee};
     OWN(nbd_session) struct nbd_session *session = NULL;
     struct reader reader = reader_of((struct view){data, size});
     const size_t piece = reader_u8(&reader) + 1U;
@@ -53,6 +58,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         ends_touch(output);
         nbd_session_sent(session, output.size);
+        if (nbd_session_may_foresee(session)) {
+            struct reader ahead = reader;
+
+            nbd_session_foresee(session, reader_view(&ahead, ahead.left));
+        }
         room = nbd_session_room(session, &count);
         ASSERT(count > 0);
         if (reader.left > 0) {

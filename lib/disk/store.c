@@ -39,10 +39,17 @@ enum status store_check_request(const struct store *store, uint64_t offset, size
     return offset > STORE_SIZE_MAX || size > STORE_SIZE_MAX - offset ? STATUS_TOO_LARGE : STATUS_OK;
 }
 
+static enum status drain(struct store *store)
+{
+    return store->files.drain ? store->files.drain(store->files.argument) : STATUS_OK;
+}
+
 enum status store_sync(struct store *store, enum store_file file)
 {
-    enum status status = store->files.sync(store->files.argument, file);
+    enum status status;
 
+    TRY(drain(store));
+    status = store->files.sync(store->files.argument, file);
     if (status != STATUS_OK) {
         store->is_broken = true;
     }
@@ -69,6 +76,10 @@ enum status store_append(struct store *store, struct store_record *record)
     store_record_pack(&store->keys, &store->log.history, record, store->buffer);
     store->end_is_unsure = true;
     TRY(store_log_write(&store->log, store->buffer, store_record_blocks(record)));
+    /* A mark that is taken in could not be tried again. */
+    if (record->kind == STORE_RECORD_MARK) {
+        TRY(drain(store));
+    }
     store->end_is_unsure = false;
     store_log_add(&store->log, record);
     store->is_unsynced = true;
@@ -128,6 +139,8 @@ static enum status clear_end(struct store *store)
 enum status store_close(struct store *store)
 {
     TRY(store_flush(store));
+    /* A round may have written where no flush was due, and another store may follow. */
+    TRY(drain(store));
     if (store->end_is_unsure) {
         TRY(clear_end(store));
     }

@@ -6,7 +6,7 @@
  *     store_open --> opened --store_begin--> writing --store_close--> closed
  *                    (reads)                    ^-----store_go_on-------'
  *
- * No file is changed but while it is writing, and only inside a call.
+ * No write is begun but while it is writing, and only inside a call.
  */
 #ifndef TCCP_DISK_STORE_H
 #define TCCP_DISK_STORE_H
@@ -36,6 +36,11 @@ struct store_files {
                          size_t size);
     enum status (*sync)(void *argument, enum store_file file);
     void *argument;
+    /* NULL, or writes may reach the files after their calls, and this waits for all of them. Reads
+     * see them at once. One that does not get there is kept, and fails this; it may be repeated. */
+    enum status (*drain)(void *argument);
+    /* May be NULL. Just this is about to be read. */
+    void (*foresee)(void *argument, enum store_file file, uint64_t offset, size_t size);
 };
 
 struct store_config {
@@ -76,10 +81,13 @@ WARN_UNUSED enum status store_begin(struct store *store, uint64_t writer,
  * STATUS_UNTRUSTED: a block is not what was written. The caller's buffers need no alignment. */
 WARN_UNUSED enum status store_read(struct store *store, uint64_t offset, void *ret_data,
                                    size_t size);
+/* Tells the files what that store_read() will ask of them. */
+void store_foresee(struct store *store, uint64_t offset, size_t size);
 /* After a crash it is there whole or not at all. One that fails (STATUS_FULL, STATUS_IO) costs no
  * other, and may be tried again. STATUS_DENIED: the store is not writing. */
 WARN_UNUSED enum status store_write(struct store *store, uint64_t offset, struct view data);
-/* Once a sync has failed nobody knows what the files hold: store_is_broken(). */
+/* May be tried again. But once a sync has failed nobody knows what the files hold:
+ * store_is_broken(). */
 WARN_UNUSED enum status store_flush(struct store *store);
 /* Every call but store_state() and store_free() fails; another store may open the files. */
 bool store_is_broken(const struct store *store);

@@ -46,7 +46,7 @@ struct store {
 
 /* --- store.c --- */
 
-/* One that fails breaks the store. */
+/* Drains first. A failure of the sync itself breaks the store. */
 WARN_UNUSED enum status store_sync(struct store *store, enum store_file file);
 /* Whether a read or write of these bytes can be tried at all. */
 WARN_UNUSED enum status store_check_request(const struct store *store, uint64_t offset,

@@ -35,6 +35,18 @@ static bool lies_after(const struct store_version *first, const struct store_ver
            second->seal.place == first->seal.place + 1;
 }
 
+/* Of the versions from `at` on that one read brings. */
+static size_t run_end(const struct store_version *versions, size_t count, size_t at)
+{
+    size_t end = at + 1;
+
+    while (versions[at].seal.sequence != 0 && end < count &&
+           lies_after(&versions[end - 1], &versions[end])) {
+        end++;
+    }
+    return end;
+}
+
 static enum status read_run(struct store *store, const struct store_version *first, size_t count,
                             uint8_t *ret_ciphertext)
 {
@@ -51,13 +63,10 @@ enum status store_read_versions(struct store *store, const struct store_version 
 {
     ASSERT(count <= STORE_WRITE_BLOCKS_MAX);
     for (size_t at = 0, end; at < count; at = end) {
-        end = at + 1;
+        end = run_end(versions, count, at);
         if (versions[at].seal.sequence == 0) {
             memset(ret_data + at * STORE_BLOCK_SIZE, 0, STORE_BLOCK_SIZE);
             continue;
-        }
-        while (end < count && lies_after(&versions[end - 1], &versions[end])) {
-            end++;
         }
         TRY(read_run(store, &versions[at], end - at, store->buffer + at * STORE_BLOCK_SIZE));
         for (size_t i = at; i < end; i++) {
@@ -69,13 +78,41 @@ enum status store_read_versions(struct store *store, const struct store_version 
     return STATUS_OK;
 }
 
+static enum status locate_all(struct store *store, uint64_t block, size_t count,
+                              struct store_version *ret_versions)
+{
+    for (size_t i = 0; i < count; i++) {
+        TRY(store_locate(store, block + i, &ret_versions[i]));
+    }
+    return STATUS_OK;
+}
+
+/* What fails here fails the read, too. Blocks in the log are few. */
+void store_foresee(struct store *store, uint64_t offset, size_t size)
+{
+    struct store_version versions[STORE_WRITE_BLOCKS_MAX];
+    const size_t count = size / STORE_BLOCK_SIZE;
+
+    if (!store->files.foresee || count > ARRAY_SIZE(versions) ||
+        store_check_request(store, offset, size) != STATUS_OK ||
+        locate_all(store, offset / STORE_BLOCK_SIZE, count, versions) != STATUS_OK) {
+        return;
+    }
+    for (size_t at = 0, end; at < count; at = end) {
+        end = run_end(versions, count, at);
+        if (versions[at].seal.sequence != 0 && versions[at].position == STORE_NO_POSITION) {
+            store->files.foresee(store->files.argument, STORE_FILE_DATA,
+                                 versions[at].seal.place * STORE_BLOCK_SIZE,
+                                 (end - at) * STORE_BLOCK_SIZE);
+        }
+    }
+}
+
 static enum status read_blocks(struct store *store, uint64_t block, size_t count, uint8_t *ret_data)
 {
     struct store_version versions[STORE_WRITE_BLOCKS_MAX];
 
-    for (size_t i = 0; i < count; i++) {
-        TRY(store_locate(store, block + i, &versions[i]));
-    }
+    TRY(locate_all(store, block, count, versions));
     return store_read_versions(store, versions, count, ret_data);
 }
 

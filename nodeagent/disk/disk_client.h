@@ -5,7 +5,7 @@
  *
  * A client speaks to one store: the first disk's, or a second disk's. All that follows holds for
  * each store by itself, but the order of answers is one for all. A sync that fails in any of them
- * ends tccp-disk.
+ * ends tccp-disk, but for that of a drop.
  */
 #ifndef TCCP_NODEAGENT_DISK_CLIENT_H
 #define TCCP_NODEAGENT_DISK_CLIENT_H

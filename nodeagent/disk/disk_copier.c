@@ -92,10 +92,25 @@ static enum status files_sync(void *argument, enum store_file file)
     return files.sync(files.argument, file);
 }
 
+static enum status files_drain(void *argument)
+{
+    const struct store_files files = own_calls(argument);
+
+    return files.drain(files.argument);
+}
+
+static void files_foresee(void *argument, enum store_file file, uint64_t offset, size_t size)
+{
+    const struct store_files files = own_calls(argument);
+
+    files.foresee(files.argument, file, offset, size);
+}
+
 struct store_files disk_copier_init(struct disk_copier *copier, struct disk_files *files)
 {
     *copier = (struct disk_copier){.cargo.own = files};
-    return (struct store_files){files_read, files_write, files_sync, copier};
+    return (struct store_files){files_read, files_write, files_sync,
+                                copier,     files_drain, files_foresee};
 }
 
 /* --- to local files --- */

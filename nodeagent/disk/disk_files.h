@@ -6,7 +6,7 @@
 #ifndef TCCP_NODEAGENT_DISK_FILES_H
 #define TCCP_NODEAGENT_DISK_FILES_H
 
-#include "lib/disk/store.h"
+#include "nodeagent/disk/disk_queue.h"
 
 struct disk_files {
     int fds[STORE_FILE_COUNT];
@@ -17,6 +17,11 @@ struct disk_files {
     /* Since disk_files_settle(): */
     uint64_t unsynced_size; /* bytes */
     bool is_written[STORE_FILE_COUNT];
+    /* After disk_files_overlap(): */
+    struct disk_queue *queue;
+    bool has_room;                         /* the folder had plenty */
+    uint64_t room_until_ms;                /* until when that is believed */
+    uint64_t known_ends[STORE_FILE_COUNT]; /* bytes; the files are no shorter */
 };
 
 /* Bytes of a file, in whole blocks. */
@@ -28,6 +33,13 @@ struct disk_range {
 struct store_files disk_files_take(struct disk_files *files, const int fds[STORE_FILE_COUNT]);
 /* That result again. */
 struct store_files disk_files_calls(struct disk_files *files);
+/*
+ * From now on reads may be ahead of their calls; and writes behind theirs while the folder has so
+ * much room that they should not fail. Where the kernel cannot do that, this changes nothing.
+ */
+void disk_files_overlap(struct disk_files *files);
+/* As disk_queue_submit(). */
+void disk_files_submit(struct disk_files *files);
 void disk_files_close(struct disk_files *files);
 
 /* --- for copies --- */

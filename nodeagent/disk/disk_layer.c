@@ -107,6 +107,15 @@ static enum status export_read(void *argument, uint64_t offset, void *ret_data, 
     return STATUS_OK;
 }
 
+static void export_foresee(void *argument, uint64_t offset, size_t size)
+{
+    struct disk_layer *layer = argument;
+
+    if (!layer->empty_image.data) {
+        store_foresee(layer->store, DISK_IMAGE_OFFSET + offset, size);
+    }
+}
+
 static enum status export_write(void *argument, uint64_t offset, struct view data)
 {
     struct disk_layer *layer = argument;
@@ -154,7 +163,8 @@ struct nbd_export disk_layer_export(struct disk_layer *layer)
                                .flush = export_flush,
                                .argument = layer,
                                .size = STORE_SIZE_MAX - DISK_IMAGE_OFFSET,
-                               .block_size = STORE_BLOCK_SIZE};
+                               .block_size = STORE_BLOCK_SIZE,
+                               .foresee = export_foresee};
 }
 
 static enum status variables_read(void *argument, uint64_t offset, void *ret_data, size_t size)

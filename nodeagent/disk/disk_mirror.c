@@ -72,11 +72,23 @@ static bool block_is_zero(const uint8_t *block)
     return block[0] == 0 && memcmp(block, block + 1, STORE_BLOCK_SIZE - 1) == 0;
 }
 
+/* The drive reads for the next step while the sink is busy with this one. */
+static void next_foresee(struct disk_mirror *mirror, enum store_file file, uint64_t offset)
+{
+    const struct store_files source = disk_files_calls(mirror->source);
+
+    if (offset < mirror->data_to) {
+        source.foresee(source.argument, file, offset,
+                       (size_t)smaller(mirror->data_to - offset, DISK_MIRROR_STEP_SIZE));
+    }
+}
+
 /* Not every file system tells its holes. */
 static enum status copy_all_but_zeroes(struct disk_mirror *mirror, enum store_file file,
                                        uint64_t offset, size_t size)
 {
     TRY(source_read(mirror, file, offset, size));
+    next_foresee(mirror, file, offset + size);
     for (size_t from = 0, to; from < size; from = to + STORE_BLOCK_SIZE) {
         to = from;
         while (to < size && !block_is_zero(mirror->buffer + to)) {

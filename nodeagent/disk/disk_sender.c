@@ -1,8 +1,9 @@
 #include "nodeagent/disk/disk_sender.h"
 
+#include "nodeagent/disk/disk_clock.h"
+
 #include <poll.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum {
     /* Bytes that are not known to be durable, up to which more is sent. The pass leaves the guest
@@ -30,14 +31,6 @@ struct disk_sender {
     uint64_t window;
     uint64_t give_up_ms; /* 0: nobody waits for the destination */
 };
-
-static uint64_t now_ms(void)
-{
-    struct timespec now;
-
-    ASSERT(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 struct disk_mirror *disk_sender_own_mirror(const struct disk_sender *sender)
 {
@@ -121,14 +114,14 @@ static enum status exchange(struct disk_sender *sender)
 static enum status patience_check(struct disk_sender *sender)
 {
     if (sender->give_up_ms == 0) {
-        sender->give_up_ms = now_ms() + DISK_PEER_PATIENCE_MS;
+        sender->give_up_ms = disk_now_ms() + DISK_PEER_PATIENCE_MS;
     }
-    return now_ms() < sender->give_up_ms ? STATUS_OK : STATUS_TIMEOUT;
+    return disk_now_ms() < sender->give_up_ms ? STATUS_OK : STATUS_TIMEOUT;
 }
 
 static int patience_left_ms(const struct disk_sender *sender)
 {
-    const uint64_t now = now_ms();
+    const uint64_t now = disk_now_ms();
 
     return sender->give_up_ms > now ? (int)(sender->give_up_ms - now) : 0;
 }

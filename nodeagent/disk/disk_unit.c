@@ -52,6 +52,18 @@ static void nbd_end(struct nbd_link *link)
     link->fd = -1;
 }
 
+/* Reads that wait in the socket go to the drive now. False: nothing has come. */
+static bool nbd_look_ahead(struct nbd_link *link)
+{
+    uint8_t input[NBD_FORESEEN_INPUT_SIZE];
+    const ssize_t count = recv(link->fd, input, sizeof input, MSG_DONTWAIT | MSG_PEEK);
+
+    if (count > 0) {
+        nbd_session_foresee(link->session, (struct view){input, (size_t)count});
+    }
+    return count >= 0 || errno != EAGAIN;
+}
+
 /* STATUS_BUSY: the socket is not ready. */
 static enum status nbd_step(struct nbd_link *link)
 {
@@ -60,6 +72,8 @@ static enum status nbd_step(struct nbd_link *link)
 
     if (output.size > 0) {
         count = send(link->fd, output.data, output.size, MSG_DONTWAIT | MSG_NOSIGNAL);
+    } else if (nbd_session_may_foresee(link->session) && !nbd_look_ahead(link)) {
+        return STATUS_BUSY;
     } else {
         size_t size;
         uint8_t *room = nbd_session_room(link->session, &size);
@@ -90,6 +104,8 @@ static void nbd_serve(struct disk_unit *unit, struct nbd_link *link)
     for (unsigned i = 0; i < NBD_STEPS_MAX && status == STATUS_OK && nbd_is_served(unit, link);
          i++) {
         status = nbd_step(link);
+        /* Before the answer: what QEMU takes for written outlasts this process. */
+        disk_files_submit(&unit->files);
     }
     if (status == STATUS_MALFORMED) {
         log_event(LOG_WARNING, "disk-qemu-misbehaved", "%s", unit->name);
@@ -222,8 +238,9 @@ static void copy_failure_log(struct disk_unit *unit)
     unit->logged_copy = copy->state;
 }
 
-int disk_unit_watch(const struct disk_unit *unit, struct pollfd *ret_ends)
+int disk_unit_watch(struct disk_unit *unit, struct pollfd *ret_ends)
 {
+    disk_files_submit(&unit->files);
     for (unsigned i = 0; i < LINK_COUNT; i++) {
         ret_ends[i] = nbd_watch(unit, &unit->links[i]);
     }
@@ -282,12 +299,14 @@ enum status disk_unit_new(const struct disk_unit_config *config, const struct di
         free(unit);
         return status;
     }
+    disk_files_overlap(&unit->files);
     unit->links[LINK_DISK].fd = fds[DISK_SETUP_FD_NBD];
     unit->links[LINK_VARIABLES].fd = config->variables_fd;
     /* Another node that shares cached files may see a write too late. */
     log_event(unit->files.is_direct ? LOG_INFO : LOG_WARNING, "disk-set-up",
-              "%s sequence=%" PRIu64 " incoming=%d direct=%d", unit->name, reply->state.sequence,
-              setup->is_incoming, unit->files.is_direct);
+              "%s sequence=%" PRIu64 " incoming=%d direct=%d overlap=%d", unit->name,
+              reply->state.sequence, setup->is_incoming, unit->files.is_direct,
+              unit->files.queue != NULL);
     *ret_unit = unit;
     return STATUS_OK;
 }

@@ -40,8 +40,8 @@ void disk_unit_tell(struct disk_unit *unit, struct disk_reply *reply);
 /* A sync has failed. */
 bool disk_unit_is_broken(const struct disk_unit *unit);
 
-/* What poll() is to wait for, and its timeout. */
-int disk_unit_watch(const struct disk_unit *unit, struct pollfd *ret_ends);
+/* Hands the drive what has gathered. What poll() is to wait for then, and its timeout. */
+int disk_unit_watch(struct disk_unit *unit, struct pollfd *ret_ends);
 /* A bounded part of its work, after poll(). */
 void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends);
 

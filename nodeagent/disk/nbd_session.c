@@ -44,6 +44,7 @@ struct nbd_session {
     size_t wanted, received; /* bytes of the phase's input, in `data` */
     uint32_t option;
     struct request request;
+    unsigned foreseen_count; /* of the next requests */
     uint8_t *output;
     size_t output_size;
     /* One piece: the head of a reply, then what was read, at a block's boundary. */
@@ -170,6 +171,17 @@ static uint32_t error_of(enum status status)
                                      : ERROR_EIO;
 }
 
+static bool is_shaped(const struct nbd_export *export, const struct request *request)
+{
+    return request->size > 0 && request->size <= STORE_WRITE_SIZE_MAX &&
+           (request->offset | request->size) % export->block_size == 0;
+}
+
+static bool is_within(const struct nbd_export *export, const struct request *request)
+{
+    return request->size <= export->size && request->offset <= export->size - request->size;
+}
+
 /* Returns the error for the client. */
 static uint32_t request_do(struct nbd_session *session)
 {
@@ -184,12 +196,10 @@ static uint32_t request_do(struct nbd_session *session)
     if (request->command == COMMAND_FLUSH) {
         return error_of(export->flush(export->argument));
     }
-    if ((!is_write && request->command != COMMAND_READ) || request->size == 0 ||
-        request->size > STORE_WRITE_SIZE_MAX ||
-        (request->offset | request->size) % export->block_size != 0) {
+    if ((!is_write && request->command != COMMAND_READ) || !is_shaped(export, request)) {
         return ERROR_EINVAL;
     }
-    if (request->size > export->size || request->offset > export->size - request->size) {
+    if (!is_within(export, request)) {
         return is_write ? ERROR_ENOSPC : ERROR_EINVAL;
     }
     if (!is_write) {
@@ -221,6 +231,9 @@ static void request_answer(struct nbd_session *session)
 static enum status request_head_take(struct nbd_session *session, struct view input)
 {
     TRY(request_parse(input, &session->request));
+    if (session->foreseen_count > 0) {
+        session->foreseen_count--;
+    }
     if (session->request.command == COMMAND_DISCONNECT) {
         return STATUS_CLOSED;
     }
@@ -230,6 +243,39 @@ static enum status request_head_take(struct nbd_session *session, struct view in
         request_answer(session);
     }
     return STATUS_OK;
+}
+
+bool nbd_session_may_foresee(const struct nbd_session *session)
+{
+    return session->export.foresee && session->phase == PHASE_REQUEST_HEAD &&
+           session->received == 0;
+}
+
+void nbd_session_foresee(struct nbd_session *session, struct view input)
+{
+    const struct nbd_export *export = &session->export;
+    struct reader reader = reader_of(input);
+    size_t size = 0;
+
+    ASSERT(nbd_session_may_foresee(session));
+    for (unsigned i = 0;; i++) {
+        struct request request;
+
+        if (request_parse(reader_view(&reader, REQUEST_HEAD_SIZE), &request) != STATUS_OK ||
+            request.command != COMMAND_READ || !is_shaped(export, &request) ||
+            !is_within(export, &request)) {
+            return;
+        }
+        size += request.size;
+        /* One block with nothing after it has nothing to overlap with. */
+        if (size > NBD_FORESEEN_SIZE_MAX || (size <= STORE_BLOCK_SIZE && reader_done(&reader))) {
+            return;
+        }
+        if (i == session->foreseen_count) {
+            export->foresee(export->argument, request.offset, request.size);
+            session->foreseen_count++;
+        }
+    }
 }
 
 /* --- the session --- */

@@ -20,6 +20,8 @@ struct nbd_export {
     void *argument;
     uint64_t size;       /* bytes */
     uint32_t block_size; /* bytes; a power of two from 512 to STORE_BLOCK_SIZE */
+    /* May be NULL. That read will come, after those that were foreseen before it. */
+    void (*foresee)(void *argument, uint64_t offset, size_t size);
 };
 
 struct nbd_session;
@@ -34,6 +36,16 @@ DEFINE_OWN_POINTER(nbd_session, nbd_session_free)
 /* What has to be sent before anything more is received; may be empty. */
 struct view nbd_session_output(const struct nbd_session *session);
 void nbd_session_sent(struct nbd_session *session, size_t size);
+
+enum {
+    NBD_FORESEEN_INPUT_SIZE = 16 * 28, /* bytes; QEMU has 16 requests under way */
+    NBD_FORESEEN_SIZE_MAX = 3 << 20,   /* bytes of reads that are foreseen and not carried out */
+};
+/* The next byte begins a request, and the export would like to know of reads. */
+bool nbd_session_may_foresee(const struct nbd_session *session);
+/* Then: the input that has come, and is still to be received. Tells the export of the reads at its
+ * beginning, of each once. */
+void nbd_session_foresee(struct nbd_session *session, struct view input);
 
 /* Where the next bytes go, and how many at most; never 0. Only while there is no output. */
 uint8_t *nbd_session_room(struct nbd_session *session, size_t *ret_size);

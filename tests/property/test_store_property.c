@@ -364,7 +364,7 @@ static void remember(struct world *world, struct disk_state state)
 
 static void mend_folder(struct store_folder *folder)
 {
-    folder->read_fails = folder->write_fails = folder->sync_fails = 0;
+    folder->read_fails = folder->write_fails = folder->sync_fails = folder->drain_fails = 0;
     folder->room = FOLDER_HAS_ROOM;
     folder->cut_at = 0;
 }
@@ -410,8 +410,8 @@ static void commit(struct world *world)
 
 static bool folder_is_well(const struct store_folder *folder)
 {
-    return !folder->read_fails && !folder->write_fails && !folder->sync_fails && !folder->cut_at &&
-           folder->room == FOLDER_HAS_ROOM;
+    return !folder->read_fails && !folder->write_fails && !folder->sync_fails &&
+           !folder->drain_fails && !folder->cut_at && folder->room == FOLDER_HAS_ROOM;
 }
 
 /* Nothing fails without a cause, whatever has failed before. */
@@ -493,6 +493,7 @@ static void run_guest(struct world *world)
         world->current = world->flushed = add_version(world, world->versions[world->current]);
         world->versions[world->current].origin = origin;
         world->phase = CLOSED;
+        expect(world, !world->folder.is_undrained);
         if (below(world, 4) != 0) {
             remember(world, store_state(world->store));
         }
@@ -526,6 +527,7 @@ static void change_weather(struct world *world)
     folder->read_fails = choice == 0 ? 3 : 0;
     folder->write_fails = choice == 1 || choice == 2 ? 3 : 0;
     folder->sync_fails = choice == 3 ? 4 : 0;
+    folder->drain_fails = choice == 2 || choice == 8 ? 2 : 0;
     folder->room = choice == 4   ? FOLDER_TAKES_NO_NEW_BLOCK
                    : choice == 5 ? FOLDER_TAKES_NOTHING
                                  : FOLDER_HAS_ROOM;

@@ -270,6 +270,7 @@ static enum status folder_write(void *argument, enum store_file file, uint64_t o
     }
     folder->changes++;
     folder->writes++;
+    folder->is_undrained = true;
     folder->blocks_written += size / STORE_BLOCK_SIZE;
     for (size_t at = 0; at < size && status == STATUS_OK; at += STORE_BLOCK_SIZE) {
         status = write_block(folder, file, (offset + at) / STORE_BLOCK_SIZE,
@@ -288,6 +289,7 @@ static enum status folder_sync(void *argument, enum store_file file)
     struct folder_file *synced = &folder->files[file];
     bool fails = happens(folder, folder->sync_fails);
 
+    ASSERT(!folder->is_undrained);
     folder->changes++;
     folder->syncs++;
     if (has_no_power(folder)) {
@@ -309,9 +311,25 @@ static enum status folder_sync(void *argument, enum store_file file)
     return fails ? STATUS_IO : STATUS_OK;
 }
 
+/* A cut loses writes that are behind as it does any that are not synced. */
+static enum status folder_drain(void *argument)
+{
+    struct store_folder *folder = argument;
+
+    if (folder->is_undrained && happens(folder, folder->drain_fails)) {
+        return STATUS_FULL;
+    }
+    folder->is_undrained = false;
+    return STATUS_OK;
+}
+
 struct store_files store_folder_files(struct store_folder *folder)
 {
-    return (struct store_files){folder_read, folder_write, folder_sync, folder};
+    return (struct store_files){.read = folder_read,
+                                .write = folder_write,
+                                .sync = folder_sync,
+                                .argument = folder,
+                                .drain = folder_drain};
 }
 
 void store_folder_load(struct store_folder *folder, struct view image)

@@ -25,6 +25,8 @@ struct store_folder {
 
     /* One in so many fails; 0: none. A write that fails is done in some part, or wholly. */
     unsigned read_fails, write_fails, sync_fails;
+    unsigned drain_fails; /* likewise, of those that have a write to wait for */
+    bool is_undrained;    /* it aborts at a sync then */
     enum { FOLDER_HAS_ROOM, FOLDER_TAKES_NO_NEW_BLOCK, FOLDER_TAKES_NOTHING } room;
     /* If not 0, the write or sync at which the power fails: from then on all does. */
     uint64_t cut_at;

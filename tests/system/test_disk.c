@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -274,6 +275,38 @@ TEST(a_full_folder_costs_only_the_writes_that_meet_it)
     for (unsigned i = 0; i <= count; i++) {
         assert_block(store, AT + i * MIB, (uint8_t)(i + 1));
     }
+}
+
+/* As under a quota, the folder seems to have room. Without that much, the write fails itself. */
+TEST(a_write_that_fails_behind_its_answer_is_kept_and_holds_up_the_flush)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = &fixture->one;
+    struct rlimit limit = {.rlim_cur = MIB, .rlim_max = RLIM_INFINITY};
+    struct disk_state before;
+    int error;
+
+    assert_int_equal(test_store_end(store), 0);
+    (void)signal(SIGXFSZ, SIG_IGN);
+    test_store_start(store, &fixture->loop);
+    before = begin(fixture)->state;
+    assert_int_equal(prlimit(store->pid, RLIMIT_FSIZE, &limit, NULL), 0);
+    error = fill(store, AT, MIB, 1);
+    if (error == 0) {
+        assert_int_equal(test_store_ask(store, NBD_FLUSH, 0, NULL, 0), ENOSPC);
+        assert_status(test_store_release(store), STATUS_FULL);
+        assert_block(store, AT, 1);
+    }
+    assert_ok(test_store_note(store));
+    assert_same_writes(&store->state, &before);
+    assert_string_equal(store->problem, "the folder of the disk is full");
+
+    limit.rlim_cur = RLIM_INFINITY;
+    assert_int_equal(prlimit(store->pid, RLIMIT_FSIZE, &limit, NULL), 0);
+    assert_ok(test_store_release(store));
+    assert_ok(reopen(fixture, store->state));
+    test_store_greet(store);
+    assert_block(store, AT, error == 0 ? 1 : 0);
 }
 
 TEST(a_sync_that_fails_ends_the_store)

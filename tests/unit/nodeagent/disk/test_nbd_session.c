@@ -39,6 +39,11 @@ static enum status on_flush(UNUSED void *argument)
     return called('f');
 }
 
+static void on_foresee(UNUSED void *argument, uint64_t offset, UNUSED size_t size)
+{
+    (void)called((char)('0' + offset / BLOCK));
+}
+
 static void drain(void)
 {
     while (nbd_session_output(peer.session).size > 0) {
@@ -63,7 +68,7 @@ static int renew(UNUSED void **state)
     nbd_session_free(peer.session);
     memset(&peer, 0, sizeof peer);
     assert_ok(nbd_session_new(
-        &(struct nbd_export){on_read, on_write, on_flush, NULL, STORE_SIZE_MAX, BLOCK},
+        &(struct nbd_export){on_read, on_write, on_flush, NULL, STORE_SIZE_MAX, BLOCK, on_foresee},
         &peer.session));
     drain();
     return 0;
@@ -118,6 +123,33 @@ TEST(options_that_are_unknown_or_wrong_are_declined_and_the_sizes_are_told)
     assert_memory_equal(peer.output + 20, "\0\0\0\0\x20\0\0\0\0\0\0\15", 12);
     assert_memory_equal(peer.output + 52, "\0\3\0\0\x10\0\0\0\x10\0\0\x10\0\0", 14);
     assert_int_equal(ask(NBD_FLUSH, 0, 0), 0);
+}
+
+/* Of requests for the blocks from `first` on, of which the last is not whole. Returns the calls. */
+static const char *foresee(unsigned first, const uint32_t *commands, size_t count, uint32_t size)
+{
+    uint8_t heads[8][NBD_HEAD_SIZE];
+
+    memset(peer.calls, 0, sizeof peer.calls);
+    for (size_t i = 0; i < count; i++) {
+        nbd_head_make(commands[i], (first + i) * BLOCK, size, heads[i]);
+    }
+    nbd_session_foresee(peer.session,
+                        (struct view){(const uint8_t *)heads, count * NBD_HEAD_SIZE - 1});
+    return peer.calls;
+}
+
+TEST(reads_are_foreseen_once_within_a_bound_and_not_past_another_request)
+{
+    const uint32_t reads[6] = {NBD_READ}, mixed[] = {NBD_READ, NBD_WRITE, NBD_READ, NBD_READ};
+
+    assert_false(nbd_session_may_foresee(peer.session));
+    assert_ok(say(nbd_client_greeting()));
+    assert_string_equal(foresee(0, reads, 3, 512), "");
+    assert_string_equal(foresee(0, mixed, 4, BLOCK), "0");
+    assert_string_equal(foresee(0, reads, 3, BLOCK), "1");
+    assert_int_equal(ask(NBD_READ, 0, BLOCK), 0);
+    assert_string_equal(foresee(1, reads, 6, STORE_WRITE_SIZE_MAX), "23");
 }
 
 TEST(a_request_outside_the_rules_never_reaches_the_store)
