@@ -1,15 +1,15 @@
 /*
- * What each customer's VMs and second disks take, and the names that they have. It follows from them, is kept up
- * to date as they change, and is in no snapshot. A VM counts for its customer, whoever holds its
- * second key.
+ * What each customer's VMs and second disks take, and the names that they have. It follows from
+ * them, is kept up to date as they change, and is in no snapshot. A VM counts for its customer,
+ * whoever holds its second key.
  */
 #ifndef TCCP_CORE_ACCOUNTS_H
 #define TCCP_CORE_ACCOUNTS_H
 
 #include "tcd/core/registry.h"
 
-/* Of a key that has VMs or disks. Memory and vCPUs count unless a VM is stopped: one that is lost may come
- * back by itself. The others count until it is deleted. */
+/* Of a key that has VMs or disks. Memory and vCPUs count unless a VM is stopped: one that is lost
+ * may come back by itself. The others count until it is deleted. */
 struct account {
     struct digest customer;
     uint64_t used[BOUND_COUNT];

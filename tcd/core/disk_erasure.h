@@ -11,7 +11,8 @@ bool disk_awaits_erasure(const struct registry *registry, const struct disk *dis
 
 /* --- internal to the core --- */
 
-/* The node is live and good, knows such disks, and has its files or the folder in which they lie. */
+/* The node is live and good, knows such disks, and has its files or the folder in which they lie.
+ */
 bool disk_is_in_reach(const struct disk *disk, const struct node *node);
 /* The preferred node if it fits; else, for a shared disk, any that does. NULL: none. */
 const struct node *disk_find_node(const struct registry *registry, const struct disk *disk,

@@ -66,7 +66,8 @@ bool leftovers_await_erasure(const struct registry *registry, const struct disk 
     return false;
 }
 
-enum refusal_code leftover_erased(struct registry *registry, struct disk *disk, const struct node *node)
+enum refusal_code leftover_erased(struct registry *registry, struct disk *disk,
+                                  const struct node *node)
 {
     const struct disk_leftover *leftover = leftover_on(disk, node->id);
 
@@ -218,7 +219,8 @@ bool disk_spare_is_in_reach(const struct registry *registry, const struct vm *vm
 
 /* --- records --- */
 
-bool leftovers_are_consistent(const struct registry *registry, const struct disk *disk, uint64_t peer)
+bool leftovers_are_consistent(const struct registry *registry, const struct disk *disk,
+                              uint64_t peer)
 {
     const struct vm *vm = disk->vm;
     const bool has_two_copies = vm && (vm->state == VM_MIGRATING || vm->peer_complete);

@@ -42,6 +42,7 @@ enum refusal_code leftover_erased(struct registry *registry, struct disk *disk,
 void leftovers_forget(struct registry *registry, struct disk *disk);
 
 /* Of a record that is being restored, whose other copy is on that node. */
-bool leftovers_are_consistent(const struct registry *registry, const struct disk *disk, uint64_t peer);
+bool leftovers_are_consistent(const struct registry *registry, const struct disk *disk,
+                              uint64_t peer);
 
 #endif

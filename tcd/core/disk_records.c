@@ -1,6 +1,6 @@
 /*
- * The record of a disk, whether it is a first or a second one: finding it, counting it, naming it in
- * the audit log, and what has to hold of one that is restored. See disks.h.
+ * The record of a disk, whether it is a first or a second one: finding it, counting it, naming it
+ * in the audit log, and what has to hold of one that is restored. See disks.h.
  */
 #include "tcd/core/disks.h"
 
@@ -113,7 +113,7 @@ struct disk *disk_of_command(const struct registry *registry, const struct comma
 /* --- counting --- */
 
 /* A node that has nothing but a leftover or a detached disk may have been forgotten. */
-static void count_on(const struct registry *registry, uint64_t node_id, enum change change,
+static void count_on(const struct registry *registry, uint64_t node_id, enum counting change,
                      uint64_t size)
 {
     struct node *node = node_find(registry, node_id);
@@ -124,7 +124,7 @@ static void count_on(const struct registry *registry, uint64_t node_id, enum cha
 }
 
 void disk_count_files(const struct registry *registry, const struct disk *disk, uint64_t node,
-                      enum change change)
+                      enum counting change)
 {
     if (disk_is_local(disk)) {
         count_on(registry, node, change, disk_footprint(disk));

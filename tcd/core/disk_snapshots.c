@@ -3,12 +3,12 @@
 #include "lib/perimeter/era.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_erasure.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/nodes.h"
-#include "tcd/core/vms.h"
-#include "tcd/core/disk_erasure.h"
 #include "tcd/core/second_disks.h"
+#include "tcd/core/vms.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -160,7 +160,8 @@ static bool runs_on(const struct vm *vm, const struct node *node)
 /* Of a VM that runs only its node has: its store may be writing them. */
 static bool may_handle(const struct disk *disk, const struct node *node)
 {
-    return disk_is_in_reach(disk, node) && (vm_has_ended(disk->vm) || (runs_on(disk->vm, node) && !disk->is_opening));
+    return disk_is_in_reach(disk, node) &&
+           (vm_has_ended(disk->vm) || (runs_on(disk->vm, node) && !disk->is_opening));
 }
 
 static const struct node *find_handler(const struct registry *registry, const struct disk *disk,
@@ -171,7 +172,9 @@ static const struct node *find_handler(const struct registry *registry, const st
     if (node && may_handle(disk, node)) {
         return node;
     }
-    return vm_has_ended(disk->vm) ? disk_find_node(registry, disk, disk->vm->owner.node, disk_is_in_reach) : NULL;
+    return vm_has_ended(disk->vm)
+               ? disk_find_node(registry, disk, disk->vm->owner.node, disk_is_in_reach)
+               : NULL;
 }
 
 /* A copy that its node has lost sight of writes for as long as it holds its cards. */
@@ -297,9 +300,9 @@ enum refusal_code snapshot_request(struct registry *registry, const struct comma
         list_remove(&disk->snapshots, snapshot);
     }
     snapshot = list_append(&disk->snapshots, (struct vm_snapshot){.name = command->vm.snapshot,
-                                                                .status = SNAPSHOT_WANTED,
-                                                                .size = disk_size(disk),
-                                                                .time_s = registry->time_s});
+                                                                  .status = SNAPSHOT_WANTED,
+                                                                  .size = disk_size(disk),
+                                                                  .time_s = registry->time_s});
     disk_count(registry, disk);
     attempt_begin(registry, disk, snapshot, disk->vm->owner.node);
     snapshot_note(registry, disk, snapshot);
@@ -562,8 +565,8 @@ static bool item_is_consistent(const struct registry *registry, const struct dis
     return snapshot == find_named(disk, snapshot->name.text) &&
            (snapshot == disk->snapshots.items || snapshot[-1].number < snapshot->number) &&
            snapshot->number <= disk->snapshots.last_number && disk_size_is_good(snapshot->size) &&
-           snapshot->size <= disk_size(disk) &&
-           disk_state_is_possible(&snapshot->state) && snapshot->state.writer <= disk_generation(disk) &&
+           snapshot->size <= disk_size(disk) && disk_state_is_possible(&snapshot->state) &&
+           snapshot->state.writer <= disk_generation(disk) &&
            is_wanted == (snapshot == find_wanted(disk)) && is_wanted == (snapshot->taker != 0) &&
            snapshot->taker < registry->next_node &&
            (snapshot->status == SNAPSHOT_FAILED || snapshot->detail[0] == '\0');
@@ -581,7 +584,8 @@ static bool restore_is_consistent(const struct disk *disk)
         return former->writer == 0 && !former->closed;
     }
     return snapshot && snapshot->status == SNAPSHOT_READY && !find_wanted(disk) &&
-           (!disk->vm || ((vm_has_ended(disk->vm) || disk->vm->disk.is_opening) && !disk->vm->peer_complete));
+           (!disk->vm ||
+            ((vm_has_ended(disk->vm) || disk->vm->disk.is_opening) && !disk->vm->peer_complete));
 }
 
 bool snapshots_are_consistent(const struct registry *registry, const struct disk *disk)
@@ -593,10 +597,11 @@ bool snapshots_are_consistent(const struct registry *registry, const struct disk
             return false;
         }
     }
-    return (disk->second || vm_disk_lasts(disk->vm)) && !disk_is_deleted(disk) && all->last_number != 0 &&
-           era_of(all->last_number) <= registry->perimeter.era &&
+    return (disk->second || vm_disk_lasts(disk->vm)) && !disk_is_deleted(disk) &&
+           all->last_number != 0 && era_of(all->last_number) <= registry->perimeter.era &&
            all->untidy_below <= all->last_number + 1 && all->tidy_below <= snapshots_bound(disk) &&
            registry->disk_snapshot_count + all->count <= CORE_DISK_SNAPSHOT_COUNT_MAX &&
-           (!find_wanted(disk) || (disk->vm && disk->vm->state != VM_MIGRATING && disk->spare == 0)) &&
+           (!find_wanted(disk) ||
+            (disk->vm && disk->vm->state != VM_MIGRATING && disk->spare == 0)) &&
            restore_is_consistent(disk);
 }

@@ -66,7 +66,7 @@ bool disk_state_ends(const struct registry *registry, const struct disk_state *s
                      const struct disk_state *earlier);
 /* The command is from one of the VM's owners, and its disk lasts. */
 enum refusal_code disks_check_owner(struct registry *registry, const struct vm *vm,
- const struct command *command);
+                                    const struct command *command);
 /* ... and from an owner of the disk that it names, which is attached. */
 enum refusal_code disk_check_owners_word(struct registry *registry, const struct command *command);
 enum refusal_code disk_check_size(struct registry *registry, uint64_t size);
@@ -84,10 +84,10 @@ void disk_decide(const struct registry *registry, struct disk *disk);
 /* Around any change of what nodes and its customer count for it. */
 void disk_uncount(struct registry *registry, const struct disk *disk);
 void disk_count(struct registry *registry, const struct disk *disk);
-enum change { ADDED, REMOVED };
+enum counting { ADDED, REMOVED };
 /* The nodes' part of that; a local one lies on this node. */
 void disk_count_files(const struct registry *registry, const struct disk *disk, uint64_t node,
-                      enum change change);
+                      enum counting change);
 
 /* As vm_note_aside(), with the id of a second disk. */
 void disk_note_aside(struct registry *registry, const struct disk *disk);

@@ -7,8 +7,8 @@
 #include "tcd/core/disks.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/responses.h"
-#include "tcd/core/vms.h"
 #include "tcd/core/second_disks.h"
+#include "tcd/core/vms.h"
 
 #include <string.h>
 
@@ -181,8 +181,7 @@ enum refusal_code migration_report(struct registry *registry, const struct comma
                                 "the other side reported another session");
         }
     }
-    if (side == SIDE_SOURCE &&
-        (verdict = disk_release(registry, vm, command)) != REFUSAL_NONE) {
+    if (side == SIDE_SOURCE && (verdict = disk_release(registry, vm, command)) != REFUSAL_NONE) {
         return verdict;
     }
     vm->session = command->migration.session;

@@ -1,12 +1,12 @@
 #include "tcd/core/pending.h"
 
+#include "tcd/core/disk_erasure.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/recovery.h"
 #include "tcd/core/responses.h"
-#include "tcd/core/disk_erasure.h"
 
 const char *pending_kind_name(enum pending_kind kind)
 {

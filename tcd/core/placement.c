@@ -17,7 +17,7 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .guest_version = vm->guest_version,
                                       .platform = vm->guest.traits.platform,
                                       .network_count = vm->guest.card_count,
-.has_second_disks = vm->second_count > 0};
+                                      .has_second_disks = vm->second_count > 0};
     const struct disk *disk;
     size_t cursor = 0;
 

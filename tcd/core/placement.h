@@ -41,7 +41,7 @@ enum objection {
     OBJECTION_IDLE,           /* it runs no VMs at all */
     OBJECTION_CORDONED,       /* no new VMs */
     OBJECTION_RELEASE,        /* it does not run VMs of that guest version */
-    OBJECTION_SECOND_DISKS, /* ... or VMs that have some */
+    OBJECTION_SECOND_DISKS,   /* ... or VMs that have some */
     OBJECTION_FIRMWARE,
     OBJECTION_CPU_LEVEL,
     OBJECTION_NETWORK,    /* it lacks one of them */

@@ -12,10 +12,10 @@
 #include "tcd/core/nodes.h"
 #include "tcd/core/references.h"
 #include "tcd/core/schema.h"
+#include "tcd/core/second_disks.h"
 #include "tcd/core/sessions.h"
 #include "tcd/core/users.h"
 #include "tcd/core/vms.h"
-#include "tcd/core/second_disks.h"
 
 #include <stdlib.h>
 #include <string.h>

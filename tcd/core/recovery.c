@@ -8,9 +8,9 @@
 #include "tcd/core/guests.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/operations.h"
+#include "tcd/core/second_disks.h"
 #include "tcd/core/sessions.h"
 #include "tcd/core/vms.h"
-#include "tcd/core/second_disks.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,6 +4,7 @@
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_erasure.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
@@ -17,11 +18,10 @@
 #include "tcd/core/references.h"
 #include "tcd/core/responses.h"
 #include "tcd/core/rests.h"
+#include "tcd/core/second_disks.h"
 #include "tcd/core/sessions.h"
 #include "tcd/core/users.h"
 #include "tcd/core/vms.h"
-#include "tcd/core/second_disks.h"
-#include "tcd/core/disk_erasure.h"
 
 #include <stdarg.h>
 #include <stdio.h>

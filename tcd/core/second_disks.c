@@ -86,6 +86,13 @@ static enum refusal_code check_vm(struct registry *registry, const struct vm *vm
     return REFUSAL_NONE;
 }
 
+/* A copy that a recovery has lost track of has other disks than the VM from now on: none goes on,
+ * wherever one may turn up. */
+static void give_up_search(struct vm *vm)
+{
+    vm->missed_generation = 0;
+}
+
 static void attach(struct registry *registry, struct second_disk *second, struct vm *vm,
                    struct view key_box)
 {
@@ -94,6 +101,7 @@ static void attach(struct registry *registry, struct second_disk *second, struct
         second->slot++;
     }
     second_disks_enlist(vm, second);
+    give_up_search(vm);
     second->vm = vm->id;
     second->key_box = state_copy(key_box);
     second->changed_at_s = registry->time_s;
@@ -247,6 +255,7 @@ static void detach(struct registry *registry, struct second_disk *second, const 
         second->held_until_s = vm->guest.cards_held_until_s;
     }
     second_disks_delist(vm, second);
+    give_up_search(vm);
     second->vm = (struct digest){{0}};
     second->slot = 0;
     bytes_free(&second->key_box);

@@ -5,6 +5,7 @@
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_erasure.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
@@ -16,7 +17,6 @@
 #include "tcd/core/quotas.h"
 #include "tcd/core/responses.h"
 #include "tcd/core/second_disks.h"
-#include "tcd/core/disk_erasure.h"
 
 #include <stdio.h>
 #include <stdlib.h>

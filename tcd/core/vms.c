@@ -207,7 +207,7 @@ bool vm_was_cut_off(const struct vm *vm)
            (vm->state == VM_STOPPED && vm->disk.state.writer != 0 && !vm->disk.state.closed);
 }
 
-static void count_on(const struct registry *registry, uint64_t node_id, enum change change,
+static void count_on(const struct registry *registry, uint64_t node_id, enum counting change,
                      uint64_t memory_size)
 {
     struct node *node = node_id != 0 ? node_find(registry, node_id) : NULL;
@@ -227,7 +227,7 @@ static void count_on(const struct registry *registry, uint64_t node_id, enum cha
 }
 
 /* A VM has an owner from its launch to its deletion: so long it counts for its customer, too. */
-static void count_owner(struct registry *registry, const struct vm *vm, enum change change)
+static void count_owner(struct registry *registry, const struct vm *vm, enum counting change)
 {
     if (vm->owner.node == 0) {
         return;

@@ -314,9 +314,11 @@ TEST(its_writers_rise_although_it_goes_to_a_younger_vm)
 
     run_with_data_on(SHARING);
     for (unsigned i = 0; i < 3; i++) {
+        writer = data()->state.writer;
         stop_with_all_disks();
         assert_string_equal(start_on(SHARING), "none");
         fixture_bring_up(&fixture, VM);
+        assert_true(data()->state.writer > writer);
     }
     writer = data()->state.writer;
     detach_data();

@@ -301,3 +301,16 @@ TEST(a_recovery_forgets_its_leftovers_and_it_is_where_its_vm_is_found)
     assert_int_equal(data()->node, fixture_node(&fixture, SHARING)->id);
     assert_int_equal(fixture_node(&fixture, ALONE)->disk_taken, 0);
 }
+
+TEST(no_copy_that_a_recovery_seeks_goes_on_once_a_disk_has_come_or_gone)
+{
+    run_with_data_on(SHARING);
+    stop_with_all_disks();
+    for (unsigned i = 0; i < 2; i++) {
+        assert_done(fixture_recovery(&fixture));
+        assert_done(OF_VM(COMMAND_VM_LOCATED));
+        assert_true(recovery_seeks(fixture.registry, vm()));
+        assert_done(OF_DISK(i == 0 ? COMMAND_DISK_DETACHED : COMMAND_DISK_ATTACHED, DATA));
+        assert_verdict(located(SHARING), "wrong-state");
+    }
+}
