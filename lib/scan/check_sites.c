@@ -64,16 +64,19 @@ static bool is_plain(struct look *look, const struct place *place)
         return is_jump_label(look, place);
     case SITE_STATIC_CALL:
     case SITE_STATIC_TRAMPOLINE:
-        /* The last two return 0. */
+        /* Two ways to return 0, and the trap that WARN() calls. */
         return look_is_text(look, place->target) || begins_with(code, NOP5) || is_return(code) ||
                begins_with(code, CODE("\x2e\x2e\x2e\x31\xc0")) ||
-               begins_with(code, CODE("\x66\x66\x48\x31\xc0"));
+               begins_with(code, CODE("\x66\x66\x48\x31\xc0")) ||
+               begins_with(code, CODE("\x67\x48\x0f\xb9\x3a"));
     case SITE_FTRACE_CALL:
         return look_is_text(look, place->target);
     case SITE_RETURN:
         return is_return(code) || look_is_text(look, place->target);
     case SITE_LOCK:
-        return code.data[0] == 0xf0 || code.data[0] == 0x3e;
+        /* The lock, what stands for it on one CPU, or a prefix that the assembler puts before it.
+         */
+        return memchr("\xf0\x3e\x65\x66\x67", code.data[0], 5) != NULL;
     case SITE_ENDBR:
         return begins_with(code, CODE("\xf3\x0f\x1e\xfa")) ||
                begins_with(code, CODE("\x66\x0f\x1f\x00")) ||

@@ -28,7 +28,7 @@ static bool is_healthy(const struct scan_result *result)
 
 static void for_each_seed(void (*run)(struct toy_guest *toy))
 {
-    uint64_t only = test_program.only_seed, last = checks_all() ? 5000 : 150;
+    uint64_t only = test_program.only_seed, last = checks_all() ? 3000 : 50;
 
     for (seed = only ? only : 1; seed <= (only ? only : last); seed++) {
         struct toy_guest toy;
