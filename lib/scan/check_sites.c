@@ -38,6 +38,16 @@ static bool is_return(struct view code)
     return begins_with(code, CODE("\xc3\xcc"));
 }
 
+/* What the kernel writes in the place of a static call to a function that small. */
+static bool is_inlined_call(struct view code)
+{
+    return begins_with(code, NOP5) ||
+           begins_with(code, CODE("\x2e\x2e\x2e\x31\xc0")) || /* return 0 */
+           begins_with(code, CODE("\x66\x66\x48\x31\xc0")) || /* the same, in older kernels */
+           begins_with(code, CODE("\x67\x48\x0f\xb9\x3a")) || /* the trap of WARN() */
+           begins_with(code, CODE("\x3e\x3e\xc6\x07\x00"));   /* release a spin lock */
+}
+
 static bool is_jump_label(const struct look *look, const struct place *place)
 {
     uint64_t target = place->site.target + look->place.slide;
@@ -64,11 +74,7 @@ static bool is_plain(struct look *look, const struct place *place)
         return is_jump_label(look, place);
     case SITE_STATIC_CALL:
     case SITE_STATIC_TRAMPOLINE:
-        /* Two ways to return 0, and the trap that WARN() calls. */
-        return look_is_text(look, place->target) || begins_with(code, NOP5) || is_return(code) ||
-               begins_with(code, CODE("\x2e\x2e\x2e\x31\xc0")) ||
-               begins_with(code, CODE("\x66\x66\x48\x31\xc0")) ||
-               begins_with(code, CODE("\x67\x48\x0f\xb9\x3a"));
+        return look_is_text(look, place->target) || is_return(code) || is_inlined_call(code);
     case SITE_FTRACE_CALL:
         return look_is_text(look, place->target);
     case SITE_RETURN:
