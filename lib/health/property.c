@@ -3,10 +3,10 @@
 #include <string.h>
 
 static const struct {
-    const char *name, *question;
+    const char *name;
     bool is_the_hosts;
 } rows[PROPERTY_COUNT] = {
-#define X(kind, name, is_the_hosts, question) {name, question, is_the_hosts},
+#define X(kind, name, is_the_hosts, question) {name, is_the_hosts},
     HEALTH_PROPERTY_LIST(X)
 #undef X
 };
@@ -14,11 +14,6 @@ static const struct {
 const char *health_property_name(enum health_property property)
 {
     return rows[property].name;
-}
-
-const char *health_property_question(enum health_property property)
-{
-    return rows[property].question;
 }
 
 bool health_property_is_the_hosts(enum health_property property)

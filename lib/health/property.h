@@ -14,15 +14,16 @@
     X(MIGRATION, "migration-confidentiality", false, "has it moved between good nodes only?")
 
 enum health_property {
-#define X(kind, name, may_migrate, question) PROPERTY_##kind,
+#define X(kind, name, is_the_hosts, question) PROPERTY_##kind,
     HEALTH_PROPERTY_LIST(X)
 #undef X
         PROPERTY_COUNT
 };
 
+/* The columns of that list. */
 const char *health_property_name(enum health_property property);
-const char *health_property_question(enum health_property property);
 bool health_property_is_the_hosts(enum health_property property);
+/* False for a name that this version does not know. */
 bool health_property_by_name(const char *name, enum health_property *ret_property);
 
 #endif
