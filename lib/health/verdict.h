@@ -28,7 +28,7 @@ uint32_t health_judge_cpu(uint32_t percent, const struct health_policy *policy,
 
 /* One boot of a guest's kernel. All zeroes: not known. */
 struct kernel_boot {
-    uint64_t reset_count;    /* of the machine, since this QEMU was started */
+    uint64_t reset_count;    /* of the machine, since the guest first ran in this QEMU */
     struct digest place;     /* over where the kernel has put itself */
     struct digest constants; /* over what it has set at boot and then made read-only */
 };

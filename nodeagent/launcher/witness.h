@@ -22,6 +22,8 @@
 /* All zeroes at the start. */
 struct guest_witness {
     size_t resume_matched, reset_matched; /* how much of each event's text has been seen */
+    bool has_run;
+    /* Since then. One that sets the machine up, also for a guest that moves in, is no reboot. */
     uint64_t reset_count;
 };
 

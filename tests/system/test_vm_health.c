@@ -377,8 +377,7 @@ TEST(resets_are_counted_whichever_agent_is_there)
     health_world_run(health, &in_bios);
     node_guest_command(&world->vm, "system_reset", NULL);
     health_world_replace_agent(health);
-    /* One more came with its disk. */
-    for (unsigned waited_ms = 0; reset_count(world) < 2; waited_ms += 10) {
+    for (unsigned waited_ms = 0; reset_count(world) == 0; waited_ms += 10) {
         assert_true(waited_ms < NODE_PATIENCE_MS);
         loop_run_for(&world->loop, 10);
     }

@@ -357,13 +357,17 @@ TEST(other_events_and_text_from_a_guest_are_not_a_guest_that_runs)
     assert_int_equal(guest_witness_read(&witness, view_string("{\"event\": \"RESUME\"}\r\n")), 1);
 }
 
-TEST(resets_are_counted_beside_it)
+TEST(resets_are_counted_once_the_guest_has_run)
 {
     struct guest_witness witness = {0};
 
-    assert_int_equal(guest_witness_read(&witness, view_string("{\"event\": \"RES")), 0);
     assert_int_equal(
-        guest_witness_read(&witness, view_string("ET\"}\r\n{\"event\": \"RESUME\"}\r\n")), 1);
+        guest_witness_read(
+            &witness,
+            view_string("{\"event\": \"RESET\"}\r\n{\"event\": \"RESUME\"}\r\n{\"event\": \"RES")),
+        1);
+    assert_int_equal(witness.reset_count, 0);
+    assert_int_equal(guest_witness_read(&witness, view_string("ET\"}\r\n")), 0);
     assert_int_equal(witness.reset_count, 1);
 }
 
