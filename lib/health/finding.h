@@ -66,6 +66,7 @@ enum health_finding {
         FOUND_COUNT
 };
 
+/* The columns of that list. */
 const char *health_finding_name(enum health_finding finding);
 const char *health_finding_meaning(enum health_finding finding);
 enum finding_weight health_finding_weight(enum health_finding finding);

@@ -45,8 +45,8 @@ struct look {
     bool is_in_doubt; /* one was dropped for being broken: the next look may know more */
 
     /* Of the check that runs. */
-    struct sighting *sighting;
-    const struct sighting *suspects; /* of its earlier looks */
+    struct scan_sighting *sighting;
+    const struct scan_sighting *suspects; /* of its earlier looks */
     bool is_broken;
     const char *lacks;
 };

@@ -72,7 +72,7 @@ struct scanner {
     struct scan_result result;
 
     /* Of the look. */
-    struct sighting sighting;
+    struct scan_sighting sighting;
     struct owners owners;
     struct probes probes;
 };
@@ -200,7 +200,7 @@ static bool is_pending(const struct scanner *scanner, enum check check)
 
 static void run_check(struct scanner *scanner, struct look *look, enum check check)
 {
-    struct sighting *sighting = look->sighting;
+    struct scan_sighting *sighting = look->sighting;
     /* What has no end in one check leaves steps for the others. */
     uint64_t reserve = check == CHECK_COUNT - 1 ? 0 : look->steps_left / 2;
 

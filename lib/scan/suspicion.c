@@ -2,8 +2,8 @@
 
 #include <stddef.h>
 
-static const struct suspicion *find(const struct sighting *sighting, enum health_finding finding,
-                                    uint64_t key)
+static const struct suspicion *find(const struct scan_sighting *sighting,
+                                    enum health_finding finding, uint64_t key)
 {
     for (unsigned i = 0; i < sighting->count; i++) {
         if (sighting->items[i].item.finding == finding && sighting->items[i].key == key) {
@@ -13,8 +13,8 @@ static const struct suspicion *find(const struct sighting *sighting, enum health
     return NULL;
 }
 
-char *sighting_add(struct sighting *sighting, enum health_finding finding, enum suspicion_kind kind,
-                   uint64_t key)
+char *sighting_add(struct scan_sighting *sighting, enum health_finding finding,
+                   enum suspicion_kind kind, uint64_t key)
 {
     struct suspicion *added = sighting->items + sighting->count;
 
@@ -37,9 +37,9 @@ static struct suspicion seen_again(struct suspicion before, struct suspicion now
     return now;
 }
 
-void suspicions_take(struct suspicions *suspicions, const struct sighting *sighting)
+void suspicions_take(struct suspicions *suspicions, const struct scan_sighting *sighting)
 {
-    struct sighting *kept = &suspicions->kept;
+    struct scan_sighting *kept = &suspicions->kept;
     unsigned count = 0;
 
     for (unsigned i = 0; i < kept->count; i++) {
@@ -70,7 +70,7 @@ static bool is_confirmed(const struct suspicion *suspicion)
     return suspicion->firm_looks >= SUSPICION_FIRM_LOOKS;
 }
 
-static bool has_confirmed(const struct sighting *kept)
+static bool has_confirmed(const struct scan_sighting *kept)
 {
     for (unsigned i = 0; i < kept->count; i++) {
         if (is_confirmed(&kept->items[i])) {
@@ -82,7 +82,7 @@ static bool has_confirmed(const struct sighting *kept)
 
 void suspicions_judge(const struct suspicions *suspicions, struct suspicion_state *state)
 {
-    const struct sighting *kept = &suspicions->kept;
+    const struct scan_sighting *kept = &suspicions->kept;
 
     state->is_pending |= !suspicions->is_closed && !has_confirmed(kept);
     for (const struct suspicion *one = kept->items; one < kept->items + kept->count; one++) {
@@ -98,7 +98,7 @@ void suspicions_judge(const struct suspicions *suspicions, struct suspicion_stat
 void suspicions_conclude(const struct suspicions *suspicions, enum suspicion_end end,
                          const char *what, struct health_findings *findings)
 {
-    const struct sighting *kept = &suspicions->kept;
+    const struct scan_sighting *kept = &suspicions->kept;
 
     for (const struct suspicion *one = kept->items; one < kept->items + kept->count; one++) {
         bool has_lasted = one->kind == SUSPICION_SLOW && end != SUSPICION_END_EARLY &&

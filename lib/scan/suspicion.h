@@ -37,7 +37,7 @@ struct suspicion {
 };
 
 /* What one check has seen in one look. All zeroes: nothing, in a complete look. */
-struct sighting {
+struct scan_sighting {
     bool is_incomplete;
     unsigned count;
     struct suspicion items[SUSPICION_COUNT_MAX];
@@ -45,16 +45,16 @@ struct sighting {
 };
 /* Room for its subject; NULL where it is there already, or there is no room, which makes the look
  * incomplete. */
-char *sighting_add(struct sighting *sighting, enum health_finding finding, enum suspicion_kind kind,
-                   uint64_t key);
+char *sighting_add(struct scan_sighting *sighting, enum health_finding finding,
+                   enum suspicion_kind kind, uint64_t key);
 
 /* What one check has seen in a scan so far. All zeroes: it has not looked. */
 struct suspicions {
     bool is_closed; /* it has had a complete look */
-    struct sighting kept;
+    struct scan_sighting kept;
 };
 /* Applies the rule above to one more look. */
-void suspicions_take(struct suspicions *suspicions, const struct sighting *sighting);
+void suspicions_take(struct suspicions *suspicions, const struct scan_sighting *sighting);
 
 struct suspicion_state {
     bool is_pending;  /* another look would tell more */

@@ -343,6 +343,7 @@ TEST(no_state_excuses_a_module_that_only_sysfs_shows)
     assert_finds("hidden-module: toy, which calls itself unformed; ");
     toy_unlink(&toy, AT(TOY_MODULE, module_list));
     assert_finds("hidden-module: toy, missing in: list; ");
+    assert_int_equal(scanner_result(toy.scanner)->look_count, SUSPICION_FIRM_LOOKS);
 }
 
 TEST(a_task_in_no_view_is_found_where_it_runs)
