@@ -40,8 +40,9 @@ static struct view sealed_part(const struct kernel_profile *profile, uint64_t pa
                : (struct view){window->bytes, 0};
 }
 
-/* That happens before any module is loaded, so nothing there points into one. Whole pages are left
- * out: they are bounds of the area. True as for check_sites(). */
+/* That happens before any module is loaded, so nothing there points to a module's code. But not all
+ * that looks like a pointer is one: whole pages are bounds of the area, and "raw_data" is the code
+ * of the vDSO. True as for check_sites(). */
 static bool judge_sealed(struct look *look, uint64_t page, const struct kernel_window *window)
 {
     uint64_t at;
@@ -50,16 +51,17 @@ static bool judge_sealed(struct look *look, uint64_t page, const struct kernel_w
 
     for (at += look->place.slide; reader.left >= sizeof(uint64_t); at += sizeof(uint64_t)) {
         uint64_t target = reader_u64_le(&reader);
+        const struct owner *owner;
 
-        if (!look_is_beyond_image(look, target) || target % GUEST_PAGE_SIZE == 0) {
+        if (!look_is_beyond_image(look, target) || target % GUEST_PAGE_SIZE == 0 ||
+            strcmp(look_name_of(look, at).text, "raw_data") == 0) {
             continue;
         }
         is_lasting = false;
-        if (address_space_find(&look->space, target).is_present) {
+        owner = owners_find(look->owners, target);
+        if (owner && owner->kind == OWNER_MODULE) {
             look_suspect(look, FOUND_TABLE_PATCHED, SUSPICION_FIRM, at, "%s -> %s",
-                         look_name_of(look, at).text,
-                         owners_find(look->owners, target) ? look_name_of(look, target).text
-                                                           : "the area of modules");
+                         look_name_of(look, at).text, look_name_of(look, target).text);
         }
     }
     return is_lasting;

@@ -279,6 +279,17 @@ TEST(a_place_that_is_patched_at_boot_is_among_the_constants)
     assert_int_equal(scanner_result(toy.scanner)->look_count, SUSPICION_FIRM_LOOKS);
 }
 
+TEST(a_constant_may_look_like_a_pointer_to_anything_but_code_of_a_module)
+{
+    uint64_t behind = (toy.profiles.kernels[0].image_end & 0xffffff) + TOY_TEXT;
+
+    toy_map(&toy, toy.top, behind, toy_page(&toy), TOY_WRITE);
+    toy_put(&toy, TOY_SEALED, behind + GUEST_PAGE_SIZE - 1);
+    assert_finds("");
+    toy_put(&toy, TOY_SEALED, TOY_MODULE_CODE + 16);
+    assert_finds("table-patched: behind_the_calls -> module toy; ");
+}
+
 TEST(a_static_call_is_judged_by_who_owns_its_target)
 {
     toy_branch(&toy, TOY_STATIC_CALL, 0xe8, TOY_MODULE_CODE);
