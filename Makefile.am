@@ -79,13 +79,6 @@ include tests/local.mk
 include fuzz/local.mk
 include packaging/local.mk
 include bench/local.mk
-include scratch/store.mk
-include scratch/dnode.mk
-include scratch/dcli.mk
-include scratch/dcore.mk
-include scratch/monitor.mk
-include scratch/scan.mk
-include scratch/profile.mk
 
 # The tarball has every source, whether a list names it or not. No list may name `check`: make would run the tests.
 dist-hook:

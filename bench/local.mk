@@ -53,3 +53,7 @@ check_PROGRAMS += bench/console_echo
 check_PROGRAMS += bench/store
 bench_store_SOURCES = %D%/store.c
 bench_store_LDADD = $(LINK_DISK)
+
+# bench/health: see its head
+check_PROGRAMS += bench/health
+bench_health_LDADD = $(LINK_HEALTH_WORLD)

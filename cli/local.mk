@@ -1,7 +1,7 @@
 # tccpctl: a table of commands a noun; what asks a member goes through lib/net.
 bin_PROGRAMS += cli/tccpctl
 LINK_CLI = cli/libcli.a lib/disk/libdisk.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a \
-	lib/net/libnet.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS)
+	lib/net/libnet.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/answer.c %D%/answer.h \
@@ -37,7 +37,9 @@ cli_libcli_a_SOURCES = \
 	%D%/image.c \
 	%D%/image_disk.c %D%/image_disk.h \
 	%D%/image_folder.c %D%/image_folder.h \
+	%D%/image_kernels.c %D%/image_kernels.h \
 	%D%/image_platform.c %D%/image_platform.h \
+	%D%/image_profile.c %D%/image_profile.h \
 	%D%/image_unpack.c %D%/image_unpack.h \
 	%D%/image_work.c %D%/image_work.h \
 	%D%/last_lines.c %D%/last_lines.h \

@@ -67,15 +67,18 @@ nodeagent_disk_libdiskclient_a_SOURCES = \
 nodeagent_disk_libdiskserver_a_SOURCES = \
 	%D%/disk/disk_cargo.h \
 	%D%/disk/disk_channel.c %D%/disk/disk_channel.h \
+	%D%/disk/disk_clock.h \
 	%D%/disk/disk_copier.c %D%/disk/disk_copier.h \
 	%D%/disk/disk_files.c %D%/disk/disk_files.h \
 	%D%/disk/disk_filter.c %D%/disk/disk_filter.h \
 	%D%/disk/disk_frame.c %D%/disk/disk_frame.h \
 	%D%/disk/disk_layer.c %D%/disk/disk_layer.h \
 	%D%/disk/disk_mirror.c %D%/disk/disk_mirror.h \
+	%D%/disk/disk_queue.c %D%/disk/disk_queue.h \
 	%D%/disk/disk_receiver.c %D%/disk/disk_receiver.h \
 	%D%/disk/disk_sender.c %D%/disk/disk_sender.h \
 	%D%/disk/disk_server.c %D%/disk/disk_server.h \
+	%D%/disk/disk_unit.c %D%/disk/disk_unit.h \
 	%D%/disk/disk_variables.c %D%/disk/disk_variables.h \
 	%D%/disk/nbd_session.c %D%/disk/nbd_session.h
 LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
@@ -85,6 +88,20 @@ sbin_PROGRAMS += nodeagent/launcher/tccp-disk
 nodeagent_launcher_tccp_disk_SOURCES = %D%/disk/main.c
 nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-disk.8
+
+# Looking into guests: tccp-monitor, whose parts are a library for tests. The launcher looks for it beside its own program.
+noinst_LIBRARIES += nodeagent/monitor/libmonitor.a
+nodeagent_monitor_libmonitor_a_SOURCES = \
+	%D%/monitor/cpu_state.c %D%/monitor/cpu_state.h \
+	%D%/monitor/monitor_filter.c %D%/monitor/monitor_filter.h \
+	%D%/monitor/monitor_message.c %D%/monitor/monitor_message.h \
+	%D%/monitor/monitor_server.c %D%/monitor/monitor_server.h
+LINK_MONITOR = nodeagent/monitor/libmonitor.a nodeagent/launcher/liblauncher.a lib/daemon/libdaemon.a \
+	$(LINK_SCAN) $(LINK_HEALTH) $(LINK_CRYPTO) $(SECCOMP_LIBS)
+sbin_PROGRAMS += nodeagent/launcher/tccp-monitor
+nodeagent_launcher_tccp_monitor_SOURCES = %D%/monitor/main.c
+nodeagent_launcher_tccp_monitor_LDADD = $(LINK_MONITOR)
+dist_man_MANS += docs/man/tccp-monitor.8
 
 # Serial lines, their logs, and the owners' channels.
 noinst_LIBRARIES += nodeagent/libconsole.a
@@ -117,6 +134,7 @@ nodeagent_libvm_a_SOURCES = \
 	%D%/qemu/launcher_client.c %D%/qemu/launcher_client.h \
 	%D%/qemu/power.c %D%/qemu/power.h \
 	%D%/qemu/power_steps.c %D%/qemu/power_steps.h \
+	%D%/qemu/registers.c %D%/qemu/registers.h \
 	%D%/qemu/vm.c %D%/qemu/vm.h \
 	%D%/qmp/qmp.c %D%/qmp/qmp.h \
 	%D%/qmp/qmp_json.h \
@@ -149,14 +167,19 @@ LINK_MIGRATION_LINK = nodeagent/libmigrationlink.a $(LINK_CONSOLE)
 # Launch: the coordinator's orders, carried out.
 noinst_LIBRARIES += nodeagent/libvms.a
 nodeagent_libvms_a_SOURCES = \
+	%D%/monitor/monitor_client.c %D%/monitor/monitor_client.h \
+	%D%/monitor/monitor_message.c %D%/monitor/monitor_message.h \
 	%D%/vm/disk_folder.c %D%/vm/disk_folder.h \
 	%D%/vm/host_memory.c %D%/vm/host_memory.h \
+	%D%/vm/host_threads.c %D%/vm/host_threads.h \
 	%D%/vm/image_cache.c %D%/vm/image_cache.h \
 	%D%/vm/image_fetch.c %D%/vm/image_fetch.h \
 	%D%/vm/image_jobs.c %D%/vm/image_jobs.h \
 	%D%/vm/image_overlay.c %D%/vm/image_overlay.h \
 	%D%/vm/image_shelf.c %D%/vm/image_shelf.h \
 	%D%/vm/image_source.c %D%/vm/image_source.h \
+	%D%/vm/kernel_probe.c %D%/vm/kernel_probe.h \
+	%D%/vm/profile_copy.c %D%/vm/profile_copy.h \
 	%D%/vm/resources.c %D%/vm/resources.h \
 	%D%/vm/vm_disk.c %D%/vm/vm_disk.h \
 	%D%/vm/vm_disk_move.c %D%/vm/vm_disk_move.h \
@@ -167,6 +190,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_migration.c \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
+	%D%/vm/vm_probe.c %D%/vm/vm_probe.h \
 	%D%/vm/vm_record.c %D%/vm/vm_record.h \
 	%D%/vm/vm_second_disks.c \
 	%D%/vm/vm_snapshot.c \

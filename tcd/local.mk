@@ -26,6 +26,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_call.h \
 	%D%/admin/admin_changes.c \
 	%D%/admin/admin_console.c \
+	%D%/admin/admin_disk_changes.c \
+	%D%/admin/admin_disk_list.c \
 	%D%/admin/admin_disks.c %D%/admin/admin_disks.h \
 	%D%/admin/admin_evidence.c \
 	%D%/admin/admin_export.c \

@@ -58,6 +58,11 @@ check_LIBRARIES += tests/support/libstorefolder.a
 tests_support_libstorefolder_a_SOURCES = %D%/support/store_folder.c %D%/support/store_folder.h
 LINK_STORE_FOLDER = tests/support/libstorefolder.a $(LINK_DISK)
 
+# A guest of a few pages, for lib/scan.
+check_LIBRARIES += tests/support/libtoyguest.a
+tests_support_libtoyguest_a_SOURCES = %D%/support/toy_guest.c %D%/support/toy_guest.h
+LINK_TOY_GUEST = tests/support/libtoyguest.a $(LINK_SCAN)
+
 # ./check says UNIT_OPTIMIZE=-O0: optimizing a unit test takes longer than running it. What it tests is optimized.
 UNIT_OPTIMIZE =
 tests/unit/%.o: CFLAGS += $(UNIT_OPTIMIZE)
@@ -78,6 +83,8 @@ include tests/unit/lib/attest/local.mk
 include tests/unit/lib/predict/local.mk
 include tests/unit/lib/policy/local.mk
 include tests/unit/lib/perimeter/local.mk
+include tests/unit/lib/profile/local.mk
+include tests/unit/lib/scan/local.mk
 include tests/unit/lib/protocol/local.mk
 include tests/unit/lib/disk/local.mk
 include tests/unit/lib/image/local.mk

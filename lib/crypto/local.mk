@@ -8,6 +8,7 @@ lib_crypto_libcrypto_a_SOURCES = \
 	%D%/der.c %D%/der.h \
 	%D%/entropy.c %D%/entropy.h \
 	%D%/gcm.c %D%/gcm.h \
+	%D%/ghash.c %D%/ghash.h \
 	%D%/hpke.c %D%/hpke.h %D%/hpke_kdf.c %D%/hpke_kdf.h \
 	%D%/kdf.c %D%/kdf.h \
 	%D%/keys.h %D%/private_key.c %D%/public_key.c %D%/key_file.c %D%/key_material.h \

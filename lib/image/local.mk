@@ -10,5 +10,6 @@ lib_image_libimage_a_SOURCES = \
 	%D%/qcow2_flatten.c %D%/qcow2_flatten.h \
 	%D%/qcow2_luks.c \
 	%D%/qcow2_reader.c %D%/qcow2_reader.h \
-	%D%/qemu_img.c %D%/qemu_img.h
+	%D%/qemu_img.c %D%/qemu_img.h \
+	%D%/tool.c %D%/tool.h
 LINK_IMAGE = lib/image/libimage.a $(LINK_CRYPTO)

@@ -49,18 +49,48 @@ tests_support_libdiskworld_a_SOURCES = tests/support/disk_world.c tests/support/
 LINK_DISK_WORLD = tests/support/libdiskworld.a tests/support/libnodeworld.a $(LINK_DISK_SERVER) $(LINK_VM) \
 	$(LINK_PROTOCOL) $(LINK_TEST)
 SYSTEM_DISK = tests/system/test_disk tests/system/test_disk_copy tests/system/test_disk_variables \
-	tests/system/test_vm_disk_process
+	tests/system/test_disk_seconds tests/system/test_vm_disk_process
 check_PROGRAMS += $(SYSTEM_DISK)
 TESTS += $(SYSTEM_DISK)
 tests_system_test_disk_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_disk_copy_LDADD = $(LINK_DISK_WORLD)
+tests_system_test_disk_seconds_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_disk_variables_LDADD = $(LINK_DISK_WORLD)
 tests_system_test_vm_disk_process_LDADD = $(LINK_DISK_WORLD)
+
+# The agent's VMs under a real launcher; the test plays the coordinator.
+check_PROGRAMS += tests/system/test_agent_second_disks
+TESTS += tests/system/test_agent_second_disks
+tests_system_test_agent_second_disks_SOURCES = tests/system/test_agent_second_disks.c \
+	tests/support/agent_world.c tests/support/agent_world.h
+tests_system_test_agent_second_disks_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a \
+	$(LINK_VMS) $(LINK_TEST)
+
+# A node's answers about health.
+check_LIBRARIES += tests/support/libhealthworld.a
+tests_support_libhealthworld_a_SOURCES = tests/support/health_world.c tests/support/health_world.h
+LINK_HEALTH_WORLD = tests/support/libhealthworld.a tests/support/libnodeworld.a $(LINK_MONITOR) $(LINK_VMS) \
+	$(LINK_PROFILE_MAKER) $(LINK_TEST)
+check_PROGRAMS += tests/system/test_vm_health
+TESTS += tests/system/test_vm_health
+tests_system_test_vm_health_LDADD = $(LINK_HEALTH_WORLD)
+
+# lib/scan on a real kernel, which modules of our own change.
+check_LIBRARIES += tests/support/libwatchedguest.a
+tests_support_libwatchedguest_a_SOURCES = \
+	tests/support/findings_text.h tests/support/watched_guest.c tests/support/watched_guest.h
+LINK_WATCHED_GUEST = tests/support/libwatchedguest.a nodeagent/monitor/libmonitor.a $(LINK_SCAN) \
+	$(LINK_PROFILE_MAKER) $(LINK_DAEMON) $(LINK_TEST)
+check_PROGRAMS += tests/system/test_scan tests/system/test_scan_honest
+TESTS += tests/system/test_scan
+tests_system_test_scan_LDADD = $(LINK_WATCHED_GUEST)
+tests_system_test_scan_honest_LDADD = $(LINK_WATCHED_GUEST)
 
 # tccpctl with a member.
 TESTS += %D%/cli_online.bats
 # A customer's images and VMs.
-TESTS += %D%/cli_image.bats %D%/cli_image_formats.bats %D%/cli_vm.bats %D%/image_sources.bats
+TESTS += %D%/cli_image.bats %D%/cli_image_formats.bats %D%/cli_image_profile.bats
+TESTS += %D%/cli_vm.bats %D%/image_sources.bats
 
 # Launch through all of it: tcd, launcher, agent, QEMU; and the customer who asks.
 check_PROGRAMS += tests/support/vm_customer
@@ -69,7 +99,7 @@ TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
 TESTS += %D%/guest.bats %D%/console.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
-TESTS += %D%/disks.bats
+TESTS += %D%/disks.bats %D%/second_disks.bats
 # Export, import and copy.
 TESTS += %D%/backups.bats
 # The programs of the last release beside these.
@@ -117,12 +147,18 @@ tests_system_test_port_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_filter_LDADD = $(LINK_PORT_WORLD)
 tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 
-# Only for ./check --all: 500 kills around a disk, the tests of cards on Debian's kernel, and four images that are built
-# and booted.
+# Only for ./check --all: 500 kills around a disk, the tests of cards on Debian's kernel, four images that are built
+# and booted, and thousands of scans of honest guests.
 check_PROGRAMS += tests/support/recorder_watch
-LONG_TESTS = %D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats
+LONG_TESTS = %D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
+	%D%/test_scan_honest
 TESTS += $(LONG_TESTS)
 tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
+tests/system/second_disks.log: TEST_LIMIT_S = 5400
+tests/system/health.log: TEST_LIMIT_S = 5400
+# Automake would take the name of a program's log for a rule of ours.
+SCAN_HONEST = tests/system/test_scan_honest
+$(SCAN_HONEST).log: TEST_LIMIT_S = 5400
 tests/system/quickstart.log: TEST_LIMIT_S = 2000
 tests/system/ordinary_images.log: TEST_LIMIT_S = 5400

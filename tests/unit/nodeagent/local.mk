@@ -90,11 +90,13 @@ tests_unit_nodeagent_port_test_port_message_LDADD = $(LINK_PORT) $(LINK_TEST)
 UNIT_DISK_SERVER = \
 	tests/unit/nodeagent/disk/test_disk_client \
 	tests/unit/nodeagent/disk/test_disk_filter \
+	tests/unit/nodeagent/disk/test_disk_queue \
 	tests/unit/nodeagent/disk/test_nbd_session
 check_PROGRAMS += $(UNIT_DISK_SERVER)
 TESTS += $(UNIT_DISK_SERVER)
 tests_unit_nodeagent_disk_test_disk_client_LDADD = $(LINK_DISK_WORLD)
 tests_unit_nodeagent_disk_test_disk_filter_LDADD = $(LINK_DISK_SERVER) $(LINK_TEST)
+tests_unit_nodeagent_disk_test_disk_queue_LDADD = $(LINK_DISK_WORLD)
 tests_unit_nodeagent_disk_test_nbd_session_LDADD = $(LINK_DISK_WORLD)
 
 UNIT_CONSOLE = tests/unit/nodeagent/console/test_console tests/unit/nodeagent/migration/test_migration_log
@@ -125,3 +127,13 @@ tests_unit_nodeagent_fetch_test_fetch_filter_LDADD = lib/daemon/libdaemon.a $(SE
 tests_unit_nodeagent_fetch_test_reach_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_image_cache_LDADD = $(LINK_IMAGE_PLACE)
 tests_unit_nodeagent_vm_test_image_jobs_LDADD = $(LINK_IMAGE_PLACE)
+
+UNIT_HEALTH_PROBES = \
+	tests/unit/nodeagent/monitor/test_monitor \
+	tests/unit/nodeagent/monitor/test_monitor_client \
+	tests/unit/nodeagent/vm/test_host_threads
+check_PROGRAMS += $(UNIT_HEALTH_PROBES)
+TESTS += $(UNIT_HEALTH_PROBES)
+tests_unit_nodeagent_monitor_test_monitor_LDADD = $(LINK_MONITOR) $(LINK_TEST)
+tests_unit_nodeagent_monitor_test_monitor_client_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_host_threads_LDADD = $(LINK_VMS) $(LINK_TEST)

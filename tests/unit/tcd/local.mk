@@ -3,6 +3,7 @@ UNIT_TCD = \
 	tests/unit/tcd/test_chores \
 	tests/unit/tcd/test_joining \
 	tests/unit/tcd/admin/test_admin_guests \
+	tests/unit/tcd/admin/test_admin_second_disks \
 	tests/unit/tcd/admin/test_admin_server \
 	tests/unit/tcd/admin/test_admin_vms \
 	tests/unit/tcd/admin/test_authorize \
@@ -55,6 +56,8 @@ tests_unit_tcd_admin_test_admin_vms_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs
 tests_unit_tcd_admin_test_admin_vms_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_admin_test_admin_guests_LDFLAGS = $(tests_unit_tcd_admin_test_admin_vms_LDFLAGS)
 tests_unit_tcd_admin_test_admin_guests_LDADD = $(tests_unit_tcd_admin_test_admin_vms_LDADD)
+tests_unit_tcd_admin_test_admin_second_disks_LDFLAGS = $(tests_unit_tcd_admin_test_admin_vms_LDFLAGS)
+tests_unit_tcd_admin_test_admin_second_disks_LDADD = $(tests_unit_tcd_admin_test_admin_vms_LDADD)
 tests_unit_tcd_admin_test_change_check_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_members_test_levels_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_test_chores_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)

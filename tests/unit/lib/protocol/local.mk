@@ -15,6 +15,7 @@ UNIT_PROTOCOL_VM = \
 	%D%/test_migration_hello \
 	%D%/test_problems \
 	%D%/test_run_grant \
+	%D%/test_second_disk \
 	%D%/test_vm_keys
 check_PROGRAMS += $(UNIT_PROTOCOL_VM)
 TESTS += $(UNIT_PROTOCOL_VM)
@@ -34,3 +35,4 @@ tests_unit_lib_protocol_test_run_grant_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_vm_keys_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_boot_data_LDADD = $(LINK_PROTOCOL) $(ARCHIVE_LIBS) $(LINK_TEST)
 tests_unit_lib_protocol_test_guest_setup_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+tests_unit_lib_protocol_test_second_disk_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
