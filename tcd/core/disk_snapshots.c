@@ -405,6 +405,7 @@ enum refusal_code snapshot_failed(struct registry *registry, const struct comman
         return verdict;
     }
     snapshot = find_wanted(disk);
+    ASSERT(snapshot);
     snapshot_give_up(registry, disk, command->vm.detail);
     snapshot_note(registry, disk, snapshot);
     audit_text(registry, "detail", snapshot->detail);
@@ -435,6 +436,7 @@ enum refusal_code snapshot_delete(struct registry *registry, const struct comman
         return verdict;
     }
     snapshot = find_named(disk, command->vm.snapshot.text);
+    ASSERT(snapshot);
     if (snapshot->number == disk->snapshots.restore) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk is to become this snapshot at its next start");
@@ -498,6 +500,7 @@ enum refusal_code snapshot_restore(struct registry *registry, const struct comma
         return verdict;
     }
     snapshot = find_named(disk, command->vm.snapshot.text);
+    ASSERT(snapshot);
     if (snapshot->status != SNAPSHOT_READY) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "the snapshot %s",
                             snapshot->status == SNAPSHOT_WANTED ? "is not taken yet"

@@ -349,7 +349,10 @@ enum refusal_code disk_release(struct registry *registry, struct vm *vm,
     }
     cursor = 0;
     while ((disk = vm_disk_next_to_change(vm, &cursor))) {
-        disk->state = *said_of(disk, first, seconds);
+        const struct disk_state *released = said_of(disk, first, seconds);
+
+        ASSERT(released);
+        disk->state = *released;
     }
     return REFUSAL_NONE;
 }

@@ -202,6 +202,13 @@ static void receive_report(struct world *world, struct replica *replica,
     } else if (message->kind == MESSAGE_DESTROYED) {
         command.kind = COMMAND_COPY_DESTROYED;
     } else if (message->kind == MESSAGE_STOPPED) {
+        /* It ended while it was being readopted, and its host learns the new generation by the
+         * grant. While faults last, that may as well be lost. */
+        if (world->calm && message->generation < vm->generation && vm->state == VM_RUNNING &&
+            vm->owner.registration == message->registration &&
+            vm->granted_generation == vm->generation) {
+            tell(world, replica, MESSAGE_GRANT, vm, node);
+        }
         command.kind = COMMAND_VM_STOPPED;
         command.vm.cause = message->cause;
         command.vm.seconds = second_states_of(message);
