@@ -5,6 +5,7 @@
  *     manifest.sig    the customer's signature
  *     HEX             blobs, named by their SHA-256: disk, kernel, initrd, kernel profile
  *     settings        of a backup only (lib/protocol/backup_settings.h)
+ *     left-out        of a backup that lacks second disks (cli/backup_gap.h)
  *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
  *                     own key is derived from it
  *

@@ -66,9 +66,11 @@ enum health_finding {
         FOUND_COUNT
 };
 
-/* The columns of that list. */
+/* As it stands in reports. */
 const char *health_finding_name(enum health_finding finding);
+/* In a few words, for people. */
 const char *health_finding_meaning(enum health_finding finding);
+/* What it does to a verdict. */
 enum finding_weight health_finding_weight(enum health_finding finding);
 /* False for a name that this version does not know. */
 bool health_finding_by_name(const char *name, enum health_finding *ret_finding);

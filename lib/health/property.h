@@ -20,8 +20,9 @@ enum health_property {
         PROPERTY_COUNT
 };
 
-/* The columns of that list. */
+/* As it stands in commands and reports. */
 const char *health_property_name(enum health_property property);
+/* Whether another node can mend it. */
 bool health_property_is_the_hosts(enum health_property property);
 /* False for a name that this version does not know. */
 bool health_property_by_name(const char *name, enum health_property *ret_property);
