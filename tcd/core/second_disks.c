@@ -235,6 +235,7 @@ enum refusal_code second_disk_attach(struct registry *registry, const struct com
         verdict = check_vm(registry, vm, command);
     }
     if (verdict == REFUSAL_NONE) {
+        ASSERT(second);
         verdict = check_fit(registry, second, vm);
     }
     if (verdict == REFUSAL_NONE) {
@@ -250,6 +251,7 @@ static void detach(struct registry *registry, struct second_disk *second, const 
     struct disk *disk = &second->disk;
     struct vm *vm = disk->vm;
 
+    ASSERT(vm);
     snapshot_give_up(registry, disk, "the disk was detached");
     if (vm_has_ended(vm) && vm->guest.cards_held_until_s > second->held_until_s) {
         second->held_until_s = vm->guest.cards_held_until_s;
@@ -382,6 +384,7 @@ enum refusal_code second_disk_remove(struct registry *registry, const struct com
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
+    ASSERT(second);
     disk_uncount(registry, &second->disk);
     bytes_free(&second->deed);
     snapshots_forget(&second->disk);
