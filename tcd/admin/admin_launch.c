@@ -338,3 +338,9 @@ void admin_vm_launch(struct admin_call *call)
         admin_fail(call, status);
     }
 }
+
+/* It goes the way of a launch, up to the proposal. */
+void admin_vm_launch_check(struct admin_call *call)
+{
+    admin_vm_launch(call);
+}

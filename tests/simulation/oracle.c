@@ -264,6 +264,10 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_DISK_ATTACHED:
     case COMMAND_ATTACH_FAILED:
     case COMMAND_DISK_DETACHED:
+    case COMMAND_HEALTH_WATCHED:
+    case COMMAND_HEALTH_JUDGED:
+    case COMMAND_HEALTH_RESUMED:
+    case COMMAND_HEALTH_PROFILED:
         check_generation(world, vm, outcome, false);
         break;
     case COMMAND_NETWORK_ADDED:

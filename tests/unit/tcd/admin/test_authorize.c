@@ -102,6 +102,21 @@ TEST(only_customers_decide_about_disks)
     }
 }
 
+TEST(only_customers_ask_about_the_health_of_guests)
+{
+    static const Tccp__AdminRequest__KindCase kinds[] = {
+        TCCP__ADMIN_REQUEST__KIND_VM_ATTEST,      TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_WATCH,
+        TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_GET,  TCCP__ADMIN_REQUEST__KIND_VM_RESUME,
+        TCCP__ADMIN_REQUEST__KIND_VM_PROFILE_SET, TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH_CHECK,
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        for (int caller = 0; caller < CALLER_COUNT; caller++) {
+            assert_int_equal(may((enum caller)caller, kinds[i]), caller == CALLER_CUSTOMER);
+        }
+    }
+}
+
 TEST(customers_and_auditors_do_not_run_the_cloud)
 {
     static const Tccp__AdminRequest__KindCase operators[] = {

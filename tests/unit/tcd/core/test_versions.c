@@ -4,7 +4,7 @@
  * shows that it is accepted when none has. The table in tcd/core/command.h is written down here
  * once more, so that taking a version out of it fails.
  */
-#include "tests/support/guest_fixture.h"
+#include "tests/support/health_fixture.h"
 #include "tests/support/test.h"
 
 #include <stdio.h>
@@ -88,6 +88,10 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_DISK_DETACHED] = "generation",
     [COMMAND_DISK_REMOVED] = "",
     [COMMAND_SECOND_DISK_ERASED] = "registration",
+    [COMMAND_HEALTH_WATCHED] = "generation",
+    [COMMAND_HEALTH_JUDGED] = "generation",
+    [COMMAND_HEALTH_RESUMED] = "generation",
+    [COMMAND_HEALTH_PROFILED] = "generation",
 };
 
 /* Two nodes with leases. VM 1 is brought to where the command is legal. */
@@ -169,6 +173,34 @@ static struct command make_of_second_disk(struct fixture *fixture, enum command_
         must(fixture, fixture_disk_command(fixture, steps[i], 1, 0, 1));
     }
     return fixture_disk_command(fixture, kind, 1, 0, 1);
+}
+
+static struct command make_of_health(struct fixture *fixture, enum command_kind kind)
+{
+    struct command command;
+
+    fixture_add_guests(fixture);
+    fixture_host_measures(fixture, 0);
+    command = fixture_guest_launch(fixture, 1, 0);
+    command.launch_authorized.policy.health =
+        (struct health_policy){.rule_count = 1, .rules = {{PROPERTY_RUNTIME, HEALTH_SUSPEND, 1}}};
+    must(fixture, command);
+    fixture_bring_up(fixture, 1);
+    if (kind == COMMAND_HEALTH_WATCHED) {
+        return fixture_subscription(fixture, 1, PROPERTY_CPU, 5);
+    }
+    command = fixture_verdict(fixture, 1, PROPERTY_RUNTIME, VERDICT_UNHEALTHY);
+    if (kind == COMMAND_HEALTH_JUDGED) {
+        return command;
+    }
+    must(fixture, command);
+    command = fixture_vm_command(fixture, kind, 1);
+    command.actor = fixture_key_id(FIXTURE_ALICE);
+    if (kind == COMMAND_HEALTH_PROFILED) {
+        command.health_profiled.profile =
+            (struct added_profile){fixture_digest("profile", 1), fixture_digest("mac", 1)};
+    }
+    return command;
 }
 
 /* A command that would be accepted. */
@@ -390,6 +422,12 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_DISK_REMOVED:
     case COMMAND_SECOND_DISK_ERASED:
         command = make_of_second_disk(fixture, kind);
+        break;
+    case COMMAND_HEALTH_WATCHED:
+    case COMMAND_HEALTH_JUDGED:
+    case COMMAND_HEALTH_RESUMED:
+    case COMMAND_HEALTH_PROFILED:
+        command = make_of_health(fixture, kind);
         break;
     case COMMAND_LEVEL_RAISED:
         command.level_raised.level = LEVEL_FIRST + 1;
