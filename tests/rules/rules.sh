@@ -40,8 +40,8 @@ openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/net/ tests/ fuz
 argp.h        tcd/main.c nodeagent/ cli/ bench/ tests/
 '
 
-# Pure libraries may import nothing but what is named here, or defined by themselves, the schemas and libprotobuf-c's
-# message functions.
+# Pure libraries may import nothing but what is named here, or defined by themselves, those before them, the schemas
+# and libprotobuf-c's message functions.
 PURE_LIBRARIES="lib/base/libbase.a lib/health/libhealth.a tcd/core/libcore.a"
 PURE_IMPORTS='
 abort calloc free malloc realloc reallocarray
@@ -241,7 +241,7 @@ rule_pure_libraries_import_next_to_nothing()
             printf '%s\n' "$PURE_IMPORTS" | tr ' ' '\n' | sed '/^$/d; s/^/ALLOW /'
             printf '%s\n' "$PURE_EXCEPTIONS" | sed '/^$/d; s/^/EXCEPT /'
             # Of itself and of what stands above it.
-            for above in lib/base/libbase.a proto/libproto.a "$library"; do
+            for above in proto/libproto.a ${PURE_LIBRARIES%%"$library"*} "$library"; do
                 [ ! -f "$built/$above" ] || archive_definitions "$above" | sed 's/^/ALLOW /'
             done
             archive_imports "$library"
