@@ -85,8 +85,8 @@ static bool is_an_end(enum command_kind kind)
     return kind == COMMAND_TOMBSTONES_PURGED || kind == COMMAND_NODE_REVOKED ||
            kind == COMMAND_NODE_QUARANTINED || kind == COMMAND_MANIFEST_EXPIRED ||
            kind == COMMAND_VM_DELETED || kind == COMMAND_LEASE_EXPIRED ||
-           kind == COMMAND_VM_STOPPED || kind == COMMAND_MIGRATION_ABORTED ||
-           kind == COMMAND_VM_STOP_REQUESTED;
+           kind == COMMAND_VM_STOPPED || kind == COMMAND_VM_STOP_REQUESTED ||
+           kind == COMMAND_MANIFEST_APPLIED;
 }
 
 /* What a coordinator would do next for the VM. */
@@ -116,6 +116,12 @@ static enum command_kind next_kind(struct run *run, const struct model_vm *vm)
         draw(run, 2) == 0) {
         return COMMAND_GRANT_WITHDRAWN;
     }
+    if (vm->exists && vm->state == VM_MIGRATING && draw(run, 16) == 0) {
+        return COMMAND_MIGRATION_ABORTED;
+    }
+    if (vm->exists && vm->state == VM_RESUMING && draw(run, 3) == 0) {
+        return COMMAND_VM_STOPPED;
+    }
     if (vm->exists && vm->state == VM_RUNNING && vm->granted != vm->generation) {
         return COMMAND_GRANT_ISSUED;
     }
@@ -136,13 +142,21 @@ static struct model_command choose(struct run *run)
         .side = draw(run, 2) == 0 ? SIDE_SOURCE : SIDE_DESTINATION,
         .cause = draw(run, 2) == 0 ? STOP_ENDED : STOP_LOST,
         .flag = draw(run, 2) == 0,
-        .listed = 15U & ~(draw(run, 2) << draw(run, MODEL_NODES)),
+        .listed = 15U & ~(1U << draw(run, 2 * MODEL_NODES)),
         .new_policy = draw(run, 3) == 0,
         .clock = run->fixture.clock + draw(run, 20) - 1,
     };
-    const struct model_vm *vm = &model->vms[command.vm];
+    const struct model_vm *vm;
 
-    if (draw(run, 2) == 0) {
+    /* A migration needs several steps before either of its nodes registers anew. */
+    for (int i = 0; i < MODEL_VMS; i++) {
+        if (model->vms[i].exists && model->vms[i].state == VM_MIGRATING && draw(run, 4) != 0) {
+            command.vm = i;
+        }
+    }
+    vm = &model->vms[command.vm];
+    if (draw(run, vm->exists && vm->state == VM_MIGRATING ? 8 : 2) != 0 ||
+        (is_an_end(command.kind) && draw(run, 4) != 0)) {
         command.kind = next_kind(run, vm);
     }
     run->fixture.clock = command.clock > run->fixture.clock ? command.clock : run->fixture.clock;
@@ -157,9 +171,6 @@ static struct model_command choose(struct run *run)
             (command.kind == COMMAND_MIGRATION_REPORTED && command.side == SIDE_DESTINATION)) {
             command.node = vm->other;
         }
-    }
-    if (is_an_end(command.kind) && draw(run, 8) != 0) {
-        command.kind = draw(run, 2) == 0 ? COMMAND_NODE_REGISTERED : COMMAND_GRANT_ISSUED;
     }
     command.registration = perhaps_moved(run, model->nodes[command.node].registration);
     command.renewal = perhaps_moved(run, model->nodes[command.node].renewal) +
