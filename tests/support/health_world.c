@@ -97,21 +97,36 @@ int health_world_close(void **state)
     bytes_free(&health->answer);
     health_measurement_free(&health->measurement);
     (void)snprintf(command, sizeof command, "cd %s && rm -rf cache %s", world->files.folder,
-                   hex_digest(&health->manifest.kernel_profile).text);
+                   hex_digest(&health->published).text);
     assert_int_equal(system(command), 0);
     free(health);
     *state = world;
     return world_close(state);
 }
 
-void health_world_publish(struct health_world *health, struct view profile)
+static struct digest publish(struct health_world *health, struct view profile)
 {
     char path[160];
 
-    health->manifest.kernel_profile = sha256(profile);
+    health->published = sha256(profile);
     (void)snprintf(path, sizeof path, "%s/%s", health->world->files.folder,
-                   hex_digest(&health->manifest.kernel_profile).text);
+                   hex_digest(&health->published).text);
     assert_ok(file_replace(path, profile));
+    return health->published;
+}
+
+void health_world_publish(struct health_world *health, struct view profile)
+{
+    health->manifest.kernel_profile = publish(health, profile);
+}
+
+struct added_profile health_world_add(struct health_world *health, struct view profile)
+{
+    const struct digest digest = publish(health, profile);
+    OWN(secret) struct secret box_key = {0};
+
+    assert_ok(vm_box_key(view_string(vm_key), BOX_HEALTH, &health->world->vm_id, &box_key));
+    return (struct added_profile){digest, health_profile_mac(secret_view(&box_key), &digest)};
 }
 
 void health_world_publish_kernel(struct health_world *health)

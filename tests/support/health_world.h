@@ -11,6 +11,7 @@
 struct health_world {
     struct world *world;
     struct image_manifest manifest; /* its platform, CPUs, memory and profile count */
+    struct digest published;        /* the file of a profile */
     struct private_key *tk_sign;
     struct vms vms;
     struct vm_entry *entry;
@@ -33,6 +34,8 @@ int health_world_close(void **state);
 void health_world_publish(struct health_world *health, struct view profile);
 /* The same with the profile of the guest's kernel. */
 void health_world_publish_kernel(struct health_world *health);
+/* As an owner would add that file to the running VM; the manifest stays. */
+struct added_profile health_world_add(struct health_world *health, struct view profile);
 /* Starts the guest, grants it for long, and lets it run. */
 void health_world_run(struct health_world *health, const struct guest_plan *plan);
 /* The agent is killed, and the next takes the guest over. */

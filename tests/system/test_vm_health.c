@@ -138,6 +138,29 @@ TEST(a_profile_that_is_not_where_the_image_lies_is_missed_and_no_more)
     assert_int_equal(health_world_monitor(health), 0);
 }
 
+TEST(a_profile_that_no_owner_has_added_reaches_no_monitor)
+{
+    struct health_world *health = *state;
+    const struct added_profile added = health_world_add(health, view_string("no profile"));
+    struct health_order order = health_world_order(health, PROPERTY_RUNTIME);
+
+    health_world_run(health, &in_bios);
+    order.profile = added;
+    order.profile.mac.bytes[0] ^= 1;
+    health_world_send(health, &order);
+    assert_string_equal(health_world_await(health, &order, PROPERTY_RUNTIME)->findings.text,
+                        "no-profile");
+    assert_int_equal(health_world_monitor(health), 0);
+
+    while (health_world_monitor(health) == 0) {
+        order = health_world_order(health, PROPERTY_RUNTIME);
+        order.profile = added;
+        health_world_send(health, &order);
+        (void)health_world_await(health, &order, PROPERTY_RUNTIME);
+        assert_true(health->order_count < 10);
+    }
+}
+
 /* --- the monitor --- */
 
 TEST(a_monitor_has_its_own_user_the_memory_to_read_and_nothing_else)
