@@ -407,6 +407,12 @@ static bool is_for_age(enum refusal_code code)
            code == REFUSAL_TOO_LARGE;
 }
 
+/* So they refuse a policy with a field that they do not know. */
+static bool is_for_unread_policy(const struct refusal *refusal)
+{
+    return refusal->code == REFUSAL_TICKET && strcmp(refusal->detail, "policy") == 0;
+}
+
 /* A perimeter that is not upgraded yet runs the VM as guest version 1, where that is all that was
  * asked for. */
 static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
@@ -421,13 +427,14 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
     if (exit_code == EXIT_DONE || session_refusal(launch->session) == REFUSAL_NONE) {
         return exit_code;
     }
-    if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
-        return report_refusal(cli, "launch the VM", refusal);
-    }
-    if (!health_policy_is_empty(&launch->policy.health)) {
+    if (!health_policy_is_empty(&launch->policy.health) &&
+        (is_for_age(refusal->code) || is_for_unread_policy(refusal))) {
         return report_refusal_with(cli, "launch the VM", refusal,
                                    "a policy on health needs members and nodes of this release: "
                                    "ask the operator");
+    }
+    if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
+        return report_refusal(cli, "launch the VM", refusal);
     }
     if (launch->guest.is_asked_for || option_is_set(cli, "disk-size") ||
         !guest_platform_is_first(&launch->image.manifest.platform)) {

@@ -113,6 +113,9 @@ changes_are_made() {
     customer_make
     # Who counts on a disk that lasts does not get another in silence.
     run -1 customer vm launch "$perimeter/image" --name large --disk-size 1G
+    # Nor is a response to bad health left out.
+    run ! customer vm launch "$perimeter/image" --name watched --on-unhealthy runtime-integrity=suspend
+    [[ $output == *"a policy on health needs members and nodes of this release"* ]]
     run -0 customer vm launch "$perimeter/image" --name web --node n1 --may-migrate --wait --timeout 60s
     [[ $output == *"does NOT last"* ]]
     long_after_is_refused
