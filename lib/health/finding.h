@@ -16,7 +16,8 @@ enum finding_weight {
     WEIGHT_BAD,
 };
 
-/* kind, stable name, weight, what it means */
+/* kind, stable name, weight, what it means. Those of scans stand last: a monitor may name no other.
+ */
 #define HEALTH_FINDING_LIST(X)                                                                     \
     X(NOT_RUNNING, "not-running", UNKNOWN, "the VM does not run")                                  \
     X(NO_ANSWER, "no-answer", UNKNOWN, "its node has not answered")                                \
@@ -63,7 +64,8 @@ enum health_finding {
 #define X(kind, name, weight, meaning) FOUND_##kind,
     HEALTH_FINDING_LIST(X)
 #undef X
-        FOUND_COUNT
+        FOUND_COUNT,
+    FOUND_FIRST_OF_SCANS = FOUND_NO_REGISTERS
 };
 
 /* As it stands in reports. */

@@ -100,22 +100,6 @@ static void text_read(struct reader *reader, char *ret_text, size_t size)
     reader_require(reader, strlen(ret_text) == text.size);
 }
 
-/* A guest must not be able to accuse its host. */
-static bool is_about_the_host(enum health_finding finding)
-{
-    static const enum health_finding about_the_host[] = {
-        FOUND_NO_ANSWER,   FOUND_NODE_TOO_OLD, FOUND_NODE_NOT_GOOD, FOUND_STARTUP_DIFFERS,
-        FOUND_CPU_STARVED, FOUND_HOST_SWAPS,   FOUND_QEMU_TRACED,   FOUND_HOST_UNREADABLE,
-    };
-
-    for (size_t i = 0; i < ARRAY_SIZE(about_the_host); i++) {
-        if (finding == about_the_host[i]) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void result_read(struct reader *reader, struct scan_result *result)
 {
     result->has_boot = flag_read(reader);
@@ -130,8 +114,9 @@ static void result_read(struct reader *reader, struct scan_result *result)
 
         text_read(reader, name, sizeof name);
         text_read(reader, subject, sizeof subject);
+        /* A guest that has taken its monitor over must not be able to accuse its host. */
         reader_require(reader,
-                       health_finding_by_name(name, &finding) && !is_about_the_host(finding));
+                       health_finding_by_name(name, &finding) && finding >= FOUND_FIRST_OF_SCANS);
         reader_require(reader, !subject[0] || result->findings.count < HEALTH_ITEM_COUNT_MAX);
         health_findings_add(&result->findings, finding, subject);
     }

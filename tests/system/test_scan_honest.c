@@ -111,6 +111,7 @@ TEST(tracing_goes_on_and_off)
 
 TEST(probes_go_on_and_off)
 {
+    /* The sleep waits for nothing: it keeps the probes on for long enough to be scanned. */
     scan_during(
         "printf 'p:a kernel_halt+5\\nr:b vfs_read\\np:c vfs_write\\n' > kprobe_events &&"
         " echo 1 > events/kprobes/enable && usleep 100000 && echo 0 > events/kprobes/enable &&"

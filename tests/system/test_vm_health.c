@@ -490,7 +490,7 @@ TEST(a_cpu_that_shares_its_core_with_a_stronger_load_is_seen_to_starve)
     health_world_run(health, &(struct guest_plan){0});
     (void)snprintf(command, sizeof command,
                    "cd /proc/%d/task && taskset -apc %d %d >/dev/null && "
-                   "renice 10 $(ls | grep -vx %d) >/dev/null || true",
+                   "{ renice 10 $(ls | grep -vx %d) >/dev/null || true; }", /* Threads end. */
                    (int)health->world->vm.qemu, core, (int)health->world->vm.qemu,
                    (int)health->world->vm.qemu);
     assert_int_equal(system(command), 0);

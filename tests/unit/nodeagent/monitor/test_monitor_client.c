@@ -121,3 +121,20 @@ TEST(a_result_comes_through_whole_and_printable)
     assert_string_equal(result->findings.items[0].subject, "?[2J");
     assert_string_equal(result->findings.items[1].subject, "b");
 }
+
+TEST(a_monitor_cannot_say_what_only_its_node_or_the_coordinator_finds)
+{
+    static const enum health_finding others[] = {
+        FOUND_NOT_RUNNING,  FOUND_NODE_UNFIT,  FOUND_NODE_NOT_BELIEVED, FOUND_MOVED_BY_BAD_NODE,
+        FOUND_KERNEL_MOVED, FOUND_CPU_STARVED, FOUND_HOST_SWAPS,        FOUND_QEMU_TRACED,
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        struct monitor_answer answer = {.kind = MONITOR_RESULT};
+        OWN(bytes) struct bytes message = {0};
+
+        health_findings_add(&answer.result.findings, others[i], NULL);
+        assert_ok(monitor_answer_encode(&answer, &message));
+        assert_int_equal(monitor_answer_parse(bytes_view(&message), &answer), STATUS_MALFORMED);
+    }
+}
