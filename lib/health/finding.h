@@ -10,7 +10,6 @@
 #include <stdbool.h>
 
 enum finding_weight {
-    WEIGHT_NOTE,    /* worth knowing, and no more */
     WEIGHT_TRACING, /* honest tools do that, and so do rootkits: the VM's policy says */
     WEIGHT_UNKNOWN, /* something could not be seen */
     WEIGHT_BAD,

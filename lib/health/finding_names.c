@@ -90,7 +90,7 @@ struct finding_names finding_names_of(const struct health_findings *findings)
 {
     struct finding_names names = {0};
 
-    for (int weight = WEIGHT_BAD; weight >= WEIGHT_NOTE; weight--) {
+    for (int weight = WEIGHT_BAD; weight >= WEIGHT_TRACING; weight--) {
         for (enum health_finding finding = 0; finding < FOUND_COUNT; finding++) {
             const char *name = health_finding_name(finding);
 

@@ -22,8 +22,6 @@ static enum health_verdict verdict_of_name(const char *name, const struct health
         return VERDICT_UNKNOWN;
     }
     switch (health_finding_weight(finding)) {
-    case WEIGHT_NOTE:
-        return VERDICT_HEALTHY;
     case WEIGHT_TRACING:
         return policy->forbids_tracing ? VERDICT_UNHEALTHY : VERDICT_HEALTHY;
     case WEIGHT_UNKNOWN:
