@@ -14,7 +14,7 @@ enum {
     LEVEL_GUESTS = 4, /* networks, quotas, and VMs of guest version 2 */
     LEVEL_SECOND_DISKS = 5,
     LEVEL_HEALTH = 5, /* the health of VMs */
-    LEVEL_LATEST = 5, /* that this version knows */
+    LEVEL_LATEST = 6, /* that this version knows */
 };
 
 /*
