@@ -39,6 +39,9 @@ PKG_CHECK_MODULES([NFTABLES], [libnftables >= 1.0.6])
 PKG_CHECK_MODULES([MNL], [libmnl >= 1.0.4])
 PKG_CHECK_MODULES([CURL], [libcurl >= 7.88])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1.5])
+# Only bench/commit's client for etcd needs it.
+PKG_CHECK_MODULES([NGHTTP2], [libnghttp2], [have_nghttp2=yes], [have_nghttp2=no])
+AM_CONDITIONAL([HAVE_NGHTTP2], [test "$have_nghttp2" = yes])
 
 # One list of strict warnings for every file; they are errors in ./check (CFLAGS gains -Werror there).
 TCCP_WARNINGS="-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition \

@@ -7,11 +7,15 @@ bench_appraisal_CPPFLAGS = $(AM_CPPFLAGS) -DAPPRAISAL_INPUTS='"$(abs_top_srcdir)
 bench_appraisal_LDADD = $(LINK_ATTEST)
 
 # bench/commit: see its head
-check_PROGRAMS += bench/commit bench/commit_member
-bench_commit_SOURCES = %D%/commit.c %D%/load.c %D%/load.h
-bench_commit_LDADD = $(LINK_NETTEST) $(LINK_PROTO)
-bench_commit_member_SOURCES = %D%/commit_member.c
-bench_commit_member_LDADD = tcd/libreplica.a lib/daemon/libdaemon.a $(LINK_NETTEST) $(LINK_PROTO) $(RAFT_LIBS)
+check_PROGRAMS += bench/load_tccp bench/syncs
+bench_load_tccp_SOURCES = %D%/load_tccp.c %D%/meter.c %D%/meter.h
+bench_load_tccp_LDADD = $(LINK_NETTEST) $(LINK_PROTO)
+bench_syncs_SOURCES = %D%/syncs.c %D%/meter.c %D%/meter.h
+if HAVE_NGHTTP2
+check_PROGRAMS += bench/load_etcd
+bench_load_etcd_SOURCES = %D%/load_etcd.c %D%/meter.c %D%/meter.h
+bench_load_etcd_LDADD = $(NGHTTP2_LIBS) $(SSL_LIBS) $(CRYPTO_LIBS)
+endif
 
 # bench/launch: see its head
 check_PROGRAMS += bench/by_hand bench/watch
