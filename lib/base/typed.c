@@ -44,10 +44,21 @@ static bool is_allowed(enum typed_kind kind, uint32_t character, bool is_first)
     return false;
 }
 
+/* Every member reads every line of every command, and most have nothing to decode. */
+static size_t printable_ascii_count(const char *text)
+{
+    size_t count = 0;
+
+    while (text[count] >= ' ' && text[count] <= '~') {
+        count++;
+    }
+    return count;
+}
+
 bool typed_is_valid(enum typed_kind kind, const char *text, struct typed_fault *ret_fault)
 {
-    struct reader reader = reader_of(view_string(text));
-    size_t count = 0;
+    size_t count = kind == TYPED_LINE || kind == TYPED_ASCII ? printable_ascii_count(text) : 0;
+    struct reader reader = reader_of(view_string(text + count));
 
     while (reader.left) {
         uint32_t character = character_read(&reader);

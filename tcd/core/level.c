@@ -1,9 +1,12 @@
 #include "tcd/core/level.h"
 
+#include "lib/base/status.h"
 #include "proto/command.pb-c.h"
 
 #include <stdbool.h>
 #include <string.h>
+
+enum { FIELD_NUMBER_END = 256 }; /* in proto/command.proto */
 
 /* What came after LEVEL_FIRST: fields by their message and number (kinds of commands are fields of
  * Command), values of enums by their enum and value. */
@@ -216,9 +219,23 @@ static uint32_t content_level(const ProtobufCMessage *message,
     return level;
 }
 
+/* One pass for all fields of a message: every member does this for every command. */
+static uint32_t fields_level(const void *descriptor, const bool is_there[FIELD_NUMBER_END])
+{
+    uint32_t level = LEVEL_FIRST;
+
+    for (size_t i = 0; i < sizeof later / sizeof later[0]; i++) {
+        if (later[i].descriptor == descriptor && is_there[later[i].number]) {
+            level = higher(level, later[i].level);
+        }
+    }
+    return level;
+}
+
 uint32_t message_level(const ProtobufCMessage *message)
 {
     uint32_t level = limits_level(message);
+    bool is_there[FIELD_NUMBER_END] = {false};
 
     if (message->n_unknown_fields > 0) {
         return 0;
@@ -227,6 +244,7 @@ uint32_t message_level(const ProtobufCMessage *message)
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
         uint32_t content;
 
+        ASSERT(field->id < FIELD_NUMBER_END);
         if (!is_present(message, field)) {
             continue;
         }
@@ -234,7 +252,8 @@ uint32_t message_level(const ProtobufCMessage *message)
         if (content == 0) {
             return 0;
         }
-        level = higher(level, higher(content, level_of(message->descriptor, field->id)));
+        level = higher(level, content);
+        is_there[field->id] = true;
     }
-    return level;
+    return higher(level, fields_level(message->descriptor, is_there));
 }
