@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     OWN(bytes) struct bytes issuers = {0};
     struct tpm_public key = {0};
     struct refusal refusal;
-    uint64_t end_s;
+    struct ek_facts facts;
 
     if (certificate_list_parse(&list, input) != STATUS_OK) {
         return 0;
@@ -21,7 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)ek_certificate_key(list.items[0], &key);
     ASSERT(ek_issuers_select(list.items[0], &list, &issuers) == STATUS_OK);
     ASSERT(list.items[0].size + issuers.size <= EK_CHAIN_SIZE_MAX);
-    ASSERT(ek_certificate_check(list.items[0], input, &key, &nobody, &end_s, &refusal) !=
+    ASSERT(ek_certificate_check(list.items[0], input, &key, &nobody, &facts, &refusal) !=
            STATUS_OK);
     return 0;
 }

@@ -12,15 +12,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct tpm_public ek;
     struct refusal refusal;
     struct ek_trust trust = {.cas = &certificate, .now_s = 1796083200};
-    uint64_t end_s;
+    struct ek_facts facts;
 
     if (reader.bad || tpm_public_parse(public_area, &ek) != STATUS_OK) {
         return 0;
     }
-    ASSERT(ek_certificate_check(certificate, certificate, &ek, &trust, &end_s, &refusal) !=
+    ASSERT(ek_certificate_check(certificate, certificate, &ek, &trust, &facts, &refusal) !=
            STATUS_OK);
     trust.ca_count = 1;
-    ASSERT(ek_certificate_check(certificate, certificate, &ek, &trust, &end_s, &refusal) !=
+    ASSERT(ek_certificate_check(certificate, certificate, &ek, &trust, &facts, &refusal) !=
            STATUS_OK);
     (void)!ek_certificate_profile_check(certificate, &ek, &refusal);
     return 0;

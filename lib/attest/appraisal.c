@@ -53,13 +53,16 @@ static enum status ek_appraise(const struct evidence_view *evidence,
                                    .ca_count = inputs->ca_count,
                                    .now_s = inputs->now_s,
                                    .accepts_expired = inputs->accepts_expired_ek};
+    struct ek_facts facts;
     struct tpm_public ek;
 
     TRY(public_read(evidence->ek_public, "endorsement key", REFUSAL_EK_MISMATCH,
                     inputs->expected_ek, REFUSAL_EK_NOT_IN_MANIFEST, &ek, refusal));
     appraisal->ek_name = ek.name;
-    return ek_certificate_check(evidence->ek_certificate, evidence->ek_issuers, &ek, &trust,
-                                &appraisal->ek_not_after_s, refusal);
+    TRY(ek_certificate_check(evidence->ek_certificate, evidence->ek_issuers, &ek, &trust, &facts,
+                             refusal));
+    appraisal->ek_not_after_s = facts.not_after_s;
+    return STATUS_OK;
 }
 
 /* Check 8: a renewal continues the boot that was appraised. */

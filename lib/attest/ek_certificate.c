@@ -90,15 +90,6 @@ static bool has_name(X509 *certificate, bool (*is_so)(const X509_NAME *name))
     return found;
 }
 
-bool ek_certificate_is_of_chip(struct view der)
-{
-    OWN_X509 X509 *certificate = ek_x509_of(der);
-    const bool is = certificate && has_name(certificate, is_of_chip);
-
-    ERR_clear_error();
-    return is;
-}
-
 static enum status extensions_check(X509 *certificate, const struct tpm_public *ek,
                                     struct refusal *refusal)
 {
@@ -262,7 +253,7 @@ enum status ek_certificate_profile_check(struct view der, const struct tpm_publi
 }
 
 enum status ek_certificate_check(struct view der, struct view issuers, const struct tpm_public *ek,
-                                 const struct ek_trust *trust, uint64_t *ret_not_after_s,
+                                 const struct ek_trust *trust, struct ek_facts *ret_facts,
                                  struct refusal *refusal)
 {
     OWN(ek_authorities) struct ek_authorities *authorities = NULL;
@@ -275,8 +266,9 @@ enum status ek_certificate_check(struct view der, struct view issuers, const str
         TRY(ek_authorities_new(trust->cas, trust->ca_count, &authorities));
         whole.authorities = authorities;
     }
-    status = ek_chain_check(certificate, issuers, &whole, ret_not_after_s, refusal);
+    status = ek_chain_check(certificate, issuers, &whole, &ret_facts->not_after_s, refusal);
     if (status == STATUS_OK) {
+        ret_facts->is_of_chip = has_name(certificate, is_of_chip);
         status = profile_check(certificate, ek, refusal);
     }
     ERR_clear_error();

@@ -57,6 +57,14 @@ struct ek_trust {
     bool accepts_expired;                     /* the certificate and its CAs may have ended */
 };
 
+/* What a certificate that holds tells. */
+struct ek_facts {
+    uint64_t not_after_s; /* when the first certificate of its chain ends, or ended */
+    /* It names a maker whose TPMs are all chips, or firmware in chips. Those who make virtual ones
+     * under the same name, as IBM, Google and Microsoft do, are not among them. */
+    bool is_of_chip;
+};
+
 /*
  * The certificate (DER, nothing after it) of the endorsement key `ek`:
  * - chains to a CA that is trusted, if need be through `issuers` (DER, one after the other), which
@@ -65,19 +73,12 @@ struct ek_trust {
  *   usage keyEncipherment (RSA) or keyAgreement (ECC), no CA, TPM manufacturer, model and version
  *   in the subject alternative name: EK_CERTIFICATE;
  * - is for the key in `ek`, which is of a known template: EK_MISMATCH.
- *
- * *ret_not_after_s: when the first certificate of that chain ends, or ended.
  */
 WARN_UNUSED enum status ek_certificate_check(struct view certificate, struct view issuers,
                                              const struct tpm_public *ek,
                                              const struct ek_trust *trust,
-                                             uint64_t *ret_not_after_s,
+                                             struct ek_facts *ret_facts,
                                              struct refusal *ret_refusal);
-
-/* Of one that was checked: it names a maker whose TPMs are all chips, or firmware in chips. Those
- * who make virtual ones under the same name, as IBM, Google and Microsoft do, are not among them.
- */
-bool ek_certificate_is_of_chip(struct view certificate);
 
 /* --- for who puts together what is to be checked; nothing is verified here --- */
 

@@ -31,7 +31,7 @@ struct verifier {
     Tccp__RegisterHello *hello; /* parsed from hello_bytes */
     enum attester_role role;
     struct tpm_public ek, ak;
-    uint64_t ek_not_after_s;
+    struct ek_facts ek_facts;
     struct public_key *tk_sign;
     const struct manifest_policy *policy;
     struct references references;
@@ -180,7 +180,7 @@ static enum status check_ek(struct verifier *verifier, struct refusal *ret_refus
 
     return ek_certificate_check(protobuf_view(verifier->hello->ek_certificate),
                                 protobuf_view(verifier->hello->ek_issuers), &verifier->ek, &trust,
-                                &verifier->ek_not_after_s, ret_refusal);
+                                &verifier->ek_facts, ret_refusal);
 }
 
 /* Appraisal checks 2 and 3, and the manifest: may this TPM come in at all? */
@@ -368,8 +368,8 @@ enum status verifier_evidence(struct verifier *verifier, struct view message,
         .name = verifier->name,
         .ek_name = verifier->ek.name,
         .ak_name = verifier->ak.name,
-        .ek_not_after_s = verifier->ek_not_after_s,
-        .has_tpm_chip = ek_certificate_is_of_chip(protobuf_view(verifier->hello->ek_certificate)),
+        .ek_not_after_s = verifier->ek_facts.not_after_s,
+        .has_tpm_chip = verifier->ek_facts.is_of_chip,
         .ak_public = protobuf_view(verifier->hello->ak_public),
         .trusted_key = trusted_key(verifier),
         .policy = verifier->policy,

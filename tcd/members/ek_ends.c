@@ -16,19 +16,19 @@ uint64_t ek_ends_own_s(const struct tcd *tcd, const struct in_force *in_force)
         .authorities = in_force->authorities, .now_s = time_wall_s(), .accepts_expired = true};
     struct refusal refusal = {0};
     struct tpm_public key;
-    uint64_t not_after_s;
+    struct ek_facts facts;
 
     if (!ek || tpm_public_parse(bytes_view(&ek->public_area), &key) != STATUS_OK) {
         return 0;
     }
     if (ek_certificate_check(bytes_view(&ek->certificate), bytes_view(&ek->issuers), &key, &trust,
-                             &not_after_s, &refusal) != STATUS_OK) {
+                             &facts, &refusal) != STATUS_OK) {
         log_event(LOG_WARNING, "own-ek-unfit",
                   "reason=%s detail=\"%s\" hint=\"this member could not join again\"",
                   refusal_name(refusal.code), refusal.detail);
         return 0;
     }
-    return not_after_s;
+    return facts.not_after_s;
 }
 
 bool ek_ends_need_decision(const struct tcd *tcd, const struct tpm_name *ek_name,

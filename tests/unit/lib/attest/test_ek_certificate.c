@@ -10,7 +10,8 @@ static enum status check_under(struct view certificate, const struct tpm_public 
 {
     const struct ek_trust trust = {.cas = cas, .ca_count = ca_count, .now_s = now_s};
 
-    return ek_certificate_check(certificate, (struct view){0}, ek, &trust, &(uint64_t){0}, refusal);
+    return ek_certificate_check(certificate, (struct view){0}, ek, &trust, &(struct ek_facts){0},
+                                refusal);
 }
 
 static enum status check_by(struct view certificate, const struct tpm_public *ek,
@@ -19,7 +20,8 @@ static enum status check_by(struct view certificate, const struct tpm_public *ek
 {
     const struct ek_trust trust = {.authorities = authorities, .now_s = now_s};
 
-    return ek_certificate_check(certificate, (struct view){0}, ek, &trust, &(uint64_t){0}, refusal);
+    return ek_certificate_check(certificate, (struct view){0}, ek, &trust, &(struct ek_facts){0},
+                                refusal);
 }
 
 static enum status check(struct view certificate, const struct soft_key *ek, struct view ca,
@@ -108,14 +110,21 @@ TEST(only_a_maker_of_chips_makes_a_tpm_one_in_hardware)
                                          "id:494658"};
     OWN(soft_key) struct soft_key ek = soft_ek_new(SOFT_RSA);
     OWN(soft_ca) struct soft_ca ca = soft_ca_new(EVIDENCE_NOW_S);
+    const struct view root = bytes_view(&ca.der);
+    const struct ek_trust trust = {.cas = &root, .ca_count = 1, .now_s = EVIDENCE_NOW_S};
     struct soft_recipe recipe = soft_recipe_rsa;
+    struct tpm_public key;
 
+    assert_ok(tpm_public_parse(soft_key_public(&ek), &key));
     for (size_t i = 0; i < ARRAY_SIZE(makers); i++) {
         OWN(bytes) struct bytes der = {0};
+        struct ek_facts facts;
 
         recipe.manufacturer = makers[i];
         der = soft_ca_issue(&recipe, &ek, &ca);
-        assert_int_equal(ek_certificate_is_of_chip(bytes_view(&der)), i < 2);
+        assert_ok(
+            ek_certificate_check(bytes_view(&der), (struct view){0}, &key, &trust, &facts, NULL));
+        assert_int_equal(facts.is_of_chip, i < 2);
     }
 }
 

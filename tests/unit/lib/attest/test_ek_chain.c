@@ -15,7 +15,7 @@ static struct {
     struct bytes kept[KEPT_MAX];
     size_t kept_count;
     bool accepts_expired;
-    uint64_t end_s;
+    struct ek_facts facts;
     struct refusal refusal;
 } world;
 
@@ -105,7 +105,7 @@ static enum refusal_code verdict(struct view leaf, struct view issuers, struct v
     assert_ok(tpm_public_parse(soft_key_public(&world.ek), &ek));
     trust.cas = cas.items;
     trust.ca_count = cas.count;
-    status = ek_certificate_check(leaf, issuers, &ek, &trust, &world.end_s, &world.refusal);
+    status = ek_certificate_check(leaf, issuers, &ek, &trust, &world.facts, &world.refusal);
     assert_true(status == STATUS_OK || status == STATUS_REFUSED);
     return status == STATUS_OK ? REFUSAL_NONE : world.refusal.code;
 }
@@ -155,13 +155,13 @@ TEST(a_chain_ends_with_its_first_certificate_that_is_not_renewed)
     struct view old = issue(world.middle, "middle", "root", world.root_ca.key, 10);
 
     assert_int_equal(verdict(world.leaf, world.low, old), REFUSAL_NONE);
-    assert_int_equal(world.end_s, NOW_S + 10 * DAY_S);
+    assert_int_equal(world.facts.not_after_s, NOW_S + 10 * DAY_S);
     assert_int_equal(verdict(world.leaf, world.low, join(old, world.middle)), REFUSAL_NONE);
-    assert_int_equal(world.end_s, NOW_S + 100 * DAY_S);
+    assert_int_equal(world.facts.not_after_s, NOW_S + 100 * DAY_S);
     assert_int_equal(verdict(world.leaf, world.low, join(world.middle, old)), REFUSAL_NONE);
-    assert_int_equal(world.end_s, NOW_S + 100 * DAY_S);
-    assert_false(ek_ends_soon(world.end_s, NOW_S + 10 * DAY_S - 1));
-    assert_true(ek_ends_soon(world.end_s, NOW_S + 10 * DAY_S));
+    assert_int_equal(world.facts.not_after_s, NOW_S + 100 * DAY_S);
+    assert_false(ek_ends_soon(world.facts.not_after_s, NOW_S + 10 * DAY_S - 1));
+    assert_true(ek_ends_soon(world.facts.not_after_s, NOW_S + 10 * DAY_S));
 }
 
 TEST(the_key_holders_forgive_an_end_and_nothing_else)
@@ -177,7 +177,7 @@ TEST(the_key_holders_forgive_an_end_and_nothing_else)
     assert_int_equal(verdict(world.leaf, world.low, middle), REFUSAL_CERTIFICATE_EXPIRED);
     world.accepts_expired = true;
     assert_int_equal(verdict(leaf, low, middle), REFUSAL_NONE);
-    assert_int_equal(world.end_s, NOW_S - 3 * DAY_S);
+    assert_int_equal(world.facts.not_after_s, NOW_S - 3 * DAY_S);
     assert_int_equal(verdict(forged, low, middle), REFUSAL_EK_CHAIN);
     assert_int_equal(verdict(leaf, low, world.root), REFUSAL_EK_CHAIN);
 }

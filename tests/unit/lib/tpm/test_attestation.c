@@ -234,7 +234,7 @@ static void the_certificate_is_for_the_key(void **state)
     if (ek_certificate_check(
             bytes_view(&fixture->key->certificate), (struct view){0}, &fixture->ek,
             &(struct ek_trust){.cas = cas, .ca_count = 2, .now_s = (uint64_t)time(NULL)},
-            &(uint64_t){0}, &refusal) != STATUS_OK) {
+            &(struct ek_facts){0}, &refusal) != STATUS_OK) {
         fail_msg("%s: %s", refusal_name(refusal.code), refusal.detail);
     }
     assert_true(view_equal(tpm_name_view(&fixture->ek.name), bytes_view(&fixture->key->name)));
