@@ -43,6 +43,7 @@ enum {
 };
 #define CONFIG_PATH "/etc/tccp/nodeagent.conf"
 #define MEMORY_NAME "perimeter-memory"
+#define BUNDLE_NAME "perimeter-bundle"
 #define VMS_NAME "vms"
 #define IMAGES_NAME "images"
 #define DISKS_NAME "disks"
@@ -325,9 +326,10 @@ static enum status timers_start(struct program *program)
 static enum status registrant_begin(struct program *program)
 {
     const struct nodeagent_config *config = program->config;
-    char memory_path[PATH_MAX];
+    char memory_path[PATH_MAX], bundle_path[PATH_MAX];
 
     (void)snprintf(memory_path, sizeof memory_path, "%s/" MEMORY_NAME, config->state_directory);
+    (void)snprintf(bundle_path, sizeof bundle_path, "%s/" BUNDLE_NAME, config->state_directory);
     return registrant_start(
         &(struct registrant_config){
             .loop = program->loop,
@@ -337,6 +339,7 @@ static enum status registrant_begin(struct program *program)
             .addresses = config->coordinators,
             .address_count = config->coordinator_count,
             .memory_path = memory_path,
+            .bundle_path = bundle_path,
             .attempt_max =
                 program->options->try_once ? TRY_ROUNDS * (unsigned)config->coordinator_count : 0,
             .callbacks = {on_registered, on_registration_lost, on_refused, on_failure, on_renewed,

@@ -449,8 +449,11 @@ enum status registrant_start(const struct registrant_config *config,
     }
     registrant->config = *config;
     registrant->memory_path = strdup(config->memory_path);
-    if (registrant->memory_path) {
+    registrant->bundle_path = strdup(config->bundle_path);
+    if (registrant->memory_path && registrant->bundle_path) {
         status = memory_load(registrant);
+        /* Whatever it holds is only used if the coordinator names it, and is checked then. */
+        (void)!file_read(registrant->bundle_path, BUNDLE_SIZE_MAX, &registrant->bundle);
     }
     if (status == STATUS_OK) {
         status = anonymous_make(registrant);
@@ -494,5 +497,6 @@ void registrant_free(struct registrant *registrant)
     tls_context_release(registrant->anonymous);
     bytes_free(&registrant->bundle);
     free(registrant->memory_path);
+    free(registrant->bundle_path);
     free(registrant);
 }

@@ -71,6 +71,9 @@ struct registrant_config {
     bool memory_is_locked;   /* false: what is secret may reach a disk, and a perimeter that is not
                                 one for development is told nothing */
     const char *memory_path; /* file: what was seen of the perimeter, and never goes back */
+    /* File: the bundle of the last registration. With all nodes it has hundreds of kilobytes, which
+     * the coordinator would send to each of them when a data centre is switched on. */
+    const char *bundle_path;
     unsigned
         attempt_max; /* connections in a row that fail before the registrant gives up; 0: never */
     struct registrant_callbacks callbacks;

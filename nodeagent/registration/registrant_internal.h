@@ -39,7 +39,7 @@ struct own_registration {
 
 struct registrant {
     struct registrant_config config;
-    char *memory_path;
+    char *memory_path, *bundle_path;
     struct perimeter_memory memory;
     struct bytes bundle; /* with which it registered last: the coordinator need not send it again */
     enum registrant_state state;

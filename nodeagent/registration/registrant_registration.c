@@ -43,7 +43,7 @@ static enum status use_certificate(struct registrant *registrant, const struct a
     return STATUS_OK;
 }
 
-/* Without memory for it it is sent again. */
+/* Without memory or disk for it, it is sent again. */
 static void keep_bundle(struct registrant *registrant)
 {
     struct view bundle = attester_bundle_bytes(registrant->attempt.attester);
@@ -52,6 +52,7 @@ static void keep_bundle(struct registrant *registrant)
     if (bundle.data != registrant->bundle.data && bytes_copy(bundle, &copy) == STATUS_OK) {
         bytes_free(&registrant->bundle);
         registrant->bundle = copy;
+        (void)!file_replace(registrant->bundle_path, bytes_view(&copy));
     }
 }
 

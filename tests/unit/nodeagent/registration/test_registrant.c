@@ -20,6 +20,7 @@ enum { LEASE_MS = 20000, SHORT_LEASE_MS = 1500, PATIENCE_MS = 10000 };
 
 struct fixture {
     char folder[SWTPM_PATH_SIZE], memory_path[SWTPM_PATH_SIZE + 16];
+    char bundle_path[SWTPM_PATH_SIZE + 16];
     uv_loop_t loop;
     struct swtpm swtpm;
     struct host *host;
@@ -81,6 +82,7 @@ static int setup(void **state)
 
     folder_make(fixture->folder);
     (void)snprintf(fixture->memory_path, sizeof fixture->memory_path, "%s/memory", fixture->folder);
+    (void)snprintf(fixture->bundle_path, sizeof fixture->bundle_path, "%s/bundle", fixture->folder);
     assert_int_equal(uv_loop_init(&fixture->loop), 0);
     swtpm_new(fixture->folder, "n1", "p256", &fixture->swtpm);
     assert_ok(host_open(&(struct host_config){.loop = &fixture->loop, .tcti = fixture->swtpm.tcti},
@@ -126,6 +128,7 @@ static void start_with(struct fixture *fixture, const struct digest *perimeter_i
             .addresses = addresses,
             .address_count = 1,
             .memory_path = fixture->memory_path,
+            .bundle_path = fixture->bundle_path,
             .memory_is_locked = memory_is_locked,
             .attempt_max = attempt_max,
             .callbacks = {.on_registered = on_registered,
@@ -211,7 +214,8 @@ TEST(a_damaged_memory_is_reported)
                                                                .host = fixture->host,
                                                                .addresses = addresses,
                                                                .address_count = 1,
-                                                               .memory_path = fixture->memory_path},
+                                                               .memory_path = fixture->memory_path,
+                                                               .bundle_path = fixture->bundle_path},
                                    &registrant),
                   STATUS_MALFORMED);
 }
@@ -351,6 +355,28 @@ TEST(a_node_registers_and_renews)
     assert_int_equal(fixture->registered_times, 1);
     assert_ok(file_read(fixture->memory_path, 100, &memory));
     assert_true(view_equal(bytes_view(&memory), view_string("0 2 3\n")));
+}
+
+static void restart_and_register(struct fixture *fixture)
+{
+    registrant_stop(fixture->registrant);
+    loop_for(&fixture->loop, 100);
+    registrant_free(fixture->registrant);
+    start(fixture);
+    wait_for(fixture, &fixture->registered);
+}
+
+TEST(a_node_that_restarts_is_sent_the_bundle_only_if_its_own_is_damaged)
+{
+    struct fixture *fixture = *state;
+
+    start(fixture);
+    wait_for(fixture, &fixture->registered);
+    restart_and_register(fixture);
+    assert_int_equal(fixture->coordinator.bundles_sent, 1);
+    assert_ok(file_replace(fixture->bundle_path, view_string("rubbish")));
+    restart_and_register(fixture);
+    assert_int_equal(fixture->coordinator.bundles_sent, 2);
 }
 
 TEST(a_redirection_is_followed)
