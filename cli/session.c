@@ -22,6 +22,7 @@ enum {
     TIMEOUT_REPEAT_MS = 200,
     INTERRUPTION_POLL_MS = 100,
     MOVE_COUNT_MAX = 4,
+    ELECTION_MS = 2000, /* several of them, where votes are split */
 };
 
 struct cli_session {
@@ -610,6 +611,7 @@ static enum exit_code connect_start(struct cli_session *session, const char *con
             .addresses = addresses,
             .address_count = session->address_count,
             .tls = session->tls,
+            .election_ms = ELECTION_MS,
             .callbacks = {on_open, on_frame, on_failure},
             .argument = session,
         },

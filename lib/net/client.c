@@ -16,10 +16,11 @@ struct client {
     char addresses[CLIENT_ADDRESS_MAX][ADDRESS_TEXT_SIZE];
     char redirect[ADDRESS_TEXT_SIZE]; /* "" or where the last answer sent us */
     char current[ADDRESS_TEXT_SIZE];
-    size_t next;               /* among the addresses */
-    unsigned failures_in_turn; /* since the last pause: after one round of all it pauses */
-    unsigned failures;         /* in a row */
-    unsigned redirects;        /* in a row */
+    size_t next;                /* among the addresses */
+    unsigned failures_in_turn;  /* since the last pause: after one round of all it pauses */
+    unsigned failures;          /* in a row */
+    unsigned redirects;         /* in a row */
+    uint64_t election_until_ms; /* set by the first of them */
     struct backoff backoff;
     struct timer *timer;
     struct connection *connection;
@@ -53,6 +54,9 @@ static void pause_then_attempt(struct client *client)
 {
     const unsigned pause_ms = backoff_next_ms(&client->backoff), most_ms = patience_ms(client);
 
+    if (time_boot_ms() < client->election_until_ms) {
+        backoff_reset(&client->backoff);
+    }
     client->failures_in_turn = 0;
     timer_start(client->timer, pause_ms < most_ms ? pause_ms : most_ms);
 }
@@ -297,7 +301,9 @@ enum status client_redirect(struct client *client, const char *address)
             status = STATUS_MALFORMED;
         }
     }
-    client->redirects++;
+    if (client->redirects++ == 0) {
+        client->election_until_ms = time_boot_ms() + client->config.election_ms;
+    }
     if (client->connection) {
         client->is_redirecting = true;
         connection_abort(client->connection, STATUS_OK, "redirected");
@@ -308,6 +314,7 @@ enum status client_redirect(struct client *client, const char *address)
 void client_confirm(struct client *client)
 {
     client->failures = client->failures_in_turn = client->redirects = 0;
+    client->election_until_ms = 0;
     backoff_reset(&client->backoff);
     client->has_served = true;
 }

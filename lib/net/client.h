@@ -41,6 +41,9 @@ struct client_config {
     struct connection_limits limits;
     unsigned backoff_base_ms, backoff_max_ms; /* 0: 50, 5,000; applies once all addresses failed */
     unsigned attempt_max;                     /* failures in a row before giving up; 0: never */
+    /* For who is waited for by a person: so long after a member first said that it does not lead,
+     * an election may end at any moment, and the pauses do not grow. */
+    unsigned election_ms;
     /* How long the next attempt, or the pause before it, may take at most, for who has to be served
      * by a certain time; UINT_MAX: as the limits and the backoff say. May be NULL. */
     unsigned (*patience_ms)(void *argument);

@@ -32,7 +32,7 @@ struct fixture {
     struct member members[MEMBERS];
     struct client *client;
     bool found, failed, failed_finally;
-    unsigned failures;
+    unsigned failures, election_ms;
     char detail[300];
     char leader_hint[64]; /* what members that do not lead say */
     char answered_by[64];
@@ -152,7 +152,8 @@ static void client_start(struct fixture *fixture, unsigned attempt_max)
         .address_count = MEMBERS,
         .tls = fixture->client_tls,
         .backoff_base_ms = 5,
-        .backoff_max_ms = 40,
+        .backoff_max_ms = fixture->election_ms ? UINT_MAX : 40,
+        .election_ms = fixture->election_ms,
         .attempt_max = attempt_max,
         .callbacks = {on_open, on_frame, on_failure},
         .argument = fixture,
@@ -243,6 +244,21 @@ TEST(a_lost_leader_is_told_and_its_successor_found)
     assert_non_null(strstr(fixture->detail, fixture->members[0].address));
     assert_true(loop_until(&fixture->loop, &fixture->found, WAIT_MS));
     assert_string_equal(fixture->answered_by, fixture->members[1].address);
+    fixture_free(fixture);
+}
+
+TEST(pauses_do_not_grow_during_an_election)
+{
+    enum { VISITS = 24 }; /* hours, if each pause were twice the last */
+    struct fixture *fixture = fixture_new();
+    const uint64_t begin_ms = time_boot_ms();
+
+    fixture->election_ms = 6 * WAIT_MS;
+    client_start(fixture, 0);
+    while (visitor_count(fixture) < VISITS) {
+        assert_true(time_boot_ms() - begin_ms < fixture->election_ms);
+        loop_for(&fixture->loop, 1);
+    }
     fixture_free(fixture);
 }
 
