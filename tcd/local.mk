@@ -100,9 +100,11 @@ tcd_libreplica_a_SOURCES = \
 	%D%/members/ek_ends.c %D%/members/ek_ends.h \
 	%D%/replication/entry.c %D%/replication/entry.h \
 	%D%/replication/raft_format.c %D%/replication/raft_format.h \
+	%D%/replication/raft_libc.c %D%/replication/raft_libc.h \
 	%D%/replication/raft_transport.c %D%/replication/raft_transport.h \
 	%D%/replication/replica.c %D%/replication/replica.h %D%/replication/replica_internal.h \
 	%D%/replication/replica_disk.c \
+	%D%/replication/replica_elections.c \
 	%D%/replication/replica_files.c \
 	%D%/replication/replica_machine.c \
 	%D%/replication/replica_members.c \

@@ -1,6 +1,7 @@
 #include "tcd/replication/replica_internal.h"
 
 #include "lib/crypto/entropy.h"
+#include "tcd/replication/raft_libc.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -25,6 +26,11 @@ enum {
 };
 
 /* --- small things --- */
+
+struct replica *replica_of(struct raft_io *io)
+{
+    return ((struct raft *)io->data)->data;
+}
 
 enum status status_of_raft(int error)
 {
@@ -394,6 +400,7 @@ static enum status raft_set_up(struct replica *replica, char *ret_error)
         return status_of_raft(error);
     }
     raft_uv_set_connect_retry_delay(&replica->io, CONNECT_RETRY_MS);
+    raft_uv_set_segment_size(&replica->io, SEGMENT_SIZE);
     raft_uv_set_disk_retry(&replica->io, DISK_RETRY_MS);
     /* Or a corrupt last segment is dropped silently, and this member votes with a shorter log. */
     raft_uv_set_auto_recovery(&replica->io, false);
@@ -402,6 +409,7 @@ static enum status raft_set_up(struct replica *replica, char *ret_error)
     replica_watch_promises(replica);
     replica_watch_files(replica);
     replica_watch_snapshots(replica);
+    replica_watch_elections(replica);
     replica->fsm = replica_fsm(replica);
     replica->raft.data = replica;
     error =

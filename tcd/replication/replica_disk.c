@@ -1,6 +1,7 @@
 #include "tcd/replication/replica_internal.h"
 
 #include "lib/base/log.h"
+#include "tcd/replication/raft_libc.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -28,8 +29,7 @@ static void on_appended(struct raft_io_append *request, int error)
 static int append_watch(struct raft_io *io, struct raft_io_append *outer,
                         const struct raft_entry entries[], unsigned count, raft_io_append_cb done)
 {
-    struct raft *raft = io->data;
-    struct replica *replica = raft->data;
+    struct replica *replica = replica_of(io);
     struct append *append = malloc(sizeof *append);
     int error;
 
@@ -38,6 +38,7 @@ static int append_watch(struct raft_io *io, struct raft_io_append *outer,
     }
     *append = (struct append){.replica = replica, .outer = outer, .done = done};
     append->request.data = append;
+    raft_libc_set_room((size_t)io->capacity * 1024);
     if (replica->appends++ == 0) {
         replica->append_progress_ms = time_boot_ms();
     }

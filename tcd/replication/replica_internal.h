@@ -1,6 +1,7 @@
 /* Shared by the replica's files: replica.c (life, turns, rounds), replica_machine.c (what the log
  * drives), replica_members.c (membership), replica_disk.c, replica_snapshots.c (to others),
- * replica_files.c (what a start finds), replica_witness.c (what the next one is to find). */
+ * replica_elections.c, replica_files.c (what a start finds), replica_witness.c (what the next one
+ * is to find). */
 #ifndef TCCP_TCD_REPLICA_INTERNAL_H
 #define TCCP_TCD_REPLICA_INTERNAL_H
 
@@ -93,6 +94,10 @@ struct replica {
     int (*append_stored)(struct raft_io *io, struct raft_io_append *request,
                          const struct raft_entry entries[], unsigned count, raft_io_append_cb done);
 
+    raft_io_recv_cb on_message; /* libraft's */
+    int (*send_other)(struct raft_io *io, struct raft_io_send *request,
+                      const struct raft_message *message, raft_io_send_cb done);
+
     uint64_t opened_index; /* of the last entry in the files, when they were opened */
     struct bytes last_loaded;
     int witness_file;
@@ -100,6 +105,8 @@ struct replica {
     struct delivery *deliveries; /* one a member that was ever sent a snapshot */
 };
 
+/* Whose `io` libraft calls. */
+struct replica *replica_of(struct raft_io *io);
 /* What an error of libraft means to a caller. */
 enum status status_of_raft(int error);
 /* Ends the process. */
@@ -118,6 +125,8 @@ struct raft_fsm replica_fsm(struct replica *replica);
 /* replica_disk.c: watches the appends of replica->io, and the free space. */
 void replica_watch_disk(struct replica *replica);
 void replica_check_disk(struct replica *replica);
+/* replica_elections.c: sees the messages about votes. */
+void replica_watch_elections(struct replica *replica);
 /* replica_promises.c: holds back what must not be forgotten; cancels what is held back. */
 void replica_watch_promises(struct replica *replica);
 void replica_drop_promises(struct replica *replica);

@@ -96,8 +96,7 @@ static bool entry_matters(const struct replica_memory *memory, const struct raft
 static int append_promise(struct raft_io *io, struct raft_io_append *outer,
                           const struct raft_entry entries[], unsigned count, raft_io_append_cb done)
 {
-    struct raft *raft = io->data;
-    struct replica *replica = raft->data;
+    struct replica *replica = replica_of(io);
     struct promise *promise = calloc(1, sizeof *promise), **last = &replica->promises;
     int error;
 

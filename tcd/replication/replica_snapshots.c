@@ -120,8 +120,7 @@ static void delivery_begin(struct replica *replica, const struct raft_message *m
 static int send_watch(struct raft_io *io, struct raft_io_send *request,
                       const struct raft_message *message, raft_io_send_cb done)
 {
-    struct raft *raft = io->data;
-    struct replica *replica = raft->data;
+    struct replica *replica = replica_of(io);
 
     if (message->type != RAFT_INSTALL_SNAPSHOT) {
         return replica->inner.send(io, request, message, done);

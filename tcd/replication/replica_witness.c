@@ -37,11 +37,6 @@ void replica_follow_log(struct replica *replica)
     }
 }
 
-static struct replica *replica_of(struct raft_io *io)
-{
-    return ((struct raft *)io->data)->data;
-}
-
 /* libraft would go on with a vote that it could not write down, and give another one some day. */
 static int metadata_written(struct replica *replica, int error)
 {

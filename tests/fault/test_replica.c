@@ -203,6 +203,45 @@ TEST(a_follower_that_returns_does_not_disturb)
     cluster_free(cluster);
 }
 
+/* libraft looks at its timers once a heartbeat: this member never misses a leader by itself. */
+static void member_restart_without_timers(struct cluster *cluster, unsigned member)
+{
+    member_kill(cluster, member);
+    member_start(cluster, member, "heartbeat_timeout_ms=3600000");
+    cluster_load(cluster, 100);
+    assert_consistent(cluster);
+}
+
+TEST(the_first_who_misses_the_leader_is_elected)
+{
+    struct cluster *cluster = cluster_running(MEMBERS, traced);
+    unsigned leader;
+
+    member_restart_without_timers(cluster, 2);
+    leader = cluster_wait_leader(cluster, 2, WAIT_MS);
+    assert_true(leader < 2);
+    member_kill(cluster, leader);
+    assert_int_equal(cluster_wait_leader(cluster, leader, WAIT_MS), 1 - leader);
+    cluster_free(cluster);
+}
+
+TEST(a_vote_reaches_a_member_that_has_restarted)
+{
+    static const char *const patient[] = {"trace=1", "election_timeout_ms=5000", NULL};
+    struct cluster *cluster = cluster_running(MEMBERS, patient);
+
+    /* The third has had a connection to the first, and no reason to notice its end. */
+    assert_string_equal(member_change(cluster, 0, "step-down", 2, ""), "OK");
+    assert_int_equal(cluster_wait_leader(cluster, 0, WAIT_MS), 1);
+    member_restart_without_timers(cluster, 0);
+    /* The first asks once, and only the third hears it. */
+    cluster_listen(cluster, 200);
+    proxy_set_cut(cluster->proxy, 0, 1, true);
+    (void)member_change(cluster, 1, "step-down", 1, "");
+    assert_int_equal(cluster_wait_leader(cluster, 1, WAIT_MS), 0);
+    cluster_free(cluster);
+}
+
 TEST(a_member_that_lags_far_behind_gets_a_snapshot)
 {
     static const char *const options[] = {"trace=1", "snapshot_bytes=100000", "trailing_bytes=1000",

@@ -6,8 +6,9 @@
  *   replica_driver DIRECTORY ID ADDRESS LISTEN CREDENTIALS [option=value ...]
  *
  * Options: bootstrap=1, snapshot_bytes=N, trailing_bytes=N, disk_free_min=N, disk_timeout_ms=N,
- * state_bytes=N (of a snapshot, 256 KiB), name=PREFIX (of acceptable certificates, followed by the
- * raft id; default "member"), trace=1 (says what is applied: applied REVISION TAG).
+ * election_timeout_ms=N, heartbeat_timeout_ms=N, state_bytes=N (of a snapshot, 256 KiB),
+ * name=PREFIX (of acceptable certificates, followed by the raft id; default "member"), trace=1
+ * (says what is applied: applied REVISION TAG).
  *
  *   propose TAG SIZE   -> done TAG STATUS REVISION
  *   read TAG           -> read TAG STATUS REVISION
@@ -365,6 +366,8 @@ int main(int argc, char **argv)
     config.trailing_bytes = option(argc - 6, argv + 6, "trailing_bytes");
     config.disk_free_min = option(argc - 6, argv + 6, "disk_free_min");
     config.disk_timeout_ms = (unsigned)option(argc - 6, argv + 6, "disk_timeout_ms");
+    config.election_timeout_ms = (unsigned)option(argc - 6, argv + 6, "election_timeout_ms");
+    config.heartbeat_timeout_ms = (unsigned)option(argc - 6, argv + 6, "heartbeat_timeout_ms");
     driver.is_traced = option(argc - 6, argv + 6, "trace") != 0;
     driver.state_size = option(argc - 6, argv + 6, "state_bytes");
     driver.state_size = driver.state_size ? driver.state_size : STATE_SIZE_DEFAULT;

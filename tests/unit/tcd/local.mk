@@ -26,6 +26,7 @@ UNIT_TCD = \
 	tests/unit/tcd/nodes/test_registration_places \
 	tests/unit/tcd/nodes/test_staged_verdicts \
 	tests/unit/tcd/replication/test_entry \
+	tests/unit/tcd/replication/test_raft_libc \
 	tests/unit/tcd/replication/test_replica \
 	tests/unit/tcd/replication/test_segment \
 	tests/unit/tcd/replication/test_witness \
@@ -44,6 +45,7 @@ TESTS += $(UNIT_TCD)
 tests_unit_tcd_keys_test_authority_LDADD = $(LINK_AUTHORITY) $(LINK_SWTPM)
 tests_unit_tcd_replication_test_entry_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
 tests_unit_tcd_replication_test_witness_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
+tests_unit_tcd_replication_test_raft_libc_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
 tests_unit_tcd_replication_test_segment_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
 tests_unit_tcd_nodes_test_evidence_budget_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_replication_test_replica_LDADD = tcd/libreplica.a lib/daemon/libdaemon.a $(LINK_NETTEST) $(RAFT_LIBS)

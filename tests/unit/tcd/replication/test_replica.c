@@ -3,6 +3,7 @@
 
 #include "lib/daemon/file.h"
 #include "lib/net/connection.h"
+#include "tcd/replication/raft_libc.h"
 #include "tcd/replication/witness.h"
 
 #include "tests/support/credentials.h"
@@ -507,6 +508,22 @@ TEST(snapshots_come_by_bytes_and_are_restored)
     replica_statistics(fixture->replica, &statistics);
     assert_int_equal(statistics.snapshots_restored, 1);
     propose_and_wait(fixture, view_string("more"));
+    fixture_free(fixture);
+}
+
+/* Or libraft has stopped calling what tcd/replication/raft_libc.c replaces. */
+TEST(libraft_gets_segments_that_were_written_before)
+{
+    struct fixture *fixture;
+    char path[PATH_MAX];
+    int fd;
+
+    raft_libc_set_room(2 * SEGMENT_SIZE);
+    fixture = fixture_leading();
+    (void)snprintf(path, sizeof path, "%s/open-2", fixture->folder);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    assert_int_equal(lseek(fd, 0, SEEK_HOLE), SEGMENT_SIZE);
+    assert_int_equal(close(fd), 0);
     fixture_free(fixture);
 }
 

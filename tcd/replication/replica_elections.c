@@ -1,0 +1,106 @@
+/*
+ * Between libraft and the network, so that the first member who misses the leader can win the
+ * election. Who may vote for whom stays libraft's decision.
+ */
+#include "tcd/replication/replica_internal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/*
+ * Raft has a follower refuse votes for the shortest election timeout after it heard its leader.
+ * libraft has it refuse until its own, random timeout: the last of a majority would decide when
+ * there is an election, instead of the first.
+ */
+static bool leader_is_overdue(struct replica *replica)
+{
+    const struct raft *raft = &replica->raft;
+
+    return raft->state == RAFT_FOLLOWER && replica_is_awake(replica) &&
+           replica->io.time(&replica->io) - raft->election_timer_start >=
+               replica->config.election_timeout_ms;
+}
+
+static void on_message(struct raft_io *io, struct raft_message *message)
+{
+    struct replica *replica = replica_of(io);
+
+    if (message->type == RAFT_REQUEST_VOTE && leader_is_overdue(replica)) {
+        message->request_vote.disrupt_leader = true;
+    }
+    replica->on_message(io, message);
+}
+
+static int start_watch(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb on_tick,
+                       raft_io_recv_cb on_received)
+{
+    struct replica *replica = replica_of(io);
+
+    replica->on_message = on_received;
+    return replica->inner.start(io, tick_ms, on_tick, on_message);
+}
+
+/*
+ * Followers say nothing to each other between elections, and libraft notices that a connection has
+ * ended only when it writes. So the first message to a member that has restarted is lost, and with
+ * it an election: it is sent once more, on the next connection.
+ */
+struct ballot {
+    struct raft_io_send request;
+    struct replica *replica;
+    struct raft_message message;
+    char address[REPLICA_ADDRESS_SIZE];
+    struct raft_io_send *outer;
+    raft_io_send_cb done;
+    bool is_repeated;
+};
+
+static void on_sent(struct raft_io_send *request, int error)
+{
+    struct ballot *ballot = request->data;
+    struct replica *replica = ballot->replica;
+    struct raft_io_send *outer = ballot->outer;
+    raft_io_send_cb done = ballot->done;
+
+    if (error == RAFT_IOERR && !ballot->is_repeated && !replica->is_closing) {
+        ballot->is_repeated = true;
+        if (replica->send_other(&replica->io, request, &ballot->message, on_sent) == 0) {
+            return;
+        }
+    }
+    free(ballot);
+    done(outer, error);
+}
+
+static int send_watch(struct raft_io *io, struct raft_io_send *outer,
+                      const struct raft_message *message, raft_io_send_cb done)
+{
+    struct replica *replica = replica_of(io);
+    struct ballot *ballot;
+    int error;
+
+    if (message->type != RAFT_REQUEST_VOTE && message->type != RAFT_REQUEST_VOTE_RESULT) {
+        return replica->send_other(io, outer, message, done);
+    }
+    ballot = malloc(sizeof *ballot);
+    if (!ballot) {
+        return RAFT_NOMEM;
+    }
+    *ballot =
+        (struct ballot){.replica = replica, .message = *message, .outer = outer, .done = done};
+    (void)snprintf(ballot->address, sizeof ballot->address, "%s", message->server_address);
+    ballot->message.server_address = ballot->address;
+    ballot->request.data = ballot;
+    error = replica->send_other(io, &ballot->request, &ballot->message, on_sent);
+    if (error != 0) {
+        free(ballot);
+    }
+    return error;
+}
+
+void replica_watch_elections(struct replica *replica)
+{
+    replica->send_other = replica->io.send;
+    replica->io.send = send_watch;
+    replica->io.start = start_watch;
+}
