@@ -140,17 +140,10 @@ static bool is_misled(const struct look *look, const struct copy *table, unsigne
     uint64_t target = pointer_at(table, number * sizeof(uint64_t));
     struct look_name name = look_name_of(look, target);
     const char *call = changes_system_call_of(name.text);
+    const unsigned own = call ? syscall_number(call) : 0;
 
-    if (!call || strcmp(call, "ni_syscall") == 0) {
-        return !call;
-    }
-    for (unsigned i = 0; i < call_count(table); i++) {
-        if (i != number && pointer_at(table, i * sizeof(uint64_t)) == target &&
-            strcmp(call, syscall_name(i).text) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return !call || (own != number && own < call_count(table) &&
+                     pointer_at(table, own * sizeof(uint64_t)) == target);
 }
 
 static void suspect_table(struct look *look, const struct copy *table, enum suspicion_kind kind)

@@ -61,9 +61,24 @@ static uint64_t owned_size(struct survey *survey, uint64_t page, uint64_t physic
     return 0;
 }
 
-static bool see_table(void *context)
+static bool see_table(void *context, bool is_in_ram)
 {
-    return look_spend(((struct survey *)context)->look, TABLE_STEPS);
+    struct look *look = ((struct survey *)context)->look;
+
+    look->is_broken |= !is_in_ram;
+    return is_in_ram && look_spend(look, TABLE_STEPS);
+}
+
+/* The kernel makes and frees code only in the area of modules, and not always on record: what a
+ * module needed to start is nobody's until RCU lets it be freed. A module's own code is never in
+ * transit. */
+static enum suspicion_kind kind_at(const struct look *look, uint64_t address)
+{
+    const struct owner *owner = owners_find(look->owners, address);
+
+    return look_is_beyond_image(look, address) && !(owner && owner->kind == OWNER_MODULE)
+               ? SUSPICION_SLOW
+               : SUSPICION_FIRM;
 }
 
 static bool see_code(void *context, uint64_t address, struct guest_mapping mapping)
@@ -73,8 +88,8 @@ static bool see_code(void *context, uint64_t address, struct guest_mapping mappi
 
     if (mapping.is_writable) {
         if (address != survey->writable_end) {
-            look_suspect(look, FOUND_WRITABLE_CODE, SUSPICION_SLOW, address, "%s, at %#" PRIx64,
-                         look_name_of(look, address).text, address);
+            look_suspect(look, FOUND_WRITABLE_CODE, kind_at(look, address), address,
+                         "%s, at %#" PRIx64, look_name_of(look, address).text, address);
         }
         survey->writable_end = address + mapping.size;
     }
@@ -83,9 +98,9 @@ static bool see_code(void *context, uint64_t address, struct guest_mapping mappi
 
         size = owned_size(survey, page, mapping.physical + done);
         if (size == 0) {
-            /* What a module needed to start is nobody's until RCU lets it be freed. */
             if (page != survey->unowned_end) {
-                look_suspect(look, FOUND_UNOWNED_CODE, SUSPICION_SLOW, page, "at %#" PRIx64, page);
+                look_suspect(look, FOUND_UNOWNED_CODE, kind_at(look, page), page, "at %#" PRIx64,
+                             page);
             }
             size = GUEST_PAGE_SIZE;
             survey->unowned_end = page + size;

@@ -173,7 +173,7 @@ static bool maps_the_kernel(struct look *look, uint64_t task)
         return true;
     }
     table = address_space_find(&look->space, look_field(look, memory, MEMBER_mm_struct_pgd));
-    return !table.is_present || look_table_agrees(look, table.physical);
+    return table.is_present && look_table_agrees(look, table.physical);
 }
 
 static void judge(struct look *look, uint64_t task, unsigned views)

@@ -67,14 +67,15 @@ struct guest_mapping address_space_find(const struct address_space *space, uint6
         uint64_t mask = (UINT64_C(1) << shift_of(level)) - 1, size = mask - (address & mask) + 1;
 
         if (!(entry & ENTRY_PRESENT)) {
-            return (struct guest_mapping){.size = size};
+            return (struct guest_mapping){.size = size, .is_astray = is_canonical && !table};
         }
         is_writable = is_writable && (entry & ENTRY_WRITABLE);
         is_executable = is_executable && !(entry & ENTRY_NO_EXECUTE);
         if (is_leaf(entry, level)) {
-            return (struct guest_mapping){true, is_writable, is_executable,
-                                          (entry & GUEST_FRAME_MASK & ~mask) | (address & mask),
-                                          size};
+            return (struct guest_mapping){
+                true,          is_writable,
+                is_executable, (entry & GUEST_FRAME_MASK & ~mask) | (address & mask),
+                size,          false};
         }
         table = table_at(space->memory, entry);
     }
@@ -105,7 +106,7 @@ static bool visit(const struct address_space *space, const struct code_visitor *
                   const uint8_t *table, unsigned level, uint64_t base, bool may_write)
 {
     uint64_t size = UINT64_C(1) << shift_of(level);
-    bool goes_on = visitor->table(visitor->context);
+    bool goes_on = visitor->table(visitor->context, table != NULL);
 
     for (uint64_t i = level == space->levels - 1 ? GUEST_TABLE_ENTRY_COUNT / 2 : 0;
          goes_on && i < GUEST_TABLE_ENTRY_COUNT; i++) {
@@ -116,8 +117,8 @@ static bool visit(const struct address_space *space, const struct code_visitor *
             continue;
         }
         if (is_leaf(entry, level)) {
-            struct guest_mapping mapping = {true, is_writable, true,
-                                            entry & GUEST_FRAME_MASK & ~(size - 1), size};
+            struct guest_mapping mapping = {
+                true, is_writable, true, entry & GUEST_FRAME_MASK & ~(size - 1), size, false};
 
             goes_on = visitor->code(visitor->context, base + i * size, mapping);
         } else {

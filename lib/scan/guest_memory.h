@@ -32,7 +32,8 @@ uint64_t address_space_top_entry(const struct address_space *space, uint64_t add
 struct guest_mapping {
     bool is_present, is_writable, is_executable;
     uint64_t physical;
-    uint64_t size; /* from the address to the end of its page, or of the hole */
+    uint64_t size;  /* from the address to the end of its page, or of the hole */
+    bool is_astray; /* a table on the way is not in RAM: a CPU may find more there than a hole */
 };
 /* What an address leads to. */
 struct guest_mapping address_space_find(const struct address_space *space, uint64_t address);
@@ -42,7 +43,7 @@ bool address_space_read(const struct address_space *space, uint64_t address, voi
 
 /* Either returns false to end a walk. */
 struct code_visitor {
-    bool (*table)(void *context);
+    bool (*table)(void *context, bool is_in_ram);
     bool (*code)(void *context, uint64_t address, struct guest_mapping mapping);
     void *context;
 };

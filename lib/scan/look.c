@@ -143,36 +143,39 @@ uint64_t look_cpu_base(struct look *look, unsigned cpu)
 
 /* --- other page tables --- */
 
-static bool code_agrees(struct look *look, const struct address_space *other)
+/* All code has to be the same, and so has all else that both map of the kernel's image. */
+static bool kernel_agrees(struct look *look, const struct address_space *other)
 {
-    for (uint64_t at = KERNEL_MAP; at >= KERNEL_MAP && look_spend(look, 2);) {
-        struct guest_mapping theirs = address_space_find(other, at), ours = theirs;
+    const struct kernel_range image = {look->place.profile->text.begin,
+                                       look->place.profile->image_end};
 
-        if (theirs.is_executable) {
-            ours = address_space_find(&look->space, at);
-            if (!ours.is_present || ours.physical != theirs.physical) {
-                return false;
-            }
+    for (uint64_t at = KERNEL_MAP; at >= KERNEL_MAP && look_spend(look, 2);) {
+        const struct guest_mapping theirs = address_space_find(other, at);
+        const struct guest_mapping ours =
+            theirs.is_present ? address_space_find(&look->space, at) : theirs;
+        const bool counts = theirs.is_executable ||
+                            (ours.is_present && kernel_range_has(image, at - look->place.slide));
+
+        if (theirs.is_astray ||
+            (counts && (!ours.is_present || ours.physical != theirs.physical))) {
+            return false;
         }
         at += ours.size < theirs.size ? ours.size : theirs.size;
     }
     return true;
 }
 
-static bool one_table_agrees(struct look *look, uint64_t physical)
+static bool one_table_agrees(struct look *look, const struct address_space *other)
 {
-    struct address_space other = address_space_at(look->space.memory, physical, look->place.levels);
-    struct guest_mapping gates = address_space_find(&other, LOOK_GATES);
-    struct guest_mapping entry =
-        address_space_find(&other, look_symbol(look, SYMBOL_entry_SYSCALL_64));
-    uint64_t top = address_space_top_entry(&other, KERNEL_MAP) & GUEST_FRAME_MASK;
+    struct guest_mapping gates = address_space_find(other, LOOK_GATES);
+    uint64_t top = address_space_top_entry(other, KERNEL_MAP) & GUEST_FRAME_MASK;
 
-    if (!look_spend(look, 3) || !gates.is_present || !entry.is_executable ||
-        !guest_memory_at(other.memory, gates.physical, 1) ||
-        !guest_memory_at(other.memory, entry.physical, 1)) {
+    if (!look_spend(look, 3)) {
         return true;
     }
-    if (gates.physical != address_space_find(&look->space, LOOK_GATES).physical) {
+    if (gates.is_astray ||
+        (gates.is_present &&
+         gates.physical != address_space_find(&look->space, LOOK_GATES).physical)) {
         return false;
     }
     /* All processes share one table below the top. With page-table isolation there is a second
@@ -181,7 +184,7 @@ static bool one_table_agrees(struct look *look, uint64_t physical)
         (top && (top == look->agreeing[0] || top == look->agreeing[1]))) {
         return true;
     }
-    if (!code_agrees(look, &other)) {
+    if (!kernel_agrees(look, other)) {
         return false;
     }
     look->agreeing[1] = look->agreeing[0];
@@ -189,11 +192,29 @@ static bool one_table_agrees(struct look *look, uint64_t physical)
     return true;
 }
 
+static bool has_gates_and_entry(struct look *look, const struct address_space *space)
+{
+    struct guest_mapping gates = address_space_find(space, LOOK_GATES);
+    struct guest_mapping entry =
+        address_space_find(space, look_symbol(look, SYMBOL_entry_SYSCALL_64));
+
+    return gates.is_present && entry.is_executable &&
+           guest_memory_at(space->memory, gates.physical, 1) &&
+           guest_memory_at(space->memory, entry.physical, 1);
+}
+
 bool look_table_agrees(struct look *look, uint64_t physical)
 {
-    /* The tables of kernel and user mode are neighbours. */
-    return one_table_agrees(look, physical) && (!look_has_symbol(look, SYMBOL_pti_init) ||
-                                                one_table_agrees(look, physical ^ GUEST_PAGE_SIZE));
+    const struct guest_memory *memory = look->space.memory;
+    const struct address_space named = address_space_at(memory, physical, look->place.levels);
+    /* The tables of kernel and user mode are neighbours. Where isolation is off, that page may
+     * hold anything. */
+    const struct address_space neighbour =
+        address_space_at(memory, physical ^ GUEST_PAGE_SIZE, look->place.levels);
+
+    return one_table_agrees(look, &named) &&
+           (!look_has_symbol(look, SYMBOL_pti_init) || !has_gates_and_entry(look, &neighbour) ||
+            one_table_agrees(look, &neighbour));
 }
 
 /* --- lists and trees --- */

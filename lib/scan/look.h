@@ -85,8 +85,8 @@ bool look_is_beyond_image(const struct look *look, uint64_t address);
 unsigned look_cpu_count(struct look *look);
 uint64_t look_cpu_base(struct look *look, unsigned cpu);
 
-/* Whether page tables with this top lead to the same code and gates as the kernel's own. So does
- * what is no page table any more: a process may have ended since it was named. */
+/* Whether page tables with this top lead to no other code, image or gates than the kernel's own.
+ * Those of a process that has just ended may hold anything: the next look will not name them. */
 bool look_table_agrees(struct look *look, uint64_t physical);
 
 /* `for (struct walk walk = walk_list(look, head); walk_next(&walk);) ... walk.at ...` */

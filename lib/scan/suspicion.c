@@ -101,8 +101,9 @@ void suspicions_conclude(const struct suspicions *suspicions, enum suspicion_end
     const struct scan_sighting *kept = &suspicions->kept;
 
     for (const struct suspicion *one = kept->items; one < kept->items + kept->count; one++) {
-        bool has_lasted = one->kind == SUSPICION_SLOW && end != SUSPICION_END_EARLY &&
-                          one->looks >= SUSPICION_FIRM_LOOKS;
+        bool has_lasted =
+            one->kind == SUSPICION_SLOW && end != SUSPICION_END_EARLY &&
+            one->looks >= (end == SUSPICION_END_LATE ? SUSPICION_SLOW_LOOKS : SUSPICION_FIRM_LOOKS);
 
         health_findings_add(findings,
                             is_confirmed(one) || has_lasted ? one->item.finding : FOUND_UNSETTLED,

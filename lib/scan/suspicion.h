@@ -17,13 +17,14 @@
 
 enum {
     SUSPICION_FIRM_LOOKS = 16,
-    SUSPICION_COUNT_MAX = 32, /* of one check */
+    SUSPICION_SLOW_LOOKS = 32, /* of those that a scan may take */
+    SUSPICION_COUNT_MAX = 32,  /* of one check */
 };
 
 enum suspicion_kind {
     SUSPICION_FIRM,
     /* An honest kernel shows this for a while, and does not say so: a finding if it lasts until the
-     * scan ends. */
+     * scan ends, and SUSPICION_SLOW_LOOKS looks have seen it. */
     SUSPICION_SLOW,
     /* The kernel says that it is at work on this. A rootkit can say so too. */
     SUSPICION_EXCUSED,

@@ -1,5 +1,6 @@
 #include "lib/scan/syscall_name.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -66,4 +67,23 @@ struct syscall_name syscall_name(unsigned number)
         (void)snprintf(name.text, sizeof name.text, "number %u", number);
     }
     return name;
+}
+
+static unsigned number_in(const char *at, unsigned number, const char *name)
+{
+    const size_t length = strlen(name);
+
+    for (; *at; at += strcspn(at, " ") + 1, number++) {
+        if (strncmp(at, name, length) == 0 && at[length] == ' ') {
+            return number;
+        }
+    }
+    return UINT_MAX;
+}
+
+unsigned syscall_number(const char *name)
+{
+    const unsigned number = number_in(earlier, 0, name);
+
+    return number != UINT_MAX ? number : number_in(later, LATER_FIRST, name);
 }

@@ -7,5 +7,7 @@ struct syscall_name {
 };
 /* "getdents64"; "number 999" for one that this version does not know. */
 struct syscall_name syscall_name(unsigned number);
+/* UINT_MAX for a name that this version does not know. */
+unsigned syscall_number(const char *name);
 
 #endif

@@ -6,6 +6,7 @@
 #include "lib/profile/profile_format.h"
 #include "lib/scan/syscall_name.h"
 
+#include <limits.h>
 #include <string.h>
 
 #define AT(object, member) ((object) + toy_member(MEMBER_##member))
@@ -236,6 +237,45 @@ TEST(a_cpu_may_see_less_of_the_kernel_but_nothing_else)
     assert_finds("kernel-remapped: on CPU 1; ");
 }
 
+TEST(a_table_without_the_entry_has_no_other_kernel_either)
+{
+    toy.cpus[1].cr3 = toy_page(&toy);
+    toy_map(&toy, toy.cpus[1].cr3, TOY_FUNCTION, frame_of(TOY_MODULE_CODE), TOY_EXECUTE);
+    assert_finds("kernel-remapped: on CPU 1; ");
+}
+
+TEST(a_cpu_has_no_constants_of_its_own)
+{
+    const uint64_t calls = toy_symbol(SYMBOL_sys_call_table);
+
+    toy.cpus[1].cr3 = small_table(frame_of(TOY_TEXT));
+    toy_map(&toy, toy.cpus[1].cr3, calls, frame_of(calls), TOY_READ);
+    assert_finds("");
+    toy_map(&toy, toy.cpus[1].cr3, calls, frame_of(TOY_MODULE), TOY_READ);
+    assert_finds("kernel-remapped: on CPU 1; ");
+}
+
+TEST(a_table_in_the_memory_of_a_device_is_no_empty_one)
+{
+    const uint64_t device = 0xfe000000, top = toy_page(&toy);
+
+    toy.cpus[1].cr3 = device;
+    assert_finds("kernel-remapped: on CPU 1; ");
+    toy.cpus[1].cr3 = top;
+    toy_put(&toy, TOY_DIRECT + top - TOY_RAM + UINT64_C(8) * 511, device | 1);
+    assert_finds("kernel-remapped: on CPU 1; ");
+    toy.cpus[1].cr3 = toy.top;
+    toy_put(&toy, toy_symbol(SYMBOL_init_top_pgt) + UINT64_C(8) * 300, device | 1);
+    assert_finds("structure-broken: executable pages; ");
+}
+
+TEST(a_process_whose_table_the_kernel_does_not_map_is_found)
+{
+    toy_put(&toy, AT(toy_get(&toy, AT(toy.tasks[1], task_struct_mm)), mm_struct_pgd), STRAY);
+    toy_put(&toy, AT(toy.tasks[2], task_struct_mm), 0);
+    assert_finds("kernel-remapped: for sh (2); ");
+}
+
 TEST(a_process_with_a_kernel_of_its_own_is_found)
 {
     uint64_t memory = toy_get(&toy, AT(toy.tasks[1], task_struct_mm));
@@ -339,6 +379,47 @@ TEST(a_page_of_thunks_needs_no_owner)
     assert_finds("unowned-code: at 0xffffffffc0010000; ");
 }
 
+static void make_writable(uint64_t address)
+{
+    uint64_t *entry = (uint64_t *)(void *)toy.ram;
+
+    while (*entry != (frame_of(address) | 1)) {
+        entry++;
+    }
+    *entry |= 2;
+}
+
+TEST(only_where_the_kernel_makes_code_does_strange_code_get_time_to_go)
+{
+    toy_map(&toy, toy.top, STRAY, toy_page(&toy), TOY_EXECUTE);
+    assert_finds("unowned-code: at 0xffffffffc0010000; ");
+    assert_int_equal(scanner_result(toy.scanner)->look_count, SCAN_LOOK_COUNT_MAX);
+    toy_map(&toy, toy.top, STRAY, frame_of(STRAY), TOY_READ);
+
+    toy_map(&toy, toy.top, TOY_DIRECT, TOY_RAM, TOY_EXECUTE);
+    assert_finds("unowned-code: at 0xffff888000000000; ");
+    assert_int_equal(scanner_result(toy.scanner)->look_count, SUSPICION_FIRM_LOOKS);
+    toy_map(&toy, toy.top, TOY_DIRECT, TOY_RAM, TOY_WRITE);
+
+    make_writable(TOY_MODULE_CODE);
+    assert_finds("writable-code: module toy, at 0xffffffffc0000000; ");
+    assert_int_equal(scanner_result(toy.scanner)->look_count, SUSPICION_FIRM_LOOKS);
+}
+
+static void lose_sight_of_the_owners(struct toy_guest *guest, unsigned looks)
+{
+    if (looks == SUSPICION_FIRM_LOOKS) {
+        toy_put(guest, AT(TOY_MODULE, module_list), AT(TOY_MODULE, module_list));
+    }
+}
+
+TEST(what_gets_time_is_no_finding_by_looks_that_could_not_see_it)
+{
+    toy_map(&toy, toy.top, STRAY, toy_page(&toy), TOY_EXECUTE);
+    toy.meanwhile = lose_sight_of_the_owners;
+    assert_finds("unsettled: at 0xffffffffc0010000; ");
+}
+
 /* --- lists --- */
 
 TEST(a_module_that_stays_in_transit_is_not_healthy)
@@ -437,4 +518,7 @@ TEST(system_calls_have_their_names)
     assert_string_equal(syscall_name(400).text, "number 400");
     assert_string_equal(syscall_name(435).text, "clone3");
     assert_string_equal(syscall_name(999).text, "number 999");
+    assert_int_equal(syscall_number("readv"), 19);
+    assert_int_equal(syscall_number("clone3"), 435);
+    assert_int_equal(syscall_number("rea"), UINT_MAX);
 }
