@@ -162,9 +162,11 @@ static bool launch_request(struct replica *replica, const struct request *reques
                                          .may_migrate = true,
                                          .may_revert = request->revert,
                                          .may_restart = true,
-                                         .on_quarantine = request->vm % 4};
-    const struct placement_demand demand = {
-        .policy = &policy, .guest_version = disk_lasts(request->vm) ? GUEST_VERSION_SETUP : 0};
+                                         .on_quarantine = request->vm % 4,
+                                         .health = health_policy_of(request->vm)};
+    const bool is_alices = disk_lasts(request->vm) || health_is_watched(request->vm);
+    const struct placement_demand demand = {.policy = &policy,
+                                            .guest_version = is_alices ? GUEST_VERSION_SETUP : 0};
     const struct node *node = placement_pick(replica->registry, &demand, 0);
     const struct node *unshared = world_node(replica->registry, HOST_COUNT - 1);
 
@@ -185,10 +187,11 @@ static bool launch_request(struct replica *replica, const struct request *reques
     command->launch_authorized.image = fixture_digest("image", 0);
     command->launch_authorized.policy = policy;
     command->launch_authorized.ticket_expiry_s = 1 << 30;
-    if (disk_lasts(request->vm)) {
+    if (is_alices) {
         command->launch_authorized.customer = fixture_key_id(FIXTURE_ALICE);
         command->launch_authorized.guest = (struct guest_launch){
-            .traits = {.disk_size = FIXTURE_DISK_SIZE, .disk_lasts = true}, .allow = {"none"}};
+            .traits = {.disk_size = FIXTURE_DISK_SIZE, .disk_lasts = disk_lasts(request->vm)},
+            .allow = {"none"}};
     }
     return true;
 }

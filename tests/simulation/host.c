@@ -553,6 +553,17 @@ static void receive_snapshot(struct world *world, const struct copy *copy,
     send(world, &reply);
 }
 
+static void receive_look(struct world *world, const struct copy *copy,
+                         const struct message *message)
+{
+    struct message reply = *message;
+
+    reply.kind = MESSAGE_MEASURED;
+    reply.from = message->to;
+    reply.health = health_measure(world, copy);
+    send(world, &reply);
+}
+
 static void receive_lease(struct world *world, const struct message *message)
 {
     struct host *host = &world->hosts[message->to];
@@ -609,6 +620,8 @@ void host_receive(struct world *world, const struct message *message)
         receive_snapshot(world, copy, message);
     } else if (message->kind == MESSAGE_DISKS) {
         receive_disks(world, copy, message);
+    } else if (message->kind == MESSAGE_LOOK) {
+        receive_look(world, copy, message);
     } else if (message->kind == MESSAGE_PAUSE) {
         receive_pause(world, message->to, copy, message);
     } else {

@@ -5,6 +5,7 @@ SIMULATION_SOURCES = \
 	%D%/coordinator.c \
 	%D%/disks.c \
 	%D%/folders.c \
+	%D%/health.c \
 	%D%/host.c \
 	%D%/main.c \
 	%D%/network.c \

@@ -61,7 +61,7 @@ static bool passes(unsigned replicas, uint64_t seed, struct broken broken, bool 
 
 static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool verbose)
 {
-    uint64_t disk_steps = 0;
+    uint64_t disk_steps = 0, subscriptions = 0, verdicts = 0, holds = 0, releases = 0;
     unsigned failures = 0;
 
     for (uint64_t seed = first; seed <= last; seed++) {
@@ -70,8 +70,15 @@ static bool run_range(unsigned replicas, uint64_t first, uint64_t last, bool ver
             failures++;
         }
         disk_steps += world.oracle.disk_steps;
+        subscriptions += world.oracle.subscriptions;
+        verdicts += world.oracle.verdicts;
+        holds += world.oracle.holds;
+        releases += world.oracle.releases_of_held;
     }
     printf("# %llu commands about VMs whose disks last\n", (unsigned long long)disk_steps);
+    printf("# %llu subscriptions, %llu verdicts, %llu VMs held, %llu let go by their owner\n",
+           (unsigned long long)subscriptions, (unsigned long long)verdicts,
+           (unsigned long long)holds, (unsigned long long)releases);
     return failures == 0;
 }
 
@@ -114,6 +121,8 @@ static bool set_broken(struct broken *broken, const char *rule)
         broken->executes_again = true;
     } else if (strcmp(rule, "mark") == 0) {
         broken->early_mark = true;
+    } else if (strcmp(rule, "look") == 0) {
+        broken->no_first_look = true;
     } else {
         return false;
     }
@@ -175,7 +184,7 @@ int main(int argc, char **argv)
             "no_seed_violates_an_invariant");
         return 0;
     }
-    printf("1..%d\n", runs_all() ? 9 : 8);
+    printf("1..%d\n", runs_all() ? 10 : 9);
     say(1, run_kept(replicas), "seeds_that_failed_before_hold");
     say(2, run_range(replicas, CHECK_FIRST, last_seed(), false), "no_seed_violates_an_invariant");
     say(3, finds(replicas, "a", 400), "a_launcher_without_generations_is_found");
@@ -184,8 +193,9 @@ int main(int argc, char **argv)
     say(6, finds(replicas, "e", 400), "a_launcher_without_deadlines_is_found");
     say(7, finds(replicas, "pause", 400), "a_launcher_that_heeds_no_pause_is_found");
     say(8, finds(replicas, "once", 400), "a_request_executed_twice_is_found");
+    say(9, finds(replicas, "look", 400), "a_new_leader_that_forgets_subscriptions_is_found");
     if (runs_all()) {
-        say(9, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
+        say(10, finds(replicas, "mark", 400), "a_store_that_writes_before_its_commit_is_found");
     }
     return 0;
 }

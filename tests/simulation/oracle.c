@@ -440,6 +440,8 @@ void oracle_applied(struct world *world, const struct replica *replica,
         follow(world, command, outcome);
     }
     follow_disks(world, replica->registry, command, outcome);
+    health_follow(world, replica->registry, command,
+                  outcome->verdict == REFUSAL_NONE && !outcome->repeated ? vm : VM_MAX);
 }
 
 /* I3 */
@@ -449,6 +451,7 @@ void oracle_copy_runs(struct world *world, unsigned host, unsigned vm)
         printf("# %6llu ms VM %u runs on host %u\n", (unsigned long long)world_now(world), vm,
                host);
     }
+    health_copy_runs(world, host, vm);
     for (unsigned other = 0; other < HOST_COUNT; other++) {
         if (other != host && world->hosts[other].copies[vm].state == COPY_RUNNING) {
             world_fail(world, "I3: VM %u runs on hosts %u and %u", vm, other, host);
@@ -541,7 +544,8 @@ static bool vm_is_settled(const struct world *world, const struct registry *regi
     switch (vm->state) {
     case VM_RUNNING:
         return running == 1 && !vm->stop_requested && owner < HOST_COUNT &&
-               world->hosts[owner].copies[number].state == COPY_RUNNING;
+               world->hosts[owner].copies[number].state == COPY_RUNNING &&
+               health_is_settled(world, vm);
     case VM_STOPPED:
     case VM_DELETED:
         return running == 0;

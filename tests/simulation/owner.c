@@ -1,7 +1,9 @@
-/* The owner of the VMs whose disks last, and of the second disks that go from one to another. */
+/* The owner of the VMs whose disks last or whose health is watched, and of the second disks that go
+ * from one to another. */
 #include "tests/simulation/world.h"
 
 #include "tcd/core/disk_moves.h"
+#include "tcd/core/health.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/second_disks.h"
 #include "tests/support/guest_fixture.h"
@@ -136,6 +138,33 @@ void owner_acts(struct world *world, struct replica *replica, const struct vm *v
     owner_proposes(world, replica, vm, &command);
 }
 
+/* When the faults are over it waits until a response was carried out, so one that was lost shows.
+ */
+void owner_minds_health(struct world *world, struct replica *replica, const struct vm *vm)
+{
+    struct command command = {.kind = COMMAND_HEALTH_WATCHED};
+
+    if (vm->guest_version >= GUEST_VERSION_SETUP && world_chance(world, 40)) {
+        command.health_watched =
+            (struct health_subscription){vm->id, 1U << PROPERTY_MEMORY, world_draw(world, 4),
+                                         fixture_digest("nonce", world->sent)};
+        owner_proposes(world, replica, vm, &command);
+    }
+    /* An operator's word, which is to be refused. */
+    if (health_holds(vm) && world_chance(world, 12)) {
+        command = (struct command){.kind = COMMAND_HEALTH_RESUMED,
+                                   .time_s = world_now(world) / 1000,
+                                   .actor = fixture_key_id(FIXTURE_OPERATOR),
+                                   .rests.generation = vm->generation,
+                                   .vm.vm = vm->id};
+        replica_propose(replica, &command, NULL);
+    }
+    if (vm->health.response == HEALTH_SUSPEND &&
+        (world->calm ? health_is_obeyed(world, vm) : world_chance(world, 12))) {
+        owner_proposes(world, replica, vm, &(struct command){.kind = COMMAND_HEALTH_RESUMED});
+    }
+}
+
 /* What hosts have, and the owner's key, once the level has room for them. */
 void owner_prepare(struct world *world, struct replica *replica)
 {
@@ -154,8 +183,8 @@ void owner_prepare(struct world *world, struct replica *replica)
         const struct node *node = world_node(replica->registry, host);
 
         if (node && node->registration.live && node->host.guest_version == 0) {
-            command.host_reported =
-                (struct host_resources){.guest_version = GUEST_VERSION_SETUP, .second_disks = true};
+            command.host_reported = (struct host_resources){
+                .guest_version = GUEST_VERSION_SETUP, .second_disks = true, .health_version = 1};
             strcpy(command.host_reported.storage, disk_storage_of(host));
             registry_rest_on_node(node, &command.rests);
             replica_propose(replica, &command, NULL);

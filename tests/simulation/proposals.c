@@ -245,6 +245,8 @@ void replica_receive(struct world *world, const struct message *message)
         if (client_command(world, replica, message, &command)) {
             replica_propose(replica, &command, &origin);
         }
+    } else if (message->kind == MESSAGE_MEASURED) {
+        health_propose(world, replica, message);
     } else if (node && node->registration.id == message->registration) {
         if (message->kind == MESSAGE_RENEW) {
             receive_renewal(world, replica, message, node);
@@ -550,6 +552,8 @@ void replica_scan(struct world *world, struct replica *replica)
         for (size_t i = 0; i < count; i++) {
             do_pending(world, replica, &pending[i]);
         }
+        health_look(world, replica, vm);
+        owner_minds_health(world, replica, vm);
         if (vm_disk_lasts(vm)) {
             owner_acts(world, replica, vm);
         }

@@ -8,7 +8,6 @@
 #include <string.h>
 
 enum {
-    STORM_MS = 40000,
     CALM_MS_MAX = 30000,
     PARTITION_EACH_MS = 2500,
     DISTURB_EACH_MS = 2000,

@@ -5,8 +5,8 @@
  *
  * What is real: the core, the log entries, raft. What is played: the coordinators' shell
  * (coordinator.c), launcher and agent (host.c), stores (disks.c), their files (folders.c), their
- * owner (owner.c), clients (client.c), all after docs/PROTOCOL.md, sections 3 to 5. What must never
- * happen is watched by oracle.c.
+ * owner (owner.c), looks at health (health.c), clients (client.c), all after docs/PROTOCOL.md,
+ * sections 3 to 6. What must never happen is watched by oracle.c.
  */
 #ifndef TCCP_TESTS_SIMULATION_WORLD_H
 #define TCCP_TESTS_SIMULATION_WORLD_H
@@ -34,6 +34,7 @@ enum {
     SNAPSHOT_NAME_COUNT = 2,
     SNAPSHOT_FILES_MAX = 4, /* that a folder has room for */
 
+    STORM_MS = 40000, /* then the faults end */
     LEASE_MS = 2000,
     SCAN_MS = 150,
     RETRY_MS = 400,
@@ -49,6 +50,7 @@ struct broken {
     bool no_deadline;    /* (e) the launcher does not enforce deadlines */
     bool executes_again; /* requests lose their numbers on the way */
     bool early_mark;     /* a store marks the files as it opens them, before that is committed */
+    bool no_first_look;  /* a new leader does not take up the looks of the one before */
 };
 
 enum message_kind {
@@ -68,6 +70,7 @@ enum message_kind {
     MESSAGE_SNAPSHOT,
     MESSAGE_TIDY,
     MESSAGE_DISKS, /* which a VM that runs is to have */
+    MESSAGE_LOOK,  /* at its health */
     /* to a coordinator */
     MESSAGE_REGISTER,
     MESSAGE_RENEW,
@@ -83,6 +86,7 @@ enum message_kind {
     MESSAGE_TAKEN,
     MESSAGE_NOT_TAKEN,
     MESSAGE_TIDIED,
+    MESSAGE_MEASURED,
     MESSAGE_REQUEST,
     /* to a client */
     MESSAGE_ANSWER,
@@ -161,6 +165,9 @@ struct message {
     struct stamp found;
     struct inventory_item inventory[VM_MAX];
     struct stamp notes[DISK_MAX];
+    enum health_property property;
+    enum health_verdict health;
+    struct digest nonce; /* of the subscription */
 };
 
 /* A host's copy of one VM, with what its launcher keeps of it. */
@@ -228,6 +235,7 @@ struct replica {
     uint64_t released_at_ms[VM_MAX]; /* when its key was sent last */
     uint64_t paused_generation[VM_MAX];
     uint64_t migration_began_ms[VM_MAX]; /* when this leader saw it first; 0: none is open */
+    uint64_t looked_at_ms[VM_MAX][PROPERTY_COUNT];
 };
 
 /* What a number of a client's session asks for. */
@@ -251,6 +259,15 @@ struct client {
 };
 
 struct world;
+
+struct health_account {
+    struct health_subscription subscription; /* the last one; all are to memory-isolation */
+    uint64_t sequence;
+    uint32_t in_a_row;        /* of bad verdicts on its kernel */
+    enum health_response due; /* for those */
+    bool is_held;
+    uint64_t held_generation; /* at which that began */
+};
 
 /* What must hold; see oracle.c. */
 struct oracle {
@@ -276,6 +293,8 @@ struct oracle {
     uint64_t attachments, plugs; /* of second disks; of those, to VMs that ran */
     uint64_t disk_steps;         /* commands about a VM whose disk lasts, accepted or refused */
     uint64_t withdrawals, evacuations;
+    struct health_account health[VM_MAX];
+    uint64_t subscriptions, verdicts, holds, releases_of_held;
     uint64_t releases, migrations, reverts, restarts, readoptions, refusals, repeats;
 };
 
@@ -359,6 +378,23 @@ void disk_turn_back(struct world *world, unsigned disk);
 /* owner.c */
 void owner_prepare(struct world *world, struct replica *replica);
 void owner_acts(struct world *world, struct replica *replica, const struct vm *vm);
+void owner_minds_health(struct world *world, struct replica *replica, const struct vm *vm);
+
+/* health.c */
+bool health_is_watched(unsigned vm);
+struct health_policy health_policy_of(unsigned vm);
+void health_look(struct world *world, struct replica *replica, const struct vm *vm);
+enum health_verdict health_measure(struct world *world, const struct copy *copy);
+void health_propose(struct world *world, struct replica *replica,
+                    const struct message *measurement);
+/* The response that holds it has been carried out. */
+bool health_is_obeyed(const struct world *world, const struct vm *vm);
+/* For the oracle. about: the VM on which the command was executed; VM_MAX: none. */
+void health_follow(struct world *world, const struct registry *registry,
+                   const struct command *command, unsigned about);
+void health_copy_runs(struct world *world, unsigned host, unsigned vm);
+/* Of a VM that runs. */
+bool health_is_settled(const struct world *world, const struct vm *vm);
 
 /* folders.c */
 struct folder *folder_of(struct world *world, unsigned host, unsigned disk);
