@@ -121,6 +121,36 @@ END
     [ "$(find image* -type f | wc -l)" = 5 ]
 }
 
+@test "Ubuntu's layout has its kernels found: a /boot of their own, links to them, zstd and a signature" {
+    mkdir tree
+    cat "$corpus/fuzz_bzimage/zstd" kernel >tree/vmlinuz-6.8.0-45-generic
+    kernel_make 6.8.0-9-ge tree/vmlinuz-6.8.0-9-generic
+    chmod 600 tree/vmlinuz-*
+    ln -s vmlinuz-6.8.0-45-generic tree/vmlinuz
+    ln -s vmlinuz-6.8.0-9-generic tree/vmlinuz.old
+    truncate -s 14M disk.raw
+    printf '%s\n' 'label: gpt' 'disk.raw1: start=20480, size=4096' 'disk.raw16: start=2048, size=16384' |
+        PATH=$PATH:/usr/sbin sfdisk -q disk.raw
+    PATH=$PATH:/usr/sbin mke2fs -q -t ext4 -O metadata_csum_seed,orphan_file -E offset=1048576 -d tree disk.raw 8M
+    seal disk.raw
+    profiled "6.1.0-fake 6.8.0-9-ge"
+    [ "$(grep -c 'profiling (loop0,gpt16)/vmlinuz' errors)" = 2 ]
+}
+
+@test "so has Alpine's: no partition table, no version in the name, gzip, and a /boot that links to itself" {
+    local layout
+
+    mkdir -p tree/boot
+    cp "$corpus/fuzz_bzimage/gzip" tree/boot/vmlinuz-virt
+    ln -s . tree/boot/boot
+    for layout in tree tree/boot; do
+        PATH=$PATH:/usr/sbin mke2fs -q -F -t ext4 -O ^has_journal,^64bit -d $layout disk.raw 4M
+        seal disk.raw
+        profiled 6.1.0-fake
+        refute grep -q warning:.*profile errors
+    done
+}
+
 @test "kernels that are named take the place of the disk's, and --no-kernel-profile leaves all out" {
     kernel_make 6.1.1-fake tree/boot/vmlinuz
     kernel_make 6.1.2-fake k2

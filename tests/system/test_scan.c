@@ -4,6 +4,8 @@
 #include "tests/support/test.h"
 #include "tests/support/watched_guest.h"
 
+#include "lib/profile/profile_format.h"
+
 #include <fnmatch.h>
 #include <string.h>
 #include <unistd.h>
@@ -154,11 +156,74 @@ TEST(nothing_is_left_when_all_is_undone)
     assert_as_at_first("");
 }
 
-TEST(another_scanner_has_the_same_digests)
+static void scanner_replace(void)
 {
     static const uint8_t key[SCAN_KEY_SIZE] = {2};
 
     scanner_free(guest.scanner);
     assert_ok(scanner_new(&guest.profiles, VIEW_OF_ARRAY(key), &guest.scanner));
+}
+
+TEST(another_scanner_has_the_same_digests)
+{
+    scanner_replace();
     assert_as_at_first("");
+}
+
+/* --- kernels that are built with less, as Alpine's may be: this one's profile is cut down --- */
+
+static void assert_code_and_entries_are_checked(void)
+{
+    scanner_replace();
+    assert_as_at_first("no-types: *");
+    assert_named("text", "*code-patched: kernel_halt*");
+    assert_named("lstar", "*entry-hooked: MSR_LSTAR of CPU 1*");
+    assert_named("gate", "*interrupt-hooked: vector 4*");
+    watched_guest_run(&guest, "tamper ftrace && tamper settle");
+    (void)scan_honest();
+    watched_guest_run(&guest, "tamper none && tamper settle");
+}
+
+TEST(without_btf_code_and_entries_are_checked_and_nothing_else_is_accused)
+{
+    struct view *parts = guest.profiles.kernels[0].parts;
+    const struct kernel_profile whole = guest.profiles.kernels[0];
+
+    parts[KERNEL_PART_MEMBERS].size = parts[KERNEL_PART_ENUMERATORS].size = 0;
+    assert_code_and_entries_are_checked();
+    guest.profiles.kernels[0] = whole;
+}
+
+/* Outside of the text, such a kernel names what it exports, and the code of its boot. */
+static bool is_named_anyway(uint64_t key)
+{
+    static const char *const names[] = {
+        "__num_online_cpus", "__per_cpu_offset", "current_task", "early_idt_handler_array",
+        "init_pid_ns",       "init_task",        "nr_cpu_ids",   "pti_init",
+        "system_state"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (key == name_key(NAME_KEY_EMPTY, view_string(names[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+TEST(so_it_is_without_the_names_of_variables)
+{
+    struct kernel_profile *profile = &guest.profiles.kernels[0];
+    OWN(writer) struct writer index = writer_new(KERNEL_PROFILES_SIZE_MAX);
+
+    for (struct reader all = reader_of(profile->parts[KERNEL_PART_SYMBOL_INDEX]); all.left > 0;) {
+        const uint64_t key = reader_u64(&all);
+        const uint32_t address = reader_u32(&all);
+
+        if (kernel_range_has(profile->text, kernel_address(address)) || is_named_anyway(key)) {
+            writer_u64(&index, key);
+            writer_u32(&index, address);
+        }
+    }
+    profile->parts[KERNEL_PART_SYMBOL_INDEX] = (struct view){index.data, index.size};
+    assert_code_and_entries_are_checked();
 }
