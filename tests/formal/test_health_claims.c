@@ -1,6 +1,6 @@
 /*
  * The claims of the symbolic model of health attestation, and the attacks that it finds where a
- * field is left out (docs/PROTOCOL.md, section 6), on the real leader, state and messages. The test
+ * field is left out (tests/formal/README.md), on the real leader, state and messages. The test
  * is the network, and holds the key of one certified node. Each commit and each report is held
  * against what the nodes have signed. Run one seed alone with `test_health_claims SEED`.
  */
