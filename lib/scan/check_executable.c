@@ -69,15 +69,18 @@ static bool see_table(void *context, bool is_in_ram)
     return is_in_ram && look_spend(look, TABLE_STEPS);
 }
 
-/* The kernel makes and frees code only in the area of modules, and not always on record: what a
- * module needed to start is nobody's until RCU lets it be freed. A module's own code is never in
- * transit. */
-static enum suspicion_kind kind_at(const struct look *look, uint64_t address)
+/* In the area of modules the kernel makes and frees code off the record: what a module needed to
+ * start is nobody's until RCU lets it be freed. Elsewhere only kexec makes any, under its lock. */
+static enum suspicion_kind kind_at(struct look *look, uint64_t address)
 {
     const struct owner *owner = owners_find(look->owners, address);
 
-    return look_is_beyond_image(look, address) && !(owner && owner->kind == OWNER_MODULE)
-               ? SUSPICION_SLOW
+    if (look_is_beyond_image(look, address)) {
+        return owner && owner->kind == OWNER_MODULE ? SUSPICION_FIRM : SUSPICION_SLOW;
+    }
+    return address < KERNEL_MAP && look_has_symbol(look, SYMBOL___kexec_lock) &&
+                   look_u32(look, look_symbol(look, SYMBOL___kexec_lock))
+               ? SUSPICION_EXCUSED
                : SUSPICION_FIRM;
 }
 

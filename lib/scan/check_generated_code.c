@@ -82,12 +82,31 @@ static void own_slots(struct look *look, enum fact_symbol cache)
     }
 }
 
+/* Later kernels make the page that starts the next one, or kdump's, executable when they load it.
+ */
+static void own_kexec(struct look *look, enum fact_symbol loaded)
+{
+    uint64_t image = look_has_symbol(look, loaded) ? look_u64(look, look_symbol(look, loaded)) : 0;
+    uint64_t number;
+
+    if (!image) {
+        return;
+    }
+    number = (look_field(look, image, MEMBER_kimage_control_code_page) -
+              look_u64(look, look_symbol(look, SYMBOL_vmemmap_base))) /
+             look->place.facts->page_record_size;
+    own(look, look_u64(look, look_symbol(look, SYMBOL_page_offset_base)) + number * GUEST_PAGE_SIZE,
+        GUEST_PAGE_SIZE, (struct owner){.kind = OWNER_KEXEC, .name = "kexec"});
+}
+
 void check_generated_code(struct look *look)
 {
     own_bpf(look);
     own_ftrace(look);
     own_slots(look, SYMBOL_kprobe_insn_slots);
     own_slots(look, SYMBOL_kprobe_optinsn_slots);
+    own_kexec(look, SYMBOL_kexec_image);
+    own_kexec(look, SYMBOL_kexec_crash_image);
     if (look_has_symbol(look, SYMBOL_hv_hypercall_pg)) {
         own(look, look_u64(look, look_symbol(look, SYMBOL_hv_hypercall_pg)), GUEST_PAGE_SIZE,
             (struct owner){.kind = OWNER_HYPERVISOR, .name = "Hyper-V"});

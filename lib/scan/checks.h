@@ -10,7 +10,7 @@ void check_modules(struct look *look);
  * there is one, it is suspect and an owner. */
 bool check_modules_unmask(struct look *look, uint64_t address);
 
-/* Adds the other honest owners of code: BPF, ftrace, kprobes. */
+/* Adds the other honest owners of code: BPF, ftrace, kprobes, kexec. */
 void check_generated_code(struct look *look);
 
 /* Each executable page of the kernel's half has an owner, and is not writable. */

@@ -43,6 +43,7 @@ void kernel_facts_find(const struct kernel_profile *profile, struct kernel_facts
     if (kernel_type_size(profile, "module_memory", &size)) {
         facts.module_init_text = size * enumerator_or(profile, "MOD_INIT_TEXT", 4);
     }
+    facts.page_record_size = kernel_type_size(profile, "page", &size) && size > 0 ? size : 64;
     *ret_facts = facts;
 }
 

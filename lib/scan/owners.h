@@ -6,7 +6,14 @@
 
 enum { OWNER_COUNT_MAX = 8192, OWNER_NAME_SIZE = 56 };
 
-enum owner_kind { OWNER_MODULE, OWNER_BPF, OWNER_FTRACE, OWNER_KPROBES, OWNER_HYPERVISOR };
+enum owner_kind {
+    OWNER_MODULE,
+    OWNER_BPF,
+    OWNER_FTRACE,
+    OWNER_KPROBES,
+    OWNER_KEXEC,
+    OWNER_HYPERVISOR
+};
 
 struct owner {
     struct kernel_range range; /* whole pages */

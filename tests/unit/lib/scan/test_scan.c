@@ -406,6 +406,24 @@ TEST(only_where_the_kernel_makes_code_does_strange_code_get_time_to_go)
     assert_int_equal(scanner_result(toy.scanner)->look_count, SUSPICION_FIRM_LOOKS);
 }
 
+TEST(the_page_of_a_kernel_that_kexec_has_loaded_is_its_own)
+{
+    const uint64_t records = UINT64_C(0xffffea0000000000), page = toy_page(&toy);
+    const uint64_t image = TOY_DIRECT + toy_page(&toy) - TOY_RAM;
+
+    toy_map(&toy, toy.top, TOY_DIRECT + page - TOY_RAM, page, TOY_EXECUTE);
+    toy_put(&toy, toy_symbol(SYMBOL_page_offset_base), TOY_DIRECT - TOY_RAM);
+    toy_put(&toy, toy_symbol(SYMBOL_vmemmap_base), records);
+    toy_put(&toy, AT(image, kimage_control_code_page), records + page / GUEST_PAGE_SIZE * 64);
+    assert_true(toy_guest_scan(&toy)->findings.has[FOUND_UNOWNED_CODE]);
+    toy_put(&toy, toy_symbol(SYMBOL___kexec_lock), 1);
+    assert_false(toy_guest_scan(&toy)->findings.has[FOUND_UNOWNED_CODE]);
+    assert_true(scanner_result(toy.scanner)->findings.has[FOUND_UNSETTLED]);
+    toy_put(&toy, toy_symbol(SYMBOL___kexec_lock), 0);
+    toy_put(&toy, toy_symbol(SYMBOL_kexec_crash_image), image);
+    assert_finds("");
+}
+
 static void lose_sight_of_the_owners(struct toy_guest *guest, unsigned looks)
 {
     if (looks == SUSPICION_FIRM_LOOKS) {
