@@ -1,6 +1,7 @@
 # The guest of nfs.bats: a boot sector, so that there is next to no memory to move and the cut-over is quick. Each round it
 # writes itself, with the round's number, to sector 1 and to a new cluster, which makes the disk's file longer. A moment
-# later it reads both.
+# later it reads both. At its start it tells which round sector 1 has. The BIOS asks for no write cache, so QEMU flushes
+# each write.
         .code16
         .set    SELF, 0x7c00
         .set    READ, 0x8000
@@ -11,6 +12,15 @@
         mov     %ax, %es
         xor     %ebp, %ebp              # the new cluster's first sector
         sti
+        cld
+        mov     $0x4200, %ax
+        mov     $READ, %ebx
+        mov     $1, %ecx
+        call    disk
+        mov     $READ - SELF + last_digit - 4, %si
+        mov     $found, %di
+        mov     $5, %cx
+        rep movsb
 round:  add     $128, %ebp
         mov     $last_digit + 1, %bx
 carry:  dec     %bx
@@ -63,6 +73,7 @@ wrong:  movb    $'1', faults
         .ascii  "guest: round 1000"
 last_digit:
         .ascii  "0, wrong blocks: "
-faults: .ascii  "0"
+faults: .ascii  "0, found: "
+found:  .ascii  "-----"
         .org    510
         .word   0xaa55

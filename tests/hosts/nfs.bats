@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Two booted hosts that share a folder by NFS, each with a kernel and so a page cache of its own. A VM moves between them
-# under KVM, where it runs on while it is copied, and checks what it reads.
+# under KVM, where it runs on while it is copied, and checks what it reads. Then its host loses power.
 
 setup() {
     bats_require_minimum_version 1.5.0
@@ -73,8 +73,8 @@ has_ended_or_passed() {
     eventually 30 plain-qemu -- notices
 }
 
-@test "a VM that moves to and fro over NFS, under KVM, reads what it wrote" {
-    local name
+@test "a VM on NFS reads what it wrote when it moves to and fro under KVM, and when its host has lost power" {
+    local name round
 
     [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
     perimeter_make 1 2
@@ -102,7 +102,8 @@ has_ended_or_passed() {
         eventually 90 tc1 -- node_is $name live
         host_shows $name ' accelerator use=kvm '
     done
-    customer vm launch "$perimeter/image" --name web --node n1 --location file:///images --may-migrate --wait --timeout 200s
+    customer vm launch "$perimeter/image" --name web --node n1 --location file:///images --may-migrate --after 5s \
+        --wait --timeout 200s
     eventually 120 tc1 -- has_ended_or_passed n1 10002
     for name in n2 n1 n2; do
         perimeter_ctl vm migrate web --node $name --wait --timeout 300s
@@ -110,4 +111,10 @@ has_ended_or_passed() {
         refute host_remembers $name 'wrong blocks: 1'
         refute host_shows $name shared-directory-is-cached
     done
+    round=$(round_on n2)
+    process_signal n2-qemu -KILL
+    eventually 400 tc1 -- host_remembers n1 'found: [0-9]{5}'
+    # The last one that it began may not have been flushed.
+    [ "$(host_memory n1 'found: [0-9]{5}' | cut -d' ' -f2 | sort -n | head -n 1)" -ge $((round - 1)) ]
+    refute host_remembers n1 'wrong blocks: 1'
 }
