@@ -15,6 +15,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk_state.h \
 	%D%/evidence_transfer.c %D%/evidence_transfer.h \
 	%D%/guest_machine.c %D%/guest_machine.h \
+	%D%/guest_machine_digest.c \
 	%D%/guest_card.c %D%/guest_card.h \
 	%D%/guest_platform.h \
 	%D%/guest_setup.c %D%/guest_setup.h \
