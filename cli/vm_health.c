@@ -14,7 +14,7 @@
 
 /* What the command line asks for. */
 struct question {
-    unsigned property_count; /* 0: all */
+    unsigned property_count; /* 0: the usual ones; with --stop, all */
     char *properties[PROPERTY_COUNT];
     uint64_t period_s;
     struct digest nonce;
@@ -384,7 +384,7 @@ static enum exit_code vm_resume(struct cli *cli)
 /* --- the commands --- */
 
 OPTIONS(vm_attest_options) = {
-    {"property", 0, "PROPERTY", "what is looked at; may be repeated (all)"},
+    {"property", 0, "PROPERTY", "what is looked at; may be repeated (all but cpu-covert-channel)"},
     {"every", 0, "DURATION", "again and again, from 1s to 24h apart"},
     {"stop", 0, NULL, "not again and again any more"},
     {"nonce", 0, "HEX", "32 bytes that the reports are to have (fresh ones)"},
@@ -398,13 +398,14 @@ OPTIONS(vm_health_options) = {
     OPTIONS_END,
 };
 
-#define PROPERTY_LINE(kind, name, is_the_hosts, question) "\n  " name ": " question
+#define PROPERTY_LINE(kind, name, is_the_hosts, version, question) "\n  " name ": " question
 const struct cli_command vm_health_commands[] = {
     {"vm", "attest", "NAME|ID", 1, 1, "have a running VM's health looked at, once or regularly",
      "Only its owners may ask. With --wait it verifies and shows the signed reports, and ends "
      "with\n"
      "3 where one is unhealthy, with 2 where one is unknown. A report on runtime-integrity comes\n"
-     "with one on startup-integrity. The properties:" HEALTH_PROPERTY_LIST(PROPERTY_LINE),
+     "with one on startup-integrity. cpu-covert-channel takes 3 s, and is looked at only where it\n"
+     "is named. The properties:" HEALTH_PROPERTY_LIST(PROPERTY_LINE),
      vm_attest_options, vm_attest},
     {"vm", "health", "NAME|ID | verify FILE", 1, 2,
      "show what was found about a VM's health, or verify reports offline",

@@ -22,7 +22,7 @@ nodeagent_launcher_liblauncher_a_SOURCES = \
 	%D%/launcher/supervisor.c %D%/launcher/supervisor.h \
 	%D%/launcher/trust.c %D%/launcher/trust.h \
 	%D%/launcher/witness.c %D%/launcher/witness.h \
-	%D%/qemu/launcher_notice.c %D%/qemu/launcher_request.c
+	%D%/qemu/launcher_config.c %D%/qemu/launcher_notice.c %D%/qemu/launcher_request.c
 # Most of it needs no more than this; the program itself adds what verifies grants and reads its configuration.
 LINK_LAUNCHER = nodeagent/launcher/liblauncher.a lib/protocol/libprotocol.a $(LINK_BASE)
 LINK_LAUNCHER_PROGRAM = nodeagent/launcher/liblauncher.a $(LINK_DAEMON) $(LINK_PROTOCOL)
@@ -181,6 +181,8 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/kernel_probe.c %D%/vm/kernel_probe.h \
 	%D%/vm/profile_copy.c %D%/vm/profile_copy.h \
 	%D%/vm/resources.c %D%/vm/resources.h \
+	%D%/vm/switch_record.c %D%/vm/switch_record.h \
+	%D%/vm/switch_recorder.c %D%/vm/switch_recorder.h \
 	%D%/vm/vm_disk.c %D%/vm/vm_disk.h \
 	%D%/vm/vm_disk_move.c %D%/vm/vm_disk_move.h \
 	%D%/vm/vm_disk_run.c \

@@ -34,6 +34,11 @@ enum finding_weight {
     X(HOST_SWAPS, "host-swaps", BAD, "its memory can be written to the host's swap")               \
     X(QEMU_TRACED, "qemu-traced", BAD, "a process on its host traces its QEMU")                    \
     X(HOST_UNREADABLE, "host-unreadable", UNKNOWN, "its node cannot read the host's figures")      \
+    X(TWO_PEAKS, "two-peaks", BAD, "its CPUs run for two distinct lengths, as a sender's do")      \
+    X(FEW_INTERVALS, "few-intervals", UNKNOWN, "its CPUs have run or paused too seldom to tell")   \
+    X(CPUS_CONTENDED, "cpus-contended", UNKNOWN, "other work on its host blurs how its CPUs run")  \
+    X(SWITCHES_LOST, "switches-lost", UNKNOWN, "its node has missed some of its CPUs' switches")   \
+    X(NO_PERF, "no-perf", UNKNOWN, "its host's kernel does not record switches for its node")      \
     X(NO_MONITOR, "no-monitor", UNKNOWN, "its monitor did not start or did not answer")            \
     X(NO_REGISTERS, "no-registers", UNKNOWN, "its CPUs' registers cannot be read now")             \
     X(NO_PROFILE, "no-profile", UNKNOWN, "its image has no profile of a kernel")                   \

@@ -51,6 +51,18 @@ const char *health_policy_fault(const struct health_policy *policy, bool may_mig
     return fault;
 }
 
+unsigned health_policy_version(const struct health_policy *policy)
+{
+    unsigned version = health_policy_is_empty(policy) ? 0 : HEALTH_VERSION_FIRST;
+
+    for (unsigned i = 0; i < policy->rule_count; i++) {
+        const unsigned needed = health_property_version(policy->rules[i].property);
+
+        version = needed > version ? needed : version;
+    }
+    return version;
+}
+
 uint32_t health_policy_period_s(const struct health_policy *policy, enum health_property property)
 {
     if (health_policy_response(policy, property, UINT32_MAX) == HEALTH_IGNORE) {

@@ -47,6 +47,8 @@ struct health_policy {
 bool health_policy_is_empty(const struct health_policy *policy);
 /* What is wrong with it; NULL: nothing. */
 const char *health_policy_fault(const struct health_policy *policy, bool may_migrate);
+/* The health version that its node needs; 0 where it is empty. */
+unsigned health_policy_version(const struct health_policy *policy);
 /* 0: no rule is about the property. */
 uint32_t health_policy_period_s(const struct health_policy *policy, enum health_property property);
 /* The strictest one that so many bad verdicts in a row call for. */

@@ -6,5 +6,6 @@ lib_health_libhealth_a_SOURCES = \
 	%D%/health_policy.c %D%/health_policy.h \
 	%D%/host_trait.h \
 	%D%/property.c %D%/property.h \
+	%D%/run_intervals.c %D%/run_intervals.h \
 	%D%/verdict.c %D%/verdict.h
 LINK_HEALTH = lib/health/libhealth.a $(LINK_BASE)

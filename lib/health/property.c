@@ -5,8 +5,10 @@
 static const struct {
     const char *name;
     bool is_the_hosts;
+    unsigned version;
 } rows[PROPERTY_COUNT] = {
-#define X(kind, name, is_the_hosts, question) {name, is_the_hosts},
+#define X(kind, name, is_the_hosts, version, question)                                             \
+    {name, is_the_hosts, HEALTH_VERSION_##version},
     HEALTH_PROPERTY_LIST(X)
 #undef X
 };
@@ -19,6 +21,16 @@ const char *health_property_name(enum health_property property)
 bool health_property_is_the_hosts(enum health_property property)
 {
     return rows[property].is_the_hosts;
+}
+
+unsigned health_property_version(enum health_property property)
+{
+    return rows[property].version;
+}
+
+bool health_property_is_usual(enum health_property property)
+{
+    return rows[property].version == HEALTH_VERSION_FIRST;
 }
 
 bool health_property_by_name(const char *name, enum health_property *ret_property)

@@ -4,17 +4,24 @@
 
 #include <stdbool.h>
 
-/* kind, stable name, whether another node can mend it, the question. The state keeps the place in
- * this list: add at the end, with a command level. */
+/* What a node's agent and launcher can measure, as they report it. 0: nothing. */
+enum { HEALTH_VERSION_FIRST = 1, HEALTH_VERSION_SWITCHES = 2 };
+
+/* kind, stable name, whether another node can mend it, its health version, the question. The state
+ * keeps the place in this list: add at the end, with a command level. */
 #define HEALTH_PROPERTY_LIST(X)                                                                    \
-    X(STARTUP, "startup-integrity", true, "was it started from its image, on an approved host?")   \
-    X(RUNTIME, "runtime-integrity", false, "is its kernel as it was shipped?")                     \
-    X(CPU, "cpu-availability", true, "do its CPUs run when they want to?")                         \
-    X(MEMORY, "memory-isolation", true, "does its memory stay with its QEMU?")                     \
-    X(MIGRATION, "migration-confidentiality", false, "has it moved between good nodes only?")
+    X(STARTUP, "startup-integrity", true, FIRST,                                                   \
+      "was it started from its image, on an approved host?")                                       \
+    X(RUNTIME, "runtime-integrity", false, FIRST, "is its kernel as it was shipped?")              \
+    X(CPU, "cpu-availability", true, FIRST, "do its CPUs run when they want to?")                  \
+    X(MEMORY, "memory-isolation", true, FIRST, "does its memory stay with its QEMU?")              \
+    X(MIGRATION, "migration-confidentiality", false, FIRST,                                        \
+      "has it moved between good nodes only?")                                                     \
+    X(COVERT, "cpu-covert-channel", true, SWITCHES,                                                \
+      "is it free of signals in how long its CPUs run?")
 
 enum health_property {
-#define X(kind, name, is_the_hosts, question) PROPERTY_##kind,
+#define X(kind, name, is_the_hosts, version, question) PROPERTY_##kind,
     HEALTH_PROPERTY_LIST(X)
 #undef X
         PROPERTY_COUNT
@@ -24,6 +31,11 @@ enum health_property {
 const char *health_property_name(enum health_property property);
 /* Whether another node can mend it. */
 bool health_property_is_the_hosts(enum health_property property);
+/* The health version that a node needs for it. */
+unsigned health_property_version(enum health_property property);
+/* Whether a request that names no property means this one. Later ones are looked at only by name:
+ * they would change what such a request takes, and ends with. */
+bool health_property_is_usual(enum health_property property);
 /* False for a name that this version does not know. */
 bool health_property_by_name(const char *name, enum health_property *ret_property);
 

@@ -7,8 +7,6 @@
 #include "lib/protocol/health_details.h"
 #include "lib/protocol/launched.h"
 
-enum { HEALTH_VERSION = 1 }; /* of HostReport */
-
 struct health_order {
     struct digest vm;
     uint64_t generation, registration;

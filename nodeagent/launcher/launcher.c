@@ -3,10 +3,12 @@
 #include "lib/base/log.h"
 
 #include <errno.h>
+#include <linux/perf_event.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -24,6 +26,32 @@ enum status launcher_watch(struct launcher *launcher, int fd)
     struct epoll_event event = {.events = EPOLLIN, .data.fd = fd};
 
     return epoll_ctl(launcher->epoll_fd, EPOLL_CTL_ADD, fd, &event) == 0 ? STATUS_OK : STATUS_IO;
+}
+
+void launcher_open_switches(struct launcher_settings *settings)
+{
+    const struct perf_event_attr event = {
+        .size = sizeof event,
+        .type = PERF_TYPE_SOFTWARE,
+        .config = PERF_COUNT_SW_DUMMY,
+        .disabled = 1,
+        .context_switch = 1,
+        .sample_id_all = 1,
+        .sample_type = PERF_SAMPLE_TID | PERF_SAMPLE_TIME,
+        .use_clockid = 1,
+        .clockid = CLOCK_MONOTONIC,
+    };
+
+    for (int cpu = 0; cpu < sysconf(_SC_NPROCESSORS_CONF) && cpu < LAUNCHER_CPUS_MAX; cpu++) {
+        const long fd = syscall(SYS_perf_event_open, &event, -1, cpu, -1, PERF_FLAG_FD_CLOEXEC);
+
+        if (fd >= 0) {
+            settings->switch_fds[settings->switch_fd_count++] = (int)fd;
+        } else if (errno != ENODEV) { /* That CPU is off. */
+            log_event(LOG_WARNING, "perf-refused", "step=event errno=%d", errno);
+            return;
+        }
+    }
 }
 
 /* --- time --- */

@@ -24,7 +24,13 @@ struct launcher_settings {
     uint64_t memory_mib_max;    /* of all guests together */
     uint64_t prepare_max_ms;    /* longest time without a grant that an agent may ask for */
     uint64_t shutdown_ms;       /* that guests have to shut down when the launcher ends */
+    int switch_fds[LAUNCHER_CPUS_MAX];
+    unsigned switch_fd_count;
 };
+
+/* Opens `switch_fds`, as far as the kernel lets it: for each CPU an event of perf that records
+ * which thread runs when, and nothing else (ADR 111). confinement_enter() ends the right to. */
+void launcher_open_switches(struct launcher_settings *settings);
 
 /* Runs until SIGTERM or SIGINT, then ends the agent, lets the guests shut down that have a button,
  * and ends the rest. Signals must be blocked in no other way before; log sink and hardening are the

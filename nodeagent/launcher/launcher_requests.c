@@ -450,6 +450,12 @@ static enum status request_do(struct launcher *launcher, const struct launcher_r
     case LAUNCHER_INSPECT:
     case LAUNCHER_MONITOR:
         return do_health(launcher, request, answer, ret_fd);
+    case LAUNCHER_SWITCHES:
+        if (request->index >= launcher->settings->switch_fd_count) {
+            return STATUS_OK;
+        }
+        *ret_fd = fcntl(launcher->settings->switch_fds[request->index], F_DUPFD_CLOEXEC, 0);
+        return *ret_fd >= 0 ? STATUS_OK : STATUS_IO;
     case LAUNCHER_LIST:
         do_list(launcher, request);
         return STATUS_OK;

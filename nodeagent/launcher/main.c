@@ -82,6 +82,7 @@ static int run(struct launcher_config *settings)
     settings->launcher.guests.cpu_level =
         accelerator_cpu_level(settings->launcher.guests.accelerator);
     settings->launcher.agent.guests = &settings->launcher.guests;
+    launcher_open_switches(&settings->launcher);
     status = confinement_enter(&settings->launcher.agent.network_fd, &step);
     if (status != STATUS_OK) {
         (void)fprintf(stderr, "tccp-launcher: cannot confine itself (%s): run it as root\n", step);

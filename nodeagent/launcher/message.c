@@ -24,12 +24,6 @@ unsigned launcher_request_fd_count(const struct launcher_request *request)
            (guest_machine_has_setup(machine) ? 1 + machine->card_count : 0);
 }
 
-unsigned launcher_notice_fd_count(const struct launcher_notice *notice)
-{
-    /* Only START's answer has them; whoever asked knows, so an answer may have none or all. */
-    return notice->kind == LAUNCHER_INVENTORY ? VM_FD_COUNT_FIRST : 0;
-}
-
 static struct digest read_digest(struct reader *reader)
 {
     struct digest digest;
@@ -89,7 +83,7 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     uint8_t kind = reader_u8(&reader);
 
     reader_require(&reader, message.size <= LAUNCHER_MESSAGE_SIZE_MAX);
-    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_MONITOR);
+    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_SWITCHES);
     request.tag = reader_u32(&reader);
     if (reader.bad) {
         return STATUS_MALFORMED;
@@ -119,6 +113,9 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     case LAUNCHER_PROLONG:
         request.vm = read_digest(&reader);
         request.prepare_ms = reader_u32(&reader);
+        break;
+    case LAUNCHER_SWITCHES:
+        request.index = reader_u32(&reader);
         break;
     case LAUNCHER_LIST:
         request.knows_setup = !reader_done(&reader);

@@ -19,6 +19,7 @@
 enum {
     LAUNCHER_MESSAGE_SIZE_MAX = 64 * 1024,       /* bytes */
     LAUNCHER_FDS_MAX = 3 + GUEST_CARD_COUNT_MAX, /* descriptors beside one message */
+    LAUNCHER_CPUS_MAX = 1024,                    /* of the host, whose switches are recorded */
     GUEST_COMMAND_LINE_SIZE_MAX = 2048,          /* bytes, of the guest kernel's command line */
     GRANT_SIZE_MAX = 4096,                       /* bytes, of a signed run grant */
     CA_CERTIFICATE_SIZE_MAX = 32 * 1024,         /* bytes, DER */
@@ -53,6 +54,8 @@ enum launcher_request_kind {
     LAUNCHER_INSPECT,
     /* Starts a tccp-monitor in the place of the VM's last: the agent's end of its socket. */
     LAUNCHER_MONITOR,
+    /* Of health version 2. The index-th of `switch_fds` (launcher.h); none past the last. */
+    LAUNCHER_SWITCHES,
 };
 
 /* A START's flags, in its message. */
@@ -73,6 +76,7 @@ struct launcher_request {
     uint64_t renewed_ms;   /* LEASE: CLOCK_BOOTTIME at which the end of the evidence was sent on
                               which renewal or registration was accepted */
     uint32_t prepare_ms;   /* START, PROLONG: until when it must have a grant or be frozen */
+    uint32_t index;        /* SWITCHES */
     bool is_incoming;      /* START: waits for a migration instead of booting */
     bool has_disk;         /* START, of guest version 2: with a tccp-disk */
     bool knows_setup;      /* LIST: the agent takes the descriptors of guest version 2 */

@@ -65,8 +65,9 @@ unsigned launcher_client_guest_version(void)
 unsigned launcher_client_health_version(void)
 {
     const char *text = getenv(AGENT_HEALTH_ENVIRONMENT);
+    const unsigned long version = text ? strtoul(text, NULL, 10) : 0;
 
-    return text && strtoul(text, NULL, 10) >= AGENT_HEALTH_VERSION ? AGENT_HEALTH_VERSION : 0;
+    return version < AGENT_HEALTH_VERSION ? (unsigned)version : AGENT_HEALTH_VERSION;
 }
 
 static struct launcher_reply reply_of(enum status status, const struct refusal *refusal)
@@ -275,7 +276,8 @@ void launcher_client_request(struct launcher_client *client, struct launcher_req
     request->tag = ++client->last_tag;
     request->knows_setup = launcher_client_guest_version() >= GUEST_VERSION_SETUP;
     *waiting = (struct request){.tag = request->tag, .on_reply = on_reply, .argument = argument};
-    waiting->wants_one_fd = request->kind == LAUNCHER_INSPECT || request->kind == LAUNCHER_MONITOR;
+    waiting->wants_one_fd = request->kind == LAUNCHER_INSPECT ||
+                            request->kind == LAUNCHER_MONITOR || request->kind == LAUNCHER_SWITCHES;
     while (*at) {
         at = &(*at)->next;
     }

@@ -26,8 +26,8 @@ struct launcher_client_handlers {
 struct launcher_reply {
     enum status status; /* STATUS_REFUSED: see refusal */
     const struct refusal *refusal;
-    /* The callback's own: those of a START that succeeded, or the one of INSPECT or MONITOR. -1
-     * otherwise. */
+    /* The callback's own: those of a START that succeeded, or the one of INSPECT, MONITOR or
+     * SWITCHES. -1 otherwise. */
     int fds[VM_FD_COUNT];
     uint64_t reset_count; /* INSPECT */
 };
@@ -40,7 +40,7 @@ WARN_UNUSED enum status launcher_client_inherited(int *ret_fd);
 /* The highest guest version that this process's launcher starts. It would kill an agent that asked
  * for more. */
 unsigned launcher_client_guest_version(void);
-/* Likewise: 1 where it takes INSPECT and MONITOR, else 0. */
+/* Likewise: 1 where it takes INSPECT and MONITOR, 2 where SWITCHES too, else 0. */
 unsigned launcher_client_health_version(void);
 
 /* Takes `fd` when it succeeds. */

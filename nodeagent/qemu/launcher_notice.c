@@ -1,5 +1,5 @@
-/* launcher_notice_parse() of nodeagent/launcher/message.h. Only the agent calls it, so it is no
- * part of the launcher's program. */
+/* How nodeagent/launcher/message.h reads notices. Only the agent does, so it is no part of the
+ * launcher's program. */
 #include "nodeagent/launcher/message.h"
 
 #include <string.h>
@@ -90,4 +90,10 @@ enum status launcher_notice_parse(struct view message, struct launcher_notice *r
     }
     *ret_notice = notice;
     return STATUS_OK;
+}
+
+unsigned launcher_notice_fd_count(const struct launcher_notice *notice)
+{
+    /* Only START's answer has them; whoever asked knows, so an answer may have none or all. */
+    return notice->kind == LAUNCHER_INVENTORY ? VM_FD_COUNT_FIRST : 0;
 }

@@ -58,6 +58,9 @@ enum status launcher_request_encode(const struct launcher_request *request,
         writer_view(&writer, digest_view(&request->vm));
         writer_u32(&writer, request->prepare_ms);
         break;
+    case LAUNCHER_SWITCHES:
+        writer_u32(&writer, request->index);
+        break;
     case LAUNCHER_LIST:
         if (request->knows_setup) {
             writer_u8(&writer, GUEST_VERSION_SETUP);

@@ -53,11 +53,13 @@ enum status thread_facts_parse(struct view status, struct view schedstat,
     uint8_t next;
 
     facts.is_traced = number_read(&tracer, &next) != 0;
-    do {
+    facts.inner_id = facts.outer_id = number_read(&ids, &next);
+    while (next == '\t') {
         facts.inner_id = number_read(&ids, &next);
-    } while (next == '\t');
+    }
     facts.run_ns = number_read(&times, &next);
     facts.wait_ns = number_read(&times, &next);
+    facts.arrival_count = number_read(&times, &next);
     if (state.bad || ids.bad || tracer.bad || times.bad) {
         return STATUS_MALFORMED;
     }

@@ -14,6 +14,8 @@ struct thread_facts {
     uint64_t inner_id; /* in QEMU's own namespace, as QEMU names it */
     bool is_traced, is_runnable;
     uint64_t run_ns, wait_ns; /* on a CPU, and for one: also while its cgroup is throttled */
+    uint64_t arrival_count;   /* how often it has got a CPU */
+    uint64_t outer_id;        /* as the host names it */
 };
 /* PURE. What a thread's files `status` and `schedstat` hold. STATUS_MALFORMED. */
 WARN_UNUSED enum status thread_facts_parse(struct view status, struct view schedstat,

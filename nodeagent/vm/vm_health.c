@@ -146,9 +146,12 @@ static enum status probe_open(struct vm_entry *entry)
         .argument = entry,
     };
 
-    return entry->health->probe
-               ? STATUS_OK
-               : vm_probe_new(&vm, entry->health->profile, on_looked, &entry->health->probe);
+    if (!entry->vms->switches) {
+        TRY(switch_recorder_new(vm.loop, vm.launcher, &entry->vms->switches));
+    }
+    return entry->health->probe ? STATUS_OK
+                                : vm_probe_new(&vm, entry->health->profile, entry->vms->switches,
+                                               on_looked, &entry->health->probe);
 }
 
 /* --- the profile --- */

@@ -7,13 +7,15 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { COMMAND_TIMEOUT_MS = 10000, PROFILE_ASK_MS = 20 };
+enum { COMMAND_TIMEOUT_MS = 10000, ASK_AGAIN_MS = 20 };
 
-/* A look asks the launcher, reads the host's figures, has the kernel scanned, and reads the CPUs'
- * times. */
+/* A look asks the launcher, records the CPUs' switches, reads the host's figures, has the kernel
+ * scanned, and reads the CPUs' times. The scan comes after the switches: a sender could tell by it
+ * that it is watched. */
 struct vm_probe {
     struct probed_vm vm;
     struct profile_copy *profile;
+    struct switch_recorder *switches;
     vm_probe_on_done on_done;
     struct kernel_probe *kernel;
     struct timer *timer;
@@ -25,9 +27,11 @@ struct vm_probe {
 
     /* Of the look under way. */
     bool wants[PROPERTY_COUNT];
-    uint64_t begun_ms, reset_count;
+    uint64_t host_look_ms, reset_count;
     bool is_overdue, was_reset;
     int threads_fd;
+    struct run_intervals *intervals; /* of each CPU, while they are recorded */
+    struct host_threads at_first_switch;
     struct health_reading readings[PROPERTY_COUNT];
 };
 
@@ -118,8 +122,9 @@ static void kernel_look(struct vm_probe *probe)
     }
     if (status == STATUS_OK) {
         kernel_probe_scan(probe->kernel, profile_fd, probe->is_overdue);
-    } else if (status == STATUS_BUSY && time_boot_ms() < probe->begun_ms + PROBE_PROFILE_WAIT_MS) {
-        wait_for(probe, PROFILE_ASK_MS, kernel_look);
+    } else if (status == STATUS_BUSY &&
+               time_boot_ms() < probe->host_look_ms + PROBE_PROFILE_WAIT_MS) {
+        wait_for(probe, ASK_AGAIN_MS, kernel_look);
     } else {
         find(probe, PROPERTY_RUNTIME, FOUND_NO_PROFILE, why);
         cpus_look(probe);
@@ -147,6 +152,7 @@ static void host_look(struct vm_probe *probe)
 {
     struct host_threads threads;
 
+    probe->host_look_ms = time_boot_ms();
     if (probe->wants[PROPERTY_CPU] && probe->cpu_id_count > 0 && probe->before.at_ms == 0 &&
         threads_read(probe, &threads)) {
         probe->before = threads;
@@ -155,6 +161,63 @@ static void host_look(struct vm_probe *probe)
         memory_look(probe);
     }
     kernel_look(probe);
+}
+
+static void switches_end(struct vm_probe *probe)
+{
+    struct host_threads now;
+    const bool is_read = probe->at_first_switch.at_ms != 0 && threads_read(probe, &now);
+    bool have_gaps = false;
+
+    switch_recorder_unwatch(probe->switches, probe->intervals);
+    if (is_read) {
+        for (unsigned i = 0; i < now.cpu_count; i++) {
+            have_gaps |= run_intervals_have_gaps(&probe->intervals[i],
+                                                 now.cpus[i].arrival_count -
+                                                     probe->at_first_switch.cpus[i].arrival_count);
+        }
+        run_intervals_judge(probe->intervals, now.cpu_count, have_gaps,
+                            &probe->readings[PROPERTY_COVERT].findings);
+    } else {
+        find(probe, PROPERTY_COVERT, FOUND_HOST_UNREADABLE, NULL);
+    }
+    free(TAKE(probe->intervals));
+    host_look(probe);
+}
+
+/* The host's count of arrivals is read within the time that is recorded, at both of its ends. */
+static void switches_begin(struct vm_probe *probe, const struct host_threads *threads)
+{
+    probe->intervals = calloc(threads->cpu_count, sizeof *probe->intervals);
+    ASSERT(probe->intervals);
+    switch_recorder_watch(probe->switches, threads, probe->intervals);
+    if (!threads_read(probe, &probe->at_first_switch)) {
+        probe->at_first_switch.at_ms = 0;
+    }
+    wait_for(probe, PROBE_INTERVALS_MS, switches_end);
+}
+
+static void switches_look(struct vm_probe *probe)
+{
+    struct host_threads threads;
+    enum status status;
+
+    if (!probe->wants[PROPERTY_COVERT] ||
+        launcher_client_health_version() < HEALTH_VERSION_SWITCHES) {
+        find(probe, PROPERTY_COVERT, FOUND_NODE_TOO_OLD, NULL);
+        host_look(probe);
+        return;
+    }
+    status = switch_recorder_prepare(probe->switches);
+    if (status == STATUS_BUSY) {
+        wait_for(probe, ASK_AGAIN_MS, switches_look);
+    } else if (status == STATUS_OK && probe->cpu_id_count > 0 && threads_read(probe, &threads)) {
+        switches_begin(probe, &threads);
+    } else {
+        find(probe, PROPERTY_COVERT, status == STATUS_OK ? FOUND_HOST_UNREADABLE : FOUND_NO_PERF,
+             NULL);
+        host_look(probe);
+    }
 }
 
 static void on_cpus_listed(void *argument, const struct qmp_reply *reply)
@@ -171,7 +234,7 @@ static void on_cpus_listed(void *argument, const struct qmp_reply *reply)
             probe->cpu_ids[probe->cpu_id_count++] = (uint64_t)id;
         }
     }
-    host_look(probe);
+    switches_look(probe);
 }
 
 static void on_inspected(void *argument, const struct launcher_reply *reply)
@@ -184,12 +247,14 @@ static void on_inspected(void *argument, const struct launcher_reply *reply)
         find(probe, PROPERTY_RUNTIME, FOUND_NO_MONITOR, NULL);
         find(probe, PROPERTY_CPU, FOUND_HOST_UNREADABLE, NULL);
         find(probe, PROPERTY_MEMORY, FOUND_HOST_UNREADABLE, NULL);
+        find(probe, PROPERTY_COVERT, FOUND_HOST_UNREADABLE, NULL);
         look_finish(probe);
-    } else if (probe->wants[PROPERTY_CPU] && probe->cpu_id_count == 0) {
+    } else if ((probe->wants[PROPERTY_CPU] || probe->wants[PROPERTY_COVERT]) &&
+               probe->cpu_id_count == 0) {
         qmp_execute(probe->vm.qmp, "query-cpus-fast", NULL, -1, COMMAND_TIMEOUT_MS, on_cpus_listed,
                     probe);
     } else {
-        host_look(probe);
+        switches_look(probe);
     }
 }
 
@@ -199,7 +264,6 @@ void vm_probe_look(struct vm_probe *probe, const bool wants[PROPERTY_COUNT], uin
 
     memcpy(probe->wants, wants, sizeof probe->wants);
     memset(probe->readings, 0, sizeof probe->readings);
-    probe->begun_ms = time_boot_ms();
     probe->is_overdue = running_ms >= KERNEL_BOOT_MS_MAX;
     probe->was_reset = false;
     launcher_client_request(probe->vm.launcher, &request, NULL, on_inspected, probe);
@@ -216,7 +280,8 @@ bool vm_probe_stops_guest(const struct vm_probe *probe)
 }
 
 enum status vm_probe_new(const struct probed_vm *vm, struct profile_copy *profile,
-                         vm_probe_on_done on_done, struct vm_probe **ret_probe)
+                         struct switch_recorder *switches, vm_probe_on_done on_done,
+                         struct vm_probe **ret_probe)
 {
     struct vm_probe *probe = calloc(1, sizeof *probe);
     enum status status;
@@ -226,6 +291,7 @@ enum status vm_probe_new(const struct probed_vm *vm, struct profile_copy *profil
     }
     probe->vm = *vm;
     probe->profile = profile;
+    probe->switches = switches;
     probe->on_done = on_done;
     probe->threads_fd = -1;
     status = timer_new(vm->loop, on_timer, probe, &probe->timer);
@@ -248,6 +314,10 @@ void vm_probe_free(struct vm_probe *probe)
     launcher_client_forget(probe->vm.launcher, probe);
     qmp_forget(probe->vm.qmp, probe);
     kernel_probe_free(probe->kernel);
+    if (probe->intervals) {
+        switch_recorder_unwatch(probe->switches, probe->intervals);
+        free(probe->intervals);
+    }
     if (probe->timer) {
         timer_free(probe->timer);
     }

@@ -1,6 +1,7 @@
 /*
  * One look at a running VM, for the properties that a node can see: runtime-integrity,
- * cpu-availability and memory-isolation (docs/PROPERTIES.md). It reports, and does not judge.
+ * cpu-availability, memory-isolation and cpu-covert-channel (docs/PROPERTIES.md). It reports, and
+ * does not judge.
  */
 #ifndef TCCP_NODEAGENT_VM_PROBE_H
 #define TCCP_NODEAGENT_VM_PROBE_H
@@ -8,9 +9,11 @@
 #include "lib/protocol/health_message.h"
 #include "nodeagent/vm/kernel_probe.h"
 #include "nodeagent/vm/profile_copy.h"
+#include "nodeagent/vm/switch_recorder.h"
 
 enum {
     PROBE_WINDOW_MS = 250,        /* over which the CPUs' times are taken, at least */
+    PROBE_INTERVALS_MS = 3000,    /* for which their switches are recorded */
     PROBE_PROFILE_WAIT_MS = 5000, /* for a profile that is being fetched */
 };
 
@@ -20,10 +23,11 @@ struct vm_probe;
  * change until it returns, and it may begin the next look. */
 typedef void (*vm_probe_on_done)(void *argument, struct health_reading readings[PROPERTY_COUNT]);
 
-/* To be freed before QEMU's monitor is closed. profile: NULL where the image has none; it outlasts
- * the probe. on_done() gets the argument in `vm`. */
+/* To be freed before QEMU's monitor is closed. profile: NULL where the image has none. It and
+ * `switches` outlast the probe. on_done() gets the argument in `vm`. */
 WARN_UNUSED enum status vm_probe_new(const struct probed_vm *vm, struct profile_copy *profile,
-                                     vm_probe_on_done on_done, struct vm_probe **ret_probe);
+                                     struct switch_recorder *switches, vm_probe_on_done on_done,
+                                     struct vm_probe **ret_probe);
 /* NULL is fine. */
 void vm_probe_free(struct vm_probe *probe);
 

@@ -7,6 +7,7 @@
 #include "lib/net/timer.h"
 #include "lib/protocol/run_grant.h"
 #include "nodeagent/vm/host_memory.h"
+#include "nodeagent/vm/switch_recorder.h"
 #include "nodeagent/vm/vm_health.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -593,6 +594,7 @@ void vms_close(struct vms *vms)
         port_client_free(vms->cards);
     }
     consoles_free(vms->consoles);
+    switch_recorder_free(vms->switches);
     launcher_client_close(vms->launcher);
     migration_port_close(vms->port);
     if (vms->notes_timer) {

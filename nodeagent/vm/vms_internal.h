@@ -27,9 +27,10 @@ struct vms {
     struct migration_port *port;      /* NULL: this node takes no migrations */
     struct port_client *cards;        /* NULL: this node has no networks */
     struct consoles *consoles;
-    struct table table;          /* struct vm_entry */
-    struct table disk_jobs;      /* vms_disk_tasks.c */
-    struct vms_exports *exports; /* NULL: this node has no folder for them */
+    struct switch_recorder *switches; /* from the first look at a VM's health on */
+    struct table table;               /* struct vm_entry */
+    struct table disk_jobs;           /* vms_disk_tasks.c */
+    struct vms_exports *exports;      /* NULL: this node has no folder for them */
     struct timer *notes_timer;
     bool gathers_notes;
     uint64_t ended_count; /* VMs, since the agent started */

@@ -12,6 +12,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+static bool is_in_use(const struct registry *registry, enum health_property property)
+{
+    return level_of_property(property) <= registry_level(registry);
+}
+
+enum status admin_health_check_level(const struct registry *registry, enum health_property property,
+                                     struct refusal *ret_refusal)
+{
+    return is_in_use(registry, property)
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_LEVEL,
+                        "%s needs command level %u, and the perimeter is at %u",
+                        health_property_name(property), level_of_property(property),
+                        registry_level(registry));
+}
+
 /* --- in lists --- */
 
 /* NULL: there is nothing to say. */
@@ -140,7 +156,7 @@ static void answer(struct admin_call *call, const struct vm *vm,
     enum status status = launch_policy_build(&vm->policy, &reply.policy);
 
     for (unsigned i = 0; i < PROPERTY_COUNT && status == STATUS_OK; i++) {
-        if (!question || question->wants[i]) {
+        if (question ? question->wants[i] : is_in_use(tcd_registry(call->session->tcd), i)) {
             status = add_property(call->session->tcd, vm, i, question, &reply);
         }
     }
@@ -178,15 +194,18 @@ static const struct vm *find_vm(struct admin_call *call, ProtobufCBinaryData id)
     return vm;
 }
 
-static enum status question_read(char *const *names, size_t count, ProtobufCBinaryData nonce,
-                                 struct health_question *ret_question, struct refusal *ret_refusal)
+static enum status question_read(const struct registry *registry, char *const *names, size_t count,
+                                 ProtobufCBinaryData nonce, struct health_question *ret_question,
+                                 struct refusal *ret_refusal)
 {
     *ret_question = (struct health_question){0};
     if (digest_of_view(protobuf_view(nonce), &ret_question->nonce) != STATUS_OK ||
         digest_is_zero(&ret_question->nonce)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "a nonce has 32 random bytes");
     }
-    memset(ret_question->wants, count == 0, sizeof ret_question->wants);
+    for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
+        ret_question->wants[property] = count == 0 && health_property_is_usual(property);
+    }
     for (size_t i = 0; i < count; i++) {
         enum health_property property;
 
@@ -194,16 +213,19 @@ static enum status question_read(char *const *names, size_t count, ProtobufCBina
             return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the coordinator knows no property %s",
                           finding_name_is_valid(names[i]) ? names[i] : "of such a name");
         }
+        TRY(admin_health_check_level(registry, property, ret_refusal));
         ret_question->wants[property] = true;
     }
     return STATUS_OK;
 }
 
-static enum status attest_read(const Tccp__VmAttest *request, struct health_question *ret_question,
+static enum status attest_read(const struct admin_call *call, struct health_question *ret_question,
                                struct refusal *ret_refusal)
 {
-    return question_read(request->properties, request->n_properties, request->nonce, ret_question,
-                         ret_refusal);
+    const Tccp__VmAttest *request = call->request->vm_attest;
+
+    return question_read(tcd_registry(call->session->tcd), request->properties,
+                         request->n_properties, request->nonce, ret_question, ret_refusal);
 }
 
 static struct refusal refusal_to_look(const struct vm *vm)
@@ -229,7 +251,7 @@ static void looked(void *argument, enum status status)
         refusal = refusal_to_look(vm);
         admin_refuse(call, &refusal);
     } else {
-        ASSERT(attest_read(call->request->vm_attest, &question, NULL) == STATUS_OK);
+        ASSERT(attest_read(call, &question, NULL) == STATUS_OK);
         answer(call, vm, &question);
     }
 }
@@ -246,7 +268,7 @@ void admin_vm_attest(struct admin_call *call)
     if (!vm) {
         return;
     }
-    if (attest_read(request, &question, &refusal) == STATUS_OK) {
+    if (attest_read(call, &question, &refusal) == STATUS_OK) {
         question.answered = request->wait ? looked : NULL;
         question.argument = call;
         if (!health_is_measurable(vm)) {
@@ -268,6 +290,8 @@ void admin_vm_health_watch(struct admin_call *call)
 {
     const Tccp__VmHealthWatch *request = call->request->vm_health_watch;
     const struct vm *vm = find_vm(call, request->vm);
+    const struct registry *registry = tcd_registry(call->session->tcd);
+    const bool ends_all = request->n_properties == 0 && request->period_s == 0;
     struct command command = {.kind = COMMAND_HEALTH_WATCHED};
     struct health_question question;
     struct refusal refusal = {0};
@@ -275,8 +299,8 @@ void admin_vm_health_watch(struct admin_call *call)
     if (!vm) {
         return;
     }
-    if (question_read(request->properties, request->n_properties, request->nonce, &question,
-                      &refusal) == STATUS_OK &&
+    if (question_read(registry, request->properties, request->n_properties, request->nonce,
+                      &question, &refusal) == STATUS_OK &&
         request->period_s > HEALTH_PERIOD_MAX_S) {
         refusal = refusal_make(REFUSAL_MALFORMED, "a period is at most 24h");
     }
@@ -285,7 +309,8 @@ void admin_vm_health_watch(struct admin_call *call)
         return;
     }
     for (unsigned i = 0; i < PROPERTY_COUNT; i++) {
-        command.health_watched.properties |= (uint32_t)question.wants[i] << i;
+        command.health_watched.properties |=
+            (uint32_t)(ends_all ? is_in_use(registry, i) : question.wants[i]) << i;
     }
     if (request->period_s > 0) {
         command.health_watched.period_s = request->period_s;

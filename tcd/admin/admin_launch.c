@@ -6,6 +6,7 @@
 #include "lib/net/timer.h"
 #include "lib/protocol/guest_machine.h"
 #include "lib/protocol/launch_request.h"
+#include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/vms.h"
 #include "tcd/state/proposals.h"
@@ -202,6 +203,9 @@ static enum status words_check(const struct registry *registry, const char *name
         return refuse(ret_refusal, REFUSAL_LEVEL,
                       "a policy on health needs command level %d, and the perimeter is at %u",
                       LEVEL_HEALTH, registry_level(registry));
+    }
+    for (unsigned i = 0; i < policy->health.rule_count; i++) {
+        TRY(admin_health_check_level(registry, policy->health.rules[i].property, ret_refusal));
     }
     return STATUS_OK;
 }

@@ -1,6 +1,7 @@
 #include "tcd/core/level.h"
 
 #include "lib/base/status.h"
+#include "lib/health/property.h"
 #include "proto/command.pb-c.h"
 
 #include <stdbool.h>
@@ -113,12 +114,51 @@ uint32_t level_of_after(uint64_t after_ms)
     return after_ms > UINT64_C(24) * 3600 * 1000 ? 3 : LEVEL_FIRST;
 }
 
+uint32_t level_of_property(uint32_t property)
+{
+    return property >= PROPERTY_COVERT ? LEVEL_COVERT_CHANNEL : LEVEL_HEALTH;
+}
+
+/* The highest property that the message itself names, or that its list has to; -1: none. */
+static int64_t last_property(const ProtobufCMessage *message)
+{
+    const ProtobufCMessageDescriptor *descriptor = message->descriptor;
+
+    if (descriptor == &tccp__log__health_rule__descriptor) {
+        return ((const Tccp__Log__HealthRule *)message)->property;
+    }
+    if (descriptor == &tccp__log__health_item__descriptor) {
+        return ((const Tccp__Log__HealthItem *)message)->property;
+    }
+    if (descriptor == &tccp__log__health_watch__descriptor) {
+        return ((const Tccp__Log__HealthWatch *)message)->property;
+    }
+    if (descriptor == &tccp__log__health_event__descriptor) {
+        return ((const Tccp__Log__HealthEvent *)message)->property;
+    }
+    if (descriptor == &tccp__log__health_record__descriptor) {
+        return ((const Tccp__Log__HealthRecord *)message)->cause;
+    }
+    if (descriptor == &tccp__log__health_judged__descriptor) {
+        return (int64_t)((const Tccp__Log__HealthJudged *)message)->n_items - 1;
+    }
+    if (descriptor == &tccp__log__health_watched__descriptor) {
+        const uint32_t bits = ((const Tccp__Log__HealthWatched *)message)->properties;
+
+        return bits ? 31 - __builtin_clz(bits) : -1;
+    }
+    return -1;
+}
+
 /* Of values beyond a limit that has widened. */
 static uint32_t limits_level(const ProtobufCMessage *message)
 {
-    return message->descriptor == &tccp__log__vm_policy__descriptor
-               ? level_of_after(((const Tccp__Log__VmPolicy *)message)->after_ms)
-               : LEVEL_FIRST;
+    const int64_t property = last_property(message);
+
+    if (message->descriptor == &tccp__log__vm_policy__descriptor) {
+        return level_of_after(((const Tccp__Log__VmPolicy *)message)->after_ms);
+    }
+    return property < 0 ? LEVEL_FIRST : level_of_property((uint32_t)property);
 }
 
 static const void *at(const ProtobufCMessage *message, unsigned offset)

@@ -14,6 +14,7 @@ enum {
     LEVEL_GUESTS = 4, /* networks, quotas, and VMs of guest version 2 */
     LEVEL_SECOND_DISKS = 5,
     LEVEL_HEALTH = 5, /* the health of VMs */
+    LEVEL_COVERT_CHANNEL = 6,
     LEVEL_LATEST = 6, /* that this version knows */
 };
 
@@ -26,5 +27,7 @@ uint32_t message_level(const ProtobufCMessage *message);
 uint32_t level_of(const void *descriptor, uint32_t number);
 /* The level from which a VM's policy may have this `after`. */
 uint32_t level_of_after(uint64_t after_ms);
+/* The level from which the state may name the property of this number (lib/health/property.h). */
+uint32_t level_of_property(uint32_t property);
 
 #endif

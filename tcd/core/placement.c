@@ -144,7 +144,7 @@ static enum objection guest_objection(const struct host_resources *host,
     if (demand->has_second_disks && !host->second_disks) {
         return OBJECTION_SECOND_DISKS;
     }
-    if (host->health_version == 0 && !health_policy_is_empty(&demand->policy->health)) {
+    if (host->health_version < health_policy_version(&demand->policy->health)) {
         return OBJECTION_HEALTH;
     }
     /* The BIOS comes with QEMU. */
@@ -337,7 +337,8 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_RELEASE] = "of a release without networks, consoles and boot data",
         [OBJECTION_SECOND_DISKS] = "of a release without second disks",
         [OBJECTION_FIRMWARE] = "without the firmware",
-        [OBJECTION_HEALTH] = "of a release that does not watch the health of VMs",
+        [OBJECTION_HEALTH] =
+            "of a release that does not watch the health of VMs as its policy asks",
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_STORAGE] = "without the shared folder",

@@ -51,7 +51,15 @@ static void judge_startup(const struct judging *judging)
     }
 }
 
-/* Only here are details kept: those of other properties would be about the host. */
+/* Only for what is about the guest: other details would be about the host. */
+static void keep_details(const struct judging *judging)
+{
+    if (judging->reading) {
+        judging->item->details = bytes_view(&judging->reading->details);
+        judging->item->result.details = judging->reading->details_digest;
+    }
+}
+
 static void judge_runtime(const struct judging *judging)
 {
     const struct vm *vm = judging->vm;
@@ -63,9 +71,8 @@ static void judge_runtime(const struct judging *judging)
 
         judging->judgement->baseline =
             health_judge_boot(&vm->health.baseline, &seen, &judging->item->result.findings);
-        judging->item->details = bytes_view(&reading->details);
-        judging->item->result.details = reading->details_digest;
     }
+    keep_details(judging);
 }
 
 static void judge_cpu(const struct judging *judging)
@@ -94,20 +101,26 @@ static const struct {
     [PROPERTY_CPU] = {judge_cpu, true},
     [PROPERTY_MEMORY] = {judge_host, true},
     [PROPERTY_MIGRATION] = {judge_migrations, false},
+    [PROPERTY_COVERT] = {keep_details, true},
 };
+
+static bool is_too_old(const struct node *node, enum health_property property)
+{
+    return node->host.health_version < health_property_version(property);
+}
 
 bool vm_health_asks_node(const struct node *owner, enum health_property property)
 {
     return properties[property].is_measured && owner->standing == NODE_GOOD &&
-           owner->host.health_version >= HEALTH_VERSION;
+           !is_too_old(owner, property);
 }
 
-static enum health_finding why_unmeasured(const struct node *node)
+static enum health_finding why_unmeasured(const struct node *node, enum health_property property)
 {
     if (node->standing != NODE_GOOD) {
         return FOUND_NODE_NOT_BELIEVED;
     }
-    return node->host.health_version < HEALTH_VERSION ? FOUND_NODE_TOO_OLD : FOUND_NO_ANSWER;
+    return is_too_old(node, property) ? FOUND_NODE_TOO_OLD : FOUND_NO_ANSWER;
 }
 
 void vm_health_judge(const struct registry *registry, const struct vm *vm,
@@ -136,7 +149,7 @@ void vm_health_judge(const struct registry *registry, const struct vm *vm,
         if (judging.reading) {
             result->findings = judging.reading->findings;
         } else if (properties[property].is_measured) {
-            note(&judging, why_unmeasured(judging.node));
+            note(&judging, why_unmeasured(judging.node, property));
         }
         properties[property].judge(&judging);
         result->verdict = health_verdict_of(&result->findings, &vm->policy.health);

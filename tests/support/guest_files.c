@@ -99,6 +99,19 @@ void guest_files_open(struct guest_files *files)
     read_file(path, &files->command_line);
 }
 
+void guest_files_boot(struct guest_files *files, const char *initrd, const char *options)
+{
+    char text[600];
+
+    (void)snprintf(text, sizeof text, "%s/tests/guest/demo/%s", getenv("TOP_BUILDDIR"), initrd);
+    (void)close(files->initrd_fd);
+    files->initrd_fd = copy_in_memory(text);
+    (void)snprintf(text, sizeof text, "%.*s %s", (int)files->command_line.size,
+                   (const char *)files->command_line.data, options);
+    bytes_free(&files->command_line);
+    assert_ok(bytes_copy(view_string(text), &files->command_line));
+}
+
 void guest_files_close(struct guest_files *files)
 {
     (void)close(files->base_fd);

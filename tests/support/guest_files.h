@@ -15,6 +15,8 @@ struct guest_files {
 /* Builds the guest if it is not there, seals its disk. Tests skip without root. */
 void guest_files_open(struct guest_files *files);
 void guest_files_close(struct guest_files *files);
+/* Takes another initrd of the guest's folder, and adds to the command line. */
+void guest_files_boot(struct guest_files *files, const char *initrd, const char *options);
 /* Takes this raw disk in the place of the one before. */
 void guest_files_seal(struct guest_files *files, const char *path);
 /* A fresh overlay for each test. */

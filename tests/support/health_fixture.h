@@ -9,7 +9,7 @@ static inline void fixture_host_measures(struct fixture *fixture, unsigned node)
 {
     struct command command = fixture_host(fixture, node);
 
-    command.host_reported.health_version = 1;
+    command.host_reported.health_version = HEALTH_VERSION_SWITCHES;
     fixture_must(fixture, command);
 }
 

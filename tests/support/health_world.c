@@ -6,6 +6,7 @@
 #include "lib/profile/profile_maker.h"
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/monitor/monitor_server.h"
+#include "nodeagent/vm/switch_recorder.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -54,7 +55,7 @@ int health_world_open(void **state)
     char cache[96];
 
     assert_int_equal(world_open(state), 0);
-    assert_int_equal(setenv(AGENT_HEALTH_ENVIRONMENT, "1", 1), 0);
+    assert_int_equal(setenv(AGENT_HEALTH_ENVIRONMENT, "2", 1), 0);
     health->world = *state;
     health->manifest.vcpu_count = 1;
     health->manifest.memory_size = 96 * IMAGE_MEMORY_UNIT;
@@ -78,6 +79,7 @@ static void agent_end(struct health_world *health)
         entry_health_free(health->entry);
         health->entry->vm = NULL; /* It is the world's. */
         entry_forget(TAKE(health->entry));
+        switch_recorder_free(TAKE(health->vms.switches));
         health->vms.is_closing = false;
     }
 }

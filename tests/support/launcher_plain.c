@@ -73,5 +73,6 @@ int main(int argc, char **argv)
     settings.agent.arguments[0] = argv[2];
     settings.agent.arguments[1] = argv[3];
     log_set_sink(to_stderr, getenv("TCCP_TEST_VERBOSE") ? LOG_DEBUG : LOG_ERROR);
+    launcher_open_switches(&settings);
     return launcher_run(&settings, &verifier) == STATUS_OK ? 0 : 1;
 }

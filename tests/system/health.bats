@@ -96,6 +96,22 @@ in_guest() {
     eventually 60 n1 n2 -- is_typed "$1" "$2" "$(date +%s%N)"
 }
 
+# launch_sender NAME OPTION...: other tests run beside this one, and must not blur its intervals.
+launch_sender() {
+    local demo=$TOP_BUILDDIR/tests/guest/demo qemu
+
+    if [ ! -d sender ]; then
+        outside "$TOP_SRCDIR/tests/guest/build-workloads" "$demo" >&2
+        perimeter_step customer image seal "$demo/disk.raw" --out sender --kernel "$demo/kernel" --memory 256M \
+            --vcpu 1 --initrd "$demo/initrd-workloads" --no-kernel-profile \
+            --append "$(cat "$demo/cmdline") rdinit=/workloads-init workload=send"
+    fi
+    customer vm launch sender --name "$1" --node n1 --attest-every 4s --wait "${@:2}"
+    for qemu in $(perimeter_qemus n1); do
+        (cd "/proc/$qemu/task" && { echo -20 >../autogroup; renice -20 [0-9]*; }) >/dev/null 2>&1 || true
+    done
+}
+
 agent_restart() {
     local registration
 
@@ -149,6 +165,17 @@ agent_restart() {
     vm_has web '.health == "healthy"'
     run -5 perimeter_ctl vm attest web --wait
     run -5 perimeter_ctl vm health web
+}
+
+@test "covert channels are looked for only by name, and --stop ends that too" {
+    run --separate-stderr customer vm attest web --wait -o json
+    [ "$(jq '.properties | length' <<<"$output")" = 5 ]
+    last_has web cpu-covert-channel '.verdict == null'
+    customer vm attest web --property cpu-covert-channel --every 1h
+    eventually 60 n1 -- last_has web cpu-covert-channel '.period == 3600 and .verdict != null'
+    last_has web cpu-covert-channel '.findings - ["few-intervals", "cpus-contended", "switches-lost"] == []'
+    customer vm attest web --stop
+    last_has web cpu-covert-channel '.period == null'
 }
 
 @test "a subscription outlasts its leader, its agent and a migration" {
@@ -270,4 +297,26 @@ agent_restart() {
     [ "$status" = 0 ]
     [[ $(customer vm health busy) == *"cpu-availability"*unhealthy*migrate*cpu-starved* ]]
     customer vm stop busy --force --wait
+}
+
+@test "a covert sender is named to its owner, who is notified, and is then suspended" {
+    only_with_all
+    launch_sender told --on-unhealthy cpu-covert-channel=notify --on-unhealthy cpu-covert-channel=suspend:2
+    eventually 180 n1 -- vm_has told '.state == "paused" and .health_property == "cpu-covert-channel"'
+    run -3 customer vm health told --healthy --out told.health
+    [[ $output == *unhealthy*notify*two-peaks*unhealthy*suspend*two-peaks* ]]
+    run -3 offline told.health --healthy
+    [[ $output =~ two-peaks.*\ 5\.[0-9]\ ms\ and\ 1[45]\.[0-9]\ ms,\ on\ CPU\ 0 ]]
+    customer vm stop told --force --wait
+}
+
+@test "a covert sender is moved, or terminated" {
+    only_with_all
+    launch_sender moved --may-migrate --on-unhealthy cpu-covert-channel=migrate
+    eventually 180 n1 n2 -- vm_has moved '.last_migration_done == true'
+    [[ $(customer vm health moved) == *cpu-covert-channel*unhealthy*migrate*two-peaks* ]]
+    eventually 60 n1 n2 -- customer vm stop moved --force --wait
+    launch_sender ended --on-unhealthy cpu-covert-channel=terminate
+    eventually 180 n1 -- vm_has ended '.state == "stopped" and .health_response == "terminate"'
+    last_has ended cpu-covert-channel '.findings == ["two-peaks"]'
 }

@@ -74,6 +74,9 @@ LINK_HEALTH_WORLD = tests/support/libhealthworld.a tests/support/libnodeworld.a 
 check_PROGRAMS += tests/system/test_vm_health
 TESTS += tests/system/test_vm_health
 tests_system_test_vm_health_LDADD = $(LINK_HEALTH_WORLD)
+check_PROGRAMS += tests/system/test_vm_health_covert
+TESTS += tests/system/test_vm_health_covert
+tests_system_test_vm_health_covert_LDADD = $(LINK_HEALTH_WORLD) $(SECCOMP_LIBS)
 
 # lib/scan on a real kernel, which modules of our own change.
 check_LIBRARIES += tests/support/libwatchedguest.a

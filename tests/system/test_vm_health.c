@@ -93,7 +93,7 @@ TEST(an_order_that_cannot_be_served_is_answered_with_why)
     /* An older launcher would kill an agent that asked it. */
     assert_int_equal(unsetenv(AGENT_HEALTH_ENVIRONMENT), 0);
     assert_finds(health, PROPERTY_MEMORY, "node-too-old");
-    assert_int_equal(setenv(AGENT_HEALTH_ENVIRONMENT, "1", 1), 0);
+    assert_int_equal(setenv(AGENT_HEALTH_ENVIRONMENT, "2", 1), 0);
 
     order = health_world_order(health, PROPERTY_CPU);
     health_world_send(health, &order);

@@ -131,9 +131,11 @@ tests_unit_nodeagent_vm_test_image_jobs_LDADD = $(LINK_IMAGE_PLACE)
 UNIT_HEALTH_PROBES = \
 	tests/unit/nodeagent/monitor/test_monitor \
 	tests/unit/nodeagent/monitor/test_monitor_client \
-	tests/unit/nodeagent/vm/test_host_threads
+	tests/unit/nodeagent/vm/test_host_threads \
+	tests/unit/nodeagent/vm/test_switch_record
 check_PROGRAMS += $(UNIT_HEALTH_PROBES)
 TESTS += $(UNIT_HEALTH_PROBES)
 tests_unit_nodeagent_monitor_test_monitor_LDADD = $(LINK_MONITOR) $(LINK_TEST)
 tests_unit_nodeagent_monitor_test_monitor_client_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_host_threads_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_vm_test_switch_record_LDADD = $(LINK_VMS) $(LINK_TEST)

@@ -30,6 +30,7 @@ TEST(a_thread_goes_by_its_innermost_id_and_cannot_hide_a_tracer_by_its_name)
     assert_ok(parse(STATUS_HEAD "TracerPid:\t77\nNSpid:\t4711\t5\n", "10 20 3\n", &facts));
     assert_true(facts.is_traced && facts.is_runnable);
     assert_true(facts.inner_id == 5 && facts.run_ns == 10 && facts.wait_ns == 20);
+    assert_true(facts.outer_id == 4711 && facts.arrival_count == 3);
 }
 
 TEST(a_cpu_whose_thread_is_not_there_is_not_taken_for_an_idle_one)
@@ -47,7 +48,7 @@ TEST(a_cpu_whose_thread_is_not_there_is_not_taken_for_an_idle_one)
 /* Of two CPUs over a second; the second is idle. */
 static uint32_t percent(uint64_t run_ms, uint64_t wait_ms, bool is_runnable)
 {
-    const struct host_threads before = {1000, false, 2, {{1, false, is_runnable, 5, 5}}};
+    const struct host_threads before = {1000, false, 2, {{1, false, is_runnable, 5, 5, 0, 0}}};
     struct host_threads after = before;
 
     after.at_ms += 1000;

@@ -182,6 +182,24 @@ TEST(a_required_trait_is_shown_at_a_registration_or_lost_by_a_verdict)
     assert_int_equal(placement_allows(fixture_node(&core, 0), &isolated), REFUSAL_NONE);
 }
 
+/* An older node could not even read the policy. */
+TEST(a_rule_on_covert_channels_needs_a_node_that_knows_them)
+{
+    struct command command;
+
+    start(2, PROPERTY_COVERT, HEALTH_SUSPEND, 1);
+    command = fixture_host(&core, 1);
+    command.host_reported.health_version = HEALTH_VERSION_FIRST;
+    fixture_must(&core, command);
+    command = fixture_guest_launch(&core, VM + 1, 1);
+    command.launch_authorized.policy.health = vm()->policy.health;
+    assert_string_equal(fixture_try(&core, command), "no-placement");
+    command.launch_authorized.policy.health.rules[0].property = PROPERTY_CPU;
+    fixture_must(&core, command);
+    judge(PROPERTY_COVERT, VERDICT_UNHEALTHY);
+    assert_true(health_holds(vm()));
+}
+
 /* --- verdicts --- */
 
 TEST(no_sequence_number_comes_twice_not_even_after_a_recovery)

@@ -731,3 +731,29 @@ TEST(the_end_of_an_ek_certificate_is_kept_from_level_3_on)
                      1848182400);
     fixture_stop(&fixture);
 }
+
+/* The number of a property is no enum of the schema, so its level is in no table. */
+TEST(whatever_names_the_sixth_property_is_of_level_6)
+{
+    for (uint32_t property = PROPERTY_MIGRATION; property <= PROPERTY_COVERT; property++) {
+        Tccp__Log__HealthRule rule = TCCP__LOG__HEALTH_RULE__INIT;
+        Tccp__Log__HealthItem item = TCCP__LOG__HEALTH_ITEM__INIT;
+        Tccp__Log__HealthWatch watch = TCCP__LOG__HEALTH_WATCH__INIT;
+        Tccp__Log__HealthEvent event = TCCP__LOG__HEALTH_EVENT__INIT;
+        Tccp__Log__HealthRecord record = TCCP__LOG__HEALTH_RECORD__INIT;
+        Tccp__Log__HealthWatched watched = TCCP__LOG__HEALTH_WATCHED__INIT;
+        Tccp__Log__HealthJudged judged = TCCP__LOG__HEALTH_JUDGED__INIT;
+        Tccp__Log__HealthItem first = TCCP__LOG__HEALTH_ITEM__INIT;
+        const ProtobufCMessage *const messages[] = {&rule.base,  &item.base,   &watch.base,
+                                                    &event.base, &record.base, &watched.base,
+                                                    &judged.base};
+
+        rule.property = item.property = watch.property = event.property = record.cause = property;
+        watched.properties = 1U << property | 1;
+        judged.items = (Tccp__Log__HealthItem *[]){&first, &first, &first, &first, &first, &first};
+        judged.n_items = property + 1;
+        for (size_t i = 0; i < ARRAY_SIZE(messages); i++) {
+            assert_int_equal(message_level(messages[i]), property == PROPERTY_COVERT ? 6 : 5);
+        }
+    }
+}

@@ -161,6 +161,7 @@ static void measure_as(unsigned node, const struct health_order *order, enum hea
     if (finding != FOUND_COUNT) {
         health_findings_add(&readings[PROPERTY_RUNTIME].findings, finding, "subject");
     }
+    health_findings_add(&readings[PROPERTY_COVERT].findings, FOUND_TWO_PEAKS, "5 ms and 15 ms");
     health_findings_add(&readings[PROPERTY_MEMORY].findings, FOUND_QEMU_TRACED, "gdb");
     assert_ok(health_measurement_make(order, readings, VIEW_OF_ARRAY(key), &entropy,
                                       authority_scope(world.tcd.authority), &signer, &bytes));
@@ -272,6 +273,30 @@ TEST(a_bad_node_and_an_old_one_are_not_asked)
     assert_string_equal(watch(PROPERTY_STARTUP)->last.findings.text,
                         "node-not-believed node-not-good");
     assert_int_equal(watch(PROPERTY_STARTUP)->last.verdict, VERDICT_UNHEALTHY);
+}
+
+/* It would refuse the whole order. */
+TEST(a_node_is_not_asked_for_a_property_that_it_does_not_know)
+{
+    struct command older = fixture_host(&world.core, 0);
+
+    older.host_reported.health_version = HEALTH_VERSION_FIRST;
+    fixture_must(&world.core, older);
+    settle();
+    assert_ok(ask(PROPERTY_COVERT));
+    assert_ok(ask(PROPERTY_CPU));
+    assert_int_equal(orders_after(SOON_MS), 1);
+    assert_false(world.order.wants[PROPERTY_COVERT]);
+    measure();
+    assert_string_equal(watch(PROPERTY_COVERT)->last.findings.text, "node-too-old");
+    assert_int_equal(watch(PROPERTY_CPU)->last.verdict, VERDICT_HEALTHY);
+
+    fixture_host_measures(&world.core, 0);
+    assert_ok(ask(PROPERTY_COVERT));
+    assert_int_equal(orders_after(SOON_MS), 1);
+    measure();
+    assert_int_equal(watch(PROPERTY_COVERT)->last.verdict, VERDICT_UNHEALTHY);
+    assert_true(watch(PROPERTY_COVERT)->details.size > 0);
 }
 
 TEST(a_start_that_is_not_shown_is_not_the_images_and_no_detail_tells_of_the_host)
