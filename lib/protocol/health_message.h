@@ -1,5 +1,5 @@
 /* What the coordinator asks a node about a VM's health, and the node's signed answer
- * (docs/PROTOCOL.md, section 6). */
+ * (docs/HEALTH_PROTOCOL.md). */
 #ifndef TCCP_PROTOCOL_HEALTH_MESSAGE_H
 #define TCCP_PROTOCOL_HEALTH_MESSAGE_H
 

@@ -1,5 +1,5 @@
 /* The coordinator's word about a VM's health, and the file in which an owner keeps it
- * (docs/PROTOCOL.md, section 6). */
+ * (docs/HEALTH_PROTOCOL.md). */
 #ifndef TCCP_PROTOCOL_HEALTH_REPORT_H
 #define TCCP_PROTOCOL_HEALTH_REPORT_H
 

@@ -1,5 +1,5 @@
 /*
- * The coordinator's questions about the health of this node's VMs (docs/PROTOCOL.md, section 6).
+ * The coordinator's questions about the health of this node's VMs (docs/HEALTH_PROTOCOL.md).
  * Each order for this registration gets a signed answer, if only one that says why nothing could
  * be seen. A VM is looked at once at a time, for all orders that came before the look began.
  */

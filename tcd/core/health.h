@@ -1,5 +1,5 @@
 /*
- * The health of VMs in the state (docs/PROTOCOL.md, section 6): who watches what, the last
+ * The health of VMs in the state (docs/HEALTH_PROTOCOL.md): who watches what, the last
  * verdicts, and the response that they have called for. The leader judges; responses.h carries out.
  */
 #ifndef TCCP_CORE_HEALTH_H

@@ -1,5 +1,5 @@
 /*
- * Looks at the health of VMs, as the leader times them (docs/PROTOCOL.md, section 6). A VM has one
+ * Looks at the health of VMs, as the leader times them (docs/HEALTH_PROTOCOL.md). A VM has one
  * look at a time, which serves all that was due or asked for when it began. All here can be lost: a
  * new leader looks anew, and owners ask again.
  */

@@ -1,5 +1,4 @@
-/* Measurements and reports of a VM's health: what is refused on each leg (docs/PROTOCOL.md,
- * section 6). */
+/* What is refused on each leg of a measurement and a report (docs/HEALTH_PROTOCOL.md). */
 #include "lib/protocol/health_message.h"
 #include "lib/protocol/health_report.h"
 #include "tests/support/vm.h"

@@ -1,4 +1,4 @@
-/* Subscriptions, verdicts and responses in the state (docs/PROTOCOL.md, section 6). */
+/* Subscriptions, verdicts and responses in the state (docs/HEALTH_PROTOCOL.md). */
 #include "lib/perimeter/era.h"
 #include "tcd/core/health.h"
 #include "tcd/core/pending.h"
