@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -202,42 +203,54 @@ LONG_TEST(a_sender_is_found_by_a_new_agent_and_is_not_healthy_beside_a_stronger_
 
 /* --- the recorder --- */
 
-/* It sleeps for a millisecond on each CPU of the host in turn, and is then stopped. */
-static pid_t wanderer_start(struct switch_recorder *recorder, unsigned sleep_count,
-                            struct run_intervals *intervals)
-{
-    const pid_t pid = child_fork();
+/* A process that sleeps and works for a millisecond on each CPU of the host in turn, last on the
+ * first, and then stops. */
+struct wanderer {
+    pid_t pid;
+    uint64_t *arrived_ns; /* shared with it: on its last CPU */
+    struct run_intervals intervals;
+};
 
-    if (pid == 0) {
+static void wanderer_start(struct wanderer *wanderer, struct switch_recorder *recorder,
+                           unsigned sleep_count)
+{
+    struct host_threads threads = {.cpu_count = 1};
+
+    *wanderer = (struct wanderer){.arrived_ns = mmap(NULL, sizeof(uint64_t), PROT_READ | PROT_WRITE,
+                                                     MAP_SHARED | MAP_ANONYMOUS, -1, 0)};
+    assert_true(wanderer->arrived_ns != MAP_FAILED);
+    wanderer->pid = child_fork();
+    if (wanderer->pid == 0) {
         (void)raise(SIGSTOP);
-        for (unsigned i = 0; i < sleep_count; i++) {
-            pin_to((int)(i % sysconf(_SC_NPROCESSORS_ONLN)));
+        while (sleep_count-- > 0) {
+            pin_to((int)(sleep_count % sysconf(_SC_NPROCESSORS_ONLN)));
+            *wanderer->arrived_ns = uv_hrtime();
             (void)usleep(1000);
             for (const uint64_t until_ns = uv_hrtime() + 1000000; uv_hrtime() < until_ns;) {
             }
         }
-        (void)usleep(1000);
         _exit(raise(SIGSTOP));
     }
-    assert_int_equal(waitpid(pid, NULL, WUNTRACED), pid);
-    switch_recorder_watch(
-        recorder, &(struct host_threads){.cpu_count = 1, .cpus = {{.outer_id = (uint64_t)pid}}},
-        intervals);
-    assert_int_equal(kill(pid, SIGCONT), 0);
-    return pid;
+    assert_int_equal(waitpid(wanderer->pid, NULL, WUNTRACED), wanderer->pid);
+    threads.cpus[0].outer_id = (uint64_t)wanderer->pid;
+    switch_recorder_watch(recorder, &threads, &wanderer->intervals);
+    assert_int_equal(kill(wanderer->pid, SIGCONT), 0);
 }
 
-static unsigned wanderer_end(struct world *world, struct switch_recorder *recorder, pid_t pid,
-                             const struct run_intervals *intervals)
+/* Returns how many intervals it had. */
+static unsigned wanderer_end(struct wanderer *wanderer, struct switch_recorder *recorder,
+                             struct world *world)
 {
     unsigned count;
 
-    process_wait_state(&world->loop, pid, "T", NODE_PATIENCE_MS);
-    switch_recorder_unwatch(recorder, intervals);
-    child_end(pid);
-    count = intervals->disturbed_count;
+    process_wait_state(&world->loop, wanderer->pid, "T", NODE_PATIENCE_MS);
+    switch_recorder_unwatch(recorder, &wanderer->intervals);
+    child_end(wanderer->pid);
+    assert_true(wanderer->intervals.last_ns > *wanderer->arrived_ns);
+    (void)munmap(wanderer->arrived_ns, sizeof(uint64_t));
+    count = wanderer->intervals.disturbed_count;
     for (unsigned bin = 0; bin <= INTERVAL_BIN_COUNT; bin++) {
-        count += intervals->bins[bin];
+        count += wanderer->intervals.bins[bin];
     }
     return count;
 }
@@ -246,10 +259,9 @@ static unsigned wanderer_end(struct world *world, struct switch_recorder *record
 TEST(each_watcher_gets_its_own_threads_in_order_on_whichever_cpu_and_until_its_own_end)
 {
     struct world *world = ((struct health_world *)*state)->world;
-    struct run_intervals intervals[2] = {0};
     struct switch_recorder *recorder;
     struct rlimit limit;
-    pid_t first, second;
+    struct wanderer first, second;
 
     /* As an agent that has no privilege, and may lock no memory. */
     assert_int_equal(getrlimit(RLIMIT_MEMLOCK, &limit), 0);
@@ -259,12 +271,12 @@ TEST(each_watcher_gets_its_own_threads_in_order_on_whichever_cpu_and_until_its_o
     while (switch_recorder_prepare(recorder) == STATUS_BUSY) {
         loop_run_for(&world->loop, 1);
     }
-    second = wanderer_start(recorder, 200, &intervals[1]);
-    first = wanderer_start(recorder, 20, &intervals[0]);
+    wanderer_start(&second, recorder, 200);
+    wanderer_start(&first, recorder, 20);
     assert_int_equal(setresuid(0, 0, 0), 0);
     assert_int_equal(setrlimit(RLIMIT_MEMLOCK, &limit), 0);
-    assert_in_range(wanderer_end(world, recorder, first, &intervals[0]), 1, 40);
-    assert_in_range(wanderer_end(world, recorder, second, &intervals[1]), 120, 400);
+    assert_in_range(wanderer_end(&first, recorder, world), 1, 40);
+    assert_in_range(wanderer_end(&second, recorder, world), 120, 400);
     switch_recorder_free(recorder);
 }
 
