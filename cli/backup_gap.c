@@ -52,7 +52,7 @@ enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
 }
 
 static bool names_open(const struct image_folder *backup, struct view image_key, struct view box,
-                       struct disk_names *ret_names)
+                       struct name_list *ret_names)
 {
     OWN(bytes) struct bytes text = {0};
 
@@ -70,7 +70,7 @@ enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder 
 {
     OWN(bytes) struct bytes box = {0};
     char path[IMAGE_PATH_SIZE];
-    struct disk_names names;
+    struct name_list names;
     enum exit_code exit_code = path_in(cli, backup->path, file_name, path);
 
     if (exit_code != EXIT_DONE || !file_exists(path)) {

@@ -40,7 +40,7 @@ enum exit_code vm_lasting_check(const struct cli *cli, const char *what, const T
 enum exit_code vm_disk_named(const struct cli *cli, const Tccp__VmStatus *vm, const char *name,
                              struct listed_disk *ret_disk)
 {
-    char hint[sizeof(struct disk_names) + 96];
+    char hint[sizeof(struct name_list) + 96];
 
     if (disk_name_check(cli, "DISK", name) != EXIT_DONE) {
         return EXIT_USAGE;

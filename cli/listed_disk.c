@@ -102,14 +102,12 @@ struct disk_phrase listed_disk_option(const struct listed_disk *disk)
     return words;
 }
 
-struct disk_names second_disk_names_of(const Tccp__VmStatus *vm)
+struct name_list second_disk_names_of(const Tccp__VmStatus *vm)
 {
-    struct disk_names names = {""};
-    size_t used = 0;
+    struct name_list names = {""};
 
-    for (size_t i = 0; i < vm->n_second_disks && used < sizeof names.text; i++) {
-        used += (size_t)snprintf(names.text + used, sizeof names.text - used, "%s%s", i ? ", " : "",
-                                 vm->second_disks[i]->name);
+    for (size_t i = 0; i < vm->n_second_disks; i++) {
+        name_list_add(&names, vm->second_disks[i]->name);
     }
     return names;
 }

@@ -3,6 +3,7 @@
 #ifndef TCCP_CLI_LISTED_DISK_H
 #define TCCP_CLI_LISTED_DISK_H
 
+#include "cli/name_list.h"
 #include "cli/value.h"
 
 #include "proto/admin.pb-c.h"
@@ -38,10 +39,7 @@ struct disk_phrase listed_disk_holder(const struct listed_disk *disk);
 struct disk_phrase listed_disk_option(const struct listed_disk *disk);
 
 /* "data, logs"; "" where the VM has no second disk. */
-struct disk_names {
-    char text[256];
-};
-struct disk_names second_disk_names_of(const Tccp__VmStatus *vm);
+struct name_list second_disk_names_of(const Tccp__VmStatus *vm);
 /* The same as a list, which is the caller's. */
 struct value *second_disks_value(const Tccp__VmStatus *vm);
 

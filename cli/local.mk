@@ -47,6 +47,7 @@ cli_libcli_a_SOURCES = \
 	%D%/ledger.c %D%/ledger.h \
 	%D%/listed_disk.c %D%/listed_disk.h \
 	%D%/meter.c %D%/meter.h \
+	%D%/name_list.h \
 	%D%/node.c %D%/node.h \
 	%D%/node_drain.c %D%/node_drain.h \
 	%D%/node_evidence.c %D%/node_evidence.h \

@@ -334,7 +334,7 @@ static enum exit_code delete_confirm(const struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm = NULL;
-    char loss[sizeof(struct snapshot_names) + 128] = "";
+    char loss[sizeof(struct name_list) + 128] = "";
     char question[sizeof loss + REQUEST_NAME_LENGTH_MAX + 96];
     const enum exit_code exit_code =
         can_ask(cli) ? vm_look_up_once(cli, &response, &vm) : EXIT_DONE;

@@ -277,7 +277,7 @@ static enum exit_code look_up_once(const struct cli *cli, Tccp__AdminResponse **
 static enum exit_code remove_confirm(const struct cli *cli, const char *what,
                                      const Tccp__LastingDisk *disk)
 {
-    char text[sizeof(struct snapshot_names) + 256];
+    char text[sizeof(struct name_list) + 256];
     struct refusal refusal;
 
     if (disk->vm.len > 0) {

@@ -23,14 +23,12 @@ const Tccp__SnapshotStatus *snapshot_find(const Tccp__LastingDisk *disk, const c
     return NULL;
 }
 
-struct snapshot_names snapshot_names_of(const Tccp__LastingDisk *disk)
+struct name_list snapshot_names_of(const Tccp__LastingDisk *disk)
 {
-    struct snapshot_names names = {""};
-    size_t used = 0;
+    struct name_list names = {""};
 
-    for (size_t i = 0; i < disk->n_snapshots && used < sizeof names.text; i++) {
-        used += (size_t)snprintf(names.text + used, sizeof names.text - used, "%s%s", i ? ", " : "",
-                                 disk->snapshots[i]->name);
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        name_list_add(&names, disk->snapshots[i]->name);
     }
     return names;
 }
@@ -43,7 +41,7 @@ static enum exit_code name_check(const struct cli *cli)
 enum exit_code report_no_snapshot(const struct cli *cli, const struct listed_disk *disk,
                                   const char *name)
 {
-    char hint[sizeof(struct snapshot_names) + sizeof "it has none"];
+    char hint[sizeof(struct name_list) + sizeof "it has none"];
 
     (void)snprintf(hint, sizeof hint, "it has%s%s", disk->status->n_snapshots ? ": " : " none",
                    snapshot_names_of(disk->status).text);

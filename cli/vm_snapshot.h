@@ -4,8 +4,6 @@
 
 #include "cli/disk_find.h"
 
-#include "lib/protocol/disk_state.h"
-
 static inline bool snapshot_is_in(const Tccp__SnapshotStatus *snapshot, const char *state)
 {
     return strcmp(snapshot->state, state) == 0;
@@ -18,10 +16,7 @@ enum exit_code report_no_snapshot(const struct cli *cli, const struct listed_dis
                                   const char *name);
 
 /* "before-upgrade, monday"; "" where it has none. Pure. */
-struct snapshot_names {
-    char text[DISK_SNAPSHOT_COUNT_MAX * (NAME_LENGTH_MAX + sizeof ", ")];
-};
-struct snapshot_names snapshot_names_of(const Tccp__LastingDisk *disk);
+struct name_list snapshot_names_of(const Tccp__LastingDisk *disk);
 
 /* The disk and the snapshot that the two arguments and --disk name, as vm_look_up_once() does it,
  * or why not is reported. */
