@@ -17,6 +17,25 @@ struct disk_job {
     int files[STORE_FILE_COUNT];
 };
 
+static void files_close(const int files[STORE_FILE_COUNT])
+{
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        (void)close(files[i]);
+    }
+}
+
+/* A disk that no store has taken yet may have no files, and is what empty ones hold. */
+static enum status snapshot_do(struct disk_job *job)
+{
+    const struct disk_task *task = &job->task;
+
+    if (task->order.state.writer == 0) {
+        TRY(disk_folder_open(&task->place, 0, DISK_FILES_ANY, job->files, &job->refusal));
+        files_close(job->files);
+    }
+    return disk_folder_snapshot(&task->place, task->number, &job->copying, &job->refusal);
+}
+
 static enum status task_do(struct disk_job *job)
 {
     const struct disk_task *task = &job->task;
@@ -27,7 +46,7 @@ static enum status task_do(struct disk_job *job)
     case DISK_TASK_TIDY:
         return disk_folder_tidy(&task->place, task->number, &task->order, &job->refusal);
     case DISK_TASK_SNAPSHOT:
-        return disk_folder_snapshot(&task->place, task->number, &job->copying, &job->refusal);
+        return snapshot_do(job);
     case DISK_TASK_MAKE_FILES:
         return disk_folder_open(&task->place, task->number, DISK_FILES_NEW, job->files,
                                 &job->refusal);
@@ -81,9 +100,7 @@ static void done_job(void *argument)
         job_tell(job);
     }
     if (job->kind == DISK_TASK_MAKE_FILES && job->status == STATUS_OK) {
-        for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-            (void)close(job->files[i]);
-        }
+        files_close(job->files);
     }
     free(job);
 }
