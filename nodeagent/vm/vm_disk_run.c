@@ -246,6 +246,20 @@ void entry_disks_fit(struct vm_entry *entry)
     }
 }
 
+/* A store that has written cannot begin as another writer under its guest. The coordinator would
+ * wait for ever, and take none of its notes. */
+static void opening_answer(const struct entry_disk *disk)
+{
+    if (disk->opening == 0 || !disk->entry->record.is_whole) {
+        return;
+    }
+    if (disk->has_run) {
+        vms_tell_not_attached(disk, "the guest has it already, by an opening that was forgotten");
+    } else if (disk->phase == DISK_OPEN) {
+        vms_tell_attached(disk);
+    }
+}
+
 void entry_disks_command(struct vm_entry *entry, uint64_t generation,
                          const struct disk_order *first, const struct second_disk_orders *seconds)
 {
@@ -264,10 +278,8 @@ void entry_disks_command(struct vm_entry *entry, uint64_t generation,
     }
     entry_keyed(entry);
     entry_disks_fit(entry);
-    for (const struct entry_disk *disk = &disks->first; disk; disk = disk->next) {
-        if (disk->phase == DISK_OPEN && disk->opening != 0 && entry->record.is_whole) {
-            vms_tell_attached(disk);
-        }
+    for (const struct entry_disk *disk = disks->first.next; disk; disk = disk->next) {
+        opening_answer(disk);
     }
     if (entry->record.state == RECORD_RUNNING && !disks->first.is_busy &&
         !entry_seconds_are_busy(entry)) {

@@ -182,6 +182,22 @@ TEST(a_vm_ends_that_has_written_to_a_disk_which_the_coordinator_does_not_name)
     assert_int_equal(world->taken->n_second_disks, 1);
 }
 
+TEST(an_opening_of_a_disk_that_the_guest_has_written_to_is_refused_and_not_left_waiting)
+{
+    struct agent_world *world = *state;
+    struct second_disk_order *disk = agent_world_attach(world, "data");
+
+    agent_world_start(world);
+    disk->opening = 7;
+    assert_says(expect_opening(world, EVENT(ATTACH_FAILED), disk), "has it already");
+    agent_world_replace_agent(world);
+    agent_world_settle(world);
+    assert_says(expect_opening(world, EVENT(ATTACH_FAILED), disk), "has it already");
+    world->seconds.count = 0;
+    agent_world_tell(world);
+    assert_says(agent_world_expect(world, EVENT(FAILED)), not_remembered);
+}
+
 TEST(a_vm_ends_that_lacks_a_disk_which_the_coordinator_believes_open)
 {
     struct agent_world *world = *state;
