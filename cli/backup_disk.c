@@ -246,7 +246,8 @@ static enum exit_code copy_open(const struct cli *cli, const struct owned_vm *vm
     return EXIT_DONE;
 }
 
-/* A disk that never ran has no qcow2 yet. */
+/* As a start takes it: after a crash the files are ahead of the remembered state. A disk that never
+ * ran has no qcow2 yet. */
 static enum status top_open(const struct owned_vm *vm, const struct export_copy *copy,
                             struct disk_sealing *sealing)
 {
@@ -260,9 +261,8 @@ static enum status top_open(const struct owned_vm *vm, const struct export_copy 
     TRY(vm_disk_key(vm->secret.key, &vm->id, &disk_key));
     TRY(disk_layer_key(secret_view(&disk_key), &layer_key));
     config.key = secret_view(&layer_key);
-    config.remembered.closed = true; /* Nobody writes to a snapshot. */
     TRY(store_open(&config, &sealing->store, &found, &sealing->refusal));
-    return copy->state.sequence == 0
+    return store_state(sealing->store).sequence == 0
                ? STATUS_OK
                : qcow2_reader_open(&source, (struct view){0}, &sealing->top, &sealing->refusal);
 }
