@@ -1,12 +1,11 @@
 #include "cli/backup_disk.h"
 
-#include "cli/image_profile.h"
+#include "cli/files.h"
 #include "cli/meter.h"
 
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
 #include "lib/disk/store.h"
-#include "lib/image/image_copy.h"
 #include "lib/image/qcow2_flatten.h"
 #include "lib/image/qemu_img.h"
 #include "lib/protocol/disk_layer_key.h"
@@ -17,22 +16,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
-
-/* -1 with errno. A pipe or a device of that name must not hold us up. */
-static int regular_open(const char *path)
-{
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    struct stat info;
-
-    if (fd >= 0 && (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode))) {
-        (void)close(fd);
-        errno = EINVAL;
-        return -1;
-    }
-    return fd;
-}
 
 /* Zeroes beyond the file's end. STATUS_CLOSED: interrupted. */
 static enum status sparse_read(int fd, uint64_t offset, uint8_t *data, size_t size)
@@ -57,98 +41,9 @@ static enum status sparse_read(int fd, uint64_t offset, uint8_t *data, size_t si
     return STATUS_OK;
 }
 
-/* --- the image --- */
-
-static const char image_hint[] = "--image names a folder that has the files of the VM's image";
-
-/* To the empty file at target_fd. */
-static enum exit_code blob_fetch(const struct cli *cli, const char *folder,
-                                 const struct image_blob *blob, int target_fd)
-{
-    char path[IMAGE_PATH_SIZE];
-    struct refusal refusal;
-    struct meter meter;
-    enum status status;
-    int fd;
-
-    if (path_in(cli, folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
-        return EXIT_USAGE;
-    }
-    fd = regular_open(path);
-    if (fd < 0) {
-        return report(cli, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, image_hint,
-                      "cannot open the VM's image: %s: %s", path, strerror(errno));
-    }
-    status =
-        image_copy_to(fd, blob->size, &blob->digest, target_fd, meter_begin(cli, &meter), &refusal);
-    meter_end(&meter);
-    (void)close(fd);
-    if (status == STATUS_CLOSED) {
-        return report_interruption(cli);
-    }
-    if (status == STATUS_REFUSED && refusal.code == REFUSAL_IMAGE_DIGEST) {
-        return report_refusal_with(cli, "trust the VM's image", &refusal, image_hint);
-    }
-    if (status == STATUS_REFUSED) {
-        return report(cli, EXIT_FAILED, "an export needs room for the VM's image beside the backup",
-                      "%s", refusal.detail);
-    }
-    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "copy the VM's image", status);
-}
-
-/* A kernel or initrd, under the name that it has. */
-static enum exit_code blob_keep(const struct cli *cli, const char *folder,
-                                const struct image_blob *blob, const struct image_work *work)
-{
-    char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(cli, work->folder, hex_digest(&blob->digest).text, path);
-    int fd;
-
-    if (exit_code != EXIT_DONE || blob->size == 0) {
-        return exit_code;
-    }
-    fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        return report_errno(cli, "write", path);
-    }
-    exit_code = blob_fetch(cli, folder, blob, fd);
-    if (exit_code == EXIT_DONE && (fchmod(fd, IMAGE_BLOB_MODE) != 0 || fsync(fd) != 0)) {
-        exit_code = report_errno(cli, "write", path);
-    }
-    (void)close(fd);
-    return exit_code;
-}
-
-enum exit_code backup_take_image(const struct cli *cli, const struct owned_vm *vm,
-                                 struct image_work *work, int *ret_base_fd)
-{
-    const struct image_manifest *manifest = &vm->request.manifest;
-    const char *folder = image_folder_of_vm(cli, vm);
-    enum exit_code exit_code;
-
-    if (!folder) {
-        return report(cli, EXIT_NOT_FOUND, image_hint, "the VM's image lies on a server: %s",
-                      vm->request.image_location);
-    }
-    if (image_work_scratch(work, ret_base_fd) != STATUS_OK) {
-        return report_errno(cli, "write", work->folder);
-    }
-    note(cli, "verifying the image of %s ...", vm->name);
-    exit_code = blob_keep(cli, folder, &manifest->kernel, work);
-    if (exit_code == EXIT_DONE) {
-        exit_code = blob_keep(cli, folder, &manifest->initrd, work);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_profile_keep(cli, folder, work);
-    }
-    return exit_code == EXIT_DONE ? blob_fetch(cli, folder, &manifest->disk, *ret_base_fd)
-                                  : exit_code;
-}
-
-/* --- the disk --- */
-
 struct disk_sealing {
-    int base_fd; /* the caller's */
+    const struct backup_source *source;
+    uint64_t size; /* bytes, as the guest sees it */
     int store_fds[STORE_FILE_COUNT], target_fd;
     int write_error; /* an errno; 0: none */
     struct store *store;
@@ -202,7 +97,7 @@ static enum status base_read(void *argument, uint64_t offset, uint8_t ret_data[Q
 {
     const struct disk_sealing *sealing = argument;
 
-    return sparse_read(sealing->base_fd, offset, ret_data, QCOW2_CLUSTER_SIZE);
+    return sparse_read(sealing->source->base_fd, offset, ret_data, QCOW2_CLUSTER_SIZE);
 }
 
 static enum status target_write(void *argument, uint64_t offset, struct view data)
@@ -222,19 +117,20 @@ static enum status target_write(void *argument, uint64_t offset, struct view dat
     return STATUS_OK;
 }
 
-static enum exit_code copy_open(const struct cli *cli, const struct owned_vm *vm,
-                                const struct export_copy *copy, struct disk_sealing *sealing)
+static enum exit_code copy_open(const struct cli *cli, const struct export_copy *copy,
+                                struct disk_sealing *sealing)
 {
     const char *folder = option_value(cli, "from") ?: copy->folder;
     char name[HEX_SIZE(SHA256_SIZE) + 64], path[IMAGE_PATH_SIZE];
 
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         (void)snprintf(name, sizeof name, "%s" DISK_EXPORT_SUFFIX "/%" PRIu64 ".%s",
-                       hex_digest(&vm->id).text, copy->number, store_file_name((enum store_file)i));
+                       hex_digest(&sealing->source->id).text, copy->number,
+                       store_file_name((enum store_file)i));
         if (path_in(cli, folder, name, path) != EXIT_DONE) {
             return EXIT_USAGE;
         }
-        sealing->store_fds[i] = regular_open(path);
+        sealing->store_fds[i] = file_open_regular(path);
         if (sealing->store_fds[i] < 0) {
             return report(cli, errno == EACCES ? EXIT_DENIED : EXIT_NOT_FOUND,
                           "mount the nodes' folder for exports here, and name it with --from if "
@@ -248,18 +144,16 @@ static enum exit_code copy_open(const struct cli *cli, const struct owned_vm *vm
 
 /* As a start takes it: after a crash the files are ahead of the remembered state. A disk that never
  * ran has no qcow2 yet. */
-static enum status top_open(const struct owned_vm *vm, const struct export_copy *copy,
-                            struct disk_sealing *sealing)
+static enum status top_open(const struct export_copy *copy, struct disk_sealing *sealing)
 {
-    OWN(secret) struct secret disk_key = {0}, layer_key = {0};
+    OWN(secret) struct secret layer_key = {0};
     const struct qcow2_source source = {top_read, sealing, STORE_SIZE_MAX - DISK_IMAGE_OFFSET};
     struct store_config config = {
         .files = {.read = copy_read, .sync = copy_sync, .argument = sealing},
         .remembered = copy->state};
     struct disk_state found;
 
-    TRY(vm_disk_key(vm->secret.key, &vm->id, &disk_key));
-    TRY(disk_layer_key(secret_view(&disk_key), &layer_key));
+    TRY(disk_layer_key(secret_view(&sealing->source->key), &layer_key));
     config.key = secret_view(&layer_key);
     TRY(store_open(&config, &sealing->store, &found, &sealing->refusal));
     return store_state(sealing->store).sequence == 0
@@ -267,47 +161,49 @@ static enum status top_open(const struct owned_vm *vm, const struct export_copy 
                : qcow2_reader_open(&source, (struct view){0}, &sealing->top, &sealing->refusal);
 }
 
-static enum status base_open(const struct owned_vm *vm, struct disk_sealing *sealing)
+static enum status base_open(struct disk_sealing *sealing)
 {
-    OWN(secret) struct secret passphrase = {0};
-    const struct qcow2_source source = {base_read, sealing, vm->request.manifest.disk.size};
+    const struct disk_origin *origin = &sealing->source->origin;
+    const struct qcow2_source source = {base_read, sealing, origin->blob.size};
 
-    TRY(vm_box_open_secret(vm->secret.key, BOX_IMAGE_KEY, &vm->id,
-                           bytes_view(&vm->request.guest->image_key), &passphrase));
-    return qcow2_reader_open(&source, secret_view(&passphrase), &sealing->base, &sealing->refusal);
+    return origin->blob.size == 0 ? STATUS_OK
+                                  : qcow2_reader_open(&source, secret_view(&origin->passphrase),
+                                                      &sealing->base, &sealing->refusal);
 }
 
 /* The disk may have been told to grow and not have grown yet, or have grown while it was copied. */
-static enum status size_find(const struct export_copy *copy, struct disk_sealing *sealing,
-                             uint64_t *ret_size)
+static enum status size_find(const struct export_copy *copy, struct disk_sealing *sealing)
 {
     const uint64_t top_size = sealing->top ? qcow2_reader_disk_size(sealing->top) : 0;
+    const uint64_t size = top_size > copy->size ? top_size : copy->size;
 
-    *ret_size = top_size > copy->size ? top_size : copy->size;
-    if (!disk_size_is_good(*ret_size) || *ret_size > copy->size_max ||
-        *ret_size < qcow2_reader_disk_size(sealing->base)) {
+    if (!disk_size_is_good(size) || size > copy->size_max ||
+        (sealing->base && size < qcow2_reader_disk_size(sealing->base))) {
         return refuse(&sealing->refusal, REFUSAL_MALFORMED,
-                      "%" PRIu64 " bytes are not the size of the VM's disk", *ret_size);
+                      "%" PRIu64 " bytes are not the size of the VM's disk", size);
     }
+    sealing->size = size;
     return STATUS_OK;
 }
 
-static enum status flatten(const struct owned_vm *vm, const struct export_copy *copy,
-                           const struct image_work *work, const struct image_progress *progress,
-                           struct disk_sealing *sealing)
+static enum status flatten(const struct export_copy *copy, const struct image_work *work,
+                           const struct image_progress *progress, struct disk_sealing *sealing)
 {
+    const char *name = sealing->source->disk.name;
     OWN(secret) struct secret passphrase = {0}, entropy = {0};
     struct qcow2_flattening job = {
         .write = target_write, .argument = sealing, .progress = progress};
 
-    TRY(top_open(vm, copy, sealing));
-    TRY(base_open(vm, sealing));
-    TRY(size_find(copy, sealing, &job.disk_size));
-    TRY(vm_image_key(secret_view(&work->key), &passphrase));
+    TRY(top_open(copy, sealing));
+    TRY(base_open(sealing));
+    TRY(size_find(copy, sealing));
+    TRY(*name ? vm_image_disk_key(secret_view(&work->key), name, &passphrase)
+              : vm_image_key(secret_view(&work->key), &passphrase));
     TRY(secret_new(sizeof *job.entropy, &entropy));
     entropy_fill(entropy.data, entropy.size);
     job.top = sealing->top;
     job.base = sealing->base;
+    job.disk_size = sealing->size;
     job.passphrase = secret_view(&passphrase);
     job.entropy = (const struct luks1_entropy *)entropy.data;
     return qcow2_flatten(&job, &sealing->refusal);
@@ -316,8 +212,10 @@ static enum status flatten(const struct owned_vm *vm, const struct export_copy *
 static enum exit_code report_failure(const struct cli *cli, const struct image_work *work,
                                      enum status status, const struct disk_sealing *sealing)
 {
-    static const char what[] = "read the VM's disk";
+    const char *name = sealing->source->disk.name;
+    char what[sizeof "read the VM's disk " + SECOND_DISK_NAME_LENGTH_MAX];
 
+    (void)snprintf(what, sizeof what, "read the VM's disk%s%s", *name ? " " : "", name);
     if (interruption_waits()) {
         return report_interruption(cli);
     }
@@ -335,14 +233,29 @@ static enum exit_code report_failure(const struct cli *cli, const struct image_w
             : "");
 }
 
-enum exit_code backup_seal_disk(const struct cli *cli, const struct owned_vm *vm,
-                                const struct export_copy *copy, int base_fd,
-                                struct image_work *work)
+/* Where the manifest is to name its file. */
+static struct image_blob *manifest_add(struct image_manifest *manifest,
+                                       const struct disk_sealing *sealing)
+{
+    const char *name = sealing->source->disk.name;
+    struct image_disk *disk;
+
+    if (!*name) {
+        return &manifest->disk;
+    }
+    disk = &manifest->second_disks[manifest->second_disk_count++];
+    *disk = (struct image_disk){.size = sealing->size};
+    (void)snprintf(disk->name, sizeof disk->name, "%s", name);
+    return &disk->blob;
+}
+
+enum exit_code backup_seal_disk(const struct cli *cli, const struct backup_source *source,
+                                const struct export_copy *copy, struct image_work *work)
 {
     OWN(disk_sealing)
     struct disk_sealing sealing = {
-        .base_fd = base_fd, .store_fds = {[0 ... STORE_FILE_COUNT - 1] = -1}, .target_fd = -1};
-    const enum exit_code exit_code = copy_open(cli, vm, copy, &sealing);
+        .source = source, .store_fds = {[0 ... STORE_FILE_COUNT - 1] = -1}, .target_fd = -1};
+    const enum exit_code exit_code = copy_open(cli, copy, &sealing);
     struct meter meter;
     enum status status;
 
@@ -353,9 +266,11 @@ enum exit_code backup_seal_disk(const struct cli *cli, const struct owned_vm *vm
     if (sealing.target_fd < 0) {
         return report_errno(cli, "write", work->out);
     }
-    note(cli, "verifying the disk, and encrypting it under a fresh key ...");
-    status = flatten(vm, copy, work, meter_begin(cli, &meter), &sealing);
+    note(cli, "verifying %s, and encrypting it under a fresh key ...",
+         listed_disk_title(&source->disk).text);
+    status = flatten(copy, work, meter_begin(cli, &meter), &sealing);
     meter_end(&meter);
-    return status == STATUS_OK ? image_work_take_disk(cli, work)
-                               : report_failure(cli, work, status, &sealing);
+    return status == STATUS_OK
+               ? image_work_take_disk(cli, work, manifest_add(&work->manifest, &sealing))
+               : report_failure(cli, work, status, &sealing);
 }

@@ -1,7 +1,8 @@
 #include "cli/backup_gap.h"
 
+#include "cli/disk_options.h"
 #include "cli/files.h"
-#include "cli/listed_disk.h"
+#include "cli/name_list.h"
 
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm_box.h"
@@ -10,20 +11,16 @@
 
 static const char file_name[] = "left-out";
 
-static void warn(const struct cli *cli, const char *words, const char *names)
+struct value *backup_gap_value(const struct cli *cli, const Tccp__VmStatus *vm)
 {
-    struct cli telling = *cli;
+    struct value *list = value_list();
 
-    telling.quiet = false;
-    note(&telling, "warning: %s: %s", words, names);
-}
-
-void backup_gap_warn(const struct cli *cli, const Tccp__VmStatus *vm)
-{
-    if (vm->n_second_disks > 0) {
-        warn(cli, "this takes the VM's first disk only, and NOT its second disks",
-             second_disk_names_of(vm).text);
+    for (size_t i = 0; i < vm->n_second_disks; i++) {
+        if (disk_is_left_out(cli, vm->second_disks[i]->name)) {
+            value_add(list, value_string(vm->second_disks[i]->name));
+        }
     }
+    return list;
 }
 
 static enum status names_seal(const struct image_work *work, const char *names,
@@ -41,12 +38,18 @@ enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
                                 const struct image_work *work)
 {
     OWN(bytes) struct bytes box = {0};
+    struct name_list names = {""};
     enum status status;
 
-    if (vm->n_second_disks == 0) {
+    for (size_t i = 0; i < vm->n_second_disks; i++) {
+        if (disk_is_left_out(cli, vm->second_disks[i]->name)) {
+            name_list_add(&names, vm->second_disks[i]->name);
+        }
+    }
+    if (!names.text[0]) {
         return EXIT_DONE;
     }
-    status = names_seal(work, second_disk_names_of(vm).text, &box);
+    status = names_seal(work, names.text, &box);
     return status == STATUS_OK ? image_work_store(cli, work, file_name, bytes_view(&box))
                                : report_status(cli, "seal the names of the second disks", status);
 }
@@ -71,6 +74,7 @@ enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder 
     OWN(bytes) struct bytes box = {0};
     char path[IMAGE_PATH_SIZE];
     struct name_list names;
+    struct cli telling = *cli;
     enum exit_code exit_code = path_in(cli, backup->path, file_name, path);
 
     if (exit_code != EXIT_DONE || !file_exists(path)) {
@@ -85,6 +89,7 @@ enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder 
                       "it only names second disks that the backup lacks: remove it to go on",
                       "cannot trust the backup: %s was changed", path);
     }
-    warn(cli, "the backup lacks the second disks that its VM had", names.text);
+    telling.quiet = false;
+    note(&telling, "warning: the backup lacks the second disks that its VM had: %s", names.text);
     return EXIT_DONE;
 }

@@ -1,16 +1,18 @@
 /*
- * A backup has a VM's first disk only. Who makes one of a VM with second disks is told so, even
- * with -q, and so is who imports it: their names are a box (vm_box.h) in its folder.
+ * The second disks that a backup was made without (--leave-out). Who imports it is told so, even
+ * with -q: their names are a box (vm_box.h) in its folder.
  */
 #ifndef TCCP_CLI_BACKUP_GAP_H
 #define TCCP_CLI_BACKUP_GAP_H
 
 #include "cli/image_work.h"
+#include "cli/value.h"
 
 #include "proto/admin.pb-c.h"
 
-/* These two do nothing for a VM without second disks. work: signed. Failures are reported. */
-void backup_gap_warn(const struct cli *cli, const Tccp__VmStatus *vm);
+/* Their names; the list is the caller's. */
+struct value *backup_gap_value(const struct cli *cli, const Tccp__VmStatus *vm);
+/* Does nothing where none is left out. work: signed. Failures are reported. */
 enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
                                 const struct image_work *work);
 /* Warns of what was stored, if anything was. */

@@ -10,6 +10,7 @@ void disk_key_free(struct disk_key *key)
 {
     secret_free(&key->key);
     bytes_free(&key->deed);
+    bytes_free(&key->origin);
 }
 
 enum status disk_key_make(const struct owned_vm *vm, const char *name, struct disk_key *key)
@@ -33,6 +34,14 @@ enum status disk_key_make(const struct owned_vm *vm, const char *name, struct di
                             &vm->scope, &entropy, &key->deed, &key->id);
     secret_wipe(&entropy, sizeof entropy);
     return status;
+}
+
+enum status disk_key_set_origin(struct disk_key *key, const struct disk_origin *origin)
+{
+    uint8_t nonce[AEAD_NONCE_SIZE];
+
+    entropy_fill(nonce, sizeof nonce);
+    return disk_origin_seal(origin, secret_view(&key->key), &key->id, nonce, &key->origin);
 }
 
 static bool owns(const struct owned_vm *vm, struct view key)
@@ -88,6 +97,7 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
         key->stranger = sha256(deed.owners[1].key);
     }
     memcpy(key->name, deed.name, sizeof key->name);
+    TRY(bytes_copy(protobuf_view(disk->origin), &key->origin));
     return disk_deed_open(&deed, &vm->scope, vm->owner, &key->key, refusal);
 }
 
@@ -99,6 +109,6 @@ enum status disk_key_box(const struct disk_key *key, const struct owned_vm *vm,
 
     entropy_fill(nonce, sizeof nonce);
     TRY(vm_box_key(vm->secret.key, BOX_DISK_KEY, &vm->id, &box_key));
-    return disk_key_box_seal(secret_view(&box_key), &key->id, key->name, secret_view(&key->key),
-                             nonce, ret_box);
+    return disk_key_box_seal(secret_view(&box_key), &key->id, key->name, bytes_view(&key->origin),
+                             secret_view(&key->key), nonce, ret_box);
 }

@@ -4,6 +4,7 @@
 
 #include "cli/vm_owner.h"
 
+#include "lib/protocol/disk_origin.h"
 #include "lib/protocol/second_disk.h"
 
 struct disk_key {
@@ -11,6 +12,7 @@ struct disk_key {
     char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
     struct secret key;
     struct bytes deed;      /* of one that was made here */
+    struct bytes origin;    /* its box; empty: the disk began empty */
     struct digest stranger; /* the key id of an owner who does not own the VM; zeroes: none */
 };
 void disk_key_free(struct disk_key *key);
@@ -20,6 +22,8 @@ DEFINE_OWN_VALUE(disk_key, disk_key_free)
  */
 WARN_UNUSED enum status disk_key_make(const struct owned_vm *vm, const char *name,
                                       struct disk_key *key);
+/* Of one that was just made. */
+WARN_UNUSED enum status disk_key_set_origin(struct disk_key *key, const struct disk_origin *origin);
 /* Of a disk as it was listed, if one of the VM's owners has made it, and the VM's customer owns it:
  * the guest is to write under no key that somebody else has chosen, and no stranger's VM is to get
  * the key. *key as above. */

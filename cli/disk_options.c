@@ -5,6 +5,7 @@
 #include "lib/protocol/disk_state.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 enum exit_code disk_size_read(const struct cli *cli, const char *what, const char *text,
                               uint64_t *ret_size)
@@ -71,4 +72,24 @@ enum exit_code disk_options_read(const struct cli *cli, uint64_t image_size,
                       size_show(image_size).text, size_show(DISK_SIZE_MAX).text);
     }
     return EXIT_DONE;
+}
+
+bool disk_is_left_out(const struct cli *cli, const char *name)
+{
+    const char *word;
+
+    for (size_t i = 0; (word = option_value_at(cli, "leave-out", i)); i++) {
+        if (strcmp(word, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum exit_code report_needs_lasting_disk(const struct cli *cli, const char *name)
+{
+    return report(cli, EXIT_USAGE, LEAVE_OUT_HINT,
+                  "the second disk %s needs a first one that lasts, and %s", name,
+                  option_is_set(cli, "ephemeral") ? "--ephemeral is given"
+                                                  : "the image's disk is not in the folder");
 }

@@ -19,4 +19,12 @@ enum exit_code disk_options_read(const struct cli *cli, uint64_t image_size,
 enum exit_code disk_size_read(const struct cli *cli, const char *what, const char *text,
                               uint64_t *ret_size);
 
+/* clang-format off */
+#define LEAVE_OUT_OPTION {"leave-out", 0, "DISK", "without this second disk; may be repeated"}
+/* clang-format on */
+#define LEAVE_OUT_HINT "--leave-out DISK goes on without a second disk"
+bool disk_is_left_out(const struct cli *cli, const char *name);
+/* The VM is to have this second disk, and a first one that does not last. */
+enum exit_code report_needs_lasting_disk(const struct cli *cli, const char *name);
+
 #endif

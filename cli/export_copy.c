@@ -1,5 +1,6 @@
 #include "cli/export_copy.h"
 
+#include "cli/disk_options.h"
 #include "cli/progress.h"
 #include "cli/vm_snapshot.h"
 
@@ -11,11 +12,11 @@
 #include <stdio.h>
 #include <time.h>
 
-enum { NAME_ENTROPY_SIZE = 4, PAUSE_MS = 150, WAITS_FOR_SIZE = 100 };
+enum { NAME_ENTROPY_SIZE = 4, ATTEMPT_COUNT_MAX = 3, PAUSE_MS = 150, WAITS_FOR_SIZE = 100 };
 
 static const char what[] = "export the VM";
 
-/* --- the snapshot --- */
+/* --- the snapshots --- */
 
 static bool is_of_an_export(const char *name)
 {
@@ -60,86 +61,114 @@ static enum exit_code leftovers_drop(const struct cli *cli, struct cli_session *
     return exit_code;
 }
 
-static enum exit_code snapshot_ask(const struct cli *cli, struct cli_session *session,
-                                   const struct listed_disk *disk, struct export_copy *copy)
+static enum exit_code snapshots_drop(struct cli_session *session,
+                                     const struct export_copies *copies)
 {
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    Tccp__VmSnapshotCreate create = TCCP__VM_SNAPSHOT_CREATE__INIT;
-    uint8_t entropy[NAME_ENTROPY_SIZE];
-    enum exit_code exit_code = leftovers_drop(cli, session, disk);
+    enum exit_code exit_code = EXIT_DONE;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
+        exit_code = snapshot_drop(session, copies->at[i].disk, copies->snapshot);
     }
-    entropy_fill(entropy, sizeof entropy);
-    (void)snprintf(copy->snapshot, sizeof copy->snapshot, EXPORT_SNAPSHOT_PREFIX "%s",
-                   hex_short(VIEW_OF_ARRAY(entropy)).text);
-    create.vm = disk->vm->vm;
-    create.disk = disk->status->id;
-    create.name = copy->snapshot;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
-    request.vm_snapshot_create = &create;
-    exit_code = session_ask(session, SESSION_CHANGE, what, &request, &response);
-    copy->owns_snapshot = session_refusal(session) == REFUSAL_NONE;
     return exit_code;
 }
 
-static enum exit_code snapshot_begin(const struct cli *cli, struct cli_session *session,
-                                     const struct listed_disk *disk, struct export_copy *copy)
+/* A first disk alone is asked for as members of all releases know it. */
+static enum exit_code snapshots_create(struct cli_session *session, struct export_copies *copies)
 {
-    const char *named = option_value(cli, "snapshot");
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotCreate one = TCCP__VM_SNAPSHOT_CREATE__INIT;
+    Tccp__VmSnapshotsCreate all = TCCP__VM_SNAPSHOTS_CREATE__INIT;
+    ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX];
+    uint8_t entropy[NAME_ENTROPY_SIZE];
     enum exit_code exit_code;
 
-    if (named) {
-        (void)snprintf(copy->snapshot, sizeof copy->snapshot, "%s", named);
-        return snapshot_find(disk->status, named) ? EXIT_DONE
-                                                  : report_no_snapshot(cli, disk, named);
+    entropy_fill(entropy, sizeof entropy);
+    (void)snprintf(copies->snapshot, sizeof copies->snapshot, EXPORT_SNAPSHOT_PREFIX "%s",
+                   hex_short(VIEW_OF_ARRAY(entropy)).text);
+    one.vm = all.vm = copies->at[0].disk->vm->vm;
+    one.name = all.name = copies->snapshot;
+    all.second_disks = ids;
+    for (unsigned i = 1; i < copies->count; i++) {
+        ids[all.n_second_disks++] = copies->at[i].disk->status->id;
     }
+    if (copies->count == 1) {
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
+        request.vm_snapshot_create = &one;
+    } else {
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOTS_CREATE;
+        request.vm_snapshots_create = &all;
+    }
+    exit_code = session_ask(session, SESSION_CHANGE, what, &request, &response);
+    copies->owns_snapshots = session_refusal(session) == REFUSAL_NONE;
+    return exit_code;
+}
+
+static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *session,
+                                    struct export_copies *copies)
+{
+    enum exit_code exit_code = EXIT_DONE;
+    enum refusal_code code;
+
     session_keep_refusals(session, true);
-    exit_code = snapshot_ask(cli, session, disk, copy);
+    if (copies->owns_snapshots) {
+        exit_code = snapshots_drop(session, copies);
+    } else {
+        for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
+            exit_code = leftovers_drop(cli, session, copies->at[i].disk);
+        }
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = snapshots_create(session, copies);
+    }
     session_keep_refusals(session, false);
-    if (exit_code == EXIT_DONE || session_refusal(session) == REFUSAL_NONE) {
+    code = session_refusal(session);
+    if (exit_code == EXIT_DONE || code == REFUSAL_NONE) {
         return exit_code;
     }
     return report_refusal_with(
         cli, "take a snapshot for the export", session_refusal_said(session),
-        "--snapshot exports one that the VM has, and takes none: `tccpctl vm "
-        "snapshot list` shows them");
+        copies->count > 1 && (code == REFUSAL_LEVEL || code == REFUSAL_VERSION)
+            ? "second disks in backups need members of this release; " LEAVE_OUT_HINT
+            : "--snapshot exports one that the VM has, and takes none: `tccpctl vm snapshot list` "
+              "shows them");
 }
 
-static enum exit_code report_deleted(const struct cli *cli, const struct export_copy *copy)
+static enum exit_code report_deleted(const struct cli *cli, const struct export_copies *copies)
 {
     return report(cli, EXIT_FAILED, "a later export of the VM does that to an earlier one",
-                  "cannot %s: its snapshot %s was deleted meanwhile", what, copy->snapshot);
+                  "cannot %s: its snapshot %s was deleted meanwhile", what, copies->snapshot);
 }
 
+/* A node cuts the snapshots of one generation off together, and nothing writes to the disks of a
+ * VM that has ended before it gets another. */
 struct awaiting {
     const struct cli *cli;
-    const struct listed_disk *disk;
-    struct export_copy *copy;
+    struct export_copies *copies;
+    uint64_t generation;       /* the VM's, at the last look */
+    uint64_t first_generation; /* at the last one that found none of the snapshots ready */
 };
 
-static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+static enum exit_code look_at_disk(const struct awaiting *awaiting, const Tccp__VmStatus *vm,
+                                   struct export_copy *copy, unsigned *ready_count)
 {
-    const struct awaiting *awaiting = argument;
-    struct export_copy *copy = awaiting->copy;
+    const struct export_copies *copies = awaiting->copies;
     const Tccp__SnapshotStatus *snapshot;
     struct listed_disk disk;
 
-    if (vm_disk_again(awaiting->cli, awaiting->disk, vm, &disk) != EXIT_DONE) {
+    if (vm_disk_again(awaiting->cli, copy->disk, vm, &disk) != EXIT_DONE) {
         return EXIT_FAILED;
     }
-    snapshot = snapshot_find(disk.status, copy->snapshot);
+    snapshot = snapshot_find(disk.status, copies->snapshot);
     if (!snapshot) {
-        return report_deleted(awaiting->cli, copy);
+        return report_deleted(awaiting->cli, copies);
     }
     if (snapshot_is_in(snapshot, "failed")) {
         return report(awaiting->cli, EXIT_FAILED, "the disk is not harmed",
-                      "cannot %s: its snapshot %s has failed: %s", what, copy->snapshot,
-                      snapshot->detail);
+                      "cannot %s: its snapshot %s%s%s has failed: %s", what, copies->snapshot,
+                      *disk.name ? " of the disk " : "", disk.name, snapshot->detail);
     }
-    *ret_is_over = snapshot_is_in(snapshot, "ready");
+    *ready_count += snapshot_is_in(snapshot, "ready");
     copy->number = snapshot->number;
     copy->taken_at_s = snapshot->created_at_s;
     copy->size = snapshot->size;
@@ -147,35 +176,111 @@ static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm
     return EXIT_DONE;
 }
 
-static enum exit_code snapshot_await(const struct cli *cli, struct cli_session *session,
-                                     const struct listed_disk *disk, struct export_copy *copy)
+static enum exit_code look_for_snapshots(void *argument, const Tccp__VmStatus *vm,
+                                         bool *ret_is_over)
 {
-    struct awaiting awaiting = {cli, disk, copy};
+    struct awaiting *awaiting = argument;
+    struct export_copies *copies = awaiting->copies;
+    enum exit_code exit_code = EXIT_DONE;
+    unsigned ready_count = 0;
+
+    for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
+        exit_code = look_at_disk(awaiting, vm, &copies->at[i], &ready_count);
+    }
+    awaiting->generation = vm->generation;
+    if (ready_count == 0) {
+        awaiting->first_generation = vm->generation;
+    }
+    *ret_is_over = ready_count == copies->count;
+    return exit_code;
+}
+
+static enum exit_code snapshots_await(struct cli *cli, struct cli_session *session,
+                                      struct awaiting *awaiting)
+{
     struct vm_subject subject;
     const struct vm_wait wait = {
         .subject = &subject,
         .until = "has the snapshot",
         .hint = "",
-        .look = look_for_snapshot,
-        .argument = &awaiting,
+        .look = look_for_snapshots,
+        .argument = awaiting,
         .takes_end = true,
     };
-    const enum exit_code exit_code = vm_subject_of(cli, what, disk->vm, &subject);
+    const enum exit_code exit_code =
+        vm_subject_of(cli, what, awaiting->copies->at[0].disk->vm, &subject);
 
+    vm_wait_patiently(cli, session);
     return exit_code == EXIT_DONE ? vm_wait(cli, session, &wait) : exit_code;
+}
+
+static enum exit_code snapshots_take(struct cli *cli, struct cli_session *session,
+                                     struct export_copies *copies)
+{
+    struct awaiting awaiting = {cli, copies, .generation = copies->at[0].disk->vm->generation};
+
+    for (unsigned attempt = 0; attempt < ATTEMPT_COUNT_MAX; attempt++) {
+        enum exit_code exit_code = snapshots_ask(cli, session, copies);
+
+        awaiting.first_generation = awaiting.generation;
+        if (exit_code == EXIT_DONE) {
+            exit_code = snapshots_await(cli, session, &awaiting);
+        }
+        if (exit_code != EXIT_DONE || copies->count == 1 ||
+            awaiting.generation == awaiting.first_generation) {
+            return exit_code;
+        }
+        note(cli, "the VM or its agent was stopped or started meanwhile: the snapshots may not be "
+                  "of one instant");
+    }
+    return report(cli, EXIT_FAILED, "try again when it runs or is stopped",
+                  "cannot %s: %d times its snapshots were not of one instant", what,
+                  ATTEMPT_COUNT_MAX);
+}
+
+static enum exit_code snapshots_find(struct cli *cli, struct cli_session *session, const char *name,
+                                     struct export_copies *copies)
+{
+    (void)snprintf(copies->snapshot, sizeof copies->snapshot, "%s", name);
+    if (!snapshot_find(copies->at[0].disk->status, name)) {
+        return report_no_snapshot(cli, copies->at[0].disk, name);
+    }
+    for (unsigned i = 1; i < copies->count; i++) {
+        if (!snapshot_find(copies->at[i].disk->status, name)) {
+            return report(cli, EXIT_NOT_FOUND, "each disk needs one of that name; " LEAVE_OUT_HINT,
+                          "%s has no snapshot %s", listed_disk_title(copies->at[i].disk).text,
+                          name);
+        }
+    }
+    return snapshots_await(cli, session, &(struct awaiting){.cli = cli, .copies = copies});
+}
+
+enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
+                                   struct export_copies *copies)
+{
+    const char *name = option_value(cli, "snapshot");
+    const unsigned timeout_s = cli->timeout_s;
+    enum exit_code exit_code;
+
+    session_restart_timeout(session);
+    session_heed_interruptions(session, true);
+    exit_code =
+        name ? snapshots_find(cli, session, name, copies) : snapshots_take(cli, session, copies);
+    session_heed_interruptions(session, false);
+    cli->timeout_s = timeout_s;
+    return exit_code;
 }
 
 /* --- the files --- */
 
-static enum exit_code files_ask(struct cli_session *session, const struct listed_disk *disk,
-                                const struct export_copy *copy, bool releases,
-                                Tccp__AdminResponse **ret_response)
+static enum exit_code files_ask(struct cli_session *session, const struct export_copy *copy,
+                                bool releases, Tccp__AdminResponse **ret_response)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmExport message = TCCP__VM_EXPORT__INIT;
 
-    message.vm = disk->vm->vm;
-    message.disk = disk->status->id;
+    message.vm = copy->disk->vm->vm;
+    message.disk = copy->disk->status->id;
     message.number = copy->number;
     message.release = releases;
     message.knows_second_disks = true;
@@ -201,15 +306,15 @@ struct copy_sight {
 };
 
 static enum exit_code look_for_files(const struct cli *cli, struct cli_session *session,
-                                     const struct listed_disk *disk, struct export_copy *copy,
+                                     const struct export_copies *copies, struct export_copy *copy,
                                      struct copy_sight *sight)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const enum exit_code exit_code = files_ask(session, disk, copy, false, &response);
+    const enum exit_code exit_code = files_ask(session, copy, false, &response);
     const Tccp__VmExportStatus *status;
 
     if (session_refusal(session) == REFUSAL_NOT_FOUND) {
-        return report_deleted(cli, copy);
+        return report_deleted(cli, copies);
     }
     if (session_refusal(session) != REFUSAL_NONE) {
         return report_refusal(cli, what, session_refusal_said(session));
@@ -232,67 +337,60 @@ static enum exit_code look_for_files(const struct cli *cli, struct cli_session *
     return EXIT_DONE;
 }
 
-static enum exit_code files_await(const struct cli *cli, struct cli_session *session,
-                                  const struct listed_disk *disk, struct export_copy *copy)
+enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
+                               const struct export_copies *copies, struct export_copy *copy)
 {
+    const unsigned timeout_s = cli->timeout_s;
     struct copy_sight sight = {.waits_for = ""};
     enum exit_code exit_code;
 
     note(cli, "waiting until its node has handed out the files ...");
+    session_restart_timeout(session);
+    vm_wait_patiently(cli, session);
+    session_heed_interruptions(session, true);
     session_set_waiting(session, "the node has not handed out the files in time",
                         "try again, with a longer --timeout");
     session_keep_refusals(session, true);
     copy->is_asked_for = true;
-    while ((exit_code = look_for_files(cli, session, disk, copy, &sight)) == EXIT_DONE &&
+    while ((exit_code = look_for_files(cli, session, copies, copy, &sight)) == EXIT_DONE &&
            !copy->folder[0]) {
         (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000L * 1000}, NULL);
     }
     progress_hide(&sight.progress);
     session_keep_refusals(session, false);
     session_set_waiting(session, NULL, NULL);
-    return exit_code;
-}
-
-enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
-                               const struct listed_disk *disk, struct export_copy *copy)
-{
-    const unsigned timeout_s = cli->timeout_s;
-    enum exit_code exit_code;
-
-    session_restart_timeout(session);
-    session_heed_interruptions(session, true);
-    exit_code = snapshot_begin(cli, session, disk, copy);
-    if (exit_code == EXIT_DONE) {
-        vm_wait_patiently(cli, session);
-        exit_code = snapshot_await(cli, session, disk, copy);
-    }
-    if (exit_code == EXIT_DONE) {
-        session_restart_timeout(session);
-        exit_code = files_await(cli, session, disk, copy);
-    }
     session_heed_interruptions(session, false);
     cli->timeout_s = timeout_s;
     return exit_code;
 }
 
-void export_copy_end(const struct cli *cli, struct cli_session *session,
-                     const struct listed_disk *disk, const struct export_copy *copy)
+/* A disk that was detached meanwhile is not found. */
+static bool files_release(struct cli_session *session, const struct export_copy *copy)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    bool is_told;
+
+    return !copy->is_asked_for || files_ask(session, copy, true, &response) == EXIT_DONE ||
+           session_refusal(session) == REFUSAL_NOT_FOUND;
+}
+
+void export_copies_end(const struct cli *cli, struct cli_session *session,
+                       const struct export_copies *copies)
+{
+    bool is_told = true;
 
     session_begin_anew(session);
     session_keep_refusals(session, true);
-    is_told = !copy->is_asked_for || files_ask(session, disk, copy, true, &response) == EXIT_DONE;
+    for (unsigned i = 0; is_told && i < copies->count; i++) {
+        is_told = files_release(session, &copies->at[i]);
+    }
     if (!is_told) {
         note(cli, "warning: the exported files may stay in the node's folder for a day");
     }
-    if (copy->owns_snapshot &&
-        (!is_told || snapshot_drop(session, disk, copy->snapshot) != EXIT_DONE)) {
+    if (copies->owns_snapshots && (!is_told || snapshots_drop(session, copies) != EXIT_DONE)) {
         note(cli,
              "warning: the snapshot %s may be left: the next export deletes it, or `tccpctl vm "
              "snapshot delete`",
-             copy->snapshot);
+             copies->snapshot);
     }
     session_keep_refusals(session, false);
 }

@@ -1,5 +1,5 @@
-/* Has a node put the files of a disk's snapshot into its folder for exports, and takes that back.
- * Failures are reported. */
+/* Has a node put the files of snapshots of a VM's disks into its folder for exports, and takes that
+ * back. Failures are reported. */
 #ifndef TCCP_CLI_EXPORT_COPY_H
 #define TCCP_CLI_EXPORT_COPY_H
 
@@ -12,9 +12,8 @@
 #define EXPORT_SNAPSHOT_PREFIX "tccpctl-export-"
 
 struct export_copy {
-    char snapshot[NAME_LENGTH_MAX + 1];
-    bool owns_snapshot; /* it was asked for here, and may exist */
-    bool is_asked_for;  /* the copy */
+    const struct listed_disk *disk;
+    bool is_asked_for; /* the files */
 
     /* Once the snapshot is ready. */
     uint64_t number, taken_at_s;
@@ -26,12 +25,23 @@ struct export_copy {
     struct launch_policy policy;
 };
 
-/* Of --snapshot, or of one that it takes. *copy: zeroes, and for export_copy_end() in either case.
- */
+/* Begins as zeroes but for the disks, of which the VM's first stands first. */
+struct export_copies {
+    char snapshot[NAME_LENGTH_MAX + 1]; /* of each of them */
+    bool owns_snapshots;                /* they were asked for here, and may exist */
+    unsigned count;
+    struct export_copy at[DISK_SLOT_COUNT];
+};
+
+/* Waits for those of --snapshot, or takes some of one instant. */
+enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
+                                   struct export_copies *copies);
+/* Then for the files of one. */
 enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
-                               const struct listed_disk *disk, struct export_copy *copy);
-/* Has the copy removed, and its own snapshot. Warns where that fails. */
-void export_copy_end(const struct cli *cli, struct cli_session *session,
-                     const struct listed_disk *disk, const struct export_copy *copy);
+                               const struct export_copies *copies, struct export_copy *copy);
+/* After export_copies_begin(), however far they have come: has the files removed, and its own
+ * snapshots. Warns where that fails. */
+void export_copies_end(const struct cli *cli, struct cli_session *session,
+                       const struct export_copies *copies);
 
 #endif

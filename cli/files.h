@@ -42,4 +42,7 @@ void folders_make(const char *path);
 /* "FOLDER/NAME", FOLDER being the one in which `path` lies. */
 void path_beside(const char *path, const char *name, size_t size, char *ret_path);
 
+/* For reading; -1 with errno. A pipe or a device of that name holds nobody up. Reports nothing. */
+int file_open_regular(const char *path);
+
 #endif

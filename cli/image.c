@@ -18,6 +18,7 @@ static const struct column columns[] = {
     {"IMAGE", "image", 0},
     {"DISK", "disk", 0},
     {"DISK SIZE", "disk_size", COLUMN_WIDE | COLUMN_BYTES},
+    {"SECOND DISKS", "second_disks", 0},
     {"KERNEL", "kernel", 0},
     {"INITRD", "initrd", 0},
     {"COMMAND LINE", "command_line", 0},
@@ -46,6 +47,22 @@ static void set_blob(struct value *object, const char *name, const struct image_
     value_set_number(object, key, blob->size);
 }
 
+static struct value *image_disks_value(const struct image_manifest *manifest)
+{
+    struct value *list = value_list();
+
+    for (unsigned i = 0; i < manifest->second_disk_count; i++) {
+        const struct image_disk *disk = &manifest->second_disks[i];
+        struct value *object = value_object();
+
+        value_set_string(object, "name", disk->name);
+        value_set_number(object, "size", disk->size);
+        set_blob(object, "file", &disk->blob);
+        value_add(list, object);
+    }
+    return list;
+}
+
 static struct value *manifest_value(const struct image_manifest *manifest, struct view profile,
                                     const struct digest *image)
 {
@@ -53,6 +70,9 @@ static struct value *manifest_value(const struct image_manifest *manifest, struc
 
     value_set_hex(object, "image", digest_view(image));
     set_blob(object, "disk", &manifest->disk);
+    if (manifest->second_disk_count > 0) {
+        value_set(object, "second_disks", image_disks_value(manifest));
+    }
     set_blob(object, "kernel", &manifest->kernel);
     set_blob(object, "initrd", &manifest->initrd);
     if (manifest->kernel.size) {

@@ -123,6 +123,6 @@ enum exit_code plain_disk_seal(const struct cli *cli, const struct plain_disk *d
                                  meter_begin(cli, &meter), &refusal);
         meter_end(&meter);
     }
-    return status == STATUS_OK ? image_work_take_disk(cli, work)
+    return status == STATUS_OK ? image_work_take_disk(cli, work, &work->manifest.disk)
                                : report_sealing(cli, status, &refusal);
 }

@@ -149,13 +149,14 @@ static enum exit_code blob_check(const struct cli *cli, const struct image_folde
                       "cannot open the image's %s: %s: %s", what, path, strerror(errno));
     }
     status = blob_compare(fd, blob, whole, &refusal);
-    if (status == STATUS_OK && blob == &folder->manifest.disk) {
+    if (status == STATUS_OK && blob != &folder->manifest.kernel &&
+        blob != &folder->manifest.initrd) {
         status = luks_image_inspect(fd, &disk_size, &refusal);
     }
     (void)close(fd);
     if (status == STATUS_REFUSED && refusal.code == REFUSAL_MALFORMED) {
         return report(cli, EXIT_UNTRUSTED, "seal the image again",
-                      "cannot trust the image's disk: %s", refusal.detail);
+                      "cannot trust the image's %s: %s", what, refusal.detail);
     }
     return status == STATUS_OK ? EXIT_DONE : report_either(cli, sentence, status, &refusal);
 }
@@ -222,6 +223,15 @@ static enum exit_code profile_check(const struct cli *cli, const struct image_fo
                         status_text(status));
 }
 
+enum exit_code image_folder_check_disk(const struct cli *cli, const struct image_folder *folder,
+                                       const struct image_disk *disk, bool whole)
+{
+    char what[sizeof "second disk " + SECOND_DISK_NAME_LENGTH_MAX];
+
+    (void)snprintf(what, sizeof what, "second disk %s", disk->name);
+    return blob_check(cli, folder, what, &disk->blob, whole);
+}
+
 enum exit_code image_folder_check_blobs(const struct cli *cli, const struct image_folder *folder,
                                         bool whole)
 {
@@ -233,6 +243,9 @@ enum exit_code image_folder_check_blobs(const struct cli *cli, const struct imag
     }
     if (exit_code == EXIT_DONE) {
         exit_code = blob_check(cli, folder, "initrd", &manifest->initrd, whole);
+    }
+    for (unsigned i = 0; whole && exit_code == EXIT_DONE && i < manifest->second_disk_count; i++) {
+        exit_code = image_folder_check_disk(cli, folder, &manifest->second_disks[i], true);
     }
     return exit_code == EXIT_DONE ? profile_check(cli, folder, whole) : exit_code;
 }

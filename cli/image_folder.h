@@ -3,7 +3,8 @@
  *
  *     manifest        ImageManifest (proto/vm.proto), the exact bytes that are signed
  *     manifest.sig    the customer's signature
- *     HEX             blobs, named by their SHA-256: disk, kernel, initrd, kernel profile
+ *     HEX             blobs, named by their SHA-256: disk, kernel, initrd, kernel profile,
+ *                     and a backup's second disks
  *     settings        of a backup only (lib/protocol/backup_settings.h)
  *     left-out        of a backup that lacks second disks (cli/backup_gap.h)
  *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
@@ -48,9 +49,13 @@ enum exit_code image_folder_check_signature(const struct cli *cli,
                                             const struct digest *perimeter_id,
                                             const struct public_key *cust_sign);
 /* image-digest unless all blobs are there as the manifest says; the disk must be encrypted. Without
- * `whole` sizes only, which takes no time, and a kernel profile may be missing. */
+ * `whole` sizes only, which takes no time; a kernel profile may be missing, and second disks are
+ * left to who needs them. */
 enum exit_code image_folder_check_blobs(const struct cli *cli, const struct image_folder *folder,
                                         bool whole);
+/* The same of one of its second disks. */
+enum exit_code image_folder_check_disk(const struct cli *cli, const struct image_folder *folder,
+                                       const struct image_disk *disk, bool whole);
 
 /* The file of kernel profiles with that SHA-256, from a folder of blobs. STATUS_NOT_FOUND;
  * STATUS_UNTRUSTED where something else has its name. Reports nothing. */

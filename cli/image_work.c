@@ -191,14 +191,14 @@ static enum exit_code sealed_hash(const struct cli *cli, const char *path,
     return exit_code;
 }
 
-enum exit_code image_work_take_disk(const struct cli *cli, struct image_work *work)
+enum exit_code image_work_take_disk(const struct cli *cli, const struct image_work *work,
+                                    struct image_blob *ret_blob)
 {
-    struct image_blob *disk = &work->manifest.disk;
     char target[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = sealed_hash(cli, work->disk_path, disk);
+    enum exit_code exit_code = sealed_hash(cli, work->disk_path, ret_blob);
 
     if (exit_code == EXIT_DONE) {
-        exit_code = path_in(cli, work->folder, hex_digest(&disk->digest).text, target);
+        exit_code = path_in(cli, work->folder, hex_digest(&ret_blob->digest).text, target);
     }
     if (exit_code == EXIT_DONE &&
         (chmod(work->disk_path, IMAGE_BLOB_MODE) != 0 || rename(work->disk_path, target) != 0)) {

@@ -34,8 +34,9 @@ enum exit_code image_work_store(const struct cli *cli, const struct image_work *
 /* A kernel or initrd, which travels as it is. */
 enum exit_code image_work_store_blob(const struct cli *cli, const struct image_work *work,
                                      struct view content, struct image_blob *ret_blob);
-/* The file at disk_path is whole: it becomes durable, and the manifest's disk. */
-enum exit_code image_work_take_disk(const struct cli *cli, struct image_work *work);
+/* The file at disk_path is whole: it becomes durable, and a blob for the manifest. */
+enum exit_code image_work_take_disk(const struct cli *cli, const struct image_work *work,
+                                    struct image_blob *ret_blob);
 enum exit_code image_work_sign(const struct cli *cli, struct image_work *work,
                                const struct private_key *key, const struct digest *perimeter_id);
 /* Writes the key, and gives the folder its name. */

@@ -9,6 +9,7 @@ cli_libcli_a_SOURCES = \
 	%D%/backup_disk.c %D%/backup_disk.h \
 	%D%/cli.h \
 	%D%/backup_gap.c %D%/backup_gap.h \
+	%D%/backup_source.c %D%/backup_source.h \
 	%D%/certificate_files.c %D%/certificate_files.h \
 	%D%/cluster.c \
 	%D%/commands.c %D%/commands.h \
@@ -43,6 +44,7 @@ cli_libcli_a_SOURCES = \
 	%D%/image_unpack.c %D%/image_unpack.h \
 	%D%/image_work.c %D%/image_work.h \
 	%D%/last_lines.c %D%/last_lines.h \
+	%D%/launch_disks.c %D%/launch_disks.h \
 	%D%/launch_record.c %D%/launch_record.h \
 	%D%/ledger.c %D%/ledger.h \
 	%D%/listed_disk.c %D%/listed_disk.h \

@@ -2,19 +2,20 @@
 #include "cli/backup_disk.h"
 #include "cli/backup_gap.h"
 #include "cli/commands.h"
+#include "cli/disk_options.h"
 #include "cli/output.h"
 #include "cli/vm_launch.h"
 
 #include "lib/crypto/entropy.h"
 
-#include <unistd.h>
+#include <string.h>
 
 static const char what[] = "export the VM";
 
 struct vm_backup {
     struct cli_session *session;
     struct owned_vm vm;
-    struct listed_disk first;
+    struct backup_sources sources;
     struct backup_settings settings;
     struct value *made; /* once it is */
 };
@@ -22,6 +23,7 @@ struct vm_backup {
 static void vm_backup_free(struct vm_backup *backup)
 {
     value_free(backup->made);
+    backup_sources_free(&backup->sources);
     owned_vm_free(&backup->vm);
     if (backup->session) {
         cli_session_close(backup->session);
@@ -59,11 +61,10 @@ static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backu
         exit_code = vm_owner_open(cli, backup->session, argument_at(cli, 0), &backup->vm);
     }
     if (exit_code == EXIT_DONE) {
-        backup->first = listed_disk_first(backup->vm.status);
         exit_code = vm_lasting_check(cli, what, backup->vm.status);
     }
     if (exit_code == EXIT_DONE) {
-        backup_gap_warn(cli, backup->vm.status);
+        exit_code = backup_sources_open(cli, backup->session, &backup->vm, &backup->sources);
     }
     return exit_code == EXIT_DONE ? settings_take(cli, backup) : exit_code;
 }
@@ -85,42 +86,56 @@ static enum exit_code settings_store(const struct cli *cli, const struct vm_back
 static struct value *backup_value(const struct cli *cli, const struct vm_backup *backup,
                                   const struct export_copy *copy, const struct image_work *work)
 {
-    struct value *object = value_object();
+    struct value *object = value_object(), *second_disks = value_list();
+    uint64_t file_size = work->manifest.disk.size;
 
+    for (unsigned i = 0; i < work->manifest.second_disk_count; i++) {
+        value_add(second_disks, value_string(work->manifest.second_disks[i].name));
+        file_size += work->manifest.second_disks[i].blob.size;
+    }
     value_set_string(object, "folder", work->out);
     value_set_hex(object, "image", digest_view(&work->image));
     value_set_string(object, "name", backup->vm.name);
     value_set_hex(object, "vm", digest_view(&backup->vm.id));
     value_set_string(object, "snapshot", option_value(cli, "snapshot"));
     value_set_time(object, "taken_at", copy->taken_at_s);
-    value_set_number(object, "file_size", work->manifest.disk.size);
+    value_set_number(object, "file_size", file_size);
     value_set_string(object, "key_file", work->key_path);
-    value_set(object, "left_out", second_disks_value(backup->vm.status));
+    value_set(object, "second_disks", second_disks);
+    value_set(object, "left_out", backup_gap_value(cli, backup->vm.status));
     return object;
 }
 
+static enum exit_code disks_write(struct cli *cli, struct vm_backup *backup,
+                                  struct export_copies *copies, struct image_work *work)
+{
+    enum exit_code exit_code = backup_sources_fetch(cli, &backup->vm, &backup->sources, work);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = export_copies_begin(cli, backup->session, copies);
+    }
+    for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
+        exit_code = export_copy_get(cli, backup->session, copies, &copies->at[i]);
+        if (exit_code == EXIT_DONE) {
+            exit_code = backup_seal_disk(cli, &backup->sources.at[i], &copies->at[i], work);
+        }
+    }
+    backup->settings.policy = copies->at[0].policy;
+    return exit_code;
+}
+
 static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, const char *folder,
-                                   struct export_copy *copy)
+                                   struct export_copies *copies)
 {
     OWN(image_work) struct image_work work = {.manifest = backup->vm.request.manifest};
     const struct digest perimeter_id = session_trust(backup->session)->root.id;
     enum exit_code exit_code = image_work_begin(cli, what, folder, &work);
-    int base_fd = -1;
 
     work.manifest.vcpu_count = backup->vm.status->vcpu_count;
     work.manifest.memory_size = backup->vm.status->memory_size;
+    work.manifest.second_disk_count = 0;
     if (exit_code == EXIT_DONE) {
-        exit_code = backup_take_image(cli, &backup->vm, &work, &base_fd);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = export_copy_get(cli, backup->session, &backup->first, copy);
-    }
-    if (exit_code == EXIT_DONE) {
-        backup->settings.policy = copy->policy;
-        exit_code = backup_seal_disk(cli, &backup->vm, copy, base_fd, &work);
-    }
-    if (base_fd >= 0) {
-        (void)close(base_fd);
+        exit_code = disks_write(cli, backup, copies, &work);
     }
     if (exit_code == EXIT_DONE) {
         exit_code =
@@ -136,18 +151,22 @@ static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, co
         exit_code = image_work_end(cli, &work);
     }
     if (exit_code == EXIT_DONE) {
-        backup->made = backup_value(cli, backup, copy, &work);
+        backup->made = backup_value(cli, backup, &copies->at[0], &work);
     }
     return exit_code;
 }
 
 static enum exit_code backup_make(struct cli *cli, struct vm_backup *backup, const char *folder)
 {
-    struct export_copy copy = {.snapshot = ""};
+    struct export_copies copies = {.count = backup->sources.count};
     const sigset_t before = interruptions_hold();
-    const enum exit_code exit_code = backup_write(cli, backup, folder, &copy);
+    enum exit_code exit_code;
 
-    export_copy_end(cli, backup->session, &backup->first, &copy);
+    for (unsigned i = 0; i < copies.count; i++) {
+        copies.at[i].disk = &backup->sources.at[i].disk;
+    }
+    exit_code = backup_write(cli, backup, folder, &copies);
+    export_copies_end(cli, backup->session, &copies);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     return exit_code;
 }
@@ -165,6 +184,7 @@ static enum exit_code vm_export(struct cli *cli)
         {"TAKEN", "taken_at", 0},
         {"FILE SIZE", "file_size", COLUMN_BYTES},
         {"KEY", "key_file", 0},
+        {"SECOND DISKS", "second_disks", 0},
         {"LEFT OUT", "left_out", 0},
         {NULL, NULL, 0},
     };
@@ -198,6 +218,19 @@ static enum exit_code name_give(struct cli *cli, const char *name)
     return typed_check(cli, "NEW-NAME", TYPED_NAME, name);
 }
 
+/* What the export has left out, the backup does not have. */
+static void leave_out_forget(struct cli *cli)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < cli->option_count; i++) {
+        if (strcmp(cli->options[i].spec->name, "leave-out") != 0) {
+            cli->options[kept++] = cli->options[i];
+        }
+    }
+    cli->option_count = kept;
+}
+
 static enum exit_code vm_copy(struct cli *cli)
 {
     /* What the options are tried on: the VM's own comes with its files. */
@@ -208,6 +241,9 @@ static enum exit_code vm_copy(struct cli *cli)
 
     if (exit_code == EXIT_DONE) {
         exit_code = backup_open(cli, &backup);
+    }
+    if (exit_code == EXIT_DONE && backup.sources.count > 1 && option_is_set(cli, "ephemeral")) {
+        exit_code = report_needs_lasting_disk(cli, backup.sources.at[1].disk.name);
     }
     if (exit_code == EXIT_DONE) {
         /* A snapshot may be smaller than the disk is now, and never than its image. */
@@ -226,20 +262,21 @@ static enum exit_code vm_copy(struct cli *cli)
          "goes on from there",
          folder, name);
     cli->arguments[0] = folder;
+    leave_out_forget(cli);
     session_restart_timeout(backup.session);
     return vm_launch_backup(cli, backup.session);
 }
 
 /* clang-format off */
 #define EXPORT_OPTIONS \
-    {"snapshot", 0, "SNAPSHOT", "this one of the VM's; without it one is taken, and deleted again"}, \
+    {"snapshot", 0, "SNAPSHOT", "this one of each disk; without it some are taken, and deleted again"}, \
     {"from", 0, "DIR", "the nodes' folder for exports, as this machine has it (as they have it)"}, \
     {"image", 0, "DIR", "the files of the VM's image (at the location of its launch)"}, \
     {"key-file", 0, "FILE", "where the backup's key goes (vm.key in its folder)"}
 #define NO_NETWORK_OPTION {"no-network", 0, NULL, "no card, whatever the exported VM had"}
 /* clang-format on */
 
-OPTIONS(vm_export_options) = {EXPORT_OPTIONS, OPTIONS_END};
+OPTIONS(vm_export_options) = {EXPORT_OPTIONS, LEAVE_OUT_OPTION, OPTIONS_END};
 OPTIONS(vm_import_options) = {
     NAME_OPTION, LAUNCH_OPTIONS, NO_NETWORK_OPTION, AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
 };
@@ -252,26 +289,26 @@ OPTIONS(vm_copy_options) = {
 };
 
 const struct cli_command vm_backup_commands[] = {
-    {"vm", "export", "NAME|ID DIR", 2, 2,
-     "make a backup of a VM: its first disk, as a sealed image",
-     "The guest goes on; the backup has what a power cut would leave. Its node puts a snapshot's\n"
-     "files into its export-directory, which this machine has to reach, as it has to reach the\n"
-     "VM's image. They are verified, and sealed into the new folder DIR under a fresh key;\n"
-     "nothing is written in the clear. DIR needs neither the VM nor its image afterwards. Only\n"
-     "owners may ask. Ends with 3 where the files are older, newer or changed, and with 6 after\n"
-     "--timeout (10m after the last progress) for the snapshot or for its files. Second disks are\n"
-     "NOT in it: a warning names them, also with -q, and so does each import.",
+    {"vm", "export", "NAME|ID DIR", 2, 2, "make a backup of a VM: all its disks, as a sealed image",
+     "The guest goes on; the backup has what a power cut would leave, of all disks at one "
+     "instant.\n"
+     "Its node puts the files of snapshots into its export-directory, which this machine has to\n"
+     "reach, as it has to reach the VM's image. They are verified, and sealed into the new folder\n"
+     "DIR under a fresh key; nothing is written in the clear. DIR needs neither the VM nor its\n"
+     "image afterwards. Only owners may ask. Ends with 3 where the files are older, newer or\n"
+     "changed, and with 6 after --timeout (10m after the last progress) for a snapshot or its "
+     "files.",
      vm_export_options, vm_export},
     {"vm", "import", "DIR", 1, 1, "launch a new VM from a backup",
      "As `vm launch`, but with the policy, networks and firewall of the exported VM. --policy,\n"
      "--network and --allow take their places; the other options of a policy change it. The new\n"
      "VM has its own key, addresses and SSH host key, and neither the user data nor the second\n"
-     "key of the old one. DIR is its image, and has to stay where nodes reach it.",
+     "key of the old one. It gets new second disks with the names and contents of the backup's.\n"
+     "DIR is its image, and has to stay where nodes reach it for as long as any of its disks does.",
      vm_import_options, vm_import},
-    {"vm", "copy", "NAME|ID NEW-NAME", 2, 2,
-     "launch a copy of a VM, with what its first disk holds",
+    {"vm", "copy", "NAME|ID NEW-NAME", 2, 2, "launch a copy of a VM, with what its disks hold",
      "`vm export` into the folder NEW-NAME, then `vm import` of it, with the options of both. The\n"
-     "folder is the copy's image, and has to stay. The copy has no second disks.",
+     "folder is the copy's image, and has to stay.",
      vm_copy_options, vm_copy},
     {0},
 };

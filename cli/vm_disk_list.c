@@ -60,6 +60,7 @@ static struct value *disk_value(const struct listed_disk *disk)
     value_set(object, "size", size_value(disk->size));
     value_set(object, "guest_size", size_value(status->guest_size));
     value_set_bool(object, "lasts", !is_first || disk->vm->disk_lasts);
+    value_set_bool(object, "from_backup", status->has_origin);
     value_set_string(object, "place", !is_described ? NULL : status->shared ? "shared" : "local");
     value_set(object, "storage", text_value(status->storage));
     value_set(object, "node", text_value(status->node));
@@ -81,6 +82,7 @@ static struct value *disk_value(const struct listed_disk *disk)
     {"SNAPSHOTS", "snapshot_count", 0}, \
     {"DETAIL", "detail", 0}, \
     {"GUEST SEES", "guest_size", COLUMN_WIDE | COLUMN_BYTES}, \
+    {"FROM BACKUP", "from_backup", COLUMN_WIDE}, \
     {"STORAGE", "storage", COLUMN_WIDE}, \
     {"NODE", "node", COLUMN_WIDE}, \
     {"WRITER", "writer", COLUMN_WIDE}, \

@@ -7,10 +7,10 @@
 
 #include "cli/backup_gap.h"
 #include "cli/commands.h"
-#include "cli/disk_options.h"
 #include "cli/files.h"
 #include "cli/guest_options.h"
 #include "cli/image_folder.h"
+#include "cli/launch_disks.h"
 #include "cli/output.h"
 #include "cli/perimeter.h"
 #include "cli/policy_options.h"
@@ -164,7 +164,8 @@ static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_l
     if (exit_code == EXIT_DONE) {
         exit_code = disk_options_read(cli, image_folder_disk_size(&launch->image), &launch->disk);
     }
-    return exit_code;
+    return exit_code == EXIT_DONE ? launch_disks_check(cli, &launch->image, launch->disk.lasts)
+                                  : exit_code;
 }
 
 /* --- the perimeter in force, verified against the pinned id --- */
@@ -373,16 +374,30 @@ static enum exit_code record_begin(const struct cli *cli, struct vm_launch *laun
     return exit_code == EXIT_DONE ? record_keep(cli, launch) : exit_code;
 }
 
+/* *message points into *disks, which begins as zeroes. */
+static enum exit_code message_make(const struct cli *cli, const struct vm_launch *launch,
+                                   struct launch_disks *disks, Tccp__VmLaunch *message)
+{
+    tccp__vm_launch__init(message);
+    message->request = protobuf_data(bytes_view(&launch->record.request));
+    message->node = protobuf_string(option_value(cli, "node") ?: "");
+    return launch->image.manifest.second_disk_count == 0
+               ? EXIT_DONE
+               : launch_disks_make(cli, launch->session, &launch->record,
+                                   secret_view(&launch->image_key), disks, message);
+}
+
 static enum exit_code send(const struct cli *cli, struct vm_launch *launch,
                            Tccp__AdminResponse **ret_response)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    Tccp__VmLaunch message = TCCP__VM_LAUNCH__INIT;
-    const char *node = option_value(cli, "node");
-    enum exit_code exit_code;
+    OWN(launch_disks) struct launch_disks disks = {0};
+    Tccp__VmLaunch message;
+    enum exit_code exit_code = message_make(cli, launch, &disks, &message);
 
-    message.request = protobuf_data(bytes_view(&launch->record.request));
-    message.node = protobuf_string(node ? node : "");
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH;
     request.vm_launch = &message;
     exit_code =
@@ -432,6 +447,11 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
         return report_refusal_with(cli, "launch the VM", refusal,
                                    "a policy on health needs members and nodes of this release: "
                                    "ask the operator");
+    }
+    if (launch->image.manifest.second_disk_count > 0 && is_for_age(refusal->code)) {
+        return report_refusal_with(cli, "launch the VM", refusal,
+                                   "a backup with second disks needs members and nodes of this "
+                                   "release: ask the operator");
     }
     if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
         return report_refusal(cli, "launch the VM", refusal);
@@ -536,7 +556,8 @@ static enum exit_code dry_run(const struct cli *cli, struct vm_launch *launch)
     static const char what[] = "try the launch";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    Tccp__VmLaunch message = TCCP__VM_LAUNCH__INIT;
+    OWN(launch_disks) struct launch_disks disks = {0};
+    Tccp__VmLaunch message;
     enum exit_code exit_code = name_check(cli, launch);
     enum status status;
 
@@ -547,8 +568,10 @@ static enum exit_code dry_run(const struct cli *cli, struct vm_launch *launch)
     if (status != STATUS_OK) {
         return report_status(cli, "seal the ticket", status);
     }
-    message.request = protobuf_data(bytes_view(&launch->record.request));
-    message.node = protobuf_string(option_value(cli, "node") ?: "");
+    exit_code = message_make(cli, launch, &disks, &message);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH_CHECK;
     request.vm_launch_check = &message;
     exit_code = session_ask(launch->session, SESSION_READ, what, &request, &response);

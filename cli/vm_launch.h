@@ -2,6 +2,7 @@
 #ifndef TCCP_CLI_VM_LAUNCH_H
 #define TCCP_CLI_VM_LAUNCH_H
 
+#include "cli/disk_options.h"
 #include "cli/vm.h"
 
 #include "lib/protocol/backup_settings.h"
@@ -28,6 +29,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"second-key", 0, "FILE", "the public key of a user who can do with it all that you can"}, \
     {"disk-size", 0, "SIZE", "of its disk, as in 20G; no less than the image's (the image's)"}, \
     {"ephemeral", 0, NULL, "its disk does not last: each start begins from the image"}, \
+    LEAVE_OUT_OPTION, \
     {"node", 0, "NODE", "on this node; without it the coordinator picks one"}, \
     {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"}, \
     {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; or secure-boot, hardware-tpm, memory-isolation; may be repeated"}, \

@@ -11,29 +11,37 @@ void owned_vm_free(struct owned_vm *owned)
     admin_response_cleanup(&owned->response);
 }
 
-enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
-                          struct owned_vm *owned, struct refusal *refusal)
+enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *owned,
+                            struct refusal *refusal)
 {
     const struct cluster_trust *trust = session_trust(session);
-    struct launch_request *request = &owned->request;
-    struct digest customer;
+    const struct launch_request *request = &owned->request;
 
-    if (!trust || vm->request.len == 0) {
-        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of %s may", vm->name);
-    }
-    owned->scope = (struct scope){trust->root.id, trust->endorsement.epoch};
-    owned->owner = session_identity(session)->key;
-    owned->status = vm;
-    owned->name = request->name;
-    TRY(digest_of_view(protobuf_view(vm->vm), &owned->id));
-    TRY(launch_request_parse(protobuf_view(vm->request), request, refusal));
     if (!request->guest) {
         return refuse(refusal, REFUSAL_MALFORMED, "its launch request names no owners");
     }
+    owned->scope = (struct scope){trust->root.id, trust->endorsement.epoch};
+    owned->owner = session_identity(session)->key;
+    owned->name = request->name;
     TRY(guest_setup_open(request->guest, &owned->scope, &owned->id, owned->owner, &owned->secret,
                          refusal));
-    TRY(launch_request_authenticate(request, &owned->scope, &owned->id, owned->secret.nonce,
-                                    refusal));
+    return launch_request_authenticate(request, &owned->scope, &owned->id, owned->secret.nonce,
+                                       refusal);
+}
+
+enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
+                          struct owned_vm *owned, struct refusal *refusal)
+{
+    struct launch_request *request = &owned->request;
+    struct digest customer;
+
+    if (!session_trust(session) || vm->request.len == 0) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of %s may", vm->name);
+    }
+    owned->status = vm;
+    TRY(digest_of_view(protobuf_view(vm->vm), &owned->id));
+    TRY(launch_request_parse(protobuf_view(vm->request), request, refusal));
+    TRY(owned_vm_unlock(session, owned, refusal));
     customer = sha256(bytes_view(&request->guest->owners[0].key));
     if (strcmp(request->name, vm->name) != 0 ||
         !view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
@@ -81,14 +89,15 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
     return EXIT_DONE;
 }
 
-const char *image_folder_of_vm(const struct cli *cli, const struct owned_vm *vm)
+const char *location_folder(const char *location)
 {
     static const char scheme[] = "file://";
-    const char *location = vm->request.image_location;
 
-    if (option_is_set(cli, "image")) {
-        return option_value(cli, "image");
-    }
     location += view_begins_with(view_string(location), scheme) ? strlen(scheme) : 0;
     return location[0] == '/' ? location : NULL;
+}
+
+const char *image_folder_of_vm(const struct cli *cli, const struct owned_vm *vm)
+{
+    return option_value(cli, "image") ?: location_folder(vm->request.image_location);
 }

@@ -26,7 +26,12 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
 /* The same of a VM that was listed whole. Reports nothing. */
 WARN_UNUSED enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
                                       struct owned_vm *owned, struct refusal *refusal);
+/* Of one that has only its id and its request, not yet authenticated. Reports nothing. */
+WARN_UNUSED enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *owned,
+                                        struct refusal *refusal);
 
+/* The folder that an image's location names; NULL where that is a server. */
+const char *location_folder(const char *location);
 /* Where its image's files are on this machine: --image, or the location of its launch. NULL where
  * that is a server. */
 const char *image_folder_of_vm(const struct cli *cli, const struct owned_vm *vm);

@@ -209,6 +209,7 @@ enum exit_code vm_disk_attach(struct cli *cli)
     }
     attachment.size = disk->size;
     attach.disk = disk->id;
+    attach.knows_origins = true;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_ATTACH;
     request.vm_disk_attach = &attach;
     return attachment_ask(&attachment, &request, &attach.vm, &attach.key_box);

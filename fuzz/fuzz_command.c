@@ -19,10 +19,14 @@ static void add_snapshots(struct fixture *fixture, unsigned vm, enum command_kin
     fixture_must(fixture, fixture_snapshot_command(fixture, last, vm, 0, name));
 }
 
-/* Of a VM that runs: 1 is open, 2 is being attached, 3 is detached, 4 is removed. */
+/* Of a VM that runs: 1 is open, 2 is being attached, 3 is detached, 4 is removed, 5 is of a backup.
+ */
 static void add_second_disks(struct fixture *fixture, unsigned vm)
 {
-    fixture_must(fixture, fixture_lasting_launch(fixture, vm, 0));
+    struct command launch = fixture_lasting_launch(fixture, vm, 0);
+
+    (void)fixture_add_to_launch(&launch, 5);
+    fixture_must(fixture, launch);
     fixture_bring_up(fixture, vm);
     for (unsigned disk = 1; disk <= 4; disk++) {
         fixture_must(fixture, fixture_disk_command(fixture, COMMAND_DISK_ADDED, vm, 0, disk));

@@ -307,6 +307,11 @@ FUZZ_TARGETS += fuzz/fuzz_health
 fuzz_fuzz_health_SOURCES = fuzz/fuzz_health.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
 fuzz_fuzz_health_LDADD = $(LINK_PROTOCOL)
 fuzz_fuzz_health_LDFLAGS = $(FUZZ_LDFLAGS)
+FUZZ_TARGETS += fuzz/fuzz_disk_origin
+fuzz_fuzz_disk_origin_SOURCES = fuzz/fuzz_disk_origin.c $(FUZZ_DRIVER)
+fuzz_fuzz_disk_origin_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_disk_origin_LDFLAGS = $(FUZZ_LDFLAGS)
+
 FUZZ_TARGETS += fuzz/fuzz_disk_deed
 fuzz_fuzz_disk_deed_SOURCES = fuzz/fuzz_disk_deed.c $(FUZZ_DRIVER)
 fuzz_fuzz_disk_deed_LDADD = $(LINK_PROTOCOL)

@@ -79,7 +79,7 @@ static enum status cluster_show(struct flat_image *image, uint64_t cluster, bool
     if (job->top) {
         TRY(qcow2_reader_read(job->top, cluster, image->data, &content, image->refusal));
     }
-    if (content == QCOW2_ABSENT) {
+    if (content == QCOW2_ABSENT && job->base) {
         TRY(qcow2_reader_read(job->base, cluster, image->data, &content, image->refusal));
     }
     *ret_has_data =
@@ -153,7 +153,7 @@ static enum status refcounts_write(struct flat_image *image)
 static bool has_span(const struct qcow2_flattening *job, uint64_t span)
 {
     return (job->top && qcow2_reader_has_span(job->top, span)) ||
-           qcow2_reader_has_span(job->base, span);
+           (job->base && qcow2_reader_has_span(job->base, span));
 }
 
 enum status qcow2_flatten(const struct qcow2_flattening *job, struct refusal *ret_refusal)
@@ -162,7 +162,7 @@ enum status qcow2_flatten(const struct qcow2_flattening *job, struct refusal *re
     const uint64_t span_count = qcow2_span_count(job->disk_size);
     uint64_t done = 0, total = 0;
 
-    ASSERT(qcow2_reader_disk_size(job->base) <= job->disk_size);
+    ASSERT(!job->base || qcow2_reader_disk_size(job->base) <= job->disk_size);
     ASSERT(!job->top || qcow2_reader_disk_size(job->top) <= job->disk_size);
     if (!image) {
         return STATUS_NO_MEMORY;

@@ -9,7 +9,7 @@
 #include "lib/image/qcow2_reader.h"
 
 struct qcow2_flattening {
-    struct qcow2_reader *top, *base; /* top may be NULL */
+    struct qcow2_reader *top, *base; /* either may be NULL */
     /* Of the new image; these three as for qcow2_format(). The disk is no smaller than theirs. */
     uint64_t disk_size;
     struct view passphrase;

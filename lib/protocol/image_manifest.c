@@ -18,10 +18,32 @@ static Tccp__Blob *blob_message(const struct image_blob *blob, Tccp__Blob *messa
     return blob->size > 0 ? message : NULL;
 }
 
+struct disks_message {
+    Tccp__ImageDisk disks[SECOND_DISK_COUNT_MAX], *list[SECOND_DISK_COUNT_MAX];
+    Tccp__Blob blobs[SECOND_DISK_COUNT_MAX];
+};
+
+static Tccp__ImageDisk **disks_message(const struct image_manifest *manifest,
+                                       struct disks_message *room)
+{
+    ASSERT(manifest->second_disk_count <= SECOND_DISK_COUNT_MAX);
+    for (unsigned i = 0; i < manifest->second_disk_count; i++) {
+        const struct image_disk *disk = &manifest->second_disks[i];
+        Tccp__ImageDisk *message = room->list[i] = &room->disks[i];
+
+        tccp__image_disk__init(message);
+        message->name = message_string(disk->name);
+        message->blob = blob_message(&disk->blob, &room->blobs[i]);
+        message->size = disk->size;
+    }
+    return room->list;
+}
+
 enum status image_manifest_build(const struct image_manifest *manifest, struct bytes *ret_document)
 {
     Tccp__ImageManifest message;
     Tccp__Blob disk, kernel, initrd;
+    struct disks_message second_disks;
     OWN(bytes) struct bytes document = {0};
     struct image_manifest again;
 
@@ -39,6 +61,8 @@ enum status image_manifest_build(const struct image_manifest *manifest, struct b
     message.firmware = (Tccp__Firmware)manifest->platform.firmware;
     message.cpu = (Tccp__CpuLevel)manifest->platform.cpu;
     message.board = (Tccp__Board)manifest->platform.board;
+    message.second_disks = disks_message(manifest, &second_disks);
+    message.n_second_disks = manifest->second_disk_count;
     TRY(protobuf_pack(&message.base, IMAGE_MANIFEST_SIZE_MAX, &document));
     if (image_manifest_parse(bytes_view(&document), &again, NULL) != STATUS_OK) {
         return STATUS_MALFORMED;
@@ -47,14 +71,43 @@ enum status image_manifest_build(const struct image_manifest *manifest, struct b
     return STATUS_OK;
 }
 
+bool image_blob_is_valid(const struct image_blob *blob)
+{
+    return blob->size > 0 && blob->size <= IMAGE_BLOB_SIZE_MAX && !digest_is_zero(&blob->digest);
+}
+
 static bool read_blob(const Tccp__Blob *message, struct image_blob *blob)
 {
     if (!message) {
         return true;
     }
     blob->size = message->size;
-    return message->size > 0 && message->size <= IMAGE_BLOB_SIZE_MAX &&
-           message_digest(message->digest, &blob->digest) && !digest_is_zero(&blob->digest);
+    return message_digest(message->digest, &blob->digest) && image_blob_is_valid(blob);
+}
+
+const struct image_disk *image_manifest_disk(const struct image_manifest *manifest,
+                                             const char *name)
+{
+    for (unsigned i = 0; i < manifest->second_disk_count; i++) {
+        if (strcmp(manifest->second_disks[i].name, name) == 0) {
+            return &manifest->second_disks[i];
+        }
+    }
+    return NULL;
+}
+
+static bool read_second_disk(const Tccp__ImageDisk *message, struct image_manifest *manifest)
+{
+    struct image_disk disk = {.size = message->size};
+
+    if (manifest->second_disk_count == SECOND_DISK_COUNT_MAX ||
+        !second_disk_name_is_valid(message->name) || image_manifest_disk(manifest, message->name) ||
+        !message->blob || !read_blob(message->blob, &disk.blob) || !disk_size_is_good(disk.size)) {
+        return false;
+    }
+    strcpy(disk.name, message->name);
+    manifest->second_disks[manifest->second_disk_count++] = disk;
+    return true;
 }
 
 const char *image_manifest_set_size(struct image_manifest *manifest, uint32_t vcpu_count,
@@ -99,6 +152,11 @@ static const char *read_fields(const Tccp__ImageManifest *message, struct image_
         (!message_digest(message->kernel_profile, &manifest->kernel_profile) ||
          digest_is_zero(&manifest->kernel_profile))) {
         return "kernel_profile";
+    }
+    for (size_t i = 0; i < message->n_second_disks; i++) {
+        if (!read_second_disk(message->second_disks[i], manifest)) {
+            return "second_disks";
+        }
     }
     field = image_manifest_set_size(manifest, message->vcpu_count, message->memory_size);
     if (field) {

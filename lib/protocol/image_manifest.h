@@ -3,7 +3,9 @@
 #ifndef TCCP_PROTOCOL_IMAGE_MANIFEST_H
 #define TCCP_PROTOCOL_IMAGE_MANIFEST_H
 
+#include "lib/protocol/disk_state.h"
 #include "lib/protocol/guest_platform.h"
+#include "lib/protocol/second_disk_name.h"
 #include "lib/protocol/signed_message.h"
 
 enum {
@@ -19,6 +21,15 @@ struct image_blob {
     struct digest digest; /* SHA-256 */
     uint64_t size;        /* bytes; 0: there is none */
 };
+/* Of one that there is. */
+bool image_blob_is_valid(const struct image_blob *blob);
+
+/* What a VM of the image finds on its second disk of that name. */
+struct image_disk {
+    char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
+    struct image_blob blob;
+    uint64_t size; /* bytes, as the guest sees it */
+};
 
 struct image_manifest {
     struct image_blob disk; /* always */
@@ -28,7 +39,13 @@ struct image_manifest {
     uint32_t vcpu_count;
     uint64_t memory_size; /* bytes, a multiple of IMAGE_MEMORY_UNIT */
     struct guest_platform platform;
+    unsigned second_disk_count;
+    struct image_disk second_disks[SECOND_DISK_COUNT_MAX]; /* no name comes twice */
 };
+
+/* NULL: it has no second disk of that name. */
+const struct image_disk *image_manifest_disk(const struct image_manifest *manifest,
+                                             const char *name);
 
 /* NULL, or the name of the field that no manifest can have; nothing is changed then. */
 WARN_UNUSED const char *image_manifest_set_size(struct image_manifest *manifest,

@@ -12,6 +12,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk_layer_key.h \
 	%D%/disk_layout.h \
 	%D%/disk_message.c %D%/disk_message.h \
+	%D%/disk_origin.c %D%/disk_origin.h \
 	%D%/disk_state.h \
 	%D%/evidence_transfer.c %D%/evidence_transfer.h \
 	%D%/guest_machine.c %D%/guest_machine.h \

@@ -9,7 +9,9 @@
  *
  * The maker is the first of the owners. A VM's node gets the key in a box (vm_box.h) under the VM's
  * key for such boxes, for H(id | name): so it knows that an owner of the VM wants this disk there,
- * under this name. That key is all that a node has to keep for disks that come later.
+ * under this name. That key is all that a node has to keep for disks that come later. Where the
+ * disk has an origin (disk_origin.h) the box is for H(id | name | 0 | H(origin)): a node that
+ * overlooks the origin, and would show the guest zeroes in its place, does not get the key.
  */
 #ifndef TCCP_PROTOCOL_SECOND_DISK_H
 #define TCCP_PROTOCOL_SECOND_DISK_H
@@ -66,15 +68,16 @@ WARN_UNUSED enum status disk_deed_open(const struct disk_deed *deed, const struc
                                        const struct private_key *owner, struct secret *ret_key,
                                        struct refusal *refusal);
 
-/* vm_key: of vm_box_key(K_VM, BOX_DISK_KEY, vm). nonce: fresh. */
+/* vm_key: of vm_box_key(K_VM, BOX_DISK_KEY, vm). origin: its box, or empty. nonce: fresh. */
 WARN_UNUSED enum status disk_key_box_seal(struct view vm_key, const struct digest *disk,
-                                          const char *name, struct view disk_key,
+                                          const char *name, struct view origin,
+                                          struct view disk_key,
                                           const uint8_t nonce[AEAD_NONCE_SIZE],
                                           struct bytes *ret_box);
 /* The key stands where that of vm_disk_key() does for a first disk. STATUS_UNTRUSTED: the box is
- * for another VM, disk or name, or was changed. STATUS_MALFORMED. */
+ * for another VM, disk, name or origin, or was changed. STATUS_MALFORMED. */
 WARN_UNUSED enum status disk_key_box_open(struct view vm_key, const struct digest *disk,
-                                          const char *name, struct view box,
+                                          const char *name, struct view origin, struct view box,
                                           struct secret *ret_disk_key);
 
 #endif

@@ -15,13 +15,14 @@ enum {
 };
 
 enum vm_box {
-    BOX_IMAGE_KEY,  /* "tccp-box-image-key": the passphrase of the image's disk */
-    BOX_BOOT_DATA,  /* "tccp-box-boot-data" */
-    BOX_LAST_WORDS, /* "tccp-box-last-words": the end of the console's log */
-    BOX_BACKUP,     /* "tccp-box-backup": of an image instead of a VM (backup_settings.h) */
-    BOX_BACKUP_GAP, /* "tccp-box-backup-gap": likewise; the second disks that a backup lacks */
-    BOX_DISK_KEY,   /* "tccp-box-disk-key": the key of a second disk (second_disk.h) */
-    BOX_HEALTH,     /* "tccp-box-health": what findings are about (health_message.h) */
+    BOX_IMAGE_KEY,   /* "tccp-box-image-key": the passphrase of the image's disk */
+    BOX_BOOT_DATA,   /* "tccp-box-boot-data" */
+    BOX_LAST_WORDS,  /* "tccp-box-last-words": the end of the console's log */
+    BOX_BACKUP,      /* "tccp-box-backup": of an image instead of a VM (backup_settings.h) */
+    BOX_BACKUP_GAP,  /* "tccp-box-backup-gap": likewise; the second disks that a backup lacks */
+    BOX_DISK_KEY,    /* "tccp-box-disk-key": the key of a second disk (second_disk.h) */
+    BOX_DISK_ORIGIN, /* "tccp-box-disk-origin": of a second disk instead of a VM (disk_origin.h) */
+    BOX_HEALTH,      /* "tccp-box-health": what findings are about (health_message.h) */
 };
 
 /* The key of one kind of box of one VM. key: K_VM. */

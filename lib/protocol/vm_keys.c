@@ -48,6 +48,17 @@ enum status vm_image_key(struct view key, struct secret *ret_passphrase)
     return passphrase_derive(key, view_string("tccp-image-key"), ret_passphrase);
 }
 
+enum status vm_image_disk_key(struct view key, const char *name, struct secret *ret_passphrase)
+{
+    OWN(writer) struct writer writer = writer_new(INFO_SIZE_MAX);
+    OWN(bytes) struct bytes info = {0};
+
+    writer_view(&writer, view_string("tccp-image-disk-key"));
+    writer_view(&writer, view_string(name));
+    TRY(writer_take(&writer, &info));
+    return passphrase_derive(key, bytes_view(&info), ret_passphrase);
+}
+
 enum status vm_overlay_key(struct view key, const struct digest *vm, uint64_t generation,
                            struct secret *ret_passphrase)
 {

@@ -3,6 +3,7 @@
  *
  *     K_VM         of the image's, with a salt  info = "tccp-vm-key"
  *     image key    of the image's key         info = "tccp-image-key"
+ *     ... of its second disk                  info = "tccp-image-disk-key" | the disk's name
  *     overlay key  of K_VM                    info = "tccp-overlay-key" | vm | generation (u64)
  *     disk key     of K_VM                    info = "tccp-disk-key" | vm
  *     others       of K_VM                    info = their tag | vm
@@ -32,6 +33,9 @@ WARN_UNUSED enum status vm_subkey(struct view key, const char *tag, const struct
 
 /* Of the disk that the customer seals. key: the image's, VM_KEY_SIZE bytes. */
 WARN_UNUSED enum status vm_image_key(struct view key, struct secret *ret_passphrase);
+/* Likewise, of an image's second disk: who gets that disk reads no other. name: valid. */
+WARN_UNUSED enum status vm_image_disk_key(struct view key, const char *name,
+                                          struct secret *ret_passphrase);
 /* Of what the VM writes: another one for each VM and each generation. */
 WARN_UNUSED enum status vm_overlay_key(struct view key, const struct digest *vm,
                                        uint64_t generation, struct secret *ret_passphrase);

@@ -78,7 +78,8 @@ static void first_answer(struct line *line, const struct disk_reply *reply)
     struct disk_answer answer = {reply->copy,  reply->status,  &reply->refusal,
                                  reply->state, reply->problem, &reply->seconds};
 
-    if (waiting.kind == DISK_REQUEST_LIST && answer.status == STATUS_MALFORMED) {
+    if ((waiting.kind == DISK_REQUEST_LIST || waiting.kind == DISK_REQUEST_CUT_ALL) &&
+        answer.status == STATUS_MALFORMED) {
         answer.status = STATUS_UNSUPPORTED;
     }
     if (waiting.on_answer) {
@@ -323,6 +324,11 @@ void disk_client_look(struct disk_client *client, disk_on_answer on_answer, void
 void disk_client_cut(struct disk_client *client, disk_on_answer on_answer, void *argument)
 {
     ask(client, (struct disk_request){.kind = DISK_REQUEST_CUT}, NULL, on_answer, argument);
+}
+
+void disk_client_cut_all(struct disk_client *client, disk_on_answer on_answer, void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_CUT_ALL}, NULL, on_answer, argument);
 }
 
 void disk_client_cancel(struct disk_client *client, disk_on_answer on_answer, void *argument)

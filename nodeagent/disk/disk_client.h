@@ -91,6 +91,10 @@ void disk_client_look(struct disk_client *client, disk_on_answer on_answer, void
 /* Ends a copy that is in step (else STATUS_NOT_READY): it is durable, and opens in the closed state
  * of the answer. The store itself goes on. */
 void disk_client_cut(struct disk_client *client, disk_on_answer on_answer, void *argument);
+/* Ends the copies of all stores that are in step, with no request of QEMU between them. Each is
+ * DISK_COPY_NONE then, and its disk_client_cut() answers with the state in which it opens.
+ * STATUS_UNSUPPORTED: this tccp-disk is of a release that cannot. */
+void disk_client_cut_all(struct disk_client *client, disk_on_answer on_answer, void *argument);
 /* Gives up whatever copy there is. on_answer may be NULL. */
 void disk_client_cancel(struct disk_client *client, disk_on_answer on_answer, void *argument);
 

@@ -36,6 +36,7 @@ enum disk_request_kind {
     DISK_REQUEST_RECEIVE,
     DISK_REQUEST_LIST, /* never about a second disk */
     DISK_REQUEST_DROP, /* always */
+    DISK_REQUEST_CUT_ALL,
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);

@@ -112,6 +112,17 @@ static void list_do(const struct disk_server *server, struct disk_list *list)
     }
 }
 
+/* All disks share this thread, so none is written between the first cut and the last. */
+static enum status cut_all_do(const struct disk_server *server)
+{
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        if (server->slots[i].unit) {
+            TRY(disk_unit_cut(server->slots[i].unit));
+        }
+    }
+    return STATUS_OK;
+}
+
 static enum status request_do(struct disk_server *server, const struct disk_request *request,
                               struct disk_reply *reply)
 {
@@ -123,6 +134,9 @@ static enum status request_do(struct disk_server *server, const struct disk_requ
     if (request->kind == DISK_REQUEST_LIST) {
         list_do(server, &reply->seconds);
         return STATUS_OK;
+    }
+    if (request->kind == DISK_REQUEST_CUT_ALL) {
+        return cut_all_do(server);
     }
     if (request->kind == DISK_REQUEST_SETUP) {
         return slot ? STATUS_CONFLICT : setup_do(server, request, reply);

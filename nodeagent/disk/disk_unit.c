@@ -32,6 +32,7 @@ struct disk_unit {
     struct disk_files files;
     struct disk_copier copier;
     enum disk_copy_state logged_copy;
+    struct disk_state cut; /* closed: in which the last copy opens, until the agent has heard it */
     struct disk_layer *layer;
     struct nbd_link links[LINK_COUNT];
 };
@@ -144,6 +145,7 @@ static enum status copy_begin(struct disk_unit *unit, const struct disk_request 
 {
     struct disk_copier *copier = &unit->copier;
 
+    unit->cut = (struct disk_state){0};
     if (request->kind == DISK_REQUEST_ADD) {
         return disk_copier_add(copier, request->number, fds);
     }
@@ -160,16 +162,25 @@ static enum status copy_begin(struct disk_unit *unit, const struct disk_request 
                                               : disk_copier_copy(copier, fds);
 }
 
-static enum status cut_do(struct disk_unit *unit, struct disk_reply *reply)
+enum status disk_unit_cut(struct disk_unit *unit)
 {
     struct disk_state state;
 
-    if (!disk_copier_may_cut(&unit->copier)) {
+    if (disk_copier_may_cut(&unit->copier)) {
+        TRY(disk_layer_cut(unit->layer, &state));
+        TRY(disk_copier_cut(&unit->copier));
+        unit->cut = state;
+    }
+    return STATUS_OK;
+}
+
+static enum status cut_do(struct disk_unit *unit, struct disk_reply *reply)
+{
+    TRY(disk_unit_cut(unit));
+    if (!unit->cut.closed) {
         return STATUS_NOT_READY;
     }
-    TRY(disk_layer_cut(unit->layer, &state));
-    TRY(disk_copier_cut(&unit->copier));
-    reply->state = state;
+    reply->state = TAKE(unit->cut);
     return STATUS_OK;
 }
 
@@ -195,11 +206,13 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
     case DISK_REQUEST_CUT:
         return cut_do(unit, reply);
     case DISK_REQUEST_CANCEL:
+        unit->cut = (struct disk_state){0};
         disk_copier_cancel(&unit->copier);
         return STATUS_OK;
     case DISK_REQUEST_SETUP:
     case DISK_REQUEST_LIST:
     case DISK_REQUEST_DROP:
+    case DISK_REQUEST_CUT_ALL:
         break;
     }
     return STATUS_MALFORMED;

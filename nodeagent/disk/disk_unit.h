@@ -30,9 +30,12 @@ WARN_UNUSED enum status disk_unit_new(const struct disk_unit_config *config,
 /* Flushes first, as a drive does when the machine is switched off, and says how that went. */
 WARN_UNUSED enum status disk_unit_end(struct disk_unit *unit);
 
-/* Any request but a setup, a list and a drop. Takes the descriptors when it succeeds. */
+/* Any request but a setup, a list, a drop and a cut of all. Takes the descriptors when it succeeds.
+ */
 WARN_UNUSED enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *request,
                                      const int *fds, struct disk_reply *reply);
+/* Ends its copy if that is in step, and keeps the state for the answer to a cut. */
+WARN_UNUSED enum status disk_unit_cut(struct disk_unit *unit);
 /* The answer to its release waits for the disk to arrive. */
 bool disk_unit_is_releasing(const struct disk_unit *unit);
 /* Fills in what every reply tells: the copy and the problem. */

@@ -12,7 +12,17 @@ struct drive_name drive_name(unsigned slot)
     return name;
 }
 
-void drive_script_open(struct qmp_script *script, unsigned slot, int fd)
+struct drive_name drive_base_name(unsigned slot)
+{
+    struct drive_name name = {"base"};
+
+    if (slot > 0) {
+        (void)snprintf(name.text, sizeof name.text, "base%u", slot);
+    }
+    return name;
+}
+
+void drive_script_open(struct qmp_script *script, unsigned slot, int fd, bool has_base)
 {
     const struct drive_name name = drive_name(slot);
     struct qmp_arguments *arguments = qmp_arguments_new();
@@ -28,24 +38,30 @@ void drive_script_open(struct qmp_script *script, unsigned slot, int fd)
     qmp_arguments_string(arguments, "node-name", name.text);
     qmp_arguments_string(arguments, "driver", "qcow2");
     qmp_arguments_format(arguments, "file", "%s-file", name.text);
-    if (slot == 0) {
-        qmp_arguments_string(arguments, "backing", "base");
+    if (has_base) {
+        qmp_arguments_string(arguments, "backing", drive_base_name(slot).text);
     } else {
         qmp_arguments_null(arguments, "backing");
     }
     qmp_script_add(script, "blockdev-add", arguments);
 }
 
-void drive_script_close(struct qmp_script *script, unsigned slot)
+static void script_remove(struct qmp_script *script, const char *name)
 {
     static const char *const suffixes[] = {"", "-file"};
 
     for (size_t i = 0; i < ARRAY_SIZE(suffixes); i++) {
         struct qmp_arguments *arguments = qmp_arguments_new();
 
-        qmp_arguments_format(arguments, "node-name", "%s%s", drive_name(slot).text, suffixes[i]);
+        qmp_arguments_format(arguments, "node-name", "%s%s", name, suffixes[i]);
         qmp_script_add_cleanup(script, "blockdev-del", arguments);
     }
+}
+
+void drive_script_close(struct qmp_script *script, unsigned slot)
+{
+    script_remove(script, drive_name(slot).text);
+    script_remove(script, drive_base_name(slot).text);
 }
 
 static struct qmp_arguments *device_of(const struct guest_board *board, unsigned slot,

@@ -1,6 +1,6 @@
 /*
  * A guest's disks in QEMU's words, as steps of a script: the nodes of a store, and the devices.
- * Slot 0 is the first disk's, which rests on the node "base".
+ * Slot 0 is the first disk's.
  */
 #ifndef TCCP_NODEAGENT_DRIVE_H
 #define TCCP_NODEAGENT_DRIVE_H
@@ -13,10 +13,13 @@ struct drive_name {
     char text[24];
 };
 struct drive_name drive_name(unsigned slot);
+/* Of the sealed disk that it may rest on. */
+struct drive_name drive_base_name(unsigned slot);
 
-/* fd: a socket to a store that speaks NBD, and holds a qcow2 in the clear. */
-void drive_script_open(struct qmp_script *script, unsigned slot, int fd);
-/* Removes the slot's nodes, as far as they are there and no device has them. */
+/* fd: a socket to a store that speaks NBD, and holds a qcow2 in the clear. has_base: that node is
+ * there. */
+void drive_script_open(struct qmp_script *script, unsigned slot, int fd, bool has_base);
+/* Removes the slot's nodes, its base's too, as far as they are there and no device has them. */
 void drive_script_close(struct qmp_script *script, unsigned slot);
 
 /* Resets a machine of guest version 2. has_second_disks: they were plugged before it. */

@@ -5,6 +5,7 @@
 #include "nodeagent/qemu/drive.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -16,6 +17,8 @@ enum {
     FD_SET_KEY_OVERLAY,
     FD_SET_IMAGE_BASE,
     FD_SET_IMAGE_OVERLAY,
+    FD_SET_KEY_ORIGIN, /* to these two a second disk's slot is added */
+    FD_SET_IMAGE_ORIGIN = FD_SET_KEY_ORIGIN + DISK_SLOT_COUNT,
     SLOT_KEY_BASE = 0,
     SLOT_KEY_OVERLAY,
     SLOT_IMAGE_BASE,
@@ -309,6 +312,35 @@ static enum status script_add_key(struct qmp_script *script, const char *id, str
     return STATUS_OK;
 }
 
+struct key_id {
+    char text[32];
+};
+
+static struct key_id origin_key_id(unsigned slot)
+{
+    struct key_id id;
+
+    (void)snprintf(id.text, sizeof id.text, "key-%s", drive_base_name(slot).text);
+    return id;
+}
+
+static enum status script_add_origin_key(struct qmp_script *script, unsigned slot, struct view key)
+{
+    return script_add_key(script, origin_key_id(slot).text, key, FD_SET_KEY_ORIGIN + slot,
+                          SLOT_KEY_BASE);
+}
+
+static enum status script_add_origin_keys(struct qmp_script *script,
+                                          const struct vm_origin_keys *origins)
+{
+    for (unsigned slot = 1; slot < DISK_SLOT_COUNT; slot++) {
+        if (origins->of_slot[slot].size > 0) {
+            TRY(script_add_origin_key(script, slot, origins->of_slot[slot]));
+        }
+    }
+    return STATUS_OK;
+}
+
 static enum status script_add_keys(struct qmp_script *script, const struct vm_keys *keys)
 {
     TRY(script_add_key(script, "key-base", keys->base, FD_SET_KEY_BASE, SLOT_KEY_BASE));
@@ -317,15 +349,27 @@ static enum status script_add_keys(struct qmp_script *script, const struct vm_ke
                                                     FD_SET_KEY_OVERLAY, SLOT_KEY_OVERLAY);
 }
 
+static void script_remove_key(struct qmp_script *script, const char *id)
+{
+    struct qmp_arguments *arguments = qmp_arguments_new();
+
+    qmp_arguments_string(arguments, "id", id);
+    qmp_script_add_cleanup(script, "object-del", arguments);
+}
+
 static void script_remove_keys(struct qmp_script *script)
 {
-    static const char *const ids[] = {"key-base", "key-overlay"};
+    script_remove_key(script, "key-base");
+    script_remove_key(script, "key-overlay");
+}
 
-    for (unsigned i = 0; i < ARRAY_SIZE(ids); i++) {
-        struct qmp_arguments *arguments = qmp_arguments_new();
-
-        qmp_arguments_string(arguments, "id", ids[i]);
-        qmp_script_add_cleanup(script, "object-del", arguments);
+static void script_remove_origin_keys(struct qmp_script *script,
+                                      const struct vm_origin_keys *origins)
+{
+    for (unsigned slot = 1; slot < DISK_SLOT_COUNT; slot++) {
+        if (origins->of_slot[slot].size > 0) {
+            script_remove_key(script, origin_key_id(slot).text);
+        }
     }
 }
 
@@ -391,13 +435,13 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
         vm_refuse(vm, STATUS_IO, on_done, argument);
         return;
     }
-    script_add_image(script, "base", base_fd, FD_SET_IMAGE_BASE, SLOT_IMAGE_BASE, "key-base", NULL,
-                     false);
+    script_add_image(script, drive_base_name(0).text, base_fd, FD_SET_IMAGE_BASE, SLOT_IMAGE_BASE,
+                     "key-base", NULL, false);
     if (has_store) {
-        drive_script_open(script, 0, overlay_fd);
+        drive_script_open(script, 0, overlay_fd, true);
     } else {
         script_add_image(script, "overlay", overlay_fd, FD_SET_IMAGE_OVERLAY, SLOT_IMAGE_OVERLAY,
-                         "key-overlay", "base", true);
+                         "key-overlay", drive_base_name(0).text, true);
     }
     drive_script_plug_first(script, machine, has_store, vm->has_second_disks);
     script_remove_keys(script);
@@ -421,14 +465,34 @@ static void disk_script_run(struct vm_handle *vm, struct qmp_script *script, vm_
     qmp_script_run(script, vm->qmp, disk_script_done, question);
 }
 
-void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, vm_on_done on_done,
-                         void *argument)
+/* With what an agent may have left that ended in the middle of opening it. */
+static void script_close_second(struct qmp_script *script, unsigned slot)
 {
-    struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
+    struct qmp_arguments *arguments = qmp_arguments_new();
 
     drive_script_close(script, slot);
-    drive_script_open(script, slot, fd);
-    disk_script_run(vm, script, on_done, argument);
+    script_remove_key(script, origin_key_id(slot).text);
+    qmp_arguments_number(arguments, "fdset-id", FD_SET_IMAGE_ORIGIN + slot);
+    qmp_script_add_cleanup(script, "remove-fd", arguments);
+}
+
+void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, int origin_fd,
+                         struct view origin_key, vm_on_done on_done, void *argument)
+{
+    OWN(qmp_script) struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
+
+    script_close_second(script, slot);
+    if (origin_key.size > 0) {
+        if (script_add_origin_key(script, slot, origin_key) != STATUS_OK) {
+            vm_refuse(vm, STATUS_IO, on_done, argument);
+            return;
+        }
+        script_add_image(script, drive_base_name(slot).text, origin_fd, FD_SET_IMAGE_ORIGIN + slot,
+                         SLOT_IMAGE_BASE, origin_key_id(slot).text, NULL, false);
+        script_remove_key(script, origin_key_id(slot).text);
+    }
+    drive_script_open(script, slot, fd, origin_key.size > 0);
+    disk_script_run(vm, TAKE(script), on_done, argument);
 }
 
 static void unheard_done(void *argument, enum status status, const char *error)
@@ -440,7 +504,7 @@ void vm_close_second_disk(struct vm_handle *vm, unsigned slot)
 {
     struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
 
-    drive_script_close(script, slot);
+    script_close_second(script, slot);
     disk_script_run(vm, script, unheard_done, NULL);
 }
 
@@ -456,6 +520,12 @@ void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machi
 
 void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument)
 {
+    vm_run_with_origins(vm, keys, &(struct vm_origin_keys){0}, on_done, argument);
+}
+
+void vm_run_with_origins(struct vm_handle *vm, const struct vm_keys *keys,
+                         const struct vm_origin_keys *origins, vm_on_done on_done, void *argument)
+{
     OWN(qmp_script) struct qmp_script *script = NULL;
 
     if (vm->script) {
@@ -463,7 +533,8 @@ void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done
         return;
     }
     script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
-    if (keys && script_add_keys(script, keys) != STATUS_OK) {
+    if (keys && (script_add_keys(script, keys) != STATUS_OK ||
+                 script_add_origin_keys(script, origins) != STATUS_OK)) {
         vm_refuse(vm, STATUS_IO, on_done, argument);
         return;
     }
@@ -471,6 +542,7 @@ void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done
     vm->may_reset = true;
     if (keys) {
         script_remove_keys(script);
+        script_remove_origin_keys(script, origins);
     }
     vm_run_script(vm, TAKE(script), on_done, argument);
 }

@@ -11,6 +11,7 @@
 
 #include "nodeagent/qmp/qmp_script.h"
 
+#include "lib/protocol/disk_state.h"
 #include "lib/protocol/guest_machine.h"
 
 struct vm_handle;
@@ -43,6 +44,10 @@ typedef void (*vm_on_done)(void *argument, enum status status, const char *error
 struct vm_keys {
     struct view base, overlay; /* the second is empty where a store encrypts what is written */
 };
+/* Likewise, of what second disks began as. */
+struct vm_origin_keys {
+    struct view of_slot[DISK_SLOT_COUNT]; /* empty: there is none */
+};
 
 /* Whether QEMU reads and writes this file past the page cache, as two nodes have to that hand a VM
  * on: its file system has O_DIRECT. */
@@ -63,11 +68,12 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
 /*
  * A second disk, in two steps that wait for no other sequence. QEMU opens the store behind the
  * socket `fd`, which stays the caller's, in the place of whatever it had open for that slot; it
- * writes nothing. Then the guest gets it, with `name` as its serial number: at a start before
- * vm_plug_disk(), later only where guest_platform_plugs_disks().
+ * writes nothing. With an `origin_key` it rests on `origin_fd`, as a first disk on its image. Then
+ * the guest gets it, with `name` as its serial number: at a start before vm_plug_disk(), later only
+ * where guest_platform_plugs_disks().
  */
-void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, vm_on_done on_done,
-                         void *argument);
+void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, int origin_fd,
+                         struct view origin_key, vm_on_done on_done, void *argument);
 void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
                          const char *name, vm_on_done on_done, void *argument);
 /* Takes back the first step. Harmless where there was none, or the second too. */
@@ -80,6 +86,9 @@ void vm_close_second_disk(struct vm_handle *vm, unsigned slot);
  * when the guest runs.
  */
 void vm_run(struct vm_handle *vm, const struct vm_keys *keys, vm_on_done on_done, void *argument);
+/* The same of a guest that may have second disks; `origins` are needed whenever `keys` are. */
+void vm_run_with_origins(struct vm_handle *vm, const struct vm_keys *keys,
+                         const struct vm_origin_keys *origins, vm_on_done on_done, void *argument);
 /* Ends a migration that an earlier agent may have left under way in QEMU; harmless where there is
  * none. Ends when QEMU says that it has given up, in VM_ABANDON_TIMEOUT_MS at the latest. */
 void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument);

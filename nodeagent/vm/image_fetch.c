@@ -74,12 +74,25 @@ static enum status profile_get(const struct image_order *order, int *ret_fd,
                     ret_fd, ret_refusal);
 }
 
-/* A server sends as much as a manifest asks for, so the manifest has to be modest. */
+/* A server sends as much as it is asked for, so what is asked for has to be modest. */
+static enum status base_check(const struct image_order *order, const struct image_blob *base,
+                              struct refusal *ret_refusal)
+{
+    TRY(location_check(order, ret_refusal));
+    if (order->disk_size != 0 && base->size > order->disk_size &&
+        base->size - order->disk_size > order->disk_size / TABLES_SHARE + HEADERS_SIZE_MAX) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "the disk's file has %" PRIu64 " bytes, but the launch states %" PRIu64,
+                      base->size, order->disk_size);
+    }
+    return STATUS_OK;
+}
+
 static enum status order_check(const struct image_order *order, struct refusal *ret_refusal)
 {
     const struct image_manifest *manifest = order->manifest;
 
-    TRY(location_check(order, ret_refusal));
+    TRY(base_check(order, &manifest->disk, ret_refusal));
     if (manifest->kernel.size > 0 && manifest->initrd.size == 0) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "a kernel without an initrd");
     }
@@ -88,12 +101,22 @@ static enum status order_check(const struct image_order *order, struct refusal *
         return refuse(ret_refusal, REFUSAL_MALFORMED, "a kernel or initrd of more than %d MiB",
                       IMAGE_KERNEL_SIZE_MAX >> 20);
     }
-    if (order->disk_size != 0 && manifest->disk.size > order->disk_size &&
-        manifest->disk.size - order->disk_size >
-            order->disk_size / TABLES_SHARE + HEADERS_SIZE_MAX) {
+    return STATUS_OK;
+}
+
+/* The sealed disk beneath what is written. *ret_size: as a guest sees it. */
+static enum status base_get(const struct image_order *order, const char *what,
+                            const struct image_blob *base, struct image_set *set,
+                            uint64_t *ret_size, struct refusal *ret_refusal)
+{
+    TRY(blob_get(order, what, base, &set->disk, ret_refusal));
+    TRY(luks_image_inspect(set->disk, ret_size, ret_refusal));
+    /* Quotas count what the launch has stated. A disk that lasts may be larger than its image. */
+    if (order->disk_size != 0 &&
+        (order->disk_folder ? order->disk_size < *ret_size : order->disk_size != *ret_size)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "the disk's file has %" PRIu64 " bytes, but the launch states %" PRIu64,
-                      manifest->disk.size, order->disk_size);
+                      "the disk has %" PRIu64 " bytes, but the launch states %" PRIu64, *ret_size,
+                      order->disk_size);
     }
     return STATUS_OK;
 }
@@ -116,6 +139,18 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
     return disk_folder_open(&place, 0, order->disk_opening, set->store, ret_refusal);
 }
 
+static enum status second_disk_get(const struct image_order *order, struct image_set *set,
+                                   struct refusal *ret_refusal)
+{
+    uint64_t size;
+
+    if (order->origin) {
+        TRY(base_check(order, order->origin, ret_refusal));
+        TRY(base_get(order, "its file in the backup", order->origin, set, &size, ret_refusal));
+    }
+    return disk_get(order, set, ret_refusal);
+}
+
 static enum status fetch(const struct image_order *order, struct image_set *set,
                          struct refusal *ret_refusal)
 {
@@ -130,7 +165,7 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
     uint64_t disk_size;
 
     if (!manifest) {
-        return disk_get(order, set, ret_refusal);
+        return second_disk_get(order, set, ret_refusal);
     }
     TRY(order_check(order, ret_refusal));
     TRY(order->disk_folder ? disk_get(order, set, ret_refusal)
@@ -139,15 +174,7 @@ static enum status fetch(const struct image_order *order, struct image_set *set,
         TRY(blob_load(order, "kernel", &manifest->kernel, &set->kernel, ret_refusal));
         TRY(blob_load(order, "initrd", &manifest->initrd, &set->initrd, ret_refusal));
     }
-    TRY(blob_get(order, "disk", &manifest->disk, &set->disk, ret_refusal));
-    TRY(luks_image_inspect(set->disk, &disk_size, ret_refusal));
-    /* Quotas count what the launch has stated. A disk that lasts may be larger than its image. */
-    if (order->disk_size != 0 &&
-        (order->disk_folder ? order->disk_size < disk_size : order->disk_size != disk_size)) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "the disk has %" PRIu64 " bytes, but the launch states %" PRIu64, disk_size,
-                      order->disk_size);
-    }
+    TRY(base_get(order, "disk", &manifest->disk, set, &disk_size, ret_refusal));
     return order->disk_folder ? STATUS_OK
                               : image_overlay_open(&overlay, disk_size, &set->overlay, ret_refusal);
 }

@@ -24,6 +24,7 @@ void image_set_close(struct image_set *set);
 struct image_order {
     /* NULL: only the files of a disk that lasts, whose id `vm` is. */
     const struct image_manifest *manifest;
+    const struct image_blob *origin; /* and then what it began as, if anything */
     const char
         *location; /* "/folder", or a URL of file, http or https; blobs are named by digest */
     struct view image_key; /* see image_cache.h */

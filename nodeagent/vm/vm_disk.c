@@ -61,6 +61,7 @@ static void disk_empty(struct entry_disk *disk)
 {
     disk_client_close(TAKE(disk->store));
     secret_free(&disk->key);
+    disk_origin_free(&disk->origin);
     image_set_close(&disk->files);
     disk_snapshot_free(disk);
     if (disk->timer) {

@@ -38,6 +38,7 @@ struct entry_disk {
     struct image_job *fetch; /* of a second disk */
     struct image_set files;  /* likewise; `overlay` becomes QEMU's socket to the store */
 
+    struct disk_origin origin; /* of a second disk: QEMU needs its passphrase after migrations */
     struct disk_client *store; /* until it has said its last, or is gone */
     struct timer *timer;
     bool has_run;        /* its store may have written */
@@ -153,6 +154,8 @@ bool entry_seconds_are_settled(const struct vm_entry *entry);
 void entry_seconds_survey(struct vm_entry *entry);
 /* Compares them with `wanted`. False: not yet, or the VM was ended for what it has. */
 bool entry_seconds_compare(struct vm_entry *entry);
+/* The passphrases of their origins, which stay the disks'. */
+struct vm_origin_keys entry_seconds_lend_keys(struct vm_entry *entry);
 /* The VM is being taken down. */
 void entry_seconds_cancel(struct vm_entry *entry);
 

@@ -270,8 +270,12 @@ static void on_run(void *argument, enum status status, const char *error)
 void entry_let_run(struct vm_entry *entry)
 {
     const struct vm_keys keys = {secret_view(&entry->image_key), secret_view(&entry->overlay_key)};
+    struct vm_origin_keys origins = {0};
 
-    vm_run(entry->vm, entry->needs_keys ? &keys : NULL, on_run, entry);
+    if (entry->disks && entry->needs_keys) {
+        origins = entry_seconds_lend_keys(entry);
+    }
+    vm_run_with_origins(entry->vm, entry->needs_keys ? &keys : NULL, &origins, on_run, entry);
 }
 
 /* The launcher has the grant. */

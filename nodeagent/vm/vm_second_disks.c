@@ -104,12 +104,39 @@ bool entry_seconds_compare(struct vm_entry *entry)
     return agrees;
 }
 
+/* The disk gets its origin. *ret_key is to be freed in either case. */
+static enum status boxes_open(struct entry_disk *disk, const struct second_disk_order *order,
+                              struct secret *ret_key)
+{
+    const struct view origin = second_disk_order_origin(order);
+
+    TRY(disk_key_box_open(secret_view(&disk->entry->disks->box_key), &order->id, order->name,
+                          origin, VIEW_OF_ARRAY(order->key_box), ret_key));
+    return disk_origin_open(origin, secret_view(ret_key), &order->id, &disk->origin);
+}
+
+struct vm_origin_keys entry_seconds_lend_keys(struct vm_entry *entry)
+{
+    struct vm_origin_keys keys = {0};
+
+    for (struct entry_disk *disk = entry->disks->first.next; disk; disk = disk->next) {
+        const struct second_disk_order *order = order_of(disk);
+        OWN(secret) struct secret key = {0};
+
+        /* An earlier agent has opened it. Without its passphrase QEMU refuses to go on. */
+        if (disk->origin.blob.size == 0 && order && order->origin_size > 0 &&
+            boxes_open(disk, order, &key) != STATUS_OK) {
+            disk_log(disk, LOG_WARNING, "disk-origin-not-opened", "");
+        }
+        keys.of_slot[disk->slot] = secret_view(&disk->origin.passphrase);
+    }
+    return keys;
+}
+
 static enum status key_take(struct entry_disk *disk, const struct second_disk_order *order,
                             struct refusal *refusal)
 {
-    const enum status status =
-        disk_key_box_open(secret_view(&disk->entry->disks->box_key), &order->id, order->name,
-                          VIEW_OF_ARRAY(order->key_box), &disk->key);
+    const enum status status = boxes_open(disk, order, &disk->key);
 
     return status == STATUS_UNTRUSTED
                ? refuse(refusal, REFUSAL_ORDER, "no owner of the VM has given it the key of %s",
@@ -232,7 +259,12 @@ static void on_fetched(void *argument, struct image_result *result)
 
 static enum status fetch(struct entry_disk *disk)
 {
-    struct image_order order = {0};
+    struct image_order order = {
+        .origin = disk->origin.blob.size > 0 ? &disk->origin.blob : NULL,
+        .location = disk->origin.location,
+        .image_key = secret_view(&disk->origin.passphrase),
+        .disk_size = disk->order.size,
+    };
 
     disk_order_files(disk, &order);
     TRY(image_job_start(disk->entry->vms->image_jobs, &order, on_fetched, disk, &disk->fetch));
@@ -312,7 +344,8 @@ static void step(struct entry_disk *disk)
     } else if (disk->phase == DISK_FETCHED) {
         status = store(disk);
     } else if (disk->phase == DISK_STORED) {
-        vm_open_second_disk(entry->vm, disk->slot, disk->files.overlay, on_qemu_done, disk);
+        vm_open_second_disk(entry->vm, disk->slot, disk->files.overlay, disk->files.disk,
+                            secret_view(&disk->origin.passphrase), on_qemu_done, disk);
     } else {
         vm_plug_second_disk(entry->vm, &machine, disk->slot, disk->name, on_qemu_done, disk);
     }
@@ -348,6 +381,8 @@ static void wanted_follow(struct vm_entry *entry)
         if (!disk->is_busy && !is_bound(disk) && !is_wanted(disk)) {
             disk_log(disk, LOG_NOTICE, "disk-dropped", "");
             drop(disk);
+        } else if (disk->fetch && !is_wanted(disk)) {
+            image_job_cancel(disk->fetch); /* An origin may take hours to come. */
         }
     }
     for (unsigned i = 0; disks->folder && i < disks->wanted.count; i++) {

@@ -1,5 +1,6 @@
 /* A snapshot of a disk whose VM runs: its store copies the files while the guest writes, and cuts
- * the copy off at a flush (docs/PROTOCOL.md, section 13). And the progress of one that is restored.
+ * the copy off at a flush, or those of several disks at once (docs/PROTOCOL.md, section 13). And
+ * the progress of one that is restored.
  */
 #include "lib/net/timer.h"
 #include "lib/protocol/disk_message.h"
@@ -101,6 +102,12 @@ static bool answer_take(struct entry_disk *disk, const struct disk_answer *answe
         !goes_on(disk, SNAPSHOT_PHASE_COPYING)) {
         return false;
     }
+    if (answer->status == STATUS_UNSUPPORTED) {
+        snapshot_fail(disk, refuse(&snapshot->refusal, REFUSAL_VERSION,
+                                   "the VM has run since before its node was upgraded, and gets "
+                                   "no snapshots of one instant: stop it first"));
+        return false;
+    }
     if (answer->copy.state == DISK_COPY_FAILED || answer->status != STATUS_OK) {
         snapshot_fail(disk, answer->copy.state == DISK_COPY_FAILED ? answer->copy.failure
                                                                    : answer->status);
@@ -122,6 +129,25 @@ static void on_cut(void *argument, const struct disk_answer *answer)
     }
 }
 
+static bool waits_for_others(const struct entry_snapshot *snapshot)
+{
+    return snapshot && snapshot->phase == SNAPSHOT_PHASE_COPYING &&
+           snapshot->task.joint_count > 1 && snapshot->copy.state == DISK_COPY_IN_STEP;
+}
+
+static bool all_are_in_step(const struct entry_disk *disk)
+{
+    const struct disk_task *task = &disk->snapshot->task;
+    unsigned count = 0;
+
+    for (disk = entry_first_disk(disk->entry); disk; disk = disk->next) {
+        count +=
+            waits_for_others(disk->snapshot) && disk->snapshot->task.generation == task->generation;
+    }
+    return count >= task->joint_count;
+}
+
+/* The last copy that comes into step has all cut off. Each learns of that at its next look. */
 static void on_looked(void *argument, const struct disk_answer *answer)
 {
     struct entry_disk *disk = argument;
@@ -130,7 +156,10 @@ static void on_looked(void *argument, const struct disk_answer *answer)
     if (!answer_take(disk, answer)) {
         return;
     }
-    if (answer->copy.state == DISK_COPY_UNDER_WAY) {
+    if (waits_for_others(snapshot) && all_are_in_step(disk)) {
+        snapshot->asked++;
+        disk_client_cut_all(disk->store, on_looked, disk);
+    } else if (waits_for_others(snapshot) || answer->copy.state == DISK_COPY_UNDER_WAY) {
         timer_start(snapshot->timer, LOOK_MS);
     } else {
         snapshot->asked++;
@@ -192,6 +221,8 @@ void disk_snapshot_take(struct entry_disk *disk, const struct disk_task *task)
         return;
     }
     if (task->number == snapshot->task.number) {
+        /* One of the others may have failed, or been deleted. */
+        snapshot->task.joint_count = task->joint_count;
         snapshot_tell(disk);
         return;
     }

@@ -22,8 +22,8 @@
 enum {
     REMOVAL_THREADS = 2,
     REMOVAL_QUEUE_MAX = 256,
-    COMMAND_SIZE_MAX = 8192, /* bytes */
-    ENDED_LOGS_MAX = 64,     /* of VMs that have ended, the last ones */
+    COMMAND_SIZE_MAX = 8192 + SECOND_DISK_COUNT_MAX * DISK_ORIGIN_SIZE_MAX, /* bytes */
+    ENDED_LOGS_MAX = 64, /* of VMs that have ended, the last ones */
 };
 
 void vms_log_refusal(const char *event, const struct digest *vm, enum status status,

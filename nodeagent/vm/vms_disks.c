@@ -166,8 +166,10 @@ void vms_take_disk_command(struct vms *vms, const struct digest *vm, const Tccp_
 {
     struct vm_entry *entry = table_find(&vms->table, vm);
     const bool is_here = entry && entry->record.state != RECORD_OVER;
-    struct disk_task task = {
-        .vm = *vm, .generation = command->generation, .number = command->number};
+    struct disk_task task = {.vm = *vm,
+                             .generation = command->generation,
+                             .number = command->number,
+                             .joint_count = command->joint_count};
     const struct digest *id = &task.place.disk;
     struct second_disk_orders seconds;
     struct entry_disk *disk;

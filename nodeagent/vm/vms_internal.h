@@ -88,6 +88,7 @@ struct disk_task {
     struct disk_place place; /* without a folder where this node does not reach them */
     struct digest vm;        /* that the coordinator has named, and hears of */
     uint64_t generation, number;
+    unsigned joint_count; /* of a snapshot, as in a VmCommand */
     struct disk_order order;
 };
 

@@ -346,6 +346,7 @@ void vms_send_inventory(struct vms *vms)
     }
     host.disk_space = vms->config.disk_space;
     host.second_disks = vms->launcher && resources.guest_version >= GUEST_VERSION_SETUP;
+    host.disk_backups = host.second_disks;
     message.host = &host;
     vms->owes_inventory = false;
     if (protobuf_pack(&message.base, INVENTORY_SIZE_MAX, &bytes) == STATUS_OK) {

@@ -3,7 +3,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk_message.h"
-#include "lib/protocol/second_disk.h"
+#include "tcd/core/second_disks.h"
 
 static void refuse_malformed(struct admin_call *call, const char *what)
 {
@@ -121,17 +121,16 @@ static bool box_take(struct admin_call *call, ProtobufCBinaryData box, struct co
 
 /* The state takes the VM's owners for the disk's: so the deed names just those, the caller first.
  */
-static enum status deed_take(const struct admin_session *session, const struct vm *vm,
-                             struct view bytes, struct command *command, struct refusal *refusal)
+static enum status deed_check(const struct admin_session *session, const struct digest *customer,
+                              const struct digest *second_key, struct view bytes,
+                              struct digest *ret_id, struct core_name *ret_name,
+                              struct refusal *refusal)
 {
-    const struct digest *other = digest_equal(&vm->customer, &session->key_id)
-                                     ? &vm->guest.traits.second_key
-                                     : &vm->customer;
+    const struct digest *other = digest_equal(customer, &session->key_id) ? second_key : customer;
     struct digest owners[GUEST_OWNER_COUNT_MAX] = {0};
     struct disk_deed deed;
 
-    TRY(disk_deed_check(bytes, authority_scope(session->tcd->authority), &deed,
-                        &command->vm.disk_id, refusal));
+    TRY(disk_deed_check(bytes, authority_scope(session->tcd->authority), &deed, ret_id, refusal));
     for (unsigned i = 0; i < deed.owner_count; i++) {
         owners[i] = sha256(deed.owners[i].key);
     }
@@ -139,8 +138,63 @@ static enum status deed_take(const struct admin_session *session, const struct v
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
                       "the disk's deed is not made by the caller for the VM's owners");
     }
-    memcpy(command->vm.disk_name.text, deed.name, strlen(deed.name));
-    command->vm.deed = bytes;
+    memcpy(ret_name->text, deed.name, strlen(deed.name) + 1);
+    return STATUS_OK;
+}
+
+static enum status launch_disk_take(const struct admin_session *session,
+                                    const struct image_manifest *manifest,
+                                    const Tccp__LaunchDisk *message, struct command *launch,
+                                    struct refusal *ret_refusal)
+{
+    const struct guest_traits *traits = &launch->launch_authorized.guest.traits;
+    struct new_disk disk = {.deed = protobuf_view(message->deed),
+                            .key_box = protobuf_view(message->key_box),
+                            .origin = protobuf_view(message->origin)};
+    const struct image_disk *named;
+
+    TRY(deed_check(session, &launch->launch_authorized.customer, &traits->second_key, disk.deed,
+                   &disk.id, &disk.name, ret_refusal));
+    named = image_manifest_disk(manifest, disk.name.text);
+    if (!named || launch->launch_authorized.disk_count == manifest->second_disk_count) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the disk %s is not one of the image's",
+                      disk.name.text);
+    }
+    if (!traits->disk_lasts) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "a VM whose first disk does not last has no second ones");
+    }
+    if (disk.key_box.size != DISK_KEY_BOX_SIZE || disk.origin.size == 0 ||
+        disk.origin.size > DISK_ORIGIN_SIZE_MAX) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the boxes of the disk %s", disk.name.text);
+    }
+    disk.size = named->size;
+    launch->launch_authorized.disks[launch->launch_authorized.disk_count++] = disk;
+    return STATUS_OK;
+}
+
+enum status admin_launch_disks(const struct admin_call *call, const struct image_manifest *manifest,
+                               struct command *launch, struct refusal *ret_refusal)
+{
+    const Tccp__VmLaunch *request = call->request->vm_launch;
+    const uint32_t level = registry_level(tcd_registry(call->session->tcd));
+    struct guest_launch *guest = &launch->launch_authorized.guest;
+
+    /* Older members and nodes cannot read such a manifest, whatever disks the VM is to have. */
+    guest->traits.image_has_disks = manifest->second_disk_count > 0;
+    if (guest->traits.image_has_disks && level < LEVEL_DISK_BACKUPS) {
+        return refuse(ret_refusal, REFUSAL_LEVEL,
+                      "second disks in backups need command level %d, and the perimeter is at %u",
+                      LEVEL_DISK_BACKUPS, level);
+    }
+    if (guest->traits.image_has_disks && !guest_launch_is_present(guest)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "the image has second disks, and the request is of guest version 1");
+    }
+    for (size_t i = 0; i < request->n_second_disks; i++) {
+        TRY(launch_disk_take(call->session, manifest, request->second_disks[i], launch,
+                             ret_refusal));
+    }
     return STATUS_OK;
 }
 
@@ -156,7 +210,9 @@ void admin_vm_disk_add(struct admin_call *call)
         !box_take(call, request->key_box, &command)) {
         return;
     }
-    status = deed_take(call->session, vm, protobuf_view(request->deed), &command, &refusal);
+    command.vm.deed = protobuf_view(request->deed);
+    status = deed_check(call->session, &vm->customer, &vm->guest.traits.second_key, command.vm.deed,
+                        &command.vm.disk_id, &command.vm.disk_name, &refusal);
     if (status == STATUS_OK) {
         admin_change_vm(call, vm, &command);
     } else if (status == STATUS_REFUSED) {
@@ -173,8 +229,16 @@ void admin_vm_disk_attach(struct admin_call *call)
     const struct vm *vm = second_id(call, request->disk, &command.vm.disk_id)
                               ? admin_find_vm(call, request->vm)
                               : NULL;
+    const struct second_disk *second =
+        vm ? registry_second_disk(tcd_registry(call->session->tcd), &command.vm.disk_id) : NULL;
 
-    if (vm && box_take(call, request->key_box, &command)) {
+    if (second && second->origin.size > 0 && !request->knows_origins &&
+        second_disk_is_owned_by(second, &call->session->key_id)) {
+        const struct refusal refusal = refusal_make(
+            REFUSAL_VERSION, "this tccpctl does not know disks that come from backups");
+
+        admin_refuse(call, &refusal);
+    } else if (vm && box_take(call, request->key_box, &command)) {
         admin_change_vm(call, vm, &command);
     }
 }

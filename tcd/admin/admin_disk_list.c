@@ -5,7 +5,7 @@
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/second_disks.h"
 
-enum { DISKS_REPLY_COUNT_MAX = 256 }; /* in one answer: each has 8 KiB at most */
+enum { DISKS_REPLY_COUNT_MAX = 256 }; /* in one answer: each has 10 KiB at most */
 
 /* Leaves the cursor behind the disk that was shown last. False: there is none. */
 static bool list_go_on(const struct registry *registry, struct view after, size_t *cursor)
@@ -45,6 +45,7 @@ static void add_disks(const struct admin_call *call, size_t cursor, struct disk_
         item = admin_disk_describe(&survey, &second->disk, &items[reply->n_disks++]);
         if (*word && session->caller == CALLER_CUSTOMER) {
             item->deed = protobuf_data(bytes_view(&second->deed));
+            item->origin = protobuf_data(bytes_view(&second->origin));
         }
     }
 }

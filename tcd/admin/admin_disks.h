@@ -41,8 +41,8 @@ struct disk_item {
     Tccp__SnapshotStatus snapshots[DISK_SNAPSHOT_COUNT_MAX];
     Tccp__SnapshotStatus *snapshot_pointers[DISK_SNAPSHOT_COUNT_MAX];
 };
-/* All of a disk that lasts but a deed, as the caller may see it; the message lies in `room`. For a
- * first disk it looks at all nodes. */
+/* All of a disk that lasts but deed and origin, as the caller may see it; the message lies in
+ * `room`. For a first disk it looks at all nodes. */
 Tccp__LastingDisk *admin_disk_describe(struct disk_survey *survey, const struct disk *disk,
                                        struct disk_item *room);
 

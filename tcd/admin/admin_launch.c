@@ -286,6 +286,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
     command->launch_authorized.vcpu_count = machine.vcpus;
     command->launch_authorized.memory_size = machine.memory_mib * IMAGE_MEMORY_UNIT;
+    TRY(admin_launch_disks(call, &launch->request.manifest, command, ret_refusal));
     if (is_check(call)) {
         return launch_show_places(launch, ret_refusal);
     }

@@ -69,6 +69,7 @@ enum admin_when {
     X(DISK_REMOVE, CUSTOMER | OPERATOR, AT_ONCE, admin_disk_remove)                                \
     X(DISKS_LIST, ENROLLED, CONFIRMED, admin_disks_list)                                           \
     X(VM_SNAPSHOT_CREATE, CUSTOMER, AT_ONCE, admin_vm_snapshot_create)                             \
+    X(VM_SNAPSHOTS_CREATE, CUSTOMER, AT_ONCE, admin_vm_snapshots_create)                           \
     X(VM_SNAPSHOT_RESTORE, CUSTOMER, AT_ONCE, admin_vm_snapshot_restore)                           \
     X(VM_SNAPSHOT_DELETE, CUSTOMER, AT_ONCE, admin_vm_snapshot_delete)                             \
     X(VM_RESTORE_CANCEL, CUSTOMER, AT_ONCE, admin_vm_restore_cancel)                               \

@@ -2,6 +2,7 @@
  */
 #include "tcd/admin/admin_vms.h"
 
+#include "lib/base/protobuf.h"
 #include "tcd/core/accounts.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/quotas.h"
@@ -35,37 +36,58 @@ static enum status name_check(const struct disk *disk, const char *name, uint64_
     return STATUS_OK;
 }
 
-static void change(struct admin_call *call, enum command_kind kind, ProtobufCBinaryData id,
+static void change(struct admin_call *call, struct command *command, ProtobufCBinaryData id,
                    ProtobufCBinaryData disk, const char *name, uint64_t number)
 {
-    struct command command = {.kind = kind};
-    const struct vm *vm = find_vm(call, id, disk, &command.vm.disk_id);
+    const struct vm *vm = find_vm(call, id, disk, &command->vm.disk_id);
     struct refusal refusal;
 
     if (!vm) {
         return;
     }
-    if (name_check(vm_disk_by_id(vm, &command.vm.disk_id), name, number, &refusal) != STATUS_OK) {
+    if (name_check(vm_disk_by_id(vm, &command->vm.disk_id), name, number, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
     }
-    (void)snprintf(command.vm.snapshot.text, sizeof command.vm.snapshot.text, "%s", name);
-    admin_change_vm(call, vm, &command);
+    (void)snprintf(command->vm.snapshot.text, sizeof command->vm.snapshot.text, "%s", name);
+    admin_change_vm(call, vm, command);
 }
 
 void admin_vm_snapshot_create(struct admin_call *call)
 {
     const Tccp__VmSnapshotCreate *request = call->request->vm_snapshot_create;
 
-    change(call, COMMAND_SNAPSHOT_REQUESTED, request->vm, request->disk, request->name, 0);
+    change(call, &(struct command){.kind = COMMAND_SNAPSHOT_REQUESTED}, request->vm, request->disk,
+           request->name, 0);
+}
+
+void admin_vm_snapshots_create(struct admin_call *call)
+{
+    const Tccp__VmSnapshotsCreate *request = call->request->vm_snapshots_create;
+    struct command command = {.kind = COMMAND_SNAPSHOTS_REQUESTED};
+    struct refusal refusal;
+
+    if (!admin_has_level(call, LEVEL_DISK_BACKUPS, "second disks in backups")) {
+        return;
+    }
+    for (unsigned i = 0; i < request->n_second_disks; i++) {
+        if (i == SECOND_DISK_COUNT_MAX || digest_of_view(protobuf_view(request->second_disks[i]),
+                                                         &command.vm.disk_ids[i]) != STATUS_OK) {
+            refusal = refusal_make(REFUSAL_MALFORMED, "the ids of the second disks");
+            admin_refuse(call, &refusal);
+            return;
+        }
+        command.vm.disk_count++;
+    }
+    change(call, &command, request->vm, (ProtobufCBinaryData){0}, request->name, 0);
 }
 
 void admin_vm_snapshot_delete(struct admin_call *call)
 {
     const Tccp__VmSnapshotDelete *request = call->request->vm_snapshot_delete;
 
-    change(call, COMMAND_SNAPSHOT_DELETED, request->vm, request->disk, request->name,
-           request->number);
+    change(call, &(struct command){.kind = COMMAND_SNAPSHOT_DELETED}, request->vm, request->disk,
+           request->name, request->number);
 }
 
 void admin_vm_restore_cancel(struct admin_call *call)
@@ -180,7 +202,7 @@ void admin_vm_snapshot_restore(struct admin_call *call)
     if (request->only_check) {
         foresee(call, request);
     } else {
-        change(call, COMMAND_SNAPSHOT_RESTORED, request->vm, request->disk, request->name,
-               request->number);
+        change(call, &(struct command){.kind = COMMAND_SNAPSHOT_RESTORED}, request->vm,
+               request->disk, request->name, request->number);
     }
 }

@@ -27,6 +27,13 @@ bool admin_disk_id(struct admin_call *call, ProtobufCBinaryData bytes, struct di
 const struct disk *admin_find_disk(struct admin_call *call, ProtobufCBinaryData vm_id,
                                    ProtobufCBinaryData disk_id);
 
+/* Puts the second disks of a VmLaunch into its command, whose customer and traits are there.
+ * Refusals: LEVEL, MALFORMED, BAD_SIGNATURE, NOT_AUTHORIZED. */
+struct image_manifest;
+WARN_UNUSED enum status admin_launch_disks(const struct admin_call *call,
+                                           const struct image_manifest *manifest,
+                                           struct command *launch, struct refusal *ret_refusal);
+
 /* Does this word of a list mean what has that name and id? An empty one means all. */
 bool admin_word_means(const char *word, const char *name, const struct digest *id);
 

@@ -105,7 +105,9 @@ void account_add_disk(struct registry *registry, struct second_disk *second)
     account->second_disk_count++;
     account->used[BOUND_DISK] += disk_footprint(&second->disk);
     registry->disk_snapshot_count += second->disk.snapshots.count;
-    table_insert(&registry->second_disks_by_name, second);
+    if (second_disk_reserves_name(second)) {
+        table_insert(&registry->second_disks_by_name, second);
+    }
 }
 
 void account_remove_disk(struct registry *registry, const struct second_disk *second)
@@ -117,8 +119,10 @@ void account_remove_disk(struct registry *registry, const struct second_disk *se
     account->used[BOUND_DISK] -= disk_footprint(&second->disk);
     registry->disk_snapshot_count -= second->disk.snapshots.count;
     account_close_if_empty(registry, account);
-    (void)table_remove(&registry->second_disks_by_name,
-                       &(struct owned_name){second->customer, second->name});
+    if (second_disk_reserves_name(second)) {
+        (void)table_remove(&registry->second_disks_by_name,
+                           &(struct owned_name){second->customer, second->name});
+    }
 }
 
 struct account registry_account(const struct registry *registry, const struct digest *customer)

@@ -100,6 +100,7 @@
     X(DISK_DETACHED, "disk-detached", RESTS_GENERATION, BY_CUSTOMER)                               \
     X(DISK_REMOVED, "disk-removed", 0, BY_USER)                                                    \
     X(SECOND_DISK_ERASED, "second-disk-erased", RESTS_REGISTRATION, 0)                             \
+    X(SNAPSHOTS_REQUESTED, "snapshots-requested", RESTS_GENERATION, BY_CUSTOMER)                   \
     X(HEALTH_WATCHED, "health-watched", RESTS_GENERATION, BY_CUSTOMER)                             \
     X(HEALTH_JUDGED, "health-judged", RESTS_GENERATION, 0)                                         \
     X(HEALTH_RESUMED, "health-resumed", RESTS_GENERATION, BY_CUSTOMER)                             \
@@ -200,6 +201,7 @@ struct host_resources {
     char storage[NAME_LENGTH_MAX + 1]; /* the name of its shared folder */
     uint64_t disk_space;               /* bytes for its local disks together; 0: not counted */
     bool second_disks;                 /* from LEVEL_SECOND_DISKS on: it runs VMs that have some */
+    bool disk_backups;                 /* from LEVEL_DISK_BACKUPS on: it imports and exports them */
     uint32_t health_version;           /* from LEVEL_HEALTH on */
 };
 
@@ -242,6 +244,7 @@ struct guest_traits {
     struct digest second_key; /* key id; zero: none */
     uint64_t disk_size;       /* bytes; 0: not known */
     bool disk_lasts;          /* then disk_size_is_good(disk_size) */
+    bool image_has_disks;     /* its manifest names second disks, whether or not it has them */
 };
 
 /* Without a firewall's text there is none: the VM is of guest version 1. */
@@ -255,6 +258,15 @@ static inline bool guest_launch_is_present(const struct guest_launch *guest)
 {
     return guest->allow.text[0] != '\0';
 }
+
+/* A second disk that is to be made. */
+struct new_disk {
+    struct digest id;
+    struct core_name name;
+    uint64_t size; /* bytes */
+    struct view deed, key_box;
+    struct view origin; /* empty: it begins empty */
+};
 
 enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };
 
@@ -416,6 +428,8 @@ struct command {
             uint32_t vcpu_count;
             uint64_t memory_size;
             struct guest_launch guest;
+            unsigned disk_count;
+            struct new_disk disks[SECOND_DISK_COUNT_MAX]; /* each has an origin */
         } launch_authorized;
         /* All the others that concern one VM or one disk; each uses what it needs. The vm stands
          * first here and in launch_authorized. */
@@ -447,6 +461,8 @@ struct command {
             struct core_name disk_name;        /* DISK_ADDED */
             struct view deed;                  /* DISK_ADDED */
             struct view key_box;               /* DISK_ADDED, DISK_ATTACHED */
+            unsigned disk_count; /* SNAPSHOTS_REQUESTED, with `snapshot`: beside the first */
+            struct digest disk_ids[SECOND_DISK_COUNT_MAX];
         } vm;
         struct {
             uint64_t migration;

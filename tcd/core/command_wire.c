@@ -66,12 +66,27 @@ static bool chunk_lies_in_its_set(const struct command *command)
     return offset <= size && command->reference_chunk.data.size <= size - offset;
 }
 
+static bool new_disks_are_possible(const struct command *launch)
+{
+    const struct guest_traits *traits = &launch->launch_authorized.guest.traits;
+
+    for (unsigned i = 0; i < launch->launch_authorized.disk_count; i++) {
+        const struct new_disk *disk = &launch->launch_authorized.disks[i];
+
+        if (!traits->disk_lasts || !traits->image_has_disks || digest_is_zero(&disk->id) ||
+            !second_disk_name_is_valid(disk->name.text) || !disk_size_is_good(disk->size)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool launch_is_possible(const struct command *command)
 {
     const struct guest_launch *guest = &command->launch_authorized.guest;
 
     return !launch_policy_contradiction(&command->launch_authorized.policy) &&
-           guest_platform_is_valid(&guest->traits.platform) &&
+           guest_platform_is_valid(&guest->traits.platform) && new_disks_are_possible(command) &&
            (!guest->traits.disk_lasts || disk_size_is_good(guest->traits.disk_size)) &&
            (guest_launch_is_present(guest) ||
             (command->launch_authorized.request.size <= LAUNCH_REQUEST_SIZE_MAX &&

@@ -274,39 +274,127 @@ static enum refusal_code check_request(struct registry *registry, const struct d
         return state_refuse(registry, REFUSAL_LIMIT, "a VM has %d snapshots at most: delete one",
                             DISK_SNAPSHOT_COUNT_MAX);
     }
-    if (!namesake && registry->disk_snapshot_count >= CORE_DISK_SNAPSHOT_COUNT_MAX) {
-        return state_refuse(registry, REFUSAL_LIMIT, "the coordinator keeps %d snapshots in all",
-                            CORE_DISK_SNAPSHOT_COUNT_MAX);
-    }
-    return disk_check_space(registry, disk->vm, disk_size(disk));
+    return REFUSAL_NONE;
 }
 
-enum refusal_code snapshot_request(struct registry *registry, const struct command *command)
+/* Of disks of one VM, which are all different. */
+static enum refusal_code check_requests(struct registry *registry, struct disk *const *disks,
+                                        unsigned count, const char *name)
 {
-    struct disk *disk = disk_of_command(registry, command);
-    struct vm_snapshot *snapshot;
-    enum refusal_code verdict = disk_check_owners_word(registry, command);
+    uint64_t snapshot_count = registry->disk_snapshot_count, size = 0;
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
+    for (unsigned i = 0; i < count; i++) {
+        const struct vm_snapshot *namesake = find_named(disks[i], name);
+        const enum refusal_code verdict = check_request(registry, disks[i], namesake);
+
+        if (verdict != REFUSAL_NONE) {
+            return verdict;
+        }
+        if (!namesake && ++snapshot_count > CORE_DISK_SNAPSHOT_COUNT_MAX) {
+            return state_refuse(registry, REFUSAL_LIMIT,
+                                "the coordinator keeps %d snapshots in all",
+                                CORE_DISK_SNAPSHOT_COUNT_MAX);
+        }
+        size += disk_size(disks[i]);
     }
-    snapshot = find_named(disk, command->vm.snapshot.text);
-    verdict = check_request(registry, disk, snapshot);
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    return disk_check_space(registry, disks[0]->vm, size);
+}
+
+static void request(struct registry *registry, struct disk *disk, const struct core_name *name)
+{
+    struct vm_snapshot *snapshot = find_named(disk, name->text);
+
     disk_uncount(registry, disk);
     if (snapshot) {
         list_remove(&disk->snapshots, snapshot);
     }
-    snapshot = list_append(&disk->snapshots, (struct vm_snapshot){.name = command->vm.snapshot,
+    snapshot = list_append(&disk->snapshots, (struct vm_snapshot){.name = *name,
                                                                   .status = SNAPSHOT_WANTED,
                                                                   .size = disk_size(disk),
                                                                   .time_s = registry->time_s});
     disk_count(registry, disk);
     attempt_begin(registry, disk, snapshot, disk->vm->owner.node);
     snapshot_note(registry, disk, snapshot);
-    return REFUSAL_NONE;
+}
+
+enum refusal_code snapshot_request(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    enum refusal_code verdict = disk_check_owners_word(registry, command);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_requests(registry, &disk, 1, command->vm.snapshot.text);
+    }
+    if (verdict == REFUSAL_NONE) {
+        request(registry, disk, &command->vm.snapshot);
+    }
+    return verdict;
+}
+
+/* The first disk, and behind it the second ones that the command names. */
+static enum refusal_code find_joint(struct registry *registry, const struct command *command,
+                                    struct disk *ret_disks[DISK_SLOT_COUNT])
+{
+    struct vm *vm = vm_of_command(registry, command);
+    enum refusal_code verdict = disks_check_owner(registry, vm, command);
+    unsigned count = 1;
+
+    ret_disks[0] = &vm->disk;
+    for (unsigned i = 0; verdict == REFUSAL_NONE && i < vm->second_count; i++) {
+        bool is_named = false;
+
+        for (unsigned k = 0; k < command->vm.disk_count; k++) {
+            is_named |= digest_equal(&command->vm.disk_ids[k], &vm->seconds[i]->disk.id);
+        }
+        if (is_named) {
+            ret_disks[count++] = &vm->seconds[i]->disk;
+            verdict = second_disk_check_owner(registry, vm->seconds[i], command);
+        }
+    }
+    if (verdict == REFUSAL_NONE && count != 1 + command->vm.disk_count) {
+        return state_refuse(registry, REFUSAL_NOT_FOUND, "not all those disks are attached to it");
+    }
+    if (verdict == REFUSAL_NONE && !vm_has_ended(vm) &&
+        !node_find(registry, vm->owner.node)->host.disk_backups) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "its node is of a release that takes no snapshots of one instant: stop "
+                            "the VM first");
+    }
+    return verdict;
+}
+
+enum refusal_code snapshots_request(struct registry *registry, const struct command *command)
+{
+    const unsigned count = 1 + command->vm.disk_count;
+    struct disk *disks[DISK_SLOT_COUNT] = {0};
+    enum refusal_code verdict = find_joint(registry, command, disks);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_requests(registry, disks, count, command->vm.snapshot.text);
+    }
+    for (unsigned i = 0; verdict == REFUSAL_NONE && i < count; i++) {
+        request(registry, disks[i], &command->vm.snapshot);
+    }
+    return verdict;
+}
+
+static bool wants_as_first(const struct disk *disk)
+{
+    const struct vm_snapshot *own = find_wanted(disk), *first = find_wanted(&disk->vm->disk);
+
+    return own && first && strcmp(own->name.text, first->name.text) == 0;
+}
+
+unsigned snapshot_joint_count(const struct disk *disk)
+{
+    const struct disk *other;
+    unsigned count = 0;
+    size_t cursor = 0;
+
+    while ((other = vm_disk_next(disk->vm, &cursor))) {
+        count += wants_as_first(other);
+    }
+    return wants_as_first(disk) && count > 1 ? count : 0;
 }
 
 /* The command is about the present attempt, and rests on the node that can take the snapshot. */

@@ -25,6 +25,9 @@ uint64_t disk_footprint(const struct disk *disk);
 /* The node that can take the wanted snapshot now; NULL: it has to wait. One that is not its `taker`
  * needs SNAPSHOT_ASSIGNED first. May look at all nodes. */
 const struct node *snapshot_taker(const struct registry *registry, const struct disk *disk);
+/* How many disks of its VM are to be cut off at one instant with this one's wanted snapshot, itself
+ * included: all that want one of the name that the first wants. 0: it is alone. */
+unsigned snapshot_joint_count(const struct disk *disk);
 /* Could the store of the VM, which runs, have cut the wanted snapshot off in this state? */
 bool snapshot_may_be_cut_at(const struct registry *registry, const struct disk *disk,
                             const struct disk_state *cut);
@@ -43,6 +46,7 @@ const struct node *snapshots_holder(const struct registry *registry, const struc
 /* --- internal to the core --- */
 
 enum refusal_code snapshot_request(struct registry *registry, const struct command *command);
+enum refusal_code snapshots_request(struct registry *registry, const struct command *command);
 enum refusal_code snapshot_assign(struct registry *registry, const struct command *command);
 enum refusal_code snapshot_taken(struct registry *registry, const struct command *command);
 enum refusal_code snapshot_failed(struct registry *registry, const struct command *command);

@@ -15,7 +15,8 @@ enum {
     LEVEL_SECOND_DISKS = 5,
     LEVEL_HEALTH = 5, /* the health of VMs */
     LEVEL_COVERT_CHANNEL = 6,
-    LEVEL_LATEST = 6, /* that this version knows */
+    LEVEL_DISK_BACKUPS = 6, /* second disks in backups */
+    LEVEL_LATEST = 6,       /* that this version knows */
 };
 
 /*

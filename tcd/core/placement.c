@@ -3,6 +3,7 @@
 #include "lib/base/text.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
+#include "tcd/core/second_disks.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,12 +18,16 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .guest_version = vm->guest_version,
                                       .platform = vm->guest.traits.platform,
                                       .network_count = vm->guest.card_count,
-                                      .has_second_disks = vm->second_count > 0};
+                                      .has_second_disks = vm->second_count > 0,
+                                      .is_of_backup = vm->guest.traits.image_has_disks};
     const struct disk *disk;
     size_t cursor = 0;
 
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = vm->guest.cards[i].network.text;
+    }
+    for (unsigned i = 0; i < vm->second_count; i++) {
+        demand.is_of_backup |= vm->seconds[i]->origin.size > 0;
     }
     if (vm_disk_is_local(vm) && runs_on) {
         demand.moving = vm;
@@ -51,7 +56,9 @@ struct placement_demand placement_demand_of_launch(const struct command *launch)
         .guest_version = guest_launch_is_present(guest) ? GUEST_VERSION_SETUP : GUEST_VERSION_FIRST,
         .platform = guest->traits.platform,
         .network_count = guest->network_count,
-        .new_disk_size = guest->traits.disk_lasts ? guest->traits.disk_size : 0};
+        .new_disk_size = guest->traits.disk_lasts ? launch_disk_size(launch) : 0,
+        .has_second_disks = launch->launch_authorized.disk_count > 0,
+        .is_of_backup = guest->traits.image_has_disks};
 
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = guest->networks[i].text;
@@ -143,6 +150,9 @@ static enum objection guest_objection(const struct host_resources *host,
     }
     if (demand->has_second_disks && !host->second_disks) {
         return OBJECTION_SECOND_DISKS;
+    }
+    if (demand->is_of_backup && !host->disk_backups) {
+        return OBJECTION_DISK_BACKUPS;
     }
     if (host->health_version < health_policy_version(&demand->policy->health)) {
         return OBJECTION_HEALTH;
@@ -336,6 +346,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_CORDONED] = "cordoned",
         [OBJECTION_RELEASE] = "of a release without networks, consoles and boot data",
         [OBJECTION_SECOND_DISKS] = "of a release without second disks",
+        [OBJECTION_DISK_BACKUPS] = "of a release without second disks in backups",
         [OBJECTION_FIRMWARE] = "without the firmware",
         [OBJECTION_HEALTH] =
             "of a release that does not watch the health of VMs as its policy asks",

@@ -15,7 +15,7 @@ struct placement_demand {
     unsigned network_count;
     const char *networks[GUEST_CARD_COUNT_MAX];
     /* Of a disk that lasts; else zeroes. */
-    uint64_t new_disk_size; /* bytes, of one that is yet to be made */
+    uint64_t new_disk_size; /* bytes, of those that are yet to be made */
     const char *storage;    /* the shared folder that it lies in */
     /* No node but this one before that time: the disk lies there, or may still be written there. */
     uint64_t disk_node, disk_node_until_s;
@@ -23,6 +23,7 @@ struct placement_demand {
     const struct vm *moving;
     uint64_t moving_size;
     bool has_second_disks;
+    bool is_of_backup; /* its image names second disks, or one that it has began as such a one */
 };
 /* Both point into what they are made of. */
 struct placement_demand placement_demand_of_launch(const struct command *launch);
@@ -42,6 +43,7 @@ enum objection {
     OBJECTION_CORDONED,       /* no new VMs */
     OBJECTION_RELEASE,        /* it does not run VMs of that guest version */
     OBJECTION_SECOND_DISKS,   /* ... or VMs that have some */
+    OBJECTION_DISK_BACKUPS,   /* ... or those of backups */
     OBJECTION_HEALTH,         /* its software does not look after a VM's health */
     OBJECTION_FIRMWARE,
     OBJECTION_CPU_LEVEL,

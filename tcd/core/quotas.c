@@ -4,6 +4,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
 #include "tcd/core/networks.h"
+#include "tcd/core/second_disks.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -80,7 +81,7 @@ enum status quota_check_launch(const struct registry *registry, const struct com
         [BOUND_VMS] = 1,
         [BOUND_MEMORY] = launch->launch_authorized.memory_size,
         [BOUND_VCPUS] = launch->launch_authorized.vcpu_count,
-        [BOUND_DISK] = guest->traits.disk_size,
+        [BOUND_DISK] = launch_disk_size(launch),
         [BOUND_ADDRESSES] = cards_address_count(registry, guest),
     };
 

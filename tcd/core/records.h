@@ -236,17 +236,21 @@ struct second_disk {
     struct core_name name;
     struct digest second_key; /* key id; zero: none */
     struct bytes deed;        /* its key, for its owners; empty: it was removed */
-    uint64_t size;            /* bytes */
-    uint64_t generation;      /* raised by every decision on who has its files; its writers' */
-    struct digest vm;         /* id; these three while it is attached */
-    uint32_t slot;            /* in the machine, from 1 */
-    struct bytes key_box;     /* its key, under K_VM */
-    uint64_t held_until_s;    /* a copy of its last VM that nobody sees may write it so long */
-    uint64_t changed_at_s;    /* when it was attached, detached or removed */
+    struct bytes origin; /* what it began as, under its key; empty: as nothing, or it was removed */
+    uint64_t size;       /* bytes */
+    uint64_t generation; /* raised by every decision on who has its files; its writers' */
+    struct digest vm;    /* id; these three while it is attached */
+    uint32_t slot;       /* in the machine, from 1 */
+    struct bytes key_box;  /* its key, under K_VM */
+    uint64_t held_until_s; /* a copy of its last VM that nobody sees may write it so long */
+    uint64_t changed_at_s; /* when it was attached, detached or removed */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
 };
 bool second_disk_is_owned_by(const struct second_disk *second, const struct digest *key_id);
 bool second_disk_is_removed(const struct second_disk *second);
+/* Among its customer's disks. One from a backup does not: its guest knows it by the name that the
+ * exported disk has, too. No VM has two disks of one name. */
+bool second_disk_reserves_name(const struct second_disk *second);
 
 uint64_t disk_size(const struct disk *disk); /* bytes */
 bool disk_is_local(const struct disk *disk);

@@ -280,6 +280,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_DISK_RESIZED] = disk_resize,
     [COMMAND_DISK_ERASED] = disk_erased,
     [COMMAND_SNAPSHOT_REQUESTED] = snapshot_request,
+    [COMMAND_SNAPSHOTS_REQUESTED] = snapshots_request,
     [COMMAND_SNAPSHOT_ASSIGNED] = snapshot_assign,
     [COMMAND_SNAPSHOT_TAKEN] = snapshot_taken,
     [COMMAND_SNAPSHOT_FAILED] = snapshot_failed,

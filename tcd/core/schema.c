@@ -65,7 +65,8 @@ static bool host_is_empty(const void *part)
 
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
-           !host->storage[0] && !host->disk_space && !host->second_disks && !host->health_version;
+           !host->storage[0] && !host->disk_space && !host->second_disks && !host->disk_backups &&
+           !host->health_version;
 }
 
 static bool subnet_is_empty(const void *part)
@@ -170,6 +171,7 @@ static LAYOUT(host_resources, struct host_resources,
     TEXT(storage, storage),
     VALUE(disk_space, disk_space),
     VALUE(second_disks, second_disks),
+    VALUE(disk_backups, disk_backups),
     VALUE(health_version, health_version));
 
 static LAYOUT(subnet, struct subnet,
@@ -206,7 +208,8 @@ static LAYOUT(guest_traits, struct guest_traits,
     VALUE(board, platform.board),
     OPTIONAL_DIGEST(second_key, second_key),
     VALUE_IN(disk_size, disk_size, 0, CORE_DISK_SIZE_MAX),
-    VALUE(disk_lasts, disk_lasts));
+    VALUE(disk_lasts, disk_lasts),
+    VALUE(image_has_disks, image_has_disks));
 
 static LAYOUT(disk_state, struct disk_state,
     VALUE(writer, writer),
@@ -313,6 +316,14 @@ static LAYOUT(guest_launch, struct guest_launch,
     NAME_LIST(networks, networks, network_count, GUEST_CARD_COUNT_MAX),
     NONEMPTY_TEXT(allow, allow.text));
 
+static LAYOUT(new_disk, struct new_disk,
+    DIGEST(id, id),
+    NAME(name, name),
+    VALUE(size, size),
+    VIEW(deed, deed, 1, CORE_DEED_SIZE_MAX),
+    VIEW(key_box, key_box, CORE_KEY_BOX_SIZE, CORE_KEY_BOX_SIZE),
+    VIEW(origin, origin, 1, CORE_ORIGIN_SIZE_MAX));
+
 /* A kind of COMMAND_LIST, its message, the rows. */
 #define BODY(kind, message, ...)                                                                   \
     static LAYOUT_OF(kind, tccp__log__##message, struct command, __VA_ARGS__)
@@ -410,7 +421,9 @@ BODY(LAUNCH_AUTHORIZED, launch_authorized,
     VALUE(ticket_expiry_s, launch_authorized.ticket_expiry_s),
     VALUE(vcpu_count, launch_authorized.vcpu_count),
     VALUE(memory_size, launch_authorized.memory_size),
-    OPTIONAL_PART(guest, launch_authorized.guest, guest_launch, guest_launch_is_empty));
+    OPTIONAL_PART(guest, launch_authorized.guest, guest_launch, guest_launch_is_empty),
+    PART_LIST(second_disks, launch_authorized.disks, launch_authorized.disk_count, new_disk, 0,
+              SECOND_DISK_COUNT_MAX));
 BODY(RESTART_AUTHORIZED, restart_authorized,
     DIGEST(vm, vm.vm),
     FIXED(pseudonym, vm.pseudonym));
@@ -515,6 +528,10 @@ BODY(SNAPSHOT_REQUESTED, snapshot_named,
     DIGEST(vm, vm.vm),
     NAME(name, vm.snapshot),
     OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(SNAPSHOTS_REQUESTED, snapshots_requested,
+    DIGEST(vm, vm.vm),
+    NAME(name, vm.snapshot),
+    DIGEST_LIST(disk_ids, vm.disk_ids, vm.disk_count));
 BODY(SNAPSHOT_ASSIGNED, snapshot_numbered,
     DIGEST(vm, vm.vm),
     VALUE(number, vm.snapshot_number),
@@ -845,7 +862,8 @@ LAYOUT(second_disk_record, struct second_disk,
     BYTES(key_box, key_box, 0, CORE_KEY_BOX_SIZE),
     VALUE(held_until_s, held_until_s),
     VALUE(changed_at_s, changed_at_s),
-    TEXT(detail, detail));
+    TEXT(detail, detail),
+    BYTES(origin, origin, 0, CORE_ORIGIN_SIZE_MAX));
 
 LAYOUT(network_record, struct network,
     PART(settings, settings, network_settings),

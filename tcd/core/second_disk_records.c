@@ -13,7 +13,8 @@
 #include <string.h>
 
 _Static_assert((int)CORE_KEY_BOX_SIZE == (int)DISK_KEY_BOX_SIZE &&
-                   (int)CORE_DEED_SIZE_MAX == (int)DISK_DEED_SIZE_MAX,
+                   (int)CORE_DEED_SIZE_MAX == (int)DISK_DEED_SIZE_MAX &&
+                   (int)CORE_ORIGIN_SIZE_MAX == (int)DISK_ORIGIN_SIZE_MAX,
                "the state keeps what owners send");
 
 const struct second_disk *registry_second_disk_next(const struct registry *registry, size_t *cursor)
@@ -47,6 +48,11 @@ bool second_disk_is_removed(const struct second_disk *second)
     return second->deed.size == 0;
 }
 
+bool second_disk_reserves_name(const struct second_disk *second)
+{
+    return !second_disk_is_removed(second) && second->origin.size == 0;
+}
+
 bool disks_lie_together(const struct disk *one, const struct disk *other)
 {
     return one->node == other->node && strcmp(one->storage, other->storage) == 0;
@@ -57,10 +63,14 @@ struct second_disk_order second_disk_order_of(const struct second_disk *second)
     struct second_disk_order order = {.id = second->disk.id,
                                       .slot = second->slot,
                                       .order = disk_order_of(&second->disk),
-                                      .opening = second->disk.is_opening ? second->generation : 0};
+                                      .opening = second->disk.is_opening ? second->generation : 0,
+                                      .origin_size = second->origin.size};
 
     memcpy(order.name, second->name.text, SECOND_DISK_NAME_LENGTH_MAX);
     memcpy(order.key_box, second->key_box.data, sizeof order.key_box);
+    if (order.origin_size > 0) {
+        memcpy(order.origin, second->origin.data, order.origin_size);
+    }
     return order;
 }
 
@@ -80,6 +90,16 @@ bool second_disks_have_slot(const struct vm *vm, uint32_t slot)
 {
     for (unsigned i = 0; i < vm->second_count; i++) {
         if (vm->seconds[i]->slot == slot) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool second_disks_have_name(const struct vm *vm, const char *name)
+{
+    for (unsigned i = 0; i < vm->second_count; i++) {
+        if (strcmp(vm->seconds[i]->name.text, name) == 0) {
             return true;
         }
     }
@@ -120,6 +140,7 @@ static bool attachment_is_consistent(const struct second_disk *second)
     }
     return !second_disk_is_removed(second) && vm_disk_lasts(vm) && vm->state != VM_DELETED &&
            second->slot != 0 && !second_disks_have_slot(vm, second->slot) &&
+           !second_disks_have_name(vm, second->name.text) &&
            second->key_box.size == CORE_KEY_BOX_SIZE &&
            digest_equal(&second->customer, &vm->customer) && disks_lie_together(disk, &vm->disk) &&
            disk->spare == vm->disk.spare && (disk->is_opening || !vm->disk.is_opening);
@@ -132,7 +153,8 @@ bool second_disk_is_consistent(const struct registry *registry, const struct sec
     return registry->second_disks.count < CORE_SECOND_DISK_COUNT_MAX &&
            !digest_is_zero(&disk->id) && !registry_disk(registry, &disk->id) &&
            second_disk_name_is_valid(second->name.text) &&
-           (second_disk_is_removed(second) ||
+           (!second_disk_is_removed(second) || second->origin.size == 0) &&
+           (!second_disk_reserves_name(second) ||
             !registry_second_disk_by_name(registry, &second->customer, second->name.text)) &&
            era_of(second->generation) <= registry->perimeter.era &&
            disk_is_local(disk) == (disk->node != 0) && disk->node < registry->next_node &&
@@ -151,6 +173,7 @@ void second_disk_insert(struct registry *registry, struct second_disk *second)
 void second_disk_free(struct second_disk *second)
 {
     bytes_free(&second->deed);
+    bytes_free(&second->origin);
     bytes_free(&second->key_box);
     free(second->disk.snapshots.items);
     free(second);

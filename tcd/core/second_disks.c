@@ -62,6 +62,12 @@ static enum refusal_code check_vm_state(struct registry *registry, const struct 
     return REFUSAL_NONE;
 }
 
+/* One that is stopped on a shared folder starts wherever a node takes it. */
+static bool is_bound_to_node(const struct vm *vm)
+{
+    return vm->state == VM_RUNNING || vm_disk_is_local(vm);
+}
+
 static enum refusal_code check_vm(struct registry *registry, const struct vm *vm,
                                   const struct command *command)
 {
@@ -77,9 +83,7 @@ static enum refusal_code check_vm(struct registry *registry, const struct vm *vm
         return state_refuse(registry, REFUSAL_LIMIT, "a VM has %d second disks at most: detach one",
                             SECOND_DISK_COUNT_MAX);
     }
-    /* One that is stopped on a shared folder starts wherever a node takes it. */
-    if ((vm->state == VM_RUNNING || vm_disk_is_local(vm)) &&
-        !node_find(registry, vm->owner.node)->host.second_disks) {
+    if (is_bound_to_node(vm) && !node_find(registry, vm->owner.node)->host.second_disks) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its node is of a release without second disks");
     }
@@ -107,67 +111,147 @@ static void attach(struct registry *registry, struct second_disk *second, struct
     second->changed_at_s = registry->time_s;
     state_text(second->detail, sizeof second->detail, "");
     second->disk.vm = vm;
-    second->disk.is_opening = vm->state == VM_RUNNING;
+    second->disk.is_opening = vm->state != VM_STOPPED;
     disk_decide(registry, &second->disk);
-    disk_note_aside(registry, &second->disk);
+}
+
+/* --- making --- */
+
+/* `earlier`: so many others are made before it by the same command. */
+static enum status check_record(const struct registry *registry, const struct digest *customer,
+                                const struct new_disk *disk, unsigned earlier,
+                                struct refusal *ret_refusal)
+{
+    /* The id names the folder of its files. */
+    if (registry_disk(registry, &disk->id)) {
+        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS, "a VM or a disk has that id");
+    }
+    if (registry->second_disks.count + earlier >= CORE_SECOND_DISK_COUNT_MAX ||
+        registry_account(registry, customer).second_disk_count + earlier >=
+            CUSTOMER_SECOND_DISK_COUNT_MAX) {
+        return refuse(ret_refusal, REFUSAL_LIMIT,
+                      "the coordinator keeps %d second disks for a customer and %d in all",
+                      CUSTOMER_SECOND_DISK_COUNT_MAX, CORE_SECOND_DISK_COUNT_MAX);
+    }
+    return STATUS_OK;
+}
+
+static struct second_disk *make(struct registry *registry, struct vm *vm,
+                                const struct new_disk *disk)
+{
+    struct second_disk *second = state_alloc(1, sizeof *second);
+
+    *second = (struct second_disk){
+        .disk = {.id = disk->id, .second = second, .node = vm->disk.node},
+        .customer = vm->customer,
+        .name = disk->name,
+        .second_key = vm->guest.traits.second_key,
+        .deed = state_copy(disk->deed),
+        .origin = state_copy(disk->origin),
+        .size = disk->size,
+    };
+    memcpy(second->disk.storage, vm->disk.storage, sizeof second->disk.storage);
+    second_disk_insert(registry, second);
+    attach(registry, second, vm, disk->key_box);
+    return second;
+}
+
+static void audit_making(struct registry *registry, const struct second_disk *second)
+{
+    audit_digest(registry, "customer", &second->customer);
+    audit_number(registry, "disk-size", second->size);
 }
 
 static enum refusal_code check_new(struct registry *registry, const struct vm *vm,
-                                   const struct command *command)
+                                   const struct new_disk *disk)
 {
-    const char *name = command->vm.disk_name.text;
-    const enum refusal_code verdict = disk_check_size(registry, command->vm.disk_size);
+    const char *name = disk->name.text;
+    const enum refusal_code verdict = disk_check_size(registry, disk->size);
+    struct refusal refusal;
 
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    if (registry_second_disk_by_name(registry, &vm->customer, name)) {
+    if (registry_second_disk_by_name(registry, &vm->customer, name) ||
+        second_disks_have_name(vm, name)) {
         return state_refuse(registry, REFUSAL_ALREADY_EXISTS,
                             "the customer has a disk named %s: attach it, or give another name",
                             name);
     }
-    /* The id names the folder of its files. */
-    if (registry_disk(registry, &command->vm.disk_id)) {
-        return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "a VM or a disk has that id");
+    if (check_record(registry, &vm->customer, disk, 0, &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
     }
-    if (registry->second_disks.count >= CORE_SECOND_DISK_COUNT_MAX ||
-        registry_account(registry, &vm->customer).second_disk_count >=
-            CUSTOMER_SECOND_DISK_COUNT_MAX) {
-        return state_refuse(registry, REFUSAL_LIMIT,
-                            "the coordinator keeps %d second disks for a customer and %d in all",
-                            CUSTOMER_SECOND_DISK_COUNT_MAX, CORE_SECOND_DISK_COUNT_MAX);
-    }
-    return disk_check_space(registry, vm, command->vm.disk_size);
+    return disk_check_space(registry, vm, disk->size);
 }
 
 enum refusal_code second_disk_add(struct registry *registry, const struct command *command)
 {
+    const struct new_disk disk = {.id = command->vm.disk_id,
+                                  .name = command->vm.disk_name,
+                                  .size = command->vm.disk_size,
+                                  .deed = command->vm.deed,
+                                  .key_box = command->vm.key_box};
     struct vm *vm = vm_of_command(registry, command);
     enum refusal_code verdict = check_vm(registry, vm, command);
-    struct second_disk *second;
+    const struct second_disk *second;
 
     if (verdict == REFUSAL_NONE) {
-        verdict = check_new(registry, vm, command);
+        verdict = check_new(registry, vm, &disk);
     }
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    second = state_alloc(1, sizeof *second);
-    *second = (struct second_disk){
-        .disk = {.id = command->vm.disk_id, .second = second, .node = vm->disk.node},
-        .customer = vm->customer,
-        .name = command->vm.disk_name,
-        .second_key = vm->guest.traits.second_key,
-        .deed = state_copy(command->vm.deed),
-        .size = command->vm.disk_size,
-    };
-    memcpy(second->disk.storage, vm->disk.storage, sizeof second->disk.storage);
-    second_disk_insert(registry, second);
-    attach(registry, second, vm, command->vm.key_box);
-    audit_digest(registry, "customer", &second->customer);
-    audit_number(registry, "disk-size", second->size);
+    second = make(registry, vm, &disk);
+    disk_note_aside(registry, &second->disk);
+    audit_making(registry, second);
     return REFUSAL_NONE;
 }
+
+uint64_t launch_disk_size(const struct command *launch)
+{
+    uint64_t size = launch->launch_authorized.guest.traits.disk_size;
+
+    for (unsigned i = 0; i < launch->launch_authorized.disk_count; i++) {
+        size += launch->launch_authorized.disks[i].size;
+    }
+    return size;
+}
+
+enum status second_disks_check_launch(const struct registry *registry, const struct command *launch,
+                                      struct refusal *ret_refusal)
+{
+    const struct new_disk *disks = launch->launch_authorized.disks;
+
+    for (unsigned i = 0; i < launch->launch_authorized.disk_count; i++) {
+        bool is_new = !digest_equal(&disks[i].id, &launch->launch_authorized.vm);
+
+        for (unsigned k = 0; k < i; k++) {
+            is_new &= !digest_equal(&disks[k].id, &disks[i].id) &&
+                      strcmp(disks[k].name.text, disks[i].name.text) != 0;
+        }
+        if (!is_new) {
+            return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
+                          "the disk %s has the name or the id of another of the VM",
+                          disks[i].name.text);
+        }
+        TRY(check_record(registry, &launch->launch_authorized.customer, &disks[i], i, ret_refusal));
+    }
+    return STATUS_OK;
+}
+
+void second_disks_launch(struct registry *registry, struct vm *vm, const struct command *launch)
+{
+    for (unsigned i = 0; i < launch->launch_authorized.disk_count; i++) {
+        const struct second_disk *second = make(registry, vm, &launch->launch_authorized.disks[i]);
+
+        audit_begin_effect(registry, command_kind_name(COMMAND_DISK_ADDED));
+        vm_audit(registry, vm);
+        disk_audit_id(registry, &second->disk);
+        audit_making(registry, second);
+    }
+}
+
+/* --- attaching one that was detached --- */
 
 /* The command names one that is there, is the actor's, and is detached. */
 static enum refusal_code check_detached(struct registry *registry, const struct second_disk *second,
@@ -211,6 +295,15 @@ static enum refusal_code check_fit(struct registry *registry, const struct secon
                             : disk_is_local(disk)                       ? "on another"
                                                                         : "in another");
     }
+    if (second_disks_have_name(vm, second->name.text)) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS,
+                            "the VM has a disk named %s: detach that first", second->name.text);
+    }
+    if (second->origin.size > 0 && is_bound_to_node(vm) &&
+        !node_find(registry, vm->owner.node)->host.disk_backups) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "its node is of a release without second disks in backups");
+    }
     if (registry->time_s < second->held_until_s) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "a copy of its last VM that nobody sees may still write the disk: try "
@@ -240,6 +333,7 @@ enum refusal_code second_disk_attach(struct registry *registry, const struct com
     }
     if (verdict == REFUSAL_NONE) {
         attach(registry, second, vm, command->vm.key_box);
+        disk_note_aside(registry, &second->disk);
     }
     return verdict;
 }
@@ -387,6 +481,7 @@ enum refusal_code second_disk_remove(struct registry *registry, const struct com
     ASSERT(second);
     disk_uncount(registry, &second->disk);
     bytes_free(&second->deed);
+    bytes_free(&second->origin);
     snapshots_forget(&second->disk);
     second->disk.is_to_erase = true;
     second->changed_at_s = registry->time_s;

@@ -17,7 +17,7 @@ const struct second_disk *registry_second_disk_next(const struct registry *regis
                                                     size_t *cursor);
 const struct second_disk *registry_second_disk(const struct registry *registry,
                                                const struct digest *id);
-/* One that is removed has no name any more. */
+/* The one that reserves this name. */
 const struct second_disk *registry_second_disk_by_name(const struct registry *registry,
                                                        const struct digest *customer,
                                                        const char *name);
@@ -29,6 +29,8 @@ struct second_disk_order second_disk_order_of(const struct second_disk *second);
 struct second_disk_orders second_disk_orders_of(const struct vm *vm);
 /* Is the node of its VM, which runs, to open it now, under this generation of the disk? */
 bool second_disk_awaits(const struct disk *disk, uint64_t generation);
+/* Bytes of all the disks that a LAUNCH_AUTHORIZED makes. */
+uint64_t launch_disk_size(const struct command *launch);
 
 /* --- internal to the core --- */
 
@@ -46,7 +48,13 @@ enum refusal_code second_disk_check_owner(struct registry *registry,
 enum refusal_code second_disk_refuse_meanwhile(struct registry *registry,
                                                const struct second_disk *second);
 
-/* Each is the part of another command. May the VM, which has ended, lose its second disks? */
+/* Each is the part of another command. May a launch make the second disks that it names? */
+WARN_UNUSED enum status second_disks_check_launch(const struct registry *registry,
+                                                  const struct command *launch,
+                                                  struct refusal *ret_refusal);
+/* It does, after its own leaf: the VM's first start opens them. */
+void second_disks_launch(struct registry *registry, struct vm *vm, const struct command *launch);
+/* May the VM, which has ended, lose its second disks? */
 enum refusal_code second_disks_check_parting(struct registry *registry, const struct vm *vm);
 /* It is deleted: they are detached. */
 void second_disks_outlive(struct registry *registry, struct vm *vm);
@@ -63,6 +71,7 @@ bool second_disk_is_consistent(const struct registry *registry, const struct sec
 void second_disk_insert(struct registry *registry, struct second_disk *second);
 /* Its VM's list, by its `slot`. */
 bool second_disks_have_slot(const struct vm *vm, uint32_t slot);
+bool second_disks_have_name(const struct vm *vm, const char *name);
 void second_disks_enlist(struct vm *vm, struct second_disk *second);
 void second_disks_delist(struct vm *vm, const struct second_disk *second);
 /* On one node, or in one shared folder. */

@@ -69,6 +69,7 @@ enum status vm_check_admission(const struct registry *registry, const struct com
     TRY(account_check_launch(registry, launch, ret_refusal));
     TRY(cards_check(registry, &launch->launch_authorized.guest, &launch->launch_authorized.customer,
                     ret_refusal));
+    TRY(second_disks_check_launch(registry, launch, ret_refusal));
     return quota_check_launch(registry, launch, ret_refusal);
 }
 
@@ -133,6 +134,7 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     audit_digest(registry, "customer", &vm->customer);
     audit_digest(registry, "image", &vm->image);
     guest_audit(registry, vm);
+    second_disks_launch(registry, vm, command);
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;
 }

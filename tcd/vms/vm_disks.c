@@ -7,6 +7,7 @@
 #include "lib/base/text.h"
 #include "lib/protocol/second_disk_message.h"
 #include "tcd/core/disk_moves.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/second_disks.h"
 #include "tcd/nodes/node_server.h"
@@ -66,6 +67,7 @@ struct disk_command {
     const struct digest *id;
     uint64_t generation, number;
     Tccp__VmAction action;
+    unsigned joint_count;
     const struct disk *disk; /* NULL: none */
     struct second_disk_orders seconds;
 };
@@ -81,6 +83,7 @@ static enum status send_command(struct vm_orders *orders, const struct node *nod
     message.generation = command->generation;
     message.action = command->action;
     message.number = command->number;
+    message.joint_count = command->joint_count;
     if (command->disk) {
         order = disk_order_of(command->disk);
         message.disk = disk_order_to_message(&order, &room);
@@ -109,6 +112,9 @@ void vm_disks_tell(struct vm_orders *orders, const struct disk *disk, const stru
                                    .action = action,
                                    .number = number};
 
+    if (action == TCCP__VM_ACTION__VM_ACTION_SNAPSHOT) {
+        command.joint_count = snapshot_joint_count(disk);
+    }
     if (disk->second) {
         command.seconds.at[command.seconds.count++] = second_disk_order_of(disk->second);
     } else {

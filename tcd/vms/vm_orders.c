@@ -26,7 +26,8 @@ enum {
     RESTART_REST_MS = 60000,              /* between two new starts of one VM, at first ... */
     RESTART_REST_MAX_MS = 60 * 60 * 1000, /* ... and at last */
     FENCE_MARGIN_MS = 10000, /* what the launcher takes from SIGSTOP to SIGKILL, and more */
-    COMMAND_MESSAGE_SIZE_MAX = DISK_SLOT_COUNT * 1024 + FIREWALL_TEXT_LENGTH_MAX, /* bytes */
+    COMMAND_MESSAGE_SIZE_MAX =
+        DISK_SLOT_COUNT * (1024 + DISK_ORIGIN_SIZE_MAX) + FIREWALL_TEXT_LENGTH_MAX, /* bytes */
 };
 
 enum status vm_orders_new(struct tcd *tcd, struct vm_orders **ret_orders)

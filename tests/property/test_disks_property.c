@@ -4,8 +4,8 @@
  * nothing but an owner's word, and the state is one that can be restored. Nodes do at once whatever
  * is pending for their files, and the disk and its ready snapshots stay where the VM is. At the end
  * of a run the VM is started once more, deleted and erased. In half of the runs the disk that is
- * watched is a second one, which goes from one VM to another. Run one seed alone with
- * `test_disks_property SEED`.
+ * watched is a second one, which goes from one VM to another, and has come with a launch or was
+ * added. Run one seed alone with `test_disks_property SEED`.
  */
 #include "lib/perimeter/era.h"
 #include "tcd/core/accounts.h"
@@ -111,7 +111,7 @@ static const enum command_kind kinds[] = {
     COMMAND_SNAPSHOT_ASSIGNED,  COMMAND_SNAPSHOT_TAKEN,     COMMAND_SNAPSHOT_FAILED,
     COMMAND_SNAPSHOT_DELETED,   COMMAND_SNAPSHOT_RESTORED,  COMMAND_RESTORE_CANCELLED,
     COMMAND_DISK_TIDIED,        COMMAND_DISK_ATTACHED,      COMMAND_ATTACH_FAILED,
-    COMMAND_DISK_DETACHED,      COMMAND_SECOND_DISK_ERASED,
+    COMMAND_DISK_DETACHED,      COMMAND_SECOND_DISK_ERASED, COMMAND_SNAPSHOTS_REQUESTED,
 };
 
 /* Mostly one that may bring the VM further. */
@@ -440,8 +440,8 @@ static void check_memory(const struct run *run, const struct command *command,
                                 era_of(is->writer) < registry_perimeter(run->fixture.registry)->era;
 
     if (is_owners_word(command->kind) || command->kind == COMMAND_SNAPSHOT_REQUESTED ||
-        command->kind == COMMAND_SNAPSHOT_DELETED || command->kind == COMMAND_DISK_ATTACHED ||
-        command->kind == COMMAND_DISK_DETACHED) {
+        command->kind == COMMAND_SNAPSHOTS_REQUESTED || command->kind == COMMAND_SNAPSHOT_DELETED ||
+        command->kind == COMMAND_DISK_ATTACHED || command->kind == COMMAND_DISK_DETACHED) {
         assert_true(vm_is_owned_by(vm_of(run), &command->actor));
     }
     if (command->kind == COMMAND_SNAPSHOT_RESTORED) {
@@ -611,6 +611,7 @@ static void run_seed(uint64_t seed)
 {
     struct run run = {.random = seed * 0x9e3779b97f4a7c15U + 1, .is_second = seed % 4 >= 2};
     const unsigned home = seed % 2 == 0 ? LOCAL_NODE : 0;
+    const bool is_imported = run.is_second && seed % 8 >= 4;
 
     failing_seed = seed;
     fixture_start_guests(&run.fixture, NODES);
@@ -622,9 +623,12 @@ static void run_seed(uint64_t seed)
 
         launch.launch_authorized.policy.may_restart = draw(&run, 4) != 0;
         launch.launch_authorized.policy.on_quarantine = draw(&run, ON_QUARANTINE_MIGRATE + 1);
+        if (is_imported && run.vm == 2) {
+            (void)fixture_add_to_launch(&launch, DATA);
+        }
         fixture_must(&run.fixture, launch);
     }
-    if (run.is_second) {
+    if (run.is_second && !is_imported) {
         fixture_bring_up(&run.fixture, run.vm);
         fixture_must(&run.fixture,
                      fixture_disk_command(&run.fixture, COMMAND_DISK_ADDED, run.vm, home, DATA));

@@ -2,6 +2,7 @@
 #include "tests/simulation/world.h"
 
 #include "tcd/core/placement.h"
+#include "tcd/core/second_disks.h"
 #include "tests/support/guest_fixture.h"
 
 #include <stdio.h>
@@ -169,6 +170,7 @@ static bool launch_request(struct replica *replica, const struct request *reques
                                             .guest_version = is_alices ? GUEST_VERSION_SETUP : 0};
     const struct node *node = placement_pick(replica->registry, &demand, 0);
     const struct node *unshared = world_node(replica->registry, HOST_COUNT - 1);
+    const struct digest imported = fixture_disk_id(SECOND_MAX);
 
     if (!node) {
         return false;
@@ -192,6 +194,11 @@ static bool launch_request(struct replica *replica, const struct request *reques
         command->launch_authorized.guest = (struct guest_launch){
             .traits = {.disk_size = FIXTURE_DISK_SIZE, .disk_lasts = disk_lasts(request->vm)},
             .allow = {"none"}};
+        /* Now and then it comes from a backup. The owner may have added that disk meanwhile. */
+        if (disk_lasts(request->vm) && request->host == 0 &&
+            !registry_second_disk(replica->registry, &imported)) {
+            (void)fixture_add_to_launch(command, SECOND_MAX);
+        }
     }
     return true;
 }

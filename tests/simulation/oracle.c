@@ -255,6 +255,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_DISK_RESIZED:
     case COMMAND_DISK_ERASED:
     case COMMAND_SNAPSHOT_REQUESTED:
+    case COMMAND_SNAPSHOTS_REQUESTED:
     case COMMAND_SNAPSHOT_ASSIGNED:
     case COMMAND_SNAPSHOT_TAKEN:
     case COMMAND_SNAPSHOT_FAILED:

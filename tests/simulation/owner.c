@@ -52,6 +52,9 @@ static void owner_minds_snapshots(struct world *world, struct replica *replica, 
     } else if (draw < 6 && vm_has_ended(vm) && disk->snapshots.count > 0) {
         command.kind = COMMAND_SNAPSHOT_RESTORED;
         command.vm.snapshot = disk->snapshots.items[0].name;
+    } else if (draw == 7 && disk->second) {
+        command.kind = COMMAND_SNAPSHOTS_REQUESTED;
+        command.vm.disk_ids[command.vm.disk_count++] = disk->id;
     }
     owner_proposes(world, replica, vm, &command);
 }
@@ -183,8 +186,10 @@ void owner_prepare(struct world *world, struct replica *replica)
         const struct node *node = world_node(replica->registry, host);
 
         if (node && node->registration.live && node->host.guest_version == 0) {
-            command.host_reported = (struct host_resources){
-                .guest_version = GUEST_VERSION_SETUP, .second_disks = true, .health_version = 1};
+            command.host_reported = (struct host_resources){.guest_version = GUEST_VERSION_SETUP,
+                                                            .second_disks = true,
+                                                            .disk_backups = true,
+                                                            .health_version = 1};
             strcpy(command.host_reported.storage, disk_storage_of(host));
             registry_rest_on_node(node, &command.rests);
             replica_propose(replica, &command, NULL);

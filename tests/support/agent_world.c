@@ -294,8 +294,8 @@ struct second_disk_order *agent_world_attach(struct agent_world *world, const ch
                                        .opening = 1};
     (void)snprintf(disk->name, sizeof disk->name, "%s", name);
     assert_ok(vm_box_key(VIEW_OF_ARRAY(world->vm->key), BOX_DISK_KEY, &world->vm->vm, &box_key));
-    assert_ok(disk_key_box_seal(secret_view(&box_key), &disk->id, name, digest_view(&disk->id),
-                                nonce, &box));
+    assert_ok(disk_key_box_seal(secret_view(&box_key), &disk->id, name, (struct view){0},
+                                digest_view(&disk->id), nonce, &box));
     memcpy(disk->key_box, box.data, sizeof disk->key_box);
     return disk;
 }

@@ -40,7 +40,8 @@ struct command fixture_host(const struct fixture *fixture, unsigned node)
         .firmwares = (1U << FIRMWARE_COUNT) - 1,
         .network_count = ARRAY_SIZE(networks),
         .networks = networks,
-        .second_disks = registry_level(fixture->registry) >= LEVEL_SECOND_DISKS};
+        .second_disks = registry_level(fixture->registry) >= LEVEL_SECOND_DISKS,
+        .disk_backups = registry_level(fixture->registry) >= LEVEL_DISK_BACKUPS};
     return command;
 }
 
@@ -136,7 +137,7 @@ struct command fixture_disk_command(const struct fixture *fixture, enum command_
     if (command_kind_roles(kind) != 0) {
         command.actor = fixture_key_id(FIXTURE_ALICE);
     }
-    command.vm.disk_id = fixture_disk_id(disk);
+    command.vm.disk_id = command.vm.disk_ids[command.vm.disk_count++] = fixture_disk_id(disk);
     (void)snprintf(command.vm.disk_name.text, sizeof command.vm.disk_name.text, "disk-%u", disk);
     command.vm.disk_size = FIXTURE_DISK_SIZE;
     command.vm.deed = view_string("deed");
@@ -147,6 +148,22 @@ struct command fixture_disk_command(const struct fixture *fixture, enum command_
         command.vm.snapshot_number = snapshots_bound(&second->disk);
     }
     return command;
+}
+
+struct new_disk *fixture_add_to_launch(struct command *launch, unsigned disk)
+{
+    static const uint8_t key_box[CORE_KEY_BOX_SIZE] = {1};
+    struct new_disk *added =
+        &launch->launch_authorized.disks[launch->launch_authorized.disk_count++];
+
+    launch->launch_authorized.guest.traits.image_has_disks = true;
+    *added = (struct new_disk){.id = fixture_disk_id(disk),
+                               .size = FIXTURE_DISK_SIZE,
+                               .deed = view_string("deed"),
+                               .key_box = VIEW_OF_ARRAY(key_box),
+                               .origin = view_string("origin")};
+    (void)snprintf(added->name.text, sizeof added->name.text, "disk-%u", disk);
+    return added;
 }
 
 struct second_disk_states fixture_second_states(const struct vm *vm, bool closed)

@@ -43,6 +43,8 @@ const struct second_disk *fixture_second_disk(const struct fixture *fixture, uns
  * node's, at the disk's generation. */
 struct command fixture_disk_command(const struct fixture *fixture, enum command_kind kind,
                                     unsigned vm, unsigned node, unsigned disk);
+/* The launch makes such a disk, from a backup. */
+struct new_disk *fixture_add_to_launch(struct command *launch, unsigned disk);
 /* Of each of the VM's second disks, the remembered state. */
 struct second_disk_states fixture_second_states(const struct vm *vm, bool closed);
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Second disks, through all programs: three members, two nodes with launchers, real QEMU. The guest writes numbered
 # records to each second disk, says each that is durable, and says which it finds on a disk that is new to it. The tests
-# of this file build on each other; all but the first two need --all.
+# of this file build on each other; all but the first three need --all.
 
 MARK=marked-on-the-second-disk
 
@@ -222,6 +222,98 @@ migration_meets() {
     finds "$1" logs "$logs"
 }
 
+# import FOLDER NAME [OPTIONS...]
+import() {
+    customer vm import "$1" --name "$2" --user-data user-data "${@:3}"
+}
+
+# disks_of VM: the ids of its second ones.
+disks_of() {
+    customer vm disk list "$1" -o json | jq -r '.[1:][].disk_id'
+}
+
+# discard VM: with its second disks.
+discard() {
+    local ids id
+
+    ids=$(disks_of "$1")
+    [[ $(perimeter_json .state vm get "$1") =~ lost|stopped ]] || stop "$1"
+    customer vm delete "$1" --yes
+    for id in $ids; do
+        customer vm disk remove "$id" --yes
+    done
+}
+
+# file_of FOLDER DISK: of a backup.
+file_of() {
+    printf '%s/%s' "$1" "$(customer image inspect "$1" -o json -q | jq -r ".second_disks[] | select(.name == \"$2\").file")"
+}
+
+# hold FOLDER: an agent that opens a file there stands still, until let_go.
+hold() {
+    touch hold
+    process_start slow "$TOP_BUILDDIR/tests/support/slow_folder" "$1" nodeagent "$perimeter/hold"
+    eventually 20 slow -- grep -qs '^fanotify ino' "/proc/$(process_pid slow)/fdinfo/3"
+}
+
+let_go() {
+    rm hold
+    process_end slow
+}
+
+# export_waits_for_logs VM FOLDER: as the process `client`, until let_go.
+export_waits_for_logs() {
+    local addresses
+
+    mapfile -t addresses < <(perimeter_addresses)
+    hold "$(files logs "$(node_of "$1")")"
+    rm -f "$run/client.log"
+    process_start client "${tccpctl[@]}" "HOME=$perimeter" "$programs/cli/tccpctl" vm export "$1" "$2" \
+        "${addresses[@]}" --perimeter "$(cat id)" --identity carol.key
+    eventually 60 client -- grep -qs 'has the snapshot' "$run/client.log"
+}
+
+# The same of a VM that runs. The snapshots of its other disks wait too, while the guest writes on.
+export_is_held() {
+    export_waits_for_logs "$@"
+    eventually 60 n1 n2 -- has_written_above "$1" logs $(($(written "$1" logs) + 4))
+}
+
+export_ends() {
+    eventually 180 client n1 n2 -- refute process_alive client
+    cat "$run/client.log"
+    customer image verify "$1"
+}
+
+# lead_of VM: by how many records data is ahead of logs after each round of this boot. Within one it may be one more.
+lead_of() {
+    customer vm log "$1" --tail 40 | awk '/^data: wrote/ { data = $3 } /^logs: wrote/ && data { print data - $3; exit }'
+}
+
+# is_of_one_instant VM LEAD DATA LOGS: it was imported, and finds at least those records.
+is_of_one_instant() {
+    local data
+
+    finds "$1" data "$3"
+    data=$found
+    finds "$1" logs "$4"
+    ((data - found == $2 || data - found == $2 + 1))
+}
+
+# meets FAULT NODE
+meets() {
+    case $1 in
+    agent) kill_child "$2" nodeagent ;;
+    store) kill_child "$2" tccp-disk ;;
+    node) restart "$2" ;;
+    leader) restart "$(leader)" ;;
+    esac
+}
+
+has_no_snapshots() {
+    [ "$(customer vm disk list "$1" -o json | jq '[.[].snapshot_count] | add')" = 0 ]
+}
+
 # --- on a node ---
 
 @test "a running guest gets a second disk, which is in no file in the clear" {
@@ -236,6 +328,20 @@ migration_meets() {
     [ "$(perimeter_json '.second_disks | join(" ")' vm get web)" = data ]
     [ -d "$(files data n1)" ]
     run -1 grep -rlaF $MARK tc? n? run shared
+}
+
+@test "a backup has it, and the imported VM finds what was written on a disk of that name" {
+    local record
+
+    record=$(written web data)
+    customer vm export web whole -o json >made
+    [ "$(jq -c '[.second_disks, .left_out]' made)" = '[["data"],[]]' ]
+    has_no_snapshots web
+    import whole web2 --node n2
+    finds web2 data "$record"
+    run -1 grep -rlaF $MARK whole exports tc? n? run shared
+    refused 64 '2 disks are named data' vm disk remove data --yes
+    discard web2
 }
 
 @test "it outlives its VM, closed, and one that is removed does not" {
@@ -406,17 +512,191 @@ migration_meets() {
     customer vm snapshot delete db monday --disk data --yes
 }
 
-@test "an export says which disks it leaves out, and so does its import" {
+@test "the disks of a backup are of one instant, and a large one that is nearly empty stays small" {
+    local data logs
+
     only_with_all
-    customer vm export db backup -q -o json >made 2>warned
-    grep 'NOT its second disks: data, logs' warned
-    [ "$(jq -c .left_out made)" = '["data","logs"]' ]
-    run -0 customer vm import backup --name copy -q
-    [[ $output == *"lacks the second disks"*"data, logs"* ]]
+    customer vm disk add db vast 1T --wait
+    finds db vast 0
+    data=$(written db data) logs=$(written db logs)
+    export_is_held db backup
+    let_go
+    export_ends backup
+    [ "$(du -sm --apparent-size "$(file_of backup vast)" | cut -f 1)" -lt 16 ]
+    import backup copy --node n1 --wait
+    is_of_one_instant copy "$(lead_of db)" "$data" "$logs"
+    finds copy vast 1
+    log_has copy '^vast: .* of 2147483648 sectors'
+    [ "$(customer vm disk list copy -o json | jq -c '[.[].from_backup]')" = '[false,true,true,true]' ]
+}
+
+@test "imported disks move with their VM, also under a new agent, and outlast a stop" {
+    local generation
+
+    only_with_all
+    stop db
+    customer vm disk detach db vast
+    generation=$(perimeter_json .generation vm get copy)
+    kill_child n1 nodeagent
+    eventually 60 n1 -- runs_after copy "$generation"
+    moves copy n2
+    migration_meets copy destinations-store
+    migration_meets copy sources-agent
+}
+
+@test "a copy of an imported VM needs the first backup no more, and a disk that never ran is empty in it" {
+    local record
+
+    only_with_all
+    record=$(written copy data)
     stop copy
-    customer vm delete copy --yes
-    echo changed >>backup/left-out
-    refused 3 left-out vm import backup --name other
+    customer vm disk add copy unused 8M
+    mv backup moved
+    refused 4 'cannot open the VM' vm copy copy again
+    refused 64 'needs a first one that lasts' vm copy copy again --image moved --ephemeral
+    customer vm copy copy again --image moved --leave-out vast --user-data user-data --node n2
+    finds again data "$record"
+    finds again unused 0
+    [ "$(perimeter_json '.second_disks | join(" ")' vm get again)" = 'data logs unused' ]
+    discard again
+    mv moved backup
+}
+
+@test "an imported disk goes to a running VM that has none of its name, and keeps what the backup had" {
+    local id
+
+    only_with_all
+    id=$(customer vm disk list copy -o json | jq -r '.[] | select(.disk == "vast").disk_id')
+    customer vm disk detach copy vast
+    launch other "$(node_of copy)" --wait
+    customer vm disk attach other "$id" --wait
+    finds other vast 1
+    stop other
+    customer vm disk detach other vast
+    discard other
+    customer vm disk attach copy "$id"
+    refused 1 'exists already' vm disk add copy unused 8M
+    discard copy
+    customer vm disk remove vast --yes
+}
+
+@test "a disk of a backup that is changed, swapped or missing is refused by name, and can be left out" {
+    local data logs
+
+    only_with_all
+    cp -a backup broken
+    data=$(file_of broken data) logs=$(file_of broken logs)
+    rm "$data"
+    refused 4 "second disk data" vm import broken --name none
+    cp "$logs" "$data"
+    refused 3 "second disk data" image verify broken
+    cp "$(file_of backup data)" "$data"
+    printf changed | dd of="$data" bs=1 seek=$(($(stat -c %s "$data") - 100)) conv=notrunc status=none
+    refused 3 "second disk data" image verify broken
+    # A node that has not got the good file yet.
+    process_signal n1 -KILL
+    process_end n1
+    rm -r n1/state/images
+    perimeter_start n1
+    eventually 60 n1 tc1 tc2 tc3 -- perimeter_node_serves n1
+    refused 1 "its disk data: image-digest" vm import broken --name spoilt --node n1 --wait
+    discard spoilt
+    refused 64 '--leave-out' vm import broken --name none --ephemeral
+    refused 4 'no second disk date' vm import broken --name none --leave-out date
+    import broken rest --leave-out data --leave-out vast
+    finds rest logs 1
+    discard rest
+}
+
+@test "an export takes a snapshot of one name of each disk, and its import says which were left out" {
+    only_with_all
+    customer vm snapshot create db tuesday
+    customer vm snapshot create db tuesday --disk data
+    refused 4 'the disk logs of db has no snapshot tuesday' vm export db partial --snapshot tuesday
+    refused 4 'no second disk lags' vm export db partial --leave-out lags
+    customer vm export db partial --snapshot tuesday --leave-out logs -o json >made
+    [ "$(jq -c '[.second_disks, .left_out]' made)" = '[["data"],["logs"]]' ]
+    run -0 customer vm import partial --name copy -q
+    [[ $output == *"lacks the second disks"*": logs"* ]]
+    discard copy
+    echo changed >>partial/left-out
+    refused 3 left-out vm import partial --name other
+    customer vm snapshot delete db tuesday --yes
+    customer vm snapshot delete db tuesday --disk data --yes
+}
+
+@test "a backup is whole and of one instant, whichever party is killed in its export and in its import" {
+    local fault data logs lead
+
+    only_with_all
+    for fault in agent leader store node; do
+        echo "killing: $fault"
+        eventually 180 n1 n2 tc1 tc2 tc3 -- has_settled db
+        finds db logs 1
+        data=$(written db data) logs=$(written db logs) lead=$(lead_of db)
+        export_is_held db "met-$fault"
+        meets $fault n2
+        let_go
+        export_ends "met-$fault"
+        has_no_snapshots db
+        [ $fault = store ] || hold "met-$fault"
+        import "met-$fault" copy --node n1
+        [ $fault != store ] || eventually 60 n1 -- has_store n1
+        meets $fault n1
+        [ $fault = store ] || let_go
+        eventually 180 n1 n2 tc1 tc2 tc3 -- has_settled copy
+        finds copy data "$data"
+        finds copy logs "$logs"
+        # A guest that boots again in the middle of a round has another lead.
+        [ $fault = store ] || [ $fault = node ] || is_of_one_instant copy "$lead" "$data" "$logs"
+        discard copy
+    done
+}
+
+@test "an export takes its snapshots anew where the VM is started between two of them" {
+    only_with_all
+    eventually 180 n1 n2 tc1 tc2 tc3 -- has_settled db
+    stop db
+    export_waits_for_logs db parted
+    eventually 60 n2 client -- disk_has data '.snapshot_count == 1 and .condition == null'
+    customer vm start db
+    let_go
+    export_ends parted
+    grep 'may not be of one instant' "$run/client.log"
+    has_no_snapshots db
+    finds db logs 1
+    import parted copy --node n1
+    is_of_one_instant copy "$(lead_of db)" 1 1
+    discard copy
+}
+
+@test "the next export tidies up on all disks after a client that was killed" {
+    only_with_all
+    eventually 180 n1 n2 tc1 tc2 tc3 -- has_settled db
+    finds db logs 1
+    export_is_held db never
+    process_signal client -KILL
+    let_go
+    refute has_no_snapshots db
+    customer vm export db after-all
+    has_no_snapshots db
+    eventually 60 n2 -- is_empty exports
+}
+
+@test "a VM that has crashed is exported with all that was durable, also since its last note" {
+    local record
+
+    only_with_all
+    launch frail n1 --wait
+    customer vm disk add frail scrap 8M --wait
+    finds frail scrap 0
+    record=$(written frail scrap)
+    kill_child n1 tccp-disk
+    eventually 60 n1 -- vm_is frail lost
+    customer vm copy frail revived --user-data user-data
+    finds revived scrap "$record"
+    discard frail
+    discard revived
 }
 
 @test "disks that are removed while their node is away are erased when that is back" {

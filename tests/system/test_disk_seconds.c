@@ -200,6 +200,44 @@ TEST(a_run_a_release_and_a_refusal_concern_one_disk)
     assert_block(&stores[1], 2);
 }
 
+static void copy_begin(struct test_store *store, const char *folder)
+{
+    int files[STORE_FILE_COUNT];
+
+    for (unsigned file = 0; file < STORE_FILE_COUNT; file++) {
+        files[file] = disk_folder_open(folder, (enum store_file)file);
+    }
+    disk_client_copy(store->client, files, test_store_on_answer, store);
+    assert_ok(test_store_wait(store));
+    for (unsigned file = 0; file < STORE_FILE_COUNT; file++) {
+        (void)close(files[file]);
+    }
+    copy_wait(store, DISK_COPY_IN_STEP);
+}
+
+TEST(copies_that_are_cut_off_together_have_no_later_write)
+{
+    struct fixture *fixture = *state;
+    struct test_store *stores = begin(&fixture->here, 4);
+
+    test_store_start(&fixture->there.stores[0], &fixture->loop);
+    for (unsigned disk = 0; disk < 3; disk++) {
+        copy_begin(&stores[disk], folder_of(&fixture->there, disk));
+        assert_int_equal(fill(&stores[disk], BLOCK, 10 + disk), 0);
+    }
+    assert_ok(ask(&stores[1], disk_client_cut_all));
+    for (unsigned disk = 0; disk < 2; disk++) {
+        assert_int_equal(fill(&stores[disk], BLOCK, 20), 0);
+        assert_ok(ask(&stores[disk], disk_client_cut));
+        assert_ok(setup(&fixture->there, disk, &stores[disk].state));
+        assert_block(&fixture->there.stores[disk], 10 + disk);
+    }
+    /* One that was given up, and one that had no copy. */
+    assert_ok(ask(&stores[2], disk_client_cancel));
+    assert_status(ask(&stores[2], disk_client_cut), STATUS_NOT_READY);
+    assert_status(ask(&stores[3], disk_client_cut), STATUS_NOT_READY);
+}
+
 TEST(a_new_agent_finds_the_second_disks)
 {
     struct node *node = &((struct fixture *)*state)->here;

@@ -114,7 +114,8 @@ TEST(the_other_owner_hands_the_same_key_to_the_vms_node)
     assert_true(digest_is_zero(&opened.stranger));
     assert_ok(disk_key_box(&opened, &room.owned, &box));
     assert_ok(vm_box_key(VIEW_OF_ARRAY(fixture->key), BOX_DISK_KEY, &fixture->vm, &box_key));
-    assert_ok(disk_key_box_open(secret_view(&box_key), &made.id, "data", bytes_view(&box), &key));
+    assert_ok(disk_key_box_open(secret_view(&box_key), &made.id, "data", (struct view){0},
+                                bytes_view(&box), &key));
     assert_true(view_equal(secret_view(&key), secret_view(&made.key)));
 }
 

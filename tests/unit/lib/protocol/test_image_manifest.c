@@ -48,6 +48,33 @@ TEST(a_manifest_without_what_it_needs_is_malformed)
     assert_build_malformed(&manifest);
 }
 
+TEST(each_second_disk_of_a_manifest_has_a_name_of_its_own_a_file_and_a_size)
+{
+    struct vm_fixture *vm = *state;
+    struct image_manifest good = vm->manifest, wrong[4], parsed;
+    OWN(bytes) struct bytes bytes = {0};
+
+    memset(good.command_line, 'x', IMAGE_COMMAND_LINE_LENGTH_MAX);
+    for (unsigned i = 0; i < SECOND_DISK_COUNT_MAX; i++) {
+        struct image_disk *disk = &good.second_disks[good.second_disk_count++];
+
+        *disk = (struct image_disk){.blob = good.disk, .size = DISK_SIZE_MAX};
+        memset(disk->name, 'a' + (int)i, SECOND_DISK_NAME_LENGTH_MAX);
+    }
+    assert_ok(image_manifest_build(&good, &bytes));
+    assert_ok(image_manifest_parse(bytes_view(&bytes), &parsed, NULL));
+    assert_ptr_equal(image_manifest_disk(&parsed, good.second_disks[6].name),
+                     &parsed.second_disks[6]);
+    wrong[0] = wrong[1] = wrong[2] = wrong[3] = good;
+    wrong[0].second_disks[6] = good.second_disks[0];
+    wrong[1].second_disks[6].name[1] = '/';
+    wrong[2].second_disks[6].blob.size = 0;
+    wrong[3].second_disks[6].size--;
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        assert_build_malformed(&wrong[i]);
+    }
+}
+
 TEST(another_encoding_of_a_manifest_is_malformed)
 {
     struct vm_fixture *vm = *state;

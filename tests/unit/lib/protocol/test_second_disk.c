@@ -1,6 +1,7 @@
 /* The key of a second disk reaches its owners, and the node of a VM that one of them chose. */
 #include "tests/support/vm.h"
 
+#include "lib/protocol/disk_origin.h"
 #include "lib/protocol/second_disk.h"
 
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
@@ -84,24 +85,79 @@ TEST(a_box_opens_only_for_its_vm_its_disk_and_its_name)
 {
     static const uint8_t other_key[VM_KEY_SIZE] = {2}, nonce[AEAD_NONCE_SIZE];
     const struct vm_fixture *vm = *state;
-    const struct view vm_key = VIEW_OF_ARRAY(vm->key);
+    const struct view vm_key = VIEW_OF_ARRAY(vm->key), none = {0};
     const struct digest disk = {{1}}, other_disk = {{2}};
     OWN(secret) struct secret key = {0};
     OWN(bytes) struct bytes box = {0};
 
-    assert_ok(disk_key_box_seal(vm_key, &disk, "data", VIEW_OF_ARRAY(disk_key), nonce, &box));
+    assert_ok(disk_key_box_seal(vm_key, &disk, "data", none, VIEW_OF_ARRAY(disk_key), nonce, &box));
     assert_status(
-        disk_key_box_open(VIEW_OF_ARRAY(other_key), &disk, "data", bytes_view(&box), &key),
+        disk_key_box_open(VIEW_OF_ARRAY(other_key), &disk, "data", none, bytes_view(&box), &key),
         STATUS_UNTRUSTED);
-    assert_status(disk_key_box_open(vm_key, &other_disk, "data", bytes_view(&box), &key),
+    assert_status(disk_key_box_open(vm_key, &other_disk, "data", none, bytes_view(&box), &key),
                   STATUS_UNTRUSTED);
-    assert_status(disk_key_box_open(vm_key, &disk, "logs", bytes_view(&box), &key),
+    assert_status(disk_key_box_open(vm_key, &disk, "logs", none, bytes_view(&box), &key),
                   STATUS_UNTRUSTED);
     assert_status(
-        disk_key_box_open(vm_key, &disk, "data", (struct view){box.data, box.size - 1}, &key),
+        disk_key_box_open(vm_key, &disk, "data", none, (struct view){box.data, box.size - 1}, &key),
         STATUS_MALFORMED);
-    assert_ok(disk_key_box_open(vm_key, &disk, "data", bytes_view(&box), &key));
+    assert_ok(disk_key_box_open(vm_key, &disk, "data", none, bytes_view(&box), &key));
     assert_true(view_equal(secret_view(&key), VIEW_OF_ARRAY(disk_key)));
+}
+
+TEST(a_node_that_overlooks_the_origin_or_is_told_another_gets_no_key)
+{
+    static const uint8_t nonce[AEAD_NONCE_SIZE];
+    const struct vm_fixture *vm = *state;
+    const struct view vm_key = VIEW_OF_ARRAY(vm->key), origin = view_string("origin");
+    const struct view wrong[] = {{0}, view_string("another")};
+    const struct digest disk = {{1}};
+    OWN(secret) struct secret key = {0};
+    OWN(bytes) struct bytes box = {0};
+
+    assert_ok(
+        disk_key_box_seal(vm_key, &disk, "data", origin, VIEW_OF_ARRAY(disk_key), nonce, &box));
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        assert_status(disk_key_box_open(vm_key, &disk, "data", wrong[i], bytes_view(&box), &key),
+                      STATUS_UNTRUSTED);
+    }
+    assert_ok(disk_key_box_open(vm_key, &disk, "data", origin, bytes_view(&box), &key));
+}
+
+TEST(an_origin_opens_only_unchanged_and_with_its_disk_and_that_disks_key)
+{
+    static const uint8_t nonce[AEAD_NONCE_SIZE];
+    const struct vm_fixture *vm = *state;
+    const struct view key = VIEW_OF_ARRAY(disk_key);
+    const struct digest disk = {{1}}, other_disk = {{2}};
+    OWN(disk_origin) struct disk_origin origin = {.blob = vm->manifest.disk}, opened = {0};
+    OWN(bytes) struct bytes box = {0};
+
+    memset(origin.location, '/', REQUEST_LOCATION_LENGTH_MAX);
+    assert_ok(vm_image_disk_key(VIEW_OF_ARRAY(vm->key), "data", &origin.passphrase));
+    assert_ok(disk_origin_seal(&origin, key, &disk, nonce, &box));
+    assert_int_equal(box.size, DISK_ORIGIN_SIZE_MAX);
+    assert_status(disk_origin_open(bytes_view(&box), key, &other_disk, &opened), STATUS_UNTRUSTED);
+    assert_status(disk_origin_open(bytes_view(&box), VIEW_OF_ARRAY(vm->key), &disk, &opened),
+                  STATUS_UNTRUSTED);
+    assert_ok(disk_origin_open(bytes_view(&box), key, &disk, &opened));
+    assert_memory_equal(&opened.blob, &origin.blob, sizeof origin.blob);
+    assert_string_equal(opened.location, origin.location);
+    assert_true(view_equal(secret_view(&opened.passphrase), secret_view(&origin.passphrase)));
+    box.data[box.size / 2] ^= 1;
+    assert_status(disk_origin_open(bytes_view(&box), key, &disk, &opened), STATUS_UNTRUSTED);
+}
+
+TEST(each_disk_of_a_backup_has_a_passphrase_of_its_own)
+{
+    const struct view key = VIEW_OF_ARRAY(disk_key);
+    OWN(secret) struct secret first = {0}, data = {0}, logs = {0};
+
+    assert_ok(vm_image_key(key, &first));
+    assert_ok(vm_image_disk_key(key, "data", &data));
+    assert_ok(vm_image_disk_key(key, "logs", &logs));
+    assert_false(view_equal(secret_view(&data), secret_view(&first)));
+    assert_false(view_equal(secret_view(&data), secret_view(&logs)));
 }
 
 TEST(a_name_fits_a_serial_number_and_a_path)

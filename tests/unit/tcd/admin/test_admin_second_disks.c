@@ -1,8 +1,12 @@
 /* Requests about second disks: which deeds are taken, and who is shown what. */
 #include "tests/unit/tcd/admin/admin_world.h"
 
+#include "lib/protocol/image_manifest.h"
 #include "lib/protocol/second_disk.h"
+#include "tcd/admin/admin_vms.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/second_disks.h"
+#include "tcd/core/state.h"
 
 #include <stdio.h>
 
@@ -20,7 +24,6 @@ static int start_with_vm(void **state)
     command.user_added.key = public_key_spki(world.vm->cust_public);
     fixture_must(&world.core, command);
     command = fixture_host(&world.core, 0);
-    command.host_reported.second_disks = true;
     fixture_must(&world.core, command);
     command = fixture_guest_launch(&world.core, 1, 0);
     command.launch_authorized.customer = world.vm->customer;
@@ -39,18 +42,26 @@ static const struct vm *web(void)
     return fixture_vm(&world.core, 1);
 }
 
-static const char *add_by(const char *name, const struct private_key *maker,
-                          const struct public_key *other, size_t box_size)
+static struct bytes deed_by(const char *name, const struct private_key *maker,
+                            const struct public_key *other)
 {
     struct disk_deed_entropy entropy = {.envelopes = {{1}, {2}}};
-    Tccp__VmDiskAdd message = TCCP__VM_DISK_ADD__INIT;
-    OWN(bytes) struct bytes deed = {0};
+    struct bytes deed;
     struct digest id;
 
     memcpy(entropy.salt, name, strlen(name));
     assert_ok(disk_deed_make(
         &(struct disk_deed_content){name, VIEW_OF_ARRAY(world.vm->key), maker, other},
         &world.vm->scope, &entropy, &deed, &id));
+    return deed;
+}
+
+static const char *add_by(const char *name, const struct private_key *maker,
+                          const struct public_key *other, size_t box_size)
+{
+    Tccp__VmDiskAdd message = TCCP__VM_DISK_ADD__INIT;
+    OWN(bytes) struct bytes deed = deed_by(name, maker, other);
+
     message.vm = protobuf_data(digest_view(&web()->id));
     message.deed = protobuf_data(bytes_view(&deed));
     message.key_box = protobuf_data((struct view){box, box_size});
@@ -216,4 +227,123 @@ TEST(a_client_that_knows_no_second_disks_exports_no_vm_that_has_some)
     assert_string_equal(ask(world.vm->customer, admin_vm_export, &request), "version");
     message.knows_second_disks = true;
     assert_string_equal(ask(world.vm->customer, admin_vm_export, &request), "not-found");
+}
+
+/* --- backups --- */
+
+TEST(snapshots_of_several_disks_need_their_level_and_whole_ids)
+{
+    const struct second_disk *data = add("data");
+    Tccp__VmSnapshotsCreate message = TCCP__VM_SNAPSHOTS_CREATE__INIT;
+    Tccp__AdminRequest request = {.vm_snapshots_create = &message};
+    ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX + 1];
+
+    fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_STOPPED, 1));
+    for (size_t i = 0; i < ARRAY_SIZE(ids); i++) {
+        ids[i] = protobuf_data(digest_view(&data->disk.id));
+    }
+    message.vm = protobuf_data(digest_view(&web()->id));
+    message.name = protobuf_string("a");
+    message.second_disks = ids;
+    message.n_second_disks = ARRAY_SIZE(ids);
+    assert_string_equal(ask(world.vm->customer, admin_vm_snapshots_create, &request), "malformed");
+    message.n_second_disks = 2;
+    ids[1].len--;
+    assert_string_equal(ask(world.vm->customer, admin_vm_snapshots_create, &request), "malformed");
+    message.n_second_disks = 1;
+    world.core.registry->level = LEVEL_SECOND_DISKS;
+    assert_string_equal(ask(world.vm->customer, admin_vm_snapshots_create, &request), "level");
+    world.core.registry->level = LEVEL_LATEST;
+    assert_string_equal(ask(world.vm->customer, admin_vm_snapshots_create, &request), "none");
+    assert_true(snapshot_wanted(&web()->disk) && snapshot_wanted(&data->disk));
+}
+
+/* Of VM 2, whose image has the second disk "data". */
+struct import {
+    struct bytes deed;
+    Tccp__LaunchDisk disk;
+    size_t count; /* how often the request has that */
+    struct command command;
+};
+
+static void import_free(struct import *import)
+{
+    bytes_free(&import->deed);
+}
+DEFINE_OWN_VALUE(import, import_free)
+
+static struct import import_of(const char *name, const struct private_key *maker)
+{
+    struct import import = {deed_by(name, maker, NULL), TCCP__LAUNCH_DISK__INIT, 1,
+                            fixture_lasting_launch(&world.core, 2, 0)};
+
+    import.disk.deed = protobuf_data(bytes_view(&import.deed));
+    import.disk.key_box = protobuf_data(VIEW_OF_ARRAY(box));
+    import.disk.origin = protobuf_data(view_string("origin"));
+    import.command.launch_authorized.customer = world.vm->customer;
+    import.command.actor = world.vm->customer;
+    return import;
+}
+
+static const char *import_take(struct import *import)
+{
+    const struct image_manifest manifest = {
+        .second_disk_count = 1, .second_disks = {{.name = "data", .size = 3 * FIXTURE_DISK_SIZE}}};
+    struct admin_session session = {.tcd = &world.tcd, .key_id = world.vm->customer};
+    Tccp__VmLaunch message = {.n_second_disks = import->count,
+                              .second_disks = (Tccp__LaunchDisk *[]){&import->disk, &import->disk}};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+
+    import->command.launch_authorized.disk_count = 0;
+    (void)!admin_launch_disks(
+        &(struct admin_call){.session = &session,
+                             .request = &(Tccp__AdminRequest){.vm_launch = &message}},
+        &manifest, &import->command, &refusal);
+    return refusal_name(refusal.code);
+}
+
+TEST(a_launch_makes_only_disks_of_its_image_and_by_deeds_of_its_customer)
+{
+    OWN(import) struct import good = import_of("data", world.vm->cust_sign);
+    OWN(import) struct import unnamed = import_of("logs", world.vm->cust_sign);
+    OWN(import) struct import strange = import_of("data", world.vm->stranger);
+    struct import wrong[] = {good, good, good, good, good, good};
+
+    assert_string_equal(import_take(&unnamed), "malformed");
+    assert_string_equal(import_take(&strange), "not-authorized");
+    wrong[0].count = 2;
+    wrong[1].disk.key_box.len--;
+    wrong[2].disk.origin.len = 0;
+    wrong[3].disk.origin.len = DISK_ORIGIN_SIZE_MAX + 1;
+    wrong[4].command.launch_authorized.guest.traits.disk_lasts = false;
+    wrong[5].command.launch_authorized.guest.allow.text[0] = '\0';
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        assert_string_equal(import_take(&wrong[i]), "malformed");
+    }
+    assert_string_equal(import_take(&good), "none");
+    assert_int_equal(good.command.launch_authorized.disks[0].size, 3 * FIXTURE_DISK_SIZE);
+    good.count = 0;
+    world.core.registry->level = LEVEL_SECOND_DISKS;
+    assert_string_equal(import_take(&good), "level");
+}
+
+TEST(an_origin_is_shown_to_owners_only_and_attached_by_no_client_that_would_overlook_it)
+{
+    OWN(import) struct import import = import_of("data", world.vm->cust_sign);
+    const struct digest operator_key = fixture_key_id(FIXTURE_OPERATOR);
+    Tccp__VmDiskAttach message = TCCP__VM_DISK_ATTACH__INIT;
+    Tccp__AdminRequest request = {.vm_disk_attach = &message};
+
+    assert_string_equal(import_take(&import), "none");
+    fixture_must(&world.core, import.command);
+    assert_int_equal(DISKS(world.vm->customer, "data")->disks[0]->origin.len, strlen("origin"));
+    assert_int_equal(DISKS(operator_key, "data")->disks[0]->origin.len, 0);
+    assert_true(DISKS(operator_key, "data")->disks[0]->has_origin);
+    fixture_delete(&world.core, 2);
+    message.vm = protobuf_data(digest_view(&web()->id));
+    message.disk = protobuf_data(digest_view(&import.command.launch_authorized.disks[0].id));
+    message.key_box = protobuf_data(VIEW_OF_ARRAY(box));
+    assert_string_equal(ask(world.vm->customer, admin_vm_disk_attach, &request), "version");
+    message.knows_origins = true;
+    assert_string_equal(ask(world.vm->customer, admin_vm_disk_attach, &request), "none");
 }

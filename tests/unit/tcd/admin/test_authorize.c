@@ -85,6 +85,8 @@ TEST(only_customers_decide_about_disks)
                          caller == CALLER_CUSTOMER);
         assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE),
                          caller == CALLER_CUSTOMER);
+        assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOTS_CREATE),
+                         caller == CALLER_CUSTOMER);
         assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE),
                          caller == CALLER_CUSTOMER);
         assert_int_equal(may((enum caller)caller, TCCP__ADMIN_REQUEST__KIND_VM_DISK_ADD),

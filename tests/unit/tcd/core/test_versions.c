@@ -82,6 +82,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_SNAPSHOT_RESTORED] = "generation",
     [COMMAND_RESTORE_CANCELLED] = "generation",
     [COMMAND_DISK_TIDIED] = "registration generation",
+    [COMMAND_SNAPSHOTS_REQUESTED] = "generation",
     [COMMAND_DISK_ADDED] = "generation",
     [COMMAND_DISK_ATTACHED] = "generation",
     [COMMAND_ATTACH_FAILED] = "registration generation",
@@ -414,6 +415,12 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_RESTORE_CANCELLED:
     case COMMAND_DISK_TIDIED:
         command = make_of_snapshot(fixture, kind);
+        break;
+    case COMMAND_SNAPSHOTS_REQUESTED:
+        must(fixture, make_of_second_disk(fixture, COMMAND_DISK_ADDED));
+        must(fixture, fixture_disk_command(fixture, COMMAND_DISKS_OPENED, 1, 0, 1));
+        command = fixture_disk_command(fixture, kind, 1, 0, 1);
+        command.vm.snapshot = (struct core_name){"a"};
         break;
     case COMMAND_DISK_ADDED:
     case COMMAND_DISK_ATTACHED:

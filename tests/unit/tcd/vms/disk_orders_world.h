@@ -31,6 +31,7 @@ static struct {
     char told[256]; /* "grant@NODE;", "ACTION@NODE WRITER/SEQUENCE GIB;", "ACTION@NODE #NUMBER of
                        READY;"; a second disk as "NAME WRITER/SEQUENCE GIB[ opening];" */
     struct digest addressee; /* of the last command */
+    unsigned joint_count;    /* of the last one about a snapshot */
     bool is_busy;            /* nothing is proposed */
     bool loses_commands;
     unsigned batches, notes;
@@ -89,6 +90,9 @@ static inline void tell_command(struct view payload, const char *node, char *tex
         (void)snprintf(text + strlen(text), size - strlen(text), "%s %u/%u %uG%s;", second->name,
                        (unsigned)second->order.state.writer, (unsigned)second->order.state.sequence,
                        (unsigned)(second->order.size >> 30), second->opening ? " opening" : "");
+    }
+    if (command->action == TCCP__VM_ACTION__VM_ACTION_SNAPSHOT) {
+        world.joint_count = command->joint_count;
     }
     assert_ok(digest_of_view(protobuf_view(command->vm), &world.addressee));
     tccp__vm_command__free_unpacked(command, NULL);

@@ -176,6 +176,17 @@ TEST(a_command_about_its_snapshot_has_nothing_that_an_old_agent_would_take_for_t
     assert_int_equal(snapshot_by_name(data(), "a")->status, SNAPSHOT_READY);
 }
 
+TEST(a_node_hears_how_many_snapshots_are_of_one_instant_until_one_of_them_fails)
+{
+    bring_up_with_data();
+    do_to_data(COMMAND_SNAPSHOTS_REQUESTED);
+    assert_string_equal(told_after(0), "snapshot@0 #1 of 0;snapshot@0 #1;disk-1 1/0 1G;");
+    assert_int_equal(world.joint_count, 2);
+    (void)report_of_data(0, EVENT(SNAPSHOT_FAILED), 1, (struct disk_state){0});
+    assert_non_null(strstr(told_after(LATER_MS), "snapshot@0 #1 of 0;"));
+    assert_int_equal(world.joint_count, 0);
+}
+
 TEST(a_removed_disk_is_erased_under_its_own_id_and_generation)
 {
     Tccp__VmReport erased = report_of(EVENT(DISK_ERASED));
@@ -208,4 +219,18 @@ TEST(a_nodes_word_that_it_runs_second_disks_waits_for_their_level)
     fixture_raise_level(world.core.registry);
     (void)told_after(LATER_MS);
     assert_true(node->host.second_disks);
+}
+
+TEST(its_word_that_it_knows_backups_of_them_waits_for_the_next_level)
+{
+    Tccp__HostReport host = TCCP__HOST_REPORT__INIT;
+    const struct node *node = fixture_node(&world.core, 1);
+
+    host.second_disks = host.disk_backups = true;
+    world.core.registry->level = LEVEL_SECOND_DISKS;
+    vm_hosts_take(world.orders, node, &host);
+    assert_true(node->host.guest_version == 0 && !node->host.disk_backups);
+    fixture_raise_level(world.core.registry);
+    (void)told_after(LATER_MS);
+    assert_true(node->host.disk_backups);
 }

@@ -1,0 +1,250 @@
+#include "cli/backup_source.h"
+
+#include "cli/disk_find.h"
+#include "cli/disk_key.h"
+#include "cli/disk_options.h"
+#include "cli/files.h"
+#include "cli/image_profile.h"
+#include "cli/meter.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/image/image_copy.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+void backup_sources_free(struct backup_sources *sources)
+{
+    for (unsigned i = 0; i < sources->count; i++) {
+        secret_free(&sources->at[i].key);
+        disk_origin_free(&sources->at[i].origin);
+        if (sources->at[i].base_fd >= 0) {
+            (void)close(sources->at[i].base_fd);
+        }
+    }
+}
+
+/* --- their keys --- */
+
+static struct backup_source *source_add(struct backup_sources *sources, struct listed_disk disk)
+{
+    ASSERT(sources->count < ARRAY_SIZE(sources->at));
+    sources->at[sources->count] = (struct backup_source){.disk = disk, .base_fd = -1};
+    return &sources->at[sources->count++];
+}
+
+static enum status first_open(const struct owned_vm *vm, struct backup_source *source)
+{
+    source->id = vm->id;
+    source->origin.blob = vm->request.manifest.disk;
+    TRY(vm_disk_key(vm->secret.key, &vm->id, &source->key));
+    return vm_box_open_secret(vm->secret.key, BOX_IMAGE_KEY, &vm->id,
+                              bytes_view(&vm->request.guest->image_key),
+                              &source->origin.passphrase);
+}
+
+/* `owned`: the caller's disks of that id. */
+static enum status second_unlock(const struct owned_vm *vm, const Tccp__DisksReply *owned,
+                                 struct backup_source *source, struct refusal *ret_refusal)
+{
+    OWN(disk_key) struct disk_key key = {0};
+
+    if (owned->n_disks != 1) {
+        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of the disk %s may",
+                      source->disk.name);
+    }
+    TRY(disk_key_open(vm, owned->disks[0], &key, ret_refusal));
+    if (strcmp(key.name, source->disk.name) != 0 ||
+        !view_equal(digest_view(&key.id), protobuf_view(source->disk.status->id))) {
+        return refuse(ret_refusal, REFUSAL_PROOF, "that is the deed of another disk");
+    }
+    source->id = key.id;
+    source->key = TAKE(key.key);
+    return disk_origin_open(bytes_view(&key.origin), secret_view(&source->key), &key.id,
+                            &source->origin);
+}
+
+static enum exit_code second_open(const struct cli *cli, struct cli_session *session,
+                                  const struct owned_vm *vm, struct backup_source *source)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    char what[sizeof(struct disk_phrase) + sizeof "export "];
+    struct refusal refusal = {0};
+    struct digest id;
+    enum status status = digest_of_view(protobuf_view(source->disk.status->id), &id);
+
+    if (status == STATUS_OK) {
+        const enum exit_code exit_code = disks_ask(cli, session, hex_digest(&id).text, &response);
+
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        status = second_unlock(vm, response->disks, source, &refusal);
+    }
+    (void)snprintf(what, sizeof what, "export %s", listed_disk_title(&source->disk).text);
+    if (status == STATUS_REFUSED) {
+        return report_refusal_with(cli, what, &refusal, LEAVE_OUT_HINT);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
+}
+
+enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *session,
+                                   const struct owned_vm *vm, struct backup_sources *sources)
+{
+    const Tccp__VmStatus *listed = vm->status;
+    const enum status status = listed->n_second_disks <= SECOND_DISK_COUNT_MAX
+                                   ? first_open(vm, source_add(sources, listed_disk_first(listed)))
+                                   : STATUS_MALFORMED;
+    enum exit_code exit_code =
+        status == STATUS_OK ? EXIT_DONE : report_status(cli, "open the VM's disk", status);
+    struct listed_disk disk;
+    const char *name;
+
+    for (size_t i = 0; exit_code == EXIT_DONE && (name = option_value_at(cli, "leave-out", i));
+         i++) {
+        exit_code = vm_disk_named(cli, listed, name, &disk);
+    }
+    for (size_t i = 0; exit_code == EXIT_DONE && i < listed->n_second_disks; i++) {
+        disk = listed_disk_second(listed, listed->second_disks[i]);
+        if (!disk_is_left_out(cli, disk.name)) {
+            exit_code = second_open(cli, session, vm, source_add(sources, disk));
+        }
+    }
+    return exit_code;
+}
+
+/* --- what they began as --- */
+
+enum { WHOSE_SIZE = sizeof "the backup that the disk  began as" + SECOND_DISK_NAME_LENGTH_MAX };
+
+static const char image_words[] = "the VM's image";
+static const char image_hint[] = "--image names a folder that has the files of the VM's image";
+
+/* To the empty file at target_fd. `whose`: "the VM's image". */
+static enum exit_code blob_fetch(const struct cli *cli, const char *whose, const char *folder,
+                                 const struct image_blob *blob, int target_fd)
+{
+    char path[IMAGE_PATH_SIZE], what[WHOSE_SIZE + sizeof "trust "];
+    struct refusal refusal;
+    struct meter meter;
+    enum status status;
+    int fd;
+
+    if (path_in(cli, folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    fd = file_open_regular(path);
+    if (fd < 0) {
+        return report(cli, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, image_hint,
+                      "cannot open %s: %s: %s", whose, path, strerror(errno));
+    }
+    status =
+        image_copy_to(fd, blob->size, &blob->digest, target_fd, meter_begin(cli, &meter), &refusal);
+    meter_end(&meter);
+    (void)close(fd);
+    if (status == STATUS_CLOSED) {
+        return report_interruption(cli);
+    }
+    if (status == STATUS_REFUSED && refusal.code == REFUSAL_IMAGE_DIGEST) {
+        (void)snprintf(what, sizeof what, "trust %s", whose);
+        return report_refusal_with(cli, what, &refusal, image_hint);
+    }
+    if (status == STATUS_REFUSED) {
+        return report(cli, EXIT_FAILED, "an export needs room for the VM's image beside the backup",
+                      "%s", refusal.detail);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "copy the VM's image", status);
+}
+
+/* A kernel or initrd, under the name that it has. */
+static enum exit_code blob_keep(const struct cli *cli, const char *folder,
+                                const struct image_blob *blob, const struct image_work *work)
+{
+    char path[IMAGE_PATH_SIZE];
+    enum exit_code exit_code = path_in(cli, work->folder, hex_digest(&blob->digest).text, path);
+    int fd;
+
+    if (exit_code != EXIT_DONE || blob->size == 0) {
+        return exit_code;
+    }
+    fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return report_errno(cli, "write", path);
+    }
+    exit_code = blob_fetch(cli, image_words, folder, blob, fd);
+    if (exit_code == EXIT_DONE && (fchmod(fd, IMAGE_BLOB_MODE) != 0 || fsync(fd) != 0)) {
+        exit_code = report_errno(cli, "write", path);
+    }
+    (void)close(fd);
+    return exit_code;
+}
+
+static enum exit_code base_fetch(const struct cli *cli, const char *whose, const char *folder,
+                                 const struct image_work *work, struct backup_source *source)
+{
+    return image_work_scratch(work, &source->base_fd) == STATUS_OK
+               ? blob_fetch(cli, whose, folder, &source->origin.blob, source->base_fd)
+               : report_errno(cli, "write", work->folder);
+}
+
+static enum exit_code vm_image_fetch(const struct cli *cli, const struct owned_vm *vm,
+                                     struct backup_source *first, struct image_work *work)
+{
+    const struct image_manifest *manifest = &vm->request.manifest;
+    const char *folder = image_folder_of_vm(cli, vm);
+    enum exit_code exit_code;
+
+    if (!folder) {
+        return report(cli, EXIT_NOT_FOUND, image_hint, "the VM's image lies on a server: %s",
+                      vm->request.image_location);
+    }
+    note(cli, "verifying the image of %s ...", vm->name);
+    exit_code = blob_keep(cli, folder, &manifest->kernel, work);
+    if (exit_code == EXIT_DONE) {
+        exit_code = blob_keep(cli, folder, &manifest->initrd, work);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = image_profile_keep(cli, folder, work);
+    }
+    return exit_code == EXIT_DONE ? base_fetch(cli, image_words, folder, work, first) : exit_code;
+}
+
+/* It may be of another backup than the VM's image: --image counts where that has its file. */
+static enum exit_code origin_fetch(const struct cli *cli, const struct image_work *work,
+                                   struct backup_source *source)
+{
+    const char *named = option_value(cli, "image");
+    const char *folder = location_folder(source->origin.location);
+    char whose[WHOSE_SIZE], path[IMAGE_PATH_SIZE];
+
+    (void)snprintf(whose, sizeof whose, "the backup that the disk %s began as", source->disk.name);
+    if (named) {
+        if (path_in(cli, named, hex_digest(&source->origin.blob.digest).text, path) != EXIT_DONE) {
+            return EXIT_USAGE;
+        }
+        folder = !folder || file_exists(path) ? named : folder;
+    }
+    if (!folder) {
+        return report(cli, EXIT_NOT_FOUND, image_hint, "%s lies on a server: %s", whose,
+                      source->origin.location);
+    }
+    note(cli, "verifying %s ...", whose);
+    return base_fetch(cli, whose, folder, work, source);
+}
+
+enum exit_code backup_sources_fetch(const struct cli *cli, const struct owned_vm *vm,
+                                    struct backup_sources *sources, struct image_work *work)
+{
+    enum exit_code exit_code = vm_image_fetch(cli, vm, &sources->at[0], work);
+
+    for (unsigned i = 1; exit_code == EXIT_DONE && i < sources->count; i++) {
+        if (sources->at[i].origin.blob.size > 0) {
+            exit_code = origin_fetch(cli, work, &sources->at[i]);
+        }
+    }
+    return exit_code;
+}
