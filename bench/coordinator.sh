@@ -46,10 +46,10 @@ finish()
 
 options_read()
 {
-    local names=' ' parent=/tmp
+    local known=' ' parent=/tmp
 
     while [ "$1" != -- ]; do
-        names+="--$1 "
+        known+="--$1 "
         shift
     done
     shift
@@ -58,7 +58,7 @@ options_read()
             keep=yes
             shift
             continue
-        elif [[ "$names--build --folder " != *" $1 "* ]]; then
+        elif [[ "$known--build --folder " != *" $1 "* ]]; then
             sed -n '2,/^set /s/^# \{0,1\}//p' "$0" >&2
             exit 64
         fi

@@ -290,9 +290,10 @@ any_of()
     printf '(%s)' "$(xargs <<<"$1" | tr ' ' '|')"
 }
 
+# launcher_symbols [OPTION OF NM]
 launcher_symbols()
 {
-    nm -g "$built/$LAUNCHER" | awk '{ sub(/@.*/, ""); print $NF }'
+    nm -g "$@" "$built/$LAUNCHER" | awk '{ sub(/@.*/, ""); print $NF }'
 }
 
 rule_the_launcher_has_no_keys_and_no_network()
@@ -306,7 +307,7 @@ rule_the_launcher_has_no_keys_and_no_network()
 launcher_files()
 {
     {
-        launcher_symbols | grep -vxE "$(any_of "$DEFINED_BY_EVERY_PROGRAM")" | sed 's/^/LINKED /'
+        launcher_symbols --defined-only | grep -vxE "$(any_of "$DEFINED_BY_EVERY_PROGRAM")" | sed 's/^/LINKED /'
         includes | sed 's/^/INCLUDE /'
         symbols
     } | awk -v own="${LAUNCHER%/*}/" '
