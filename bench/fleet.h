@@ -21,14 +21,16 @@ enum {
 /* How a host behaves once it is registered. */
 enum fleet_manner {
     FLEET_PROMPT,
-    FLEET_MUTE, /* never answers a challenge */
-    FLEET_SLOW, /* its bytes arrive one at a time */
-    FLEET_LOUD, /* sends as long a log as it may, and comes again as soon as it is answered */
+    FLEET_MUTE,    /* never answers a challenge */
+    FLEET_SLOW,    /* its bytes arrive one at a time */
+    FLEET_LOUD,    /* sends as long a log as it may, and comes again as soon as it is answered */
+    FLEET_HOSTING, /* prompt, and takes VMs */
 };
 
 /* What happened to the hosts that are watched, since fleet_watch(). */
 struct fleet_counts {
     uint64_t registrations, renewals, connections, disconnections, refusals, redirects;
+    uint64_t measurements;  /* of the health of VMs; by all hosts */
     uint64_t leases_lost;   /* by the host's own clock, or by the coordinator's word */
     uint64_t lease_left_ms; /* of the lease that was renewed last of all; UINT64_MAX: none was */
     char first_refusal[96], first_failure[96];

@@ -7,8 +7,6 @@
 #include "lib/protocol/node_message.h"
 #include "lib/protocol/renewal.h"
 
-#include "proto/node.pb-c.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -75,7 +73,7 @@ static void prepare_to_resume(struct fleet_host *host)
     fleet_host_check_lease(host, time_boot_ms());
 }
 
-static void send_message(struct fleet_host *host, Tccp__NodeMessageKind kind, struct view payload)
+void fleet_host_send(struct fleet_host *host, Tccp__NodeMessageKind kind, struct view payload)
 {
     OWN(bytes) struct bytes frame = {0};
 
@@ -111,7 +109,7 @@ static void say_hello(struct fleet_host *host)
     bytes_free(&host->hello);
     ASSERT(protobuf_pack(&hello.base, REGISTRATION_HELLO_SIZE_MAX, &host->hello) == STATUS_OK);
     host->state = HOST_SAID_HELLO;
-    send_message(host, TCCP__NODE_MESSAGE_KIND__REGISTER_HELLO, bytes_view(&host->hello));
+    fleet_host_send(host, TCCP__NODE_MESSAGE_KIND__REGISTER_HELLO, bytes_view(&host->hello));
 }
 
 /* The quote, the activated secret, and the proof that the trusted key is ours. */
@@ -158,7 +156,7 @@ static void answer_challenge(struct fleet_host *host, struct view payload,
     message.possession = protobuf_data(bytes_view(&possession));
     ASSERT(protobuf_pack(&message.base, REGISTRATION_MESSAGE_SIZE_MAX, &packed) == STATUS_OK);
     host->state = HOST_SENT_EVIDENCE;
-    send_message(host, TCCP__NODE_MESSAGE_KIND__REGISTER_EVIDENCE, bytes_view(&packed));
+    fleet_host_send(host, TCCP__NODE_MESSAGE_KIND__REGISTER_EVIDENCE, bytes_view(&packed));
 }
 
 /* All hosts are shown the same, and check it once. */
@@ -205,6 +203,9 @@ static void take_accepted(struct fleet_host *host, struct view payload)
     lease_given(host, accepted->lease_ms);
     tccp__register_accepted__free_unpacked(accepted, NULL);
     bytes_free(&host->hello);
+    if (host->manner == FLEET_HOSTING) {
+        fleet_vms_report(host);
+    }
     if (fleet_watches(fleet, host)) {
         fleet->counts.registrations++;
         fleet_count_work(fleet);
@@ -225,7 +226,7 @@ static void resume(struct fleet_host *host)
     message.registration_id = host->registration_id;
     ASSERT(protobuf_pack(&message.base, REGISTRATION_HELLO_SIZE_MAX, &payload) == STATUS_OK);
     host->state = HOST_LIVE;
-    send_message(host, TCCP__NODE_MESSAGE_KIND__RESUME, bytes_view(&payload));
+    fleet_host_send(host, TCCP__NODE_MESSAGE_KIND__RESUME, bytes_view(&payload));
     if (fleet_watches(host->fleet, host)) {
         fleet_count_work(host->fleet);
     }
@@ -394,7 +395,8 @@ static void on_frame(struct client *client, void *argument, struct view frame)
         take_refused(host, payload);
     } else if (message->kind == TCCP__NODE_MESSAGE_KIND__NOT_LEADER) {
         take_not_leader(host, payload);
-    } else {
+    } else if (host->manner != FLEET_HOSTING ||
+               fleet_vms_take(host, message->kind, payload) != STATUS_OK) {
         die("a message out of order");
     }
     node_message_free(message);
@@ -453,6 +455,7 @@ void fleet_host_close(struct fleet_host *host)
         tls_context_release(host->tls);
         host->tls = NULL;
         evidence_outbox_clear(&host->outbox);
+        fleet_vms_forget(host);
         bytes_free(&host->hello);
         bytes_free(&host->certificate);
     }

@@ -8,6 +8,8 @@
 #include "lib/net/client.h"
 #include "lib/perimeter/bundle.h"
 
+#include "proto/node.pb-c.h"
+
 enum { FLEET_KNOWN_MAX = 16 };
 
 enum fleet_host_state { HOST_OFF, HOST_CONNECTING, HOST_SAID_HELLO, HOST_SENT_EVIDENCE, HOST_LIVE };
@@ -37,6 +39,7 @@ struct fleet_host {
     uint64_t lease_until_ms;       /* counted from the challenge that the last renewal answered */
     uint64_t challenged_at_ms;
     double challenged_at_s;
+    struct fleet_vm *vms;
 };
 
 struct fleet {
@@ -82,5 +85,12 @@ void fleet_host_open(struct fleet_host *host, enum fleet_manner manner);
 void fleet_host_close(struct fleet_host *host);
 /* Whether it lost its lease meanwhile: then it has no registration any more. */
 void fleet_host_check_lease(struct fleet_host *host, uint64_t now_ms);
+void fleet_host_send(struct fleet_host *host, Tccp__NodeMessageKind kind, struct view payload);
+
+/* Of a FLEET_HOSTING one: says what it has for VMs; takes a message about one; drops all. */
+void fleet_vms_report(struct fleet_host *host);
+WARN_UNUSED enum status fleet_vms_take(struct fleet_host *host, Tccp__NodeMessageKind kind,
+                                       struct view payload);
+void fleet_vms_forget(struct fleet_host *host);
 
 #endif

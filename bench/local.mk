@@ -23,10 +23,12 @@ bench_by_hand_SOURCES = %D%/by_hand.c %D%/sign_of_life.c %D%/sign_of_life.h %D%/
 bench_by_hand_LDADD = $(LINK_VM) $(LINK_PROTOCOL)
 bench_watch_SOURCES = %D%/watch.c %D%/sign_of_life.c %D%/sign_of_life.h
 
+FLEET_FILES = %D%/fleet.c %D%/fleet.h %D%/fleet_host.c %D%/fleet_host.h %D%/fleet_vms.c \
+	%D%/soft_node.c %D%/soft_node.h
+
 # bench/renewal: see its head
 check_PROGRAMS += bench/agents
-bench_agents_SOURCES = %D%/agents.c %D%/fleet.c %D%/fleet.h %D%/fleet_host.c %D%/fleet_host.h \
-	%D%/soft_node.c %D%/soft_node.h %D%/trickle.c %D%/trickle.h
+bench_agents_SOURCES = %D%/agents.c $(FLEET_FILES) %D%/trickle.c %D%/trickle.h
 bench_agents_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS)
 bench_agents_LDADD = tests/support/libsofttpm.a $(LINK_ATTESTER) $(LINK_TEST)
 
@@ -61,3 +63,9 @@ bench_store_LDADD = $(LINK_DISK)
 # bench/health: see its head
 check_PROGRAMS += bench/health
 bench_health_LDADD = $(LINK_HEALTH_WORLD)
+
+# bench/attest: see its head
+check_PROGRAMS += bench/vm_hosts
+bench_vm_hosts_SOURCES = %D%/vm_hosts.c $(FLEET_FILES)
+bench_vm_hosts_CPPFLAGS = $(bench_agents_CPPFLAGS)
+bench_vm_hosts_LDADD = $(bench_agents_LDADD)

@@ -189,7 +189,7 @@ void owner_prepare(struct world *world, struct replica *replica)
             command.host_reported = (struct host_resources){.guest_version = GUEST_VERSION_SETUP,
                                                             .second_disks = true,
                                                             .disk_backups = true,
-                                                            .health_version = 1};
+                                                            .health_version = HEALTH_VERSION_FIRST};
             strcpy(command.host_reported.storage, disk_storage_of(host));
             registry_rest_on_node(node, &command.rests);
             replica_propose(replica, &command, NULL);
