@@ -140,7 +140,8 @@ static void table_list(struct listing *listing, struct kernel_range range, size_
     const struct view table = vmlinux_range(listing->vmlinux, range);
 
     listing->is_complete &= table.size == range.end - range.begin;
-    for (size_t at = 0; at + entry_size <= table.size; at += entry_size) {
+    /* The last entry may lack its padding. */
+    for (size_t at = 0; at < table.size; at += entry_size) {
         add(listing, (struct entry){reader_from(table, at), range.begin + at});
     }
 }

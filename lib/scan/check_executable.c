@@ -7,6 +7,8 @@ enum {
     TABLE_STEPS = 16,
     THUNK_STEPS = 64,
     UNMASK_COUNT_MAX = 4,
+    FILTER_PAGE_COUNT_MAX = 64,
+    OPCODE_TRAP = 0xcc,
     /* Below this lies the code with which other CPUs begin, in real mode. */
     REAL_MODE_END = 1 << 20,
 };
@@ -14,6 +16,7 @@ enum {
 struct survey {
     struct look *look;
     uint64_t unowned_end, writable_end; /* pages that follow each other are one suspicion */
+    struct kernel_range filter;         /* the last one */
     unsigned unmask_count;
 };
 
@@ -25,7 +28,7 @@ bool check_executable_is_thunks(struct look *look, uint64_t page)
         return false;
     }
     for (size_t i = 0; i < sizeof code; i++) {
-        if (code[i] == 0xcc) {
+        if (code[i] == OPCODE_TRAP) {
             continue;
         }
         i += code[i] == 0x41;
@@ -34,6 +37,41 @@ bool check_executable_is_thunks(struct look *look, uint64_t page)
         }
     }
     return true;
+}
+
+/* Before Linux 5.18 each BPF program has pages of its own, and no list has the filters of seccomp
+ * and sockets. They begin with the number of their pages, and end in traps. */
+static bool has_loose_bpf(const struct look *look)
+{
+    return look_has_member(look, MEMBER_bpf_binary_header_pages);
+}
+
+static bool is_of_a_filter(struct survey *survey, uint64_t page)
+{
+    struct look *look = survey->look;
+    uint64_t count, end;
+
+    if (kernel_range_has(survey->filter, page)) {
+        return true;
+    }
+    count = has_loose_bpf(look) && look_is_beyond_image(look, page)
+                ? (uint32_t)look_peek(look, page)
+                : 0;
+    end = page + count * GUEST_PAGE_SIZE;
+    if (count == 0 || count > FILTER_PAGE_COUNT_MAX ||
+        look_peek(look, end - sizeof end) >> 56 != OPCODE_TRAP) {
+        return false;
+    }
+    survey->filter = (struct kernel_range){page, end};
+    return true;
+}
+
+/* Those kernels also leave BPF's trampolines writable. */
+static bool may_be_writable(const struct look *look, uint64_t address)
+{
+    const struct owner *owner = owners_find(look->owners, address);
+
+    return owner && owner->kind == OWNER_BPF && has_loose_bpf(look);
 }
 
 /* How many bytes from this page on are somebody's. */
@@ -50,7 +88,7 @@ static uint64_t owned_size(struct survey *survey, uint64_t page, uint64_t physic
     if (owner) {
         return owner->range.end - page;
     }
-    if ((physical < REAL_MODE_END && page < KERNEL_MAP) ||
+    if ((physical < REAL_MODE_END && page < KERNEL_MAP) || is_of_a_filter(survey, page) ||
         (look_spend(look, THUNK_STEPS) && check_executable_is_thunks(look, page))) {
         return GUEST_PAGE_SIZE;
     }
@@ -89,7 +127,7 @@ static bool see_code(void *context, uint64_t address, struct guest_mapping mappi
     struct survey *survey = context;
     struct look *look = survey->look;
 
-    if (mapping.is_writable) {
+    if (mapping.is_writable && !may_be_writable(look, address)) {
         if (address != survey->writable_end) {
             look_suspect(look, FOUND_WRITABLE_CODE, kind_at(look, address), address,
                          "%s, at %#" PRIx64, look_name_of(look, address).text, address);

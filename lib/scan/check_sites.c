@@ -11,7 +11,6 @@ enum { OPCODE_TRAP = 0xcc, OPCODE_CALL = 0xe8, OPCODE_JUMP = 0xe9, OPCODE_SHORT_
 
 #define CODE(text) ((struct view){(const uint8_t *)(text), sizeof(text) - 1})
 #define NOP2 CODE("\x66\x90")
-#define NOP5 CODE("\x0f\x1f\x44\x00\x00")
 
 /* A site as the guest has it. */
 struct place {
@@ -33,6 +32,13 @@ static bool begins_with(struct view code, struct view start)
     return code.size >= start.size && memcmp(code.data, start.data, start.size) == 0;
 }
 
+/* Before Linux 5.13, some processors get the second form. */
+static bool is_nop5(struct view code)
+{
+    return begins_with(code, CODE("\x0f\x1f\x44\x00\x00")) ||
+           begins_with(code, CODE("\x66\x66\x66\x66\x90"));
+}
+
 static bool is_return(struct view code)
 {
     return begins_with(code, CODE("\xc3\xcc"));
@@ -41,8 +47,7 @@ static bool is_return(struct view code)
 /* What the kernel writes in the place of a static call to a function that small. */
 static bool is_inlined_call(struct view code)
 {
-    return begins_with(code, NOP5) ||
-           begins_with(code, CODE("\x2e\x2e\x2e\x31\xc0")) || /* return 0 */
+    return is_nop5(code) || begins_with(code, CODE("\x2e\x2e\x2e\x31\xc0")) || /* return 0 */
            begins_with(code, CODE("\x66\x66\x48\x31\xc0")) || /* the same, in older kernels */
            begins_with(code, CODE("\x67\x48\x0f\xb9\x3a")) || /* the trap of WARN() */
            begins_with(code, CODE("\x3e\x3e\xc6\x07\x00"));   /* release a spin lock */
@@ -57,8 +62,7 @@ static bool is_jump_label(const struct look *look, const struct place *place)
                (place->code.data[0] == OPCODE_SHORT_JUMP &&
                 place->address + 2 + (uint64_t)(int64_t)(int8_t)place->code.data[1] == target);
     }
-    return begins_with(place->code, NOP5) ||
-           (place->code.data[0] == OPCODE_JUMP && place->target == target);
+    return is_nop5(place->code) || (place->code.data[0] == OPCODE_JUMP && place->target == target);
 }
 
 /* Whether it is honest whatever else the guest holds. */
@@ -68,8 +72,8 @@ static bool is_plain(struct look *look, const struct place *place)
 
     switch (place->site.kind) {
     case SITE_FTRACE:
-        return begins_with(code, NOP5) || (code.data[0] == OPCODE_CALL &&
-                                           look_is_symbol(look, place->target, SYMBOL___fentry__));
+        return is_nop5(code) || (code.data[0] == OPCODE_CALL &&
+                                 look_is_symbol(look, place->target, SYMBOL___fentry__));
     case SITE_JUMP_LABEL:
         return is_jump_label(look, place);
     case SITE_STATIC_CALL:

@@ -19,8 +19,8 @@
     X(vmemmap_base) X(x64_sys_call)
 
 #define FACT_MEMBER_LIST(X) \
-    X(arch_optimized_insn, copied_insn) X(arch_optimized_insn, insn) X(bpf_ksym, end) \
-    X(bpf_ksym, lnode) X(bpf_ksym, start) X(bpf_map, ops) X(bpf_prog_pack, list) \
+    X(arch_optimized_insn, copied_insn) X(arch_optimized_insn, insn) X(bpf_binary_header, pages) \
+    X(bpf_ksym, end) X(bpf_ksym, lnode) X(bpf_ksym, start) X(bpf_map, ops) X(bpf_prog_pack, list) \
     X(bpf_prog_pack, ptr) X(bpf_struct_ops_map, image) X(bpf_struct_ops_map, map) \
     X(ftrace_func_entry, direct) X(ftrace_func_entry, ip) X(ftrace_hash, buckets) \
     X(ftrace_hash, size_bits) X(ftrace_ops, flags) X(ftrace_ops, func) X(ftrace_ops, func_hash) \

@@ -242,7 +242,7 @@ static void tables_write(struct fake *fake)
     table_add(fake, ".altinstructions", ALTERNATIVES, FAKE_ALTERNATIVE, size);
     relative_put(fake, FAKE_TABLES + ALTERNATIVES + 4, FAKE_REPLACEMENT);
     fake_put(tables + ALTERNATIVES + (size == 14 ? 12 : 10), 5 << 8 | 7, 2);
-    section_add(fake, ".parainstructions", FAKE_TABLES + PARAVIRTS, 16);
+    section_add(fake, ".parainstructions", FAKE_TABLES + PARAVIRTS, 12); /* without padding */
     fake_put(tables + PARAVIRTS, FAKE_BASE + FAKE_PARAVIRT, 8);
     tables[PARAVIRTS + 9] = 6;
     table_add(fake, ".retpoline_sites", RETPOLINES, FAKE_RETPOLINE, 4);

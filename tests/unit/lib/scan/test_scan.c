@@ -182,16 +182,21 @@ TEST(without_types_code_is_checked_and_the_rest_unknown)
     assert_true(toy_guest_scan(&toy)->findings.has[FOUND_SYSCALL_HOOKED]);
 }
 
-TEST(a_kernel_that_does_not_name_its_page_table_is_found_too)
+static void name_forget(enum kernel_part part, size_t record_size, const char *name)
 {
     static const uint8_t key[SCAN_KEY_SIZE];
-    struct writer *index = &toy.parts[KERNEL_PART_SYMBOL_INDEX];
-    size_t at = records_search((struct view){index->data, index->size}, INDEX_RECORD_SIZE, 8,
-                               name_key(NAME_KEY_EMPTY, view_string("init_top_pgt")));
+    struct writer *table = &toy.parts[part];
+    size_t at = records_search((struct view){table->data, table->size}, record_size, 8,
+                               name_key(NAME_KEY_EMPTY, view_string(name)));
 
-    index->data[at * INDEX_RECORD_SIZE + 7] ^= 1;
+    table->data[at * record_size + 7] ^= 1;
     scanner_free(toy.scanner);
     assert_ok(scanner_new(&toy.profiles, VIEW_OF_ARRAY(key), &toy.scanner));
+}
+
+TEST(a_kernel_that_does_not_name_its_page_table_is_found_too)
+{
+    name_forget(KERNEL_PART_SYMBOL_INDEX, INDEX_RECORD_SIZE, "init_top_pgt");
     hook();
     assert_finds(HOOKED);
 }
@@ -302,6 +307,13 @@ TEST(a_jump_label_leads_to_its_target_alone)
     assert_finds("code-patched: helper -> helper; ");
 }
 
+TEST(an_old_kernel_may_have_another_form_of_nop)
+{
+    memcpy(toy_at(&toy, TOY_FUNCTION), "\x66\x66\x66\x66\x90", 5);
+    memcpy(toy_at(&toy, TOY_JUMP_LABEL), "\x66\x66\x66\x66\x90", 5);
+    assert_finds("");
+}
+
 TEST(a_return_leads_into_no_module)
 {
     toy_branch(&toy, TOY_RETURN, 0xe9, TOY_MODULE_CODE);
@@ -404,6 +416,22 @@ TEST(only_where_the_kernel_makes_code_does_strange_code_get_time_to_go)
     make_writable(TOY_MODULE_CODE);
     assert_finds("writable-code: module toy, at 0xffffffffc0000000; ");
     assert_int_equal(scanner_result(toy.scanner)->look_count, SUSPICION_FIRM_LOOKS);
+}
+
+TEST(only_an_old_kernel_has_filters_in_no_list_and_writable_trampolines)
+{
+    const uint64_t second = STRAY + GUEST_PAGE_SIZE;
+
+    toy_map(&toy, toy.top, STRAY, toy_page(&toy), TOY_EXECUTE);
+    toy_map(&toy, toy.top, second, toy_page(&toy), TOY_EXECUTE);
+    make_writable(TOY_BPF);
+    toy_put(&toy, STRAY, 2);
+    assert_finds("unowned-code: at 0xffffffffc0010000; ");
+    *toy_at(&toy, second + GUEST_PAGE_SIZE - 1) = 0xcc;
+    assert_finds("");
+    name_forget(KERNEL_PART_MEMBERS, MEMBER_RECORD_SIZE, "bpf_binary_header.pages");
+    assert_finds(
+        "unowned-code: at 0xffffffffc0010000; writable-code: BPF, at 0xffffffffc0200000; ");
 }
 
 TEST(the_page_of_a_kernel_that_kexec_has_loaded_is_its_own)
