@@ -154,12 +154,13 @@ tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 # and booted, and thousands of scans of honest guests.
 check_PROGRAMS += tests/support/recorder_watch
 LONG_TESTS = %D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
-	%D%/test_scan_honest
+	%D%/test_scan_honest %D%/health_honest.bats
 TESTS += $(LONG_TESTS)
 tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
 tests/system/second_disks.log: TEST_LIMIT_S = 5400
 tests/system/health.log: TEST_LIMIT_S = 5400
+tests/system/health_honest.log: TEST_LIMIT_S = 5400
 # Automake would take the name of a program's log for a rule of ours.
 SCAN_HONEST = tests/system/test_scan_honest
 $(SCAN_HONEST).log: TEST_LIMIT_S = 5400
