@@ -87,10 +87,12 @@ void watched_guest_start(struct watched_guest *guest, unsigned memory_mib,
     assert_true(guest->seen.memory.data != MAP_FAILED);
     guest->seen.low_size = size >= 7 * gib / 2 ? 3 * gib : size;
     guest->seen.cpus = guest->cpus;
+    /* With a thread for each CPU, QEMU 7.2 can keep its translation of a trap that the kernel has
+     * taken out again, and that CPU hangs there. */
     (void)snprintf(
         command, sizeof command,
-        "cd '%s' && exec qemu-system-x86_64 -nodefaults -display none -accel tcg -cpu max -smp %d "
-        "-m %u"
+        "cd '%s' && exec qemu-system-x86_64 -nodefaults -display none -accel tcg,thread=single"
+        " -cpu max -smp %d -m %u"
         " -machine pc-i440fx-7.2,memory-backend=ram"
         " -object memory-backend-file,id=ram,size=%uM,mem-path=/proc/self/fd/%d,share=on"
         " -chardev socket,id=console,fd=%d -serial chardev:console"
