@@ -3,7 +3,7 @@
 #
 #   options_read NAME... -- ARGUMENTS...   each `--NAME VALUE` sets $NAME; also --build, --folder and --keep. Makes $folder.
 #   coordinator_place NAME          ends the perimeter before, and makes the folders of the next in $folder/NAME
-#   coordinator_start               makes that perimeter, and starts three members that vote
+#   coordinator_start NODES         makes that perimeter with so many real nodes, and starts three members that vote
 #   coordinator_leader              prints the name of the member that leads
 #   field NAME                      of $answer, which is `NAME=VALUE ...`
 #   print NAME FORMAT EXPRESSION    a line of the output; the expression is awk's
@@ -27,6 +27,12 @@ die()
 {
     printf 'bench/%s: %s\n' "${0##*/}" "$1" >&2
     exit 1
+}
+
+usage()
+{
+    sed -n '2,/^set /s/^# \{0,1\}//p' "$0" >&2
+    exit 64
 }
 
 finish()
@@ -59,8 +65,7 @@ options_read()
             shift
             continue
         elif [[ "$known--build --folder " != *" $1 "* ]]; then
-            sed -n '2,/^set /s/^# \{0,1\}//p' "$0" >&2
-            exit 64
+            usage
         fi
         [ $# -gt 1 ] || die "$1 takes a value"
         case $1 in
@@ -119,7 +124,7 @@ coordinator_place()
 
 coordinator_start()
 {
-    perimeter_make 3 0
+    perimeter_make 3 "$1"
     perimeter_start tc1
     perimeter_bootstrap
     perimeter_enroll
