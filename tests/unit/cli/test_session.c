@@ -248,8 +248,8 @@ TEST(without_a_leader_it_ends_as_not_ready)
     run.cli.timeout_s = 1;
     assert_int_equal(note_ask(&run, SESSION_READ), EXIT_NOT_READY);
     member_stop(&member);
-    /* It is asked again, with growing pauses. */
-    assert_in_range(member.count, 2, 12);
+    /* It is asked again, after pauses of 25 ms or more. */
+    assert_in_range(member.count, 2, 42);
 }
 
 TEST(refusals_nonsense_and_silence_end_each_in_its_way)
