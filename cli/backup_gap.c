@@ -1,6 +1,5 @@
 #include "cli/backup_gap.h"
 
-#include "cli/disk_options.h"
 #include "cli/files.h"
 #include "cli/name_list.h"
 
@@ -11,12 +10,27 @@
 
 static const char file_name[] = "left-out";
 
-struct value *backup_gap_value(const struct cli *cli, const Tccp__VmStatus *vm)
+static struct cli loud(const struct cli *cli)
+{
+    struct cli telling = *cli;
+
+    telling.quiet = false;
+    return telling;
+}
+
+void backup_gap_warn(const struct cli *cli, const char *name, const char *why)
+{
+    const struct cli telling = loud(cli);
+
+    note(&telling, "warning: the second disk %s is NOT in the backup: %s", name, why);
+}
+
+struct value *backup_gap_value(const Tccp__VmStatus *vm, const struct image_work *work)
 {
     struct value *list = value_list();
 
     for (size_t i = 0; i < vm->n_second_disks; i++) {
-        if (disk_is_left_out(cli, vm->second_disks[i]->name)) {
+        if (!image_manifest_disk(&work->manifest, vm->second_disks[i]->name)) {
             value_add(list, value_string(vm->second_disks[i]->name));
         }
     }
@@ -42,7 +56,7 @@ enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
     enum status status;
 
     for (size_t i = 0; i < vm->n_second_disks; i++) {
-        if (disk_is_left_out(cli, vm->second_disks[i]->name)) {
+        if (!image_manifest_disk(&work->manifest, vm->second_disks[i]->name)) {
             name_list_add(&names, vm->second_disks[i]->name);
         }
     }
@@ -74,7 +88,7 @@ enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder 
     OWN(bytes) struct bytes box = {0};
     char path[IMAGE_PATH_SIZE];
     struct name_list names;
-    struct cli telling = *cli;
+    const struct cli telling = loud(cli);
     enum exit_code exit_code = path_in(cli, backup->path, file_name, path);
 
     if (exit_code != EXIT_DONE || !file_exists(path)) {
@@ -89,7 +103,6 @@ enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder 
                       "it only names second disks that the backup lacks: remove it to go on",
                       "cannot trust the backup: %s was changed", path);
     }
-    telling.quiet = false;
     note(&telling, "warning: the backup lacks the second disks that its VM had: %s", names.text);
     return EXIT_DONE;
 }

@@ -1,5 +1,5 @@
 /*
- * The second disks that a backup was made without (--leave-out). Who imports it is told so, even
+ * The second disks that a backup was made without. Who imports it is told so, even
  * with -q: their names are a box (vm_box.h) in its folder.
  */
 #ifndef TCCP_CLI_BACKUP_GAP_H
@@ -10,8 +10,10 @@
 
 #include "proto/admin.pb-c.h"
 
+/* Of one that --leave-out does not name: says why it cannot come along, even with -q. */
+void backup_gap_warn(const struct cli *cli, const char *name, const char *why);
 /* Their names; the list is the caller's. */
-struct value *backup_gap_value(const struct cli *cli, const Tccp__VmStatus *vm);
+struct value *backup_gap_value(const Tccp__VmStatus *vm, const struct image_work *work);
 /* Does nothing where none is left out. work: signed. Failures are reported. */
 enum exit_code backup_gap_store(const struct cli *cli, const Tccp__VmStatus *vm,
                                 const struct image_work *work);

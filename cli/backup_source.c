@@ -1,11 +1,13 @@
 #include "cli/backup_source.h"
 
+#include "cli/backup_gap.h"
 #include "cli/disk_find.h"
 #include "cli/disk_key.h"
 #include "cli/disk_options.h"
 #include "cli/files.h"
 #include "cli/image_profile.h"
 #include "cli/meter.h"
+#include "cli/vm_snapshot.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -47,17 +49,12 @@ static enum status first_open(const struct owned_vm *vm, struct backup_source *s
                               &source->origin.passphrase);
 }
 
-/* `owned`: the caller's disks of that id. */
-static enum status second_unlock(const struct owned_vm *vm, const Tccp__DisksReply *owned,
+static enum status second_unlock(const struct owned_vm *vm, const Tccp__LastingDisk *owned,
                                  struct backup_source *source, struct refusal *ret_refusal)
 {
     OWN(disk_key) struct disk_key key = {0};
 
-    if (owned->n_disks != 1) {
-        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of the disk %s may",
-                      source->disk.name);
-    }
-    TRY(disk_key_open(vm, owned->disks[0], &key, ret_refusal));
+    TRY(disk_key_open(vm, owned, &key, ret_refusal));
     if (strcmp(key.name, source->disk.name) != 0 ||
         !view_equal(digest_view(&key.id), protobuf_view(source->disk.status->id))) {
         return refuse(ret_refusal, REFUSAL_PROOF, "that is the deed of another disk");
@@ -69,13 +66,14 @@ static enum status second_unlock(const struct owned_vm *vm, const Tccp__DisksRep
 }
 
 static enum exit_code second_open(const struct cli *cli, struct cli_session *session,
-                                  const struct owned_vm *vm, struct backup_source *source)
+                                  const struct owned_vm *vm, struct listed_disk disk,
+                                  struct backup_sources *sources)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     char what[sizeof(struct disk_phrase) + sizeof "export "];
     struct refusal refusal = {0};
     struct digest id;
-    enum status status = digest_of_view(protobuf_view(source->disk.status->id), &id);
+    enum status status = digest_of_view(protobuf_view(disk.status->id), &id);
 
     if (status == STATUS_OK) {
         const enum exit_code exit_code = disks_ask(cli, session, hex_digest(&id).text, &response);
@@ -83,9 +81,13 @@ static enum exit_code second_open(const struct cli *cli, struct cli_session *ses
         if (exit_code != EXIT_DONE) {
             return exit_code;
         }
-        status = second_unlock(vm, response->disks, source, &refusal);
+        if (response->disks->n_disks != 1) {
+            backup_gap_warn(cli, disk.name, "only its owners can read it");
+            return EXIT_DONE;
+        }
+        status = second_unlock(vm, response->disks->disks[0], source_add(sources, disk), &refusal);
     }
-    (void)snprintf(what, sizeof what, "export %s", listed_disk_title(&source->disk).text);
+    (void)snprintf(what, sizeof what, "export %s", listed_disk_title(&disk).text);
     if (status == STATUS_REFUSED) {
         return report_refusal_with(cli, what, &refusal, LEAVE_OUT_HINT);
     }
@@ -102,7 +104,7 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
     enum exit_code exit_code =
         status == STATUS_OK ? EXIT_DONE : report_status(cli, "open the VM's disk", status);
     struct listed_disk disk;
-    const char *name;
+    const char *name, *snapshot = option_value(cli, "snapshot");
 
     for (size_t i = 0; exit_code == EXIT_DONE && (name = option_value_at(cli, "leave-out", i));
          i++) {
@@ -110,8 +112,15 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
     }
     for (size_t i = 0; exit_code == EXIT_DONE && i < listed->n_second_disks; i++) {
         disk = listed_disk_second(listed, listed->second_disks[i]);
-        if (!disk_is_left_out(cli, disk.name)) {
-            exit_code = second_open(cli, session, vm, source_add(sources, disk));
+        if (disk_is_left_out(cli, disk.name)) {
+            continue;
+        }
+        if (option_is_set(cli, "ephemeral")) {
+            backup_gap_warn(cli, disk.name, "a copy that is --ephemeral has none");
+        } else if (snapshot && !snapshot_find(disk.status, snapshot)) {
+            backup_gap_warn(cli, disk.name, "it has no snapshot of that name");
+        } else {
+            exit_code = second_open(cli, session, vm, disk, sources);
         }
     }
     return exit_code;

@@ -25,8 +25,8 @@ struct backup_sources {
 };
 void backup_sources_free(struct backup_sources *sources);
 
-/* All disks of the VM but those of --leave-out. *sources: zeroes, and to be freed in either case.
- */
+/* All disks of the VM but those of --leave-out and, with a warning, those that cannot come
+ * along. *sources: zeroes, and to be freed in either case. */
 enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *session,
                                    const struct owned_vm *vm, struct backup_sources *sources);
 /* Verifies and copies what they began as, from --image or its location. The kernel and initrd of

@@ -85,11 +85,3 @@ bool disk_is_left_out(const struct cli *cli, const char *name)
     }
     return false;
 }
-
-enum exit_code report_needs_lasting_disk(const struct cli *cli, const char *name)
-{
-    return report(cli, EXIT_USAGE, LEAVE_OUT_HINT,
-                  "the second disk %s needs a first one that lasts, and %s", name,
-                  option_is_set(cli, "ephemeral") ? "--ephemeral is given"
-                                                  : "the image's disk is not in the folder");
-}

@@ -24,7 +24,5 @@ enum exit_code disk_size_read(const struct cli *cli, const char *what, const cha
 /* clang-format on */
 #define LEAVE_OUT_HINT "--leave-out DISK goes on without a second disk"
 bool disk_is_left_out(const struct cli *cli, const char *name);
-/* The VM is to have this second disk, and a first one that does not last. */
-enum exit_code report_needs_lasting_disk(const struct cli *cli, const char *name);
 
 #endif

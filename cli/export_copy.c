@@ -1,5 +1,6 @@
 #include "cli/export_copy.h"
 
+#include "cli/backup_gap.h"
 #include "cli/disk_options.h"
 #include "cli/progress.h"
 #include "cli/vm_snapshot.h"
@@ -104,6 +105,22 @@ static enum exit_code snapshots_create(struct cli_session *session, struct expor
     return exit_code;
 }
 
+/* Where members or node are of an earlier release, or there is room for no more, a backup of the
+ * first disk is better than none. */
+static void seconds_give_up(const struct cli *cli, struct export_copies *copies, const char *why)
+{
+    for (unsigned i = 1; i < copies->count; i++) {
+        backup_gap_warn(cli, copies->at[i].disk->name, why);
+    }
+    copies->count = 1;
+}
+
+static bool may_be_for_seconds(enum refusal_code code)
+{
+    return code == REFUSAL_LEVEL || code == REFUSAL_VERSION || code == REFUSAL_NO_PLACEMENT ||
+           code == REFUSAL_QUOTA || code == REFUSAL_LIMIT;
+}
+
 static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *session,
                                     struct export_copies *copies)
 {
@@ -118,8 +135,15 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *s
             exit_code = leftovers_drop(cli, session, copies->at[i].disk);
         }
     }
+    if (exit_code == EXIT_DONE && copies->why_first_alone[0]) {
+        seconds_give_up(cli, copies, copies->why_first_alone);
+    }
     if (exit_code == EXIT_DONE) {
         exit_code = snapshots_create(session, copies);
+        if (copies->count > 1 && may_be_for_seconds(session_refusal(session))) {
+            seconds_give_up(cli, copies, session_refusal_said(session)->detail);
+            exit_code = snapshots_create(session, copies);
+        }
     }
     session_keep_refusals(session, false);
     code = session_refusal(session);
@@ -128,10 +152,8 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *s
     }
     return report_refusal_with(
         cli, "take a snapshot for the export", session_refusal_said(session),
-        copies->count > 1 && (code == REFUSAL_LEVEL || code == REFUSAL_VERSION)
-            ? "second disks in backups need members of this release; " LEAVE_OUT_HINT
-            : "--snapshot exports one that the VM has, and takes none: `tccpctl vm snapshot list` "
-              "shows them");
+        "--snapshot exports one that the VM has, and takes none: `tccpctl vm snapshot list` shows "
+        "them");
 }
 
 static enum exit_code report_deleted(const struct cli *cli, const struct export_copies *copies)
@@ -152,7 +174,7 @@ struct awaiting {
 static enum exit_code look_at_disk(const struct awaiting *awaiting, const Tccp__VmStatus *vm,
                                    struct export_copy *copy, unsigned *ready_count)
 {
-    const struct export_copies *copies = awaiting->copies;
+    struct export_copies *copies = awaiting->copies;
     const Tccp__SnapshotStatus *snapshot;
     struct listed_disk disk;
 
@@ -163,7 +185,11 @@ static enum exit_code look_at_disk(const struct awaiting *awaiting, const Tccp__
     if (!snapshot) {
         return report_deleted(awaiting->cli, copies);
     }
-    if (snapshot_is_in(snapshot, "failed")) {
+    if (snapshot_is_in(snapshot, "failed") && copies->owns_snapshots && copies->count > 1 &&
+        strstr(snapshot->detail, DISK_NO_JOINT_SNAPSHOTS)) {
+        (void)snprintf(copies->why_first_alone, sizeof copies->why_first_alone, "%s",
+                       snapshot->detail);
+    } else if (snapshot_is_in(snapshot, "failed")) {
         return report(awaiting->cli, EXIT_FAILED, "the disk is not harmed",
                       "cannot %s: its snapshot %s%s%s has failed: %s", what, copies->snapshot,
                       *disk.name ? " of the disk " : "", disk.name, snapshot->detail);
@@ -191,7 +217,8 @@ static enum exit_code look_for_snapshots(void *argument, const Tccp__VmStatus *v
     if (ready_count == 0) {
         awaiting->first_generation = vm->generation;
     }
-    *ret_is_over = ready_count == copies->count;
+    *ret_is_over =
+        ready_count == copies->count || (copies->count > 1 && copies->why_first_alone[0]);
     return exit_code;
 }
 
@@ -226,9 +253,14 @@ static enum exit_code snapshots_take(struct cli *cli, struct cli_session *sessio
         if (exit_code == EXIT_DONE) {
             exit_code = snapshots_await(cli, session, &awaiting);
         }
-        if (exit_code != EXIT_DONE || copies->count == 1 ||
-            awaiting.generation == awaiting.first_generation) {
+        if (exit_code != EXIT_DONE || copies->count == 1) {
             return exit_code;
+        }
+        if (copies->why_first_alone[0]) {
+            continue;
+        }
+        if (awaiting.generation == awaiting.first_generation) {
+            return EXIT_DONE;
         }
         note(cli, "the VM or its agent was stopped or started meanwhile: the snapshots may not be "
                   "of one instant");
@@ -244,13 +276,6 @@ static enum exit_code snapshots_find(struct cli *cli, struct cli_session *sessio
     (void)snprintf(copies->snapshot, sizeof copies->snapshot, "%s", name);
     if (!snapshot_find(copies->at[0].disk->status, name)) {
         return report_no_snapshot(cli, copies->at[0].disk, name);
-    }
-    for (unsigned i = 1; i < copies->count; i++) {
-        if (!snapshot_find(copies->at[i].disk->status, name)) {
-            return report(cli, EXIT_NOT_FOUND, "each disk needs one of that name; " LEAVE_OUT_HINT,
-                          "%s has no snapshot %s", listed_disk_title(copies->at[i].disk).text,
-                          name);
-        }
     }
     return snapshots_await(cli, session, &(struct awaiting){.cli = cli, .copies = copies});
 }

@@ -27,13 +27,15 @@ struct export_copy {
 
 /* Begins as zeroes but for the disks, of which the VM's first stands first. */
 struct export_copies {
-    char snapshot[NAME_LENGTH_MAX + 1]; /* of each of them */
-    bool owns_snapshots;                /* they were asked for here, and may exist */
+    char snapshot[NAME_LENGTH_MAX + 1];        /* of each of them */
+    bool owns_snapshots;                       /* they were asked for here, and may exist */
+    char why_first_alone[REFUSAL_DETAIL_SIZE]; /* the node has failed to take them together */
     unsigned count;
     struct export_copy at[DISK_SLOT_COUNT];
 };
 
-/* Waits for those of --snapshot, or takes some of one instant. */
+/* Waits for those of --snapshot, or takes some of one instant. Where that is refused for the second
+ * disks' sake, it warns and lowers `count` to 1. */
 enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
                                    struct export_copies *copies);
 /* Then for the files of one. */

@@ -24,7 +24,11 @@ enum exit_code launch_disks_check(const struct cli *cli, const struct image_fold
             continue;
         }
         if (!lasts) {
-            return report_needs_lasting_disk(cli, disk->name);
+            return report(cli, EXIT_USAGE, LEAVE_OUT_HINT,
+                          "the second disk %s needs a first one that lasts, and %s", disk->name,
+                          option_is_set(cli, "ephemeral")
+                              ? "--ephemeral is given"
+                              : "the image's disk is not in the folder");
         }
         if (!option_is_set(cli, "location")) {
             exit_code = image_folder_check_disk(cli, image, disk, false);

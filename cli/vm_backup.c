@@ -102,7 +102,7 @@ static struct value *backup_value(const struct cli *cli, const struct vm_backup 
     value_set_number(object, "file_size", file_size);
     value_set_string(object, "key_file", work->key_path);
     value_set(object, "second_disks", second_disks);
-    value_set(object, "left_out", backup_gap_value(cli, backup->vm.status));
+    value_set(object, "left_out", backup_gap_value(backup->vm.status, work));
     return object;
 }
 
@@ -242,9 +242,6 @@ static enum exit_code vm_copy(struct cli *cli)
     if (exit_code == EXIT_DONE) {
         exit_code = backup_open(cli, &backup);
     }
-    if (exit_code == EXIT_DONE && backup.sources.count > 1 && option_is_set(cli, "ephemeral")) {
-        exit_code = report_needs_lasting_disk(cli, backup.sources.at[1].disk.name);
-    }
     if (exit_code == EXIT_DONE) {
         /* A snapshot may be smaller than the disk is now, and never than its image. */
         exit_code = vm_launch_foresee(cli, backup.session, &backup.settings,
@@ -295,9 +292,9 @@ const struct cli_command vm_backup_commands[] = {
      "Its node puts the files of snapshots into its export-directory, which this machine has to\n"
      "reach, as it has to reach the VM's image. They are verified, and sealed into the new folder\n"
      "DIR under a fresh key; nothing is written in the clear. DIR needs neither the VM nor its\n"
-     "image afterwards. Only owners may ask. Ends with 3 where the files are older, newer or\n"
-     "changed, and with 6 after --timeout (10m after the last progress) for a snapshot or its "
-     "files.",
+     "image afterwards. A second disk that cannot come along is left out, with a warning also\n"
+     "under -q. Only owners may ask. Ends with 3 where the files are older, newer or changed, and\n"
+     "with 6 after --timeout (10m after the last progress) for a snapshot or its files.",
      vm_export_options, vm_export},
     {"vm", "import", "DIR", 1, 1, "launch a new VM from a backup",
      "As `vm launch`, but with the policy, networks and firewall of the exported VM. --policy,\n"

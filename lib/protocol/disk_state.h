@@ -72,4 +72,7 @@ static inline bool disk_size_is_good(uint64_t size)
     return size > 0 && size <= DISK_SIZE_MAX && size % DISK_SECTOR_SIZE == 0;
 }
 
+/* In the words of a snapshot that failed, where that of the first disk alone would not have. */
+#define DISK_NO_JOINT_SNAPSHOTS "no snapshots of one instant"
+
 #endif

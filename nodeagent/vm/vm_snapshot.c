@@ -104,8 +104,8 @@ static bool answer_take(struct entry_disk *disk, const struct disk_answer *answe
     }
     if (answer->status == STATUS_UNSUPPORTED) {
         snapshot_fail(disk, refuse(&snapshot->refusal, REFUSAL_VERSION,
-                                   "the VM has run since before its node was upgraded, and gets "
-                                   "no snapshots of one instant: stop it first"));
+                                   "the VM has run since before its node was upgraded, and "
+                                   "gets " DISK_NO_JOINT_SNAPSHOTS ": stop it first"));
         return false;
     }
     if (answer->copy.state == DISK_COPY_FAILED || answer->status != STATUS_OK) {

@@ -553,7 +553,9 @@ has_no_snapshots() {
     customer vm disk add copy unused 8M
     mv backup moved
     refused 4 'cannot open the VM' vm copy copy again
-    refused 64 'needs a first one that lasts' vm copy copy again --image moved --ephemeral
+    run -0 customer vm copy copy brief --image moved --ephemeral -q
+    [[ $output == *"second disk data is NOT in the backup"* ]]
+    discard brief
     customer vm copy copy again --image moved --leave-out vast --user-data user-data --node n2
     finds again data "$record"
     finds again unused 0
@@ -612,7 +614,8 @@ has_no_snapshots() {
     only_with_all
     customer vm snapshot create db tuesday
     customer vm snapshot create db tuesday --disk data
-    refused 4 'the disk logs of db has no snapshot tuesday' vm export db partial --snapshot tuesday
+    run -0 customer vm export db unasked --snapshot tuesday -q
+    [[ $output == *"second disk logs is NOT in the backup: it has no snapshot"* ]]
     refused 4 'no second disk lags' vm export db partial --leave-out lags
     customer vm export db partial --snapshot tuesday --leave-out logs -o json >made
     [ "$(jq -c '[.second_disks, .left_out]' made)" = '[["data"],["logs"]]' ]
@@ -623,6 +626,19 @@ has_no_snapshots() {
     refused 3 left-out vm import partial --name other
     customer vm snapshot delete db tuesday --yes
     customer vm snapshot delete db tuesday --disk data --yes
+}
+
+@test "an export that has no room for snapshots of second disks takes the first, and says so" {
+    local used first
+
+    only_with_all
+    used=$(customer quota list -o json | jq '.[0].disk.used')
+    first=$(perimeter_json .disk_size vm get db)
+    perimeter_ctl quota set carol --disk $(((used + first) / 1048576 + 1))M
+    customer vm export db alone -q -o json >made 2>warned
+    perimeter_ctl quota remove carol
+    [ "$(jq -c '[.second_disks, .left_out]' made)" = '[[],["data","logs"]]' ]
+    grep -q 'second disk data is NOT in the backup' warned
 }
 
 @test "a backup is whole and of one instant, whichever party is killed in its export and in its import" {
