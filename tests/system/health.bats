@@ -107,6 +107,7 @@ launch_sender() {
             --append "$(cat "$demo/cmdline") rdinit=/workloads-init workload=send"
     fi
     customer vm launch sender --name "$1" --node n1 --attest-every 4s --wait "${@:2}"
+    # Other tests' load would blur its bursts. A thread, or an earlier case's QEMU, may end meanwhile.
     for qemu in $(perimeter_qemus n1); do
         (cd "/proc/$qemu/task" && { echo -20 >../autogroup; renice -20 [0-9]*; }) >/dev/null 2>&1 || true
     done
