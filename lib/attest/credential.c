@@ -1,6 +1,7 @@
 #include "lib/attest/credential.h"
 
 #include "lib/attest/tpm_key.h"
+#include "lib/crypto/p256.h"
 
 #include <openssl/ec.h>
 #include <openssl/err.h>
@@ -197,8 +198,9 @@ static enum status seed_by_ecdh(const struct tpm_public *ek, const EVP_MD *hash,
                                 const uint8_t *entropy, struct secret *seed,
                                 struct bytes *ret_encrypted)
 {
-    __attribute__((cleanup(ec_group_cleanup))) EC_GROUP *group = EC_GROUP_new_by_curve_name(
-        ek->ecc.curve == TPM_CURVE_P256 ? NID_X9_62_prime256v1 : NID_secp384r1);
+    __attribute__((cleanup(ec_group_cleanup))) EC_GROUP *p384 =
+        ek->ecc.curve == TPM_CURVE_P256 ? NULL : EC_GROUP_new_by_curve_name(NID_secp384r1);
+    const EC_GROUP *group = ek->ecc.curve == TPM_CURVE_P256 ? p256_group() : p384;
     __attribute__((cleanup(bn_ctx_cleanup))) BN_CTX *context = BN_CTX_secure_new();
     __attribute__((cleanup(bignum_cleanup))) BIGNUM *scalar = BN_secure_new();
     __attribute__((cleanup(ec_point_cleanup))) EC_POINT *peer = NULL, *result = NULL;

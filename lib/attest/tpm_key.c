@@ -1,5 +1,7 @@
 #include "lib/attest/tpm_key.h"
 
+#include "lib/crypto/p256.h"
+
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
@@ -52,7 +54,7 @@ static enum status import_rsa(const struct tpm_public *public_area, EVP_PKEY **r
 
 static enum status import_ecc(const struct tpm_public *public_area, EVP_PKEY **ret_key)
 {
-    char p256[] = "P-256", p384[] = "P-384";
+    char p384[] = "P-384";
     uint8_t point[1 + 2 * TPM_COORDINATE_SIZE_MAX];
     size_t size = public_area->ecc.size;
     OSSL_PARAM parameters[3];
@@ -60,8 +62,10 @@ static enum status import_ecc(const struct tpm_public *public_area, EVP_PKEY **r
     point[0] = POINT_CONVERSION_UNCOMPRESSED;
     memcpy(point + 1, public_area->ecc.x, size);
     memcpy(point + 1 + size, public_area->ecc.y, size);
-    parameters[0] = OSSL_PARAM_construct_utf8_string(
-        OSSL_PKEY_PARAM_GROUP_NAME, public_area->ecc.curve == TPM_CURVE_P256 ? p256 : p384, 0);
+    if (public_area->ecc.curve == TPM_CURVE_P256) {
+        return p256_public_pkey(point, ret_key);
+    }
+    parameters[0] = OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, p384, 0);
     parameters[1] = OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point, 1 + 2 * size);
     parameters[2] = OSSL_PARAM_construct_end();
     return import("EC", parameters, ret_key);

@@ -14,11 +14,6 @@ struct spki {
 };
 struct spki spki_of_point(enum key_algorithm algorithm, const uint8_t *point);
 
-/* Makes the P-256 key of a point, and of a scalar where there is one. OpenSSL refuses a point that
- * is not on the curve. */
-WARN_UNUSED enum status p256_pkey(const uint8_t point[P256_POINT_SIZE], const BIGNUM *scalar,
-                                  EVP_PKEY **ret_pkey);
-
 /* Makes a key of a pkey that must be P-256 or Ed25519 with a private half; consumes the pkey on
  * success only. STATUS_UNSUPPORTED for another kind of key. */
 WARN_UNUSED enum status private_key_wrap(EVP_PKEY *pkey, struct private_key **ret_key);

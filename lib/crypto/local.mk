@@ -14,6 +14,7 @@ lib_crypto_libcrypto_a_SOURCES = \
 	%D%/keys.h %D%/private_key.c %D%/public_key.c %D%/key_file.c %D%/key_material.h \
 	%D%/luks1.c %D%/luks1.h \
 	%D%/openssl_own.h \
+	%D%/p256.c %D%/p256.h \
 	%D%/sign.c %D%/sign.h %D%/sign_check.c \
 	%D%/x509.h %D%/x509_profile.c %D%/x509_profile.h \
 	%D%/x509_make.c %D%/x509_check.c

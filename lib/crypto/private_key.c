@@ -2,8 +2,10 @@
 
 #include "lib/crypto/hpke_kdf.h"
 #include "lib/crypto/key_material.h"
+#include "lib/crypto/p256.h"
 
 #include <openssl/core_names.h>
+#include <openssl/err.h>
 #include <openssl/obj_mac.h>
 
 #include <stdlib.h>
@@ -82,9 +84,32 @@ enum status private_key_generate(enum key_algorithm algorithm, struct private_ke
     return STATUS_OK;
 }
 
+static enum status pair_pkey(const uint8_t point[P256_POINT_SIZE], const BIGNUM *scalar,
+                             EVP_PKEY **ret_pkey)
+{
+    OWN(param_builder) OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
+    OWN(pkey_context) EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
+    OWN(params) OSSL_PARAM *params = NULL;
+
+    if (!builder || !context) {
+        return STATUS_NO_MEMORY;
+    }
+    if (OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, SN_X9_62_prime256v1,
+                                        0) != 1 ||
+        OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point,
+                                         P256_POINT_SIZE) != 1 ||
+        OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_PRIV_KEY, scalar) != 1 ||
+        !(params = OSSL_PARAM_BLD_to_param(builder)) || EVP_PKEY_fromdata_init(context) != 1 ||
+        EVP_PKEY_fromdata(context, ret_pkey, EVP_PKEY_KEYPAIR, params) != 1) {
+        ERR_clear_error();
+        return STATUS_CRYPTO;
+    }
+    return STATUS_OK;
+}
+
 enum status private_key_of_scalar(const uint8_t scalar[SCALAR_SIZE], struct private_key **ret_key)
 {
-    OWN(group) EC_GROUP *group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
+    const EC_GROUP *group = p256_group();
     OWN(secret_number) BIGNUM *number = BN_secure_new();
     OWN(point) EC_POINT *public = group ? EC_POINT_new(group) : NULL;
     OWN(pkey) EVP_PKEY *pkey = NULL;
@@ -102,7 +127,7 @@ enum status private_key_of_scalar(const uint8_t scalar[SCALAR_SIZE], struct priv
                            NULL) != sizeof point) {
         return STATUS_CRYPTO;
     }
-    TRY(p256_pkey(point, number, &pkey));
+    TRY(pair_pkey(point, number, &pkey));
     TRY(private_key_wrap(pkey, ret_key));
     pkey = NULL;
     return STATUS_OK;

@@ -1,10 +1,7 @@
 #include "lib/crypto/keys.h"
 
 #include "lib/crypto/key_material.h"
-
-#include <openssl/core_names.h>
-#include <openssl/err.h>
-#include <openssl/obj_mac.h>
+#include "lib/crypto/p256.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -52,33 +49,6 @@ void public_key_free(struct public_key *key)
         EVP_PKEY_free(key->pkey);
         free(key);
     }
-}
-
-enum status p256_pkey(const uint8_t point[P256_POINT_SIZE], const BIGNUM *scalar,
-                      EVP_PKEY **ret_pkey)
-{
-    OWN(param_builder) OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
-    OWN(pkey_context) EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
-    OWN(params) OSSL_PARAM *params = NULL;
-
-    if (!builder || !context) {
-        return STATUS_NO_MEMORY;
-    }
-    if (OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, SN_X9_62_prime256v1,
-                                        0) != 1 ||
-        OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point,
-                                         P256_POINT_SIZE) != 1 ||
-        (scalar && OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_PRIV_KEY, scalar) != 1) ||
-        !(params = OSSL_PARAM_BLD_to_param(builder)) || EVP_PKEY_fromdata_init(context) != 1) {
-        return STATUS_CRYPTO;
-    }
-    if (EVP_PKEY_fromdata(context, ret_pkey, scalar ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY,
-                          params) != 1) {
-        /* What stays in OpenSSL's queue would be taken for an error of the next TLS call. */
-        ERR_clear_error();
-        return STATUS_MALFORMED;
-    }
-    return STATUS_OK;
 }
 
 /*
@@ -130,7 +100,7 @@ static enum status public_key_of_point(enum key_algorithm algorithm, const uint8
     key->algorithm = algorithm;
     switch (algorithm) {
     case KEY_ECDSA_P256:
-        TRY(p256_pkey(point, NULL, &key->pkey));
+        TRY(p256_public_pkey(point, &key->pkey));
         break;
     case KEY_ED25519:
         if (!ed25519_point_good(point)) {
@@ -170,8 +140,7 @@ enum status public_key_parse(struct view spki, struct public_key **ret_key)
 
 enum status public_key_parse_point(struct view point, struct public_key **ret_key)
 {
-    /* 6 and 7 would be the hybrid forms of X9.62, which OpenSSL would take. */
-    if (point.size != P256_POINT_SIZE || point.data[0] != 0x04) {
+    if (point.size != P256_POINT_SIZE) {
         return STATUS_MALFORMED;
     }
     return public_key_of_point(KEY_ECDSA_P256, point.data, ret_key);

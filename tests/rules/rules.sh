@@ -94,8 +94,8 @@ LAUNCHER_OWN_FORBIDDEN='secret_.* EVP_.*'
 # What each program has to define for the C library.
 DEFINED_BY_EVERY_PROGRAM='main argp_program_version'
 
-# Writable data that outlives a call: nowhere but in the log's sink.
-GLOBAL_EXCEPTIONS='libbase.a:log.o'
+# Writable data that outlives a call: nowhere but in the log's sink, and in the curve, which is written once.
+GLOBAL_EXCEPTIONS='libbase.a:log.o libcrypto.a:p256.o'
 
 # Our own C, without what is generated or built.
 sources()
