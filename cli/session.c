@@ -23,6 +23,7 @@ enum {
     INTERRUPTION_POLL_MS = 100,
     MOVE_COUNT_MAX = 4,
     ELECTION_MS = 2000, /* several of them, where votes are split */
+    RIVAL_MS = 250,
 };
 
 struct cli_session {
@@ -612,6 +613,7 @@ static enum exit_code connect_start(struct cli_session *session, const char *con
             .address_count = session->address_count,
             .tls = session->tls,
             .election_ms = ELECTION_MS,
+            .rival_ms = RIVAL_MS,
             .callbacks = {on_open, on_frame, on_failure},
             .argument = session,
         },

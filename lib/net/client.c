@@ -9,7 +9,12 @@
 #include <sys/random.h>
 #include <uv.h>
 
-enum { BACKOFF_BASE_DEFAULT_MS = 50, BACKOFF_MAX_DEFAULT_MS = 5000, DETAIL_SIZE = 512 };
+enum {
+    BACKOFF_BASE_DEFAULT_MS = 50,
+    BACKOFF_MAX_DEFAULT_MS = 5000,
+    DETAIL_SIZE = 512,
+    RIVAL_DOUBLING_MAX = 8,
+};
 
 struct client {
     struct client_config config;
@@ -24,20 +29,27 @@ struct client {
     struct backoff backoff;
     struct timer *timer;
     struct connection *connection;
+    struct connection *rival; /* dialed while nothing has answered on that one */
+    char rival_address[ADDRESS_TEXT_SIZE];
+    unsigned rivals_taken; /* since a member last served us */
     unsigned spread_ms;
     uint64_t spread_until_ms;
     bool is_open, is_redirecting, is_closing;
+    bool is_hinted;         /* current is from a redirection */
     bool has_served;        /* the connection, or the last one, and no attempt was made since */
     bool is_paused, is_due; /* due: the next attempt waits for the end of the pause */
 };
 
 static void attempt(struct client *client);
+static void rival_dial(struct client *client);
 
 static void on_timer(void *argument)
 {
     struct client *client = argument;
 
-    if (client->is_paused) {
+    if (client->connection) {
+        rival_dial(client);
+    } else if (client->is_paused) {
         client->is_due = true;
     } else {
         attempt(client);
@@ -116,6 +128,36 @@ static void fail(struct client *client, enum status reason, const char *detail)
     client->config.callbacks.on_failure(client, client->config.argument, reason, text, is_final);
 }
 
+static void connection_give_up(struct connection *connection)
+{
+    if (connection) {
+        connection_disown(connection);
+        connection_abort(connection, STATUS_OK, "another member is asked");
+    }
+}
+
+/* The timer runs for the next rival only while there is a connection. */
+static void race_end(struct client *client)
+{
+    connection_give_up(TAKE(client->rival));
+    timer_stop(client->timer);
+}
+
+/* Before either is believed: only one handshake at a time comes to the caller's verify(). */
+static void on_answer(struct connection *connection, void *argument)
+{
+    struct client *client = argument;
+
+    if (connection == client->rival) {
+        connection_give_up(client->connection);
+        client->connection = TAKE(client->rival);
+        memcpy(client->current, client->rival_address, sizeof client->current);
+        client->is_hinted = false;
+        client->rivals_taken++;
+    }
+    race_end(client);
+}
+
 static void on_open(struct connection *connection, void *argument,
                     const struct connection_peer *peer)
 {
@@ -125,6 +167,7 @@ static void on_open(struct connection *connection, void *argument,
     if (client->is_closing) {
         return;
     }
+    race_end(client); /* A unix socket is open without an answer. */
     client->is_open = true;
     client->config.callbacks.on_open(client, client->config.argument, peer);
 }
@@ -160,18 +203,29 @@ static void on_close(struct connection *connection, void *argument, enum status 
 {
     struct client *client = argument;
 
-    (void)connection;
+    /* Its failure is told when it is its turn. */
+    if (connection == client->rival) {
+        client->rival = NULL;
+        return;
+    }
     client->connection = NULL;
     client->is_open = false;
     if (client->is_closing) {
         client_free(client);
-    } else if (client->is_redirecting) {
+        return;
+    }
+    race_end(client);
+    if (client->is_redirecting) {
         client->is_redirecting = false;
         if ((client->has_served && client->spread_ms > 0) ||
             (client->redirect[0] && client->redirects <= CLIENT_REDIRECT_MAX)) {
             attempt_soon(client);
         } else {
-            client->redirect[0] = 0;
+            /* Hints may lead in circles, or to a leader that is none of our addresses: they take
+             * turns with those. */
+            if (client->is_hinted) {
+                client->redirect[0] = 0;
+            }
             pause_then_attempt(client);
         }
     } else {
@@ -193,36 +247,76 @@ static const char *next_address(struct client *client)
     return client->addresses[index];
 }
 
-static void attempt(struct client *client)
+static bool is_unix(const char *address)
+{
+    return strncmp(address, "unix:", 5) == 0;
+}
+
+static enum status dial(struct client *client, const char *address,
+                        struct connection **ret_connection)
 {
     const unsigned most_ms = patience_ms(client);
     struct dial_config config = {
         .loop = client->config.loop,
-        .address = client->current,
-        .verify = client->config.verify,
+        .address = address,
+        .tls = is_unix(address) ? NULL : client->config.tls,
+        .verify = is_unix(address) ? NULL : client->config.verify,
         .verify_argument = client->config.verify_argument,
         .limits = client->config.limits,
         .callbacks = {on_open, on_frame, on_drain, on_close},
         .argument = client,
+        .on_answer = on_answer,
     };
+
+    if (most_ms < config.limits.handshake_timeout_ms) {
+        config.limits.handshake_timeout_ms = most_ms;
+    }
+    return connection_dial(&config, ret_connection);
+}
+
+/* The wait grows: a member nearby would else win for ever against a distant leader that it names.
+ */
+static void rival_await(struct client *client)
+{
+    const unsigned doublings = client->rivals_taken / 2;
+
+    if (client->config.rival_ms > 0 && doublings <= RIVAL_DOUBLING_MAX) {
+        timer_start(client->timer, (uint64_t)client->config.rival_ms << doublings);
+    }
+}
+
+/* In the place of the one before, which has not answered either. */
+static void rival_dial(struct client *client)
+{
+    connection_give_up(TAKE(client->rival));
+    for (size_t i = 0; i < client->config.address_count && !client->rival && !client->is_paused;
+         i++) {
+        const char *address = next_address(client);
+
+        if (!is_unix(address) && strcmp(address, client->current) != 0 &&
+            dial(client, address, &client->rival) == STATUS_OK) {
+            (void)snprintf(client->rival_address, sizeof client->rival_address, "%s", address);
+        }
+    }
+    rival_await(client);
+}
+
+static void attempt(struct client *client)
+{
     enum status status;
 
     ASSERT(!client->connection && !client->is_closing);
-    if (client->redirect[0]) {
+    client->is_hinted = client->redirect[0];
+    if (client->is_hinted) {
         (void)snprintf(client->current, sizeof client->current, "%s", client->redirect);
         client->redirect[0] = 0;
     } else {
         (void)snprintf(client->current, sizeof client->current, "%s", next_address(client));
     }
-    if (most_ms < config.limits.handshake_timeout_ms) {
-        config.limits.handshake_timeout_ms = most_ms;
-    }
-    config.tls = strncmp(client->current, "unix:", 5) == 0 ? NULL : client->config.tls;
-    if (!config.tls) {
-        config.verify = NULL;
-    }
-    status = connection_dial(&config, &client->connection);
-    if (status != STATUS_OK) {
+    status = dial(client, client->current, &client->connection);
+    if (status == STATUS_OK) {
+        rival_await(client);
+    } else {
         client->connection = NULL;
         fail(client, status, status_text(status));
     }
@@ -305,6 +399,7 @@ enum status client_redirect(struct client *client, const char *address)
         client->election_until_ms = time_boot_ms() + client->config.election_ms;
     }
     if (client->connection) {
+        race_end(client);
         client->is_redirecting = true;
         connection_abort(client->connection, STATUS_OK, "redirected");
     }
@@ -313,7 +408,7 @@ enum status client_redirect(struct client *client, const char *address)
 
 void client_confirm(struct client *client)
 {
-    client->failures = client->failures_in_turn = client->redirects = 0;
+    client->failures = client->failures_in_turn = client->redirects = client->rivals_taken = 0;
     client->election_until_ms = 0;
     backoff_reset(&client->backoff);
     client->has_served = true;
@@ -351,6 +446,7 @@ void client_close(struct client *client)
 {
     ASSERT(!client->is_closing);
     client->is_closing = true;
+    connection_give_up(TAKE(client->rival));
     timer_free(client->timer);
     if (client->connection) {
         connection_close(client->connection);

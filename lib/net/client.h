@@ -44,6 +44,9 @@ struct client_config {
     /* For who is waited for by a person: so long after a member first said that it does not lead,
      * an election may end at any moment, and the pauses do not grow. */
     unsigned election_ms;
+    /* For the same: when a member has not begun to answer after so long, the next is dialed beside
+     * it, and the first to answer is taken. 0: each has all of its time. */
+    unsigned rival_ms;
     /* How long the next attempt, or the pause before it, may take at most, for who has to be served
      * by a certain time; UINT_MAX: as the limits and the backoff say. May be NULL. */
     unsigned (*patience_ms)(void *argument);

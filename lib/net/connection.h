@@ -107,6 +107,9 @@ struct dial_config {
     struct connection_limits limits;
     struct connection_callbacks callbacks;
     void *argument;
+    /* A process has answered over TCP. Nothing of that is read yet, so it may be anybody. May be
+     * NULL. */
+    void (*on_answer)(struct connection *connection, void *argument);
 };
 
 /* Starts to connect, resolving names first; on_open or on_close follows. Of a name with several
@@ -158,6 +161,8 @@ const struct connection_peer *connection_peer(const struct connection *connectio
  * and waits for on_drain.
  */
 WARN_UNUSED enum status connection_send(struct connection *connection, struct view content);
+/* Sends what waits now, as far as the socket takes it, and not at the end of the loop's turn. */
+void connection_flush(struct connection *connection);
 bool connection_is_congested(const struct connection *connection);
 /* Bytes that the socket has not taken yet: for what is to give way long before congestion. */
 size_t connection_queued_size(const struct connection *connection);

@@ -90,8 +90,6 @@ WARN_UNUSED enum status connection_new(uv_loop_t *loop, bool is_unix,
 void connection_start(struct connection *connection);
 /* Ask for a turn of connection_work() before the loop waits again. */
 void connection_schedule(struct connection *connection);
-/* Sends what waits, as far as the socket takes it. */
-void connection_flush(struct connection *connection);
 
 /* Sends what is queued, then ends for this reason. The first reason counts. */
 PRINTF_LIKE(3, 4)

@@ -42,6 +42,7 @@ struct dial {
     struct tls_context *tls;
     tls_verify verify; /* NULL: the context's own */
     void *verify_argument;
+    void (*on_answer)(struct connection *connection, void *argument);
 };
 
 static enum status status_of_error(int error)
@@ -177,6 +178,9 @@ static void take(struct attempt *attempt)
         (void)close(fd);
         give_up(connection, error);
         return;
+    }
+    if (connection->dial->on_answer) {
+        connection->dial->on_answer(connection, connection->argument);
     }
     dial_free(TAKE(connection->dial));
     connection_start(connection);
@@ -353,6 +357,7 @@ enum status connection_dial(const struct dial_config *config, struct connection 
         connection->dial->tls = config->tls ? tls_context_hold(config->tls) : NULL;
         connection->dial->verify = config->verify;
         connection->dial->verify_argument = config->verify_argument;
+        connection->dial->on_answer = config->on_answer;
         if (begin(connection) != STATUS_OK) {
             connection_drop(connection, STATUS_IO, "cannot resolve %s", address.host);
         }

@@ -5,10 +5,12 @@
 #include "tests/support/loop.h"
 #include "tests/support/test.h"
 
+#include <arpa/inet.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define ALPN "tccp-test/1"
 
@@ -32,7 +34,7 @@ struct fixture {
     struct member members[MEMBERS];
     struct client *client;
     bool found, failed, failed_finally;
-    unsigned failures, election_ms;
+    unsigned failures, election_ms, rival_ms;
     char detail[300];
     char leader_hint[64]; /* what members that do not lead say */
     char answered_by[64];
@@ -62,9 +64,8 @@ static void member_on_close(struct connection *connection, void *argument, enum 
     (void)connection, (void)argument, (void)reason, (void)detail;
 }
 
-static void member_start(struct fixture *fixture, unsigned index)
+static void member_start(struct fixture *fixture, struct member *member)
 {
-    struct member *member = &fixture->members[index];
     struct listener_config config = {
         .loop = &fixture->loop,
         .address = member->address[0] ? member->address : "127.0.0.1:0",
@@ -137,7 +138,7 @@ static struct fixture *fixture_new(void)
     fixture->server_tls = credentials_context(&server_credentials, TLS_SERVER, ALPN, "client");
     fixture->client_tls = credentials_context(&client_credentials, TLS_CLIENT, ALPN, "server");
     for (unsigned i = 0; i < MEMBERS; i++) {
-        member_start(fixture, i);
+        member_start(fixture, &fixture->members[i]);
     }
     (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "nobody");
     return fixture;
@@ -154,6 +155,8 @@ static void client_start(struct fixture *fixture, unsigned attempt_max)
         .backoff_base_ms = 5,
         .backoff_max_ms = fixture->election_ms ? UINT_MAX : 40,
         .election_ms = fixture->election_ms,
+        .rival_ms = fixture->rival_ms,
+        .limits = {.handshake_timeout_ms = fixture->rival_ms ? 6 * WAIT_MS : 0},
         .attempt_max = attempt_max,
         .callbacks = {on_open, on_frame, on_failure},
         .argument = fixture,
@@ -167,7 +170,9 @@ static void client_start(struct fixture *fixture, unsigned attempt_max)
 
 static void fixture_free(struct fixture *fixture)
 {
-    client_close(fixture->client);
+    if (fixture->client) {
+        client_close(fixture->client);
+    }
     for (unsigned i = 0; i < MEMBERS; i++) {
         member_stop(&fixture->members[i]);
     }
@@ -247,6 +252,83 @@ TEST(a_lost_leader_is_told_and_its_successor_found)
     fixture_free(fixture);
 }
 
+/* In its place a port that takes connections, and never a word: a process that is stopped. */
+static int member_freeze(struct member *member)
+{
+    struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    socklen_t size = sizeof name;
+
+    member_stop(member);
+    assert_int_equal(bind(fd, (struct sockaddr *)&name, sizeof name), 0);
+    assert_int_equal(listen(fd, SOMAXCONN), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&name, &size), 0);
+    (void)snprintf(member->address, sizeof member->address, "127.0.0.1:%u", ntohs(name.sin_port));
+    return fd;
+}
+
+TEST(a_silent_leader_is_not_waited_for_while_others_answer)
+{
+    struct fixture *fixture = fixture_new();
+    const int frozen[] = {member_freeze(&fixture->members[0]), member_freeze(&fixture->members[1])};
+    const uint64_t begin_ms = time_boot_ms();
+
+    fixture->rival_ms = 20;
+    (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "%s",
+                   fixture->members[0].address);
+    client_start(fixture, 0);
+    while (fixture->members[2].visitors < 2) {
+        assert_true(time_boot_ms() - begin_ms < WAIT_MS);
+        loop_for(&fixture->loop, 1);
+    }
+    fixture->members[2].is_leader = true;
+    assert_true(loop_until(&fixture->loop, &fixture->found, WAIT_MS));
+    assert_string_equal(fixture->answered_by, fixture->members[2].address);
+    assert_int_equal(fixture->failures, 0);
+    fixture_free(fixture);
+    (void)close(frozen[0]), (void)close(frozen[1]);
+}
+
+TEST(a_distant_leader_is_reached_although_a_near_member_answers_sooner)
+{
+    enum { DISTANCE_MS = 40 };
+    struct fixture *fixture = fixture_new(), *distant = fixture_new();
+    const uint64_t begin_ms = time_boot_ms();
+    uint64_t turn_ms = begin_ms;
+
+    fixture->rival_ms = 1;
+    distant->members[0].is_leader = true;
+    (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "%s",
+                   distant->members[0].address);
+    client_start(fixture, 0);
+    /* Its loop turns seldom, and an answer takes it several turns. */
+    while (!fixture->found) {
+        assert_true(time_boot_ms() - begin_ms < 6 * WAIT_MS);
+        loop_for(&fixture->loop, 1);
+        if (time_boot_ms() - turn_ms >= DISTANCE_MS) {
+            (void)uv_run(&distant->loop, UV_RUN_NOWAIT);
+            turn_ms = time_boot_ms();
+        }
+    }
+    assert_string_equal(fixture->answered_by, distant->members[0].address);
+    fixture_free(fixture);
+    fixture_free(distant);
+}
+
+TEST(a_rival_that_fails_ends_nothing_and_one_that_waits_ends_with_its_client)
+{
+    struct fixture *fixture = fixture_new();
+    const int frozen[] = {member_freeze(&fixture->members[0]), member_freeze(&fixture->members[1])};
+
+    fixture->rival_ms = 5;
+    member_stop(&fixture->members[2]);
+    client_start(fixture, 2);
+    loop_for(&fixture->loop, 100);
+    assert_true(fixture->failures <= 1); /* where it began with the one that is down */
+    fixture_free(fixture);
+    (void)close(frozen[0]), (void)close(frozen[1]);
+}
+
 TEST(pauses_do_not_grow_during_an_election)
 {
     enum { VISITS = 24 }; /* hours, if each pause were twice the last */
@@ -259,6 +341,22 @@ TEST(pauses_do_not_grow_during_an_election)
         assert_true(time_boot_ms() - begin_ms < fixture->election_ms);
         loop_for(&fixture->loop, 1);
     }
+    fixture_free(fixture);
+}
+
+TEST(after_a_long_election_a_leader_is_found_that_only_a_hint_names)
+{
+    struct fixture *fixture = fixture_new();
+    struct member unlisted = {.is_leader = true};
+
+    client_start(fixture, 0);
+    while (visitor_count(fixture) <= 2 * CLIENT_REDIRECT_MAX) {
+        loop_for(&fixture->loop, 1);
+    }
+    member_start(fixture, &unlisted);
+    (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "%s", unlisted.address);
+    assert_true(loop_until(&fixture->loop, &fixture->found, WAIT_MS));
+    member_stop(&unlisted);
     fixture_free(fixture);
 }
 
