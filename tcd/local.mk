@@ -100,7 +100,7 @@ tcd_libreplica_a_SOURCES = \
 	%D%/members/ek_ends.c %D%/members/ek_ends.h \
 	%D%/replication/entry.c %D%/replication/entry.h \
 	%D%/replication/raft_format.c %D%/replication/raft_format.h \
-	%D%/replication/raft_libc.c %D%/replication/raft_libc.h \
+	%D%/replication/raft_wrap.c %D%/replication/raft_wrap.h \
 	%D%/replication/raft_transport.c %D%/replication/raft_transport.h \
 	%D%/replication/replica.c %D%/replication/replica.h %D%/replication/replica_internal.h \
 	%D%/replication/replica_disk.c \
@@ -115,7 +115,6 @@ tcd_libreplica_a_SOURCES = \
 	%D%/replication/segment.c %D%/replication/segment.h \
 	%D%/replication/witness.c %D%/replication/witness.h
 tcd_libreplica_a_CFLAGS = $(AM_CFLAGS) $(RAFT_CFLAGS) $(LIBUV_CFLAGS)
-LINK_REPLICA = tcd/libreplica.a $(LINK_NET) $(RAFT_LIBS) $(LIBUV_LIBS)
 LINK_TCD = tcd/libtcd.a tcd/libreplica.a tcd/core/libcore.a tcd/libauthority.a $(LINK_ATTESTER) $(RAFT_LIBS)
 
 sbin_PROGRAMS += tcd/tcd

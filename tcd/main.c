@@ -13,13 +13,19 @@
 
 #include <argp.h>
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <uv.h>
 
-enum { SECRET_HEAP_SIZE = 1 << 20, JOBS_MAX = 65536 };
+enum {
+    SECRET_HEAP_SIZE = 1 << 20,
+    JOBS_MAX = 65536,
+    HEAP_KEPT_SIZE = 64 << 20,
+    HEAP_PIECE_SIZE_MAX = 4 << 20,
+};
 
 #define CONFIG_PATH "/etc/tccp/tcd.conf"
 
@@ -176,6 +182,14 @@ static int run_until_stopped(struct tcd *fresh)
     return uv_loop_close(fresh->loop) == 0 ? EXIT_SUCCESS : fail("handles were left open");
 }
 
+/* The log's entries fill the heap and are freed at each snapshot. Given back to the kernel, every
+ * page of them would be a fault on the loop again. */
+static void heap_keep(void)
+{
+    (void)mallopt(M_TRIM_THRESHOLD, HEAP_KEPT_SIZE);
+    (void)mallopt(M_MMAP_THRESHOLD, HEAP_PIECE_SIZE_MAX);
+}
+
 int main(int argc, char **argv)
 {
     static const struct argp argp = {
@@ -214,6 +228,7 @@ int main(int argc, char **argv)
                       &tcd.memory_is_locked, harden_error) != STATUS_OK) {
         return fail(harden_error);
     }
+    heap_keep();
     daemon_log_start(tcd.config.log_level);
     if (uv_loop_init(&loop) != 0) {
         return fail("no event loop");

@@ -12,12 +12,8 @@ enum { RAFT_METADATA_SIZE = 32 };
 
 uint64_t raft_number(const uint8_t *at, size_t size);
 
-/* CRC-32, highest bit first, from 0, as it is. */
-struct raft_checksum {
-    uint32_t table[256];
-};
-void raft_checksum_init(struct raft_checksum *checksum);
-uint32_t raft_checksum_of(const struct raft_checksum *checksum, struct view bytes);
+/* CRC-32, highest bit first, as it is. `sum` is that of the bytes before these; 0 of none. */
+uint32_t raft_checksum(uint32_t sum, struct view bytes);
 
 /* "metadata1" and "metadata2", written in turn; the higher version counts. */
 struct raft_metadata {

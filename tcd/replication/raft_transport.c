@@ -56,6 +56,7 @@ struct raft_transport {
     raft_uv_transport_close_cb on_close;
     bool is_closing;
     enum status listen_status;
+    uint8_t chunk[CHUNK_SIZE]; /* on its way from a pipe to a connection */
 };
 
 /* --- ends --- */
@@ -147,26 +148,56 @@ static void link_drop(struct link *link, enum status reason, const char *detail)
 
 static void on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
 {
-    (void)handle, (void)suggested;
-    ret_buffer->base = malloc(CHUNK_SIZE);
-    ret_buffer->len = ret_buffer->base ? CHUNK_SIZE : 0;
+    const struct link *link = handle->data;
+
+    (void)suggested;
+    *ret_buffer = uv_buf_init((char *)link->transport->chunk, CHUNK_SIZE);
+}
+
+/* The transport's chunk holds so many bytes from the link's pipe; below 0: that has ended. */
+static void chunk_send(struct link *link, ssize_t size)
+{
+    enum status status = STATUS_OK;
+
+    if (size > 0 && link->connection) {
+        status =
+            connection_send(link->connection, (struct view){link->transport->chunk, (size_t)size});
+        if (connection_is_congested(link->connection)) {
+            (void)uv_read_stop((uv_stream_t *)&link->pipe);
+        }
+    }
+    if (size < 0 || status != STATUS_OK) {
+        link_drop(link, STATUS_OK, "closed by raft");
+    }
 }
 
 static void on_pipe_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
 {
-    struct link *link = stream->data;
-    enum status status = STATUS_OK;
+    (void)buffer;
+    chunk_send(stream->data, size);
+}
 
-    if (size > 0 && link->connection) {
-        status = connection_send(link->connection,
-                                 (struct view){(const uint8_t *)buffer->base, (size_t)size});
-        if (connection_is_congested(link->connection)) {
-            (void)uv_read_stop(stream);
+static bool takes_chunks(const struct link *link)
+{
+    return link->has_pipe && !link->pipe_is_closing && link->connection &&
+           !connection_is_congested(link->connection);
+}
+
+/* An end or an error of the pipe is left to on_pipe_read(), which sees it too. */
+static void link_flush(struct link *link)
+{
+    ssize_t size = CHUNK_SIZE;
+    int fd;
+
+    while (size == CHUNK_SIZE && takes_chunks(link) &&
+           uv_fileno((uv_handle_t *)&link->pipe, &fd) == 0) {
+        size = read(fd, link->transport->chunk, CHUNK_SIZE);
+        if (size > 0) {
+            chunk_send(link, size);
         }
     }
-    free(buffer->base);
-    if (size < 0 || status != STATUS_OK) {
-        link_drop(link, STATUS_OK, "closed by raft");
+    if (link->connection) {
+        connection_flush(link->connection);
     }
 }
 
@@ -586,6 +617,15 @@ void raft_transport_set_tls(struct raft_transport *transport, struct tls_context
     transport->client_tls = client_tls;
     if (transport->listener) {
         listener_set_tls(transport->listener, server_tls);
+    }
+}
+
+void raft_transport_flush(struct raft_transport *transport)
+{
+    for (struct link *link = transport->links; link; link = link->next) {
+        if (!link->is_server && link->has_pipe) {
+            link_flush(link);
+        }
     }
 }
 

@@ -39,6 +39,8 @@ struct raft_uv_transport *raft_transport_interface(struct raft_transport *transp
 enum status raft_transport_error(const struct raft_transport *transport, const char **ret_text);
 void raft_transport_set_tls(struct raft_transport *transport, struct tls_context *server_tls,
                             struct tls_context *client_tls);
+/* What libraft has written goes to the network now, before whatever else the loop has to do. */
+void raft_transport_flush(struct raft_transport *transport);
 /* Says what there is to say to all that dialed this member. */
 void raft_transport_say(struct raft_transport *transport);
 /* Drops the connections with this member. */

@@ -1,7 +1,7 @@
 #include "tcd/replication/replica_internal.h"
 
 #include "lib/crypto/entropy.h"
-#include "tcd/replication/raft_libc.h"
+#include "tcd/replication/raft_wrap.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -15,7 +15,8 @@ enum {
     DISK_TIMEOUT_DEFAULT_MS = 10000,
     DISK_FREE_DEFAULT = 64 * 1024 * 1024,
     DISK_RETRY_MS = 250,
-    SNAPSHOT_BYTES_DEFAULT = 32 * 1024 * 1024,
+    /* A snapshot ends the segment in use: better one that is nearly full than one just begun. */
+    SNAPSHOT_BYTES_DEFAULT = 4 * SEGMENT_SIZE - ENTRY_SIZE_MAX,
     TRAILING_BYTES_DEFAULT = 8 * 1024 * 1024,
     QUEUE_MAX_DEFAULT = 65536,
     CONNECT_RETRY_MS = 100,
@@ -167,12 +168,28 @@ static void round_refused(struct replica *replica, int error)
     reads_finish(&reads, status);
 }
 
+static void messages_flush(struct replica *replica)
+{
+    if (TAKE(replica->has_sent)) {
+        raft_transport_flush(replica->transport);
+    }
+}
+
+/* libraft sums and writes an entry before it sends it. The followers have the longer way. */
+static void round_send_then_write(struct replica *replica)
+{
+    messages_flush(replica);
+    replica_release_append(replica);
+}
+
 static void barrier_start(struct replica *replica, enum round_kind kind)
 {
     int error;
 
     round_begin(replica, kind);
+    replica->holds_append = true;
     error = raft_barrier(&replica->raft, &replica->round.barrier, on_barrier);
+    round_send_then_write(replica);
     if (error != 0) {
         round_refused(replica, error);
     }
@@ -210,7 +227,9 @@ static void batch_start(struct replica *replica)
         at = entry_write_command(at, (struct view){each->command, each->size});
     }
     entry_write_end(at, (uint8_t *)buffer.base + buffer.len);
+    replica->holds_append = true;
     error = raft_apply(&replica->raft, &round->apply, &buffer, 1, on_applied);
+    round_send_then_write(replica);
     if (error == 0) {
         replica->entries_proposed++;
         replica->commands_proposed += header.count;
@@ -258,6 +277,10 @@ static void turn(struct replica *replica)
 {
     if (replica->is_closing || !replica->is_started) {
         return;
+    }
+    messages_flush(replica);
+    if (replica->postponed.is_due || replica->raft.state != RAFT_FOLLOWER) {
+        replica_apply_postponed(replica);
     }
     if (replica->led_term != 0 && !replica_leads_in(replica, replica->led_term)) {
         leadership_lost(replica);
@@ -380,6 +403,7 @@ static void replica_free(struct replica *replica)
     raft_transport_free(replica->transport);
     replica_forget_deliveries(replica);
     bytes_free(&replica->last_loaded);
+    bytes_free(&replica->postponed.entry);
     if (replica->witness_file >= 0) {
         (void)close(replica->witness_file);
     }
@@ -558,6 +582,7 @@ static void on_guard(uv_timer_t *timer)
     if (replica->is_closing) {
         return;
     }
+    replica->postponed.is_due = true; /* However long the disk takes. */
     replica_check_disk(replica);
     replica_check_change(replica);
     replica_follow_log(replica);

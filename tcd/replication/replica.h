@@ -4,7 +4,8 @@
  *
  * Group commit: what is proposed while an entry is being written goes into the next one; one entry
  * is in flight. Each entry carries its proposer's position in the state (revision, digest); a
- * member whose state is another one at that point halts.
+ * member whose state is another one at that point halts. A follower applies an entry only after it
+ * has acknowledged the one that it is writing.
  *
  * Everything runs on the loop's thread. Callbacks never run inside a call of this header, except
  * machine.restore inside replica_start(), and on_fatal.
@@ -116,7 +117,7 @@ struct replica_config {
     unsigned disk_timeout_ms;      /* 10,000: a write that takes longer is fatal, unless the disk is
                                       full */
     uint64_t disk_free_min;        /* 64 MiB: with less, it proposes nothing */
-    uint64_t snapshot_bytes;       /* 32 MiB of log between snapshots */
+    uint64_t snapshot_bytes;       /* 31 MiB of log between snapshots */
     uint64_t trailing_bytes;       /* 8 MiB of log kept behind a snapshot, for members that lag */
     size_t queue_max;              /* 65,536 proposals waiting */
 };

@@ -1,7 +1,7 @@
 #include "tcd/replication/replica_internal.h"
 
 #include "lib/base/log.h"
-#include "tcd/replication/raft_libc.h"
+#include "tcd/replication/raft_wrap.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -11,6 +11,8 @@ struct append {
     struct replica *replica;
     struct raft_io_append *outer;
     raft_io_append_cb done;
+    const struct raft_entry *entries; /* libraft's, until done() */
+    unsigned count;
 };
 
 static void on_appended(struct raft_io_append *request, int error)
@@ -21,8 +23,28 @@ static void on_appended(struct raft_io_append *request, int error)
 
     append->replica->appends--;
     append->replica->append_progress_ms = time_boot_ms();
+    append->replica->postponed.is_due = true;
     free(append);
     done(outer, error);
+}
+
+/* Frees it if it does not begin. */
+static int append_begin(struct append *append)
+{
+    struct replica *replica = append->replica;
+    int error;
+
+    raft_wrap_set_room((size_t)replica->io.capacity * 1024);
+    if (replica->appends++ == 0) {
+        replica->append_progress_ms = time_boot_ms();
+    }
+    error = replica->inner.append(&replica->io, &append->request, append->entries, append->count,
+                                  on_appended);
+    if (error != 0) {
+        replica->appends--;
+        free(append);
+    }
+    return error;
 }
 
 /* Between libraft and its files: libraft tries a failing write again and again without a word. */
@@ -31,23 +53,29 @@ static int append_watch(struct raft_io *io, struct raft_io_append *outer,
 {
     struct replica *replica = replica_of(io);
     struct append *append = malloc(sizeof *append);
-    int error;
 
     if (!append) {
         return RAFT_NOMEM;
     }
-    *append = (struct append){.replica = replica, .outer = outer, .done = done};
+    *append = (struct append){
+        .replica = replica, .outer = outer, .done = done, .entries = entries, .count = count};
     append->request.data = append;
-    raft_libc_set_room((size_t)io->capacity * 1024);
-    if (replica->appends++ == 0) {
-        replica->append_progress_ms = time_boot_ms();
+    if (!replica->holds_append) {
+        return append_begin(append);
     }
-    error = replica->inner.append(io, &append->request, entries, count, on_appended);
-    if (error != 0) {
-        replica->appends--;
-        free(append);
+    ASSERT(!replica->held_append);
+    replica->held_append = append;
+    return 0;
+}
+
+void replica_release_append(struct replica *replica)
+{
+    struct append *append = TAKE(replica->held_append);
+
+    replica->holds_append = false;
+    if (append && append_begin(append) != 0) {
+        replica_fatal(replica, "log", replica->io.errmsg);
     }
-    return error;
 }
 
 static void space_check(struct replica *replica)

@@ -51,6 +51,13 @@ struct transfer {
     void *argument;
 };
 
+/* A committed entry that a follower applies once it has acknowledged the next. */
+struct postponed {
+    struct bytes entry; /* empty: there is none */
+    uint64_t index;
+    bool is_due;
+};
+
 struct replica {
     struct replica_config config;
     struct raft_transport *transport;
@@ -80,6 +87,8 @@ struct replica {
     struct reads waiting_reads;
     struct change change;
     struct transfer transfer;
+    struct postponed postponed;
+    bool has_sent; /* since the transport was flushed */
 
     struct replica_snapshot snapshot; /* that libraft is writing; release NULL: none */
     uint64_t log_bytes, log_entries;  /* since the last snapshot */
@@ -87,6 +96,8 @@ struct replica {
 
     unsigned appends;            /* under way */
     uint64_t append_progress_ms; /* when one began with none before it, or ended, or could not */
+    bool holds_append;           /* the next one begins with replica_release_append() */
+    struct append *held_append;
     uint64_t disk_free;
     bool is_disk_low;
 
@@ -120,11 +131,13 @@ bool replica_leads_in(const struct replica *replica, uint64_t term);
 /* STATUS_OK when the replica takes proposals; else what to tell the caller. */
 enum status replica_check_leader(const struct replica *replica);
 
-/* replica_machine.c: for raft_init(). */
+/* replica_machine.c: for raft_init(); applies the entry that was postponed, if there is one. */
 struct raft_fsm replica_fsm(struct replica *replica);
+void replica_apply_postponed(struct replica *replica);
 /* replica_disk.c: watches the appends of replica->io, and the free space. */
 void replica_watch_disk(struct replica *replica);
 void replica_check_disk(struct replica *replica);
+void replica_release_append(struct replica *replica);
 /* replica_elections.c: sees the messages about votes. */
 void replica_watch_elections(struct replica *replica);
 /* replica_promises.c: holds back what must not be forgotten; cancels what is held back. */

@@ -10,6 +10,7 @@
 
 enum {
     TRAILING_ENTRIES_MIN = 64,
+    SEGMENT_BYTES_PER_ENTRY = 32, /* libraft's heads and checksums */
     SNAPSHOT_FORMAT = 1,
     SNAPSHOT_HEADER_SIZE = 4 + 8 + SHA256_SIZE + 8,
 };
@@ -42,7 +43,7 @@ static void position_check(struct replica *replica, uint64_t revision, const str
 
 static void snapshot_when_due(struct replica *replica, size_t entry_bytes)
 {
-    replica->log_bytes += entry_bytes;
+    replica->log_bytes += entry_bytes + SEGMENT_BYTES_PER_ENTRY;
     replica->log_entries++;
     /* libraft counts entries; it is told "now" when we have counted enough bytes. */
     if (replica->log_bytes >= replica->config.snapshot_bytes) {
@@ -50,16 +51,14 @@ static void snapshot_when_due(struct replica *replica, size_t entry_bytes)
     }
 }
 
-static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buffer, void **ret_result)
+static void entry_apply(struct replica *replica, struct view entry)
 {
-    struct replica *replica = fsm->data;
     const struct replica_machine *machine = &replica->config.machine;
     struct entry_header header;
     struct reader commands;
     struct proposal *own = NULL;
-    enum status status = entry_read((struct view){buffer->base, buffer->len}, &header, &commands);
+    enum status status = entry_read(entry, &header, &commands);
 
-    *ret_result = NULL;
     if (status != STATUS_OK) {
         replica_fatal(replica, "entry-format", status_text(status));
     }
@@ -75,7 +74,34 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buffer, voi
         own = own ? own->next : NULL;
     }
     replica->is_applying = false;
-    snapshot_when_due(replica, buffer->len);
+    snapshot_when_due(replica, entry.size);
+}
+
+void replica_apply_postponed(struct replica *replica)
+{
+    OWN(bytes) struct bytes entry = TAKE(replica->postponed.entry);
+
+    if (entry.size > 0) {
+        entry_apply(replica, bytes_view(&entry));
+    }
+}
+
+/*
+ * A follower hears that an entry is committed when it is sent the next one. The leader waits for
+ * that one's acknowledgement, and nobody for this one's effect.
+ */
+static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buffer, void **ret_result)
+{
+    struct replica *replica = fsm->data;
+    struct view entry = {buffer->base, buffer->len};
+
+    *ret_result = NULL;
+    replica_apply_postponed(replica);
+    replica->postponed = (struct postponed){.index = raft_last_applied(&replica->raft) + 1};
+    if (replica->raft.state != RAFT_FOLLOWER || replica->appends == 0 || entry.size == 0 ||
+        bytes_copy(entry, &replica->postponed.entry) != STATUS_OK) {
+        entry_apply(replica, entry);
+    }
     return 0;
 }
 
@@ -159,6 +185,7 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *ret_buffers[],
     const struct replica_machine *machine = &replica->config.machine;
     enum status status;
 
+    replica_apply_postponed(replica);
     /* Whatever comes of it, the next one is due after as many bytes again. */
     raft_set_snapshot_threshold(&replica->raft, UINT_MAX);
     trailing_set(replica);
@@ -200,6 +227,7 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buffer)
     struct view state;
     uint64_t revision, size;
 
+    replica_apply_postponed(replica);
     if (reader_u32(&reader) != SNAPSHOT_FORMAT) {
         replica_fatal(replica, "snapshot", "of another format");
     }

@@ -154,7 +154,8 @@ void replica_statistics(const struct replica *replica, struct replica_statistics
     struct raft *raft = (struct raft *)(uintptr_t)&replica->raft;
 
     *ret_statistics = (struct replica_statistics){
-        .applied_index = raft_last_applied(raft),
+        .applied_index = replica->postponed.entry.size > 0 ? replica->postponed.index - 1
+                                                           : raft_last_applied(raft),
         .last_index = raft_last_index(raft),
         .term = raft_current_term(raft),
         .entries_proposed = replica->entries_proposed,

@@ -123,6 +123,7 @@ static int send_watch(struct raft_io *io, struct raft_io_send *request,
     struct replica *replica = replica_of(io);
 
     if (message->type != RAFT_INSTALL_SNAPSHOT) {
+        replica->has_sent = true;
         return replica->inner.send(io, request, message, done);
     }
     delivery_begin(replica, message);

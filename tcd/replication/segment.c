@@ -14,14 +14,13 @@ enum {
 
 /* What is needed to look at one file. */
 struct search {
-    struct raft_checksum checksum;
     uint64_t effort; /* bytes that may still be read */
 };
 
 static bool checksum_is(struct search *search, struct view bytes, uint64_t expected)
 {
     search->effort -= search->effort < bytes.size ? search->effort : bytes.size;
-    return raft_checksum_of(&search->checksum, bytes) == expected;
+    return raft_checksum(0, bytes) == expected;
 }
 
 /* False where the header does not even fit. */
@@ -100,7 +99,6 @@ void segment_parse(struct view bytes, struct segment *ret_segment)
         ret_segment->end = SEGMENT_DAMAGED;
         return;
     }
-    raft_checksum_init(&search.checksum);
     search.effort = (uint64_t)bytes.size * EFFORT;
     ret_segment->size = FORMAT_SIZE;
     bytes = (struct view){bytes.data + FORMAT_SIZE, bytes.size - FORMAT_SIZE};

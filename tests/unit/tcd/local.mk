@@ -26,8 +26,10 @@ UNIT_TCD = \
 	tests/unit/tcd/nodes/test_registration_places \
 	tests/unit/tcd/nodes/test_staged_verdicts \
 	tests/unit/tcd/replication/test_entry \
-	tests/unit/tcd/replication/test_raft_libc \
+	tests/unit/tcd/replication/test_raft_wrap \
 	tests/unit/tcd/replication/test_replica \
+	tests/unit/tcd/replication/test_replica_files \
+	tests/unit/tcd/replication/test_replica_peers \
 	tests/unit/tcd/replication/test_segment \
 	tests/unit/tcd/replication/test_witness \
 	tests/unit/tcd/state/test_machine \
@@ -49,10 +51,13 @@ TESTS += $(UNIT_TCD)
 tests_unit_tcd_keys_test_authority_LDADD = $(LINK_AUTHORITY) $(LINK_SWTPM)
 tests_unit_tcd_replication_test_entry_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
 tests_unit_tcd_replication_test_witness_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
-tests_unit_tcd_replication_test_raft_libc_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
+tests_unit_tcd_replication_test_raft_wrap_LDADD = tcd/libreplica.a $(RAFT_LIBS) $(LINK_BASE) $(LINK_TEST)
 tests_unit_tcd_replication_test_segment_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
 tests_unit_tcd_nodes_test_evidence_budget_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_replication_test_replica_LDADD = tcd/libreplica.a lib/daemon/libdaemon.a $(LINK_NETTEST) $(RAFT_LIBS)
+LINK_REPLICA_TEST = tcd/libreplica.a lib/daemon/libdaemon.a $(LINK_NETTEST) $(RAFT_LIBS)
+tests_unit_tcd_replication_test_replica_LDADD = $(LINK_REPLICA_TEST)
+tests_unit_tcd_replication_test_replica_files_LDADD = $(LINK_REPLICA_TEST)
+tests_unit_tcd_replication_test_replica_peers_LDADD = $(LINK_REPLICA_TEST)
 tests_unit_tcd_admin_test_authorize_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_nodes_test_registration_places_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_nodes_test_refusals_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)

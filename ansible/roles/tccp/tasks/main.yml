@@ -40,7 +40,7 @@
     - install-packages
 
 # It prints what it does, and nothing when nothing is missing.
-- name: Packages, with libraft from the backports of this machine's own source
+- name: Packages
   ansible.builtin.command: /usr/local/lib/tccp/install-packages run
   register: tccp_packages
   changed_when: tccp_packages.stdout | length > 0

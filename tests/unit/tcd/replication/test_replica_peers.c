@@ -1,0 +1,159 @@
+/* A member and who connects to it, on one loop. */
+#include "tests/unit/tcd/replication/replica_fixture.h"
+
+#include "lib/net/connection.h"
+
+struct peer {
+    struct connection *connection;
+    bool is_open, is_closed;
+};
+
+static void on_peer_open(struct connection *connection, void *argument,
+                         const struct connection_peer *peer)
+{
+    (void)connection, (void)peer;
+    ((struct peer *)argument)->is_open = true;
+}
+
+static void on_peer_frame(struct connection *connection, void *argument, struct view frame)
+{
+    (void)connection, (void)argument, (void)frame;
+}
+
+static void on_peer_close(struct connection *connection, void *argument, enum status reason,
+                          const char *detail)
+{
+    (void)connection, (void)reason, (void)detail;
+    ((struct peer *)argument)->is_closed = true;
+}
+
+static void peer_dial(struct fixture *fixture, struct peer *peer)
+{
+    assert_ok(connection_dial(
+        &(struct dial_config){.loop = &fixture->loop,
+                              .address = fixture->address,
+                              .tls = fixture->config.client_tls,
+                              .callbacks = {on_peer_open, on_peer_frame, NULL, on_peer_close},
+                              .argument = peer},
+        &peer->connection));
+    assert_true(loop_until(&fixture->loop, &peer->is_open, WAIT_MS));
+}
+
+static enum status identify_second(void *argument, struct view certificate, uint64_t *ret_raft_id,
+                                   struct refusal *ret_refusal)
+{
+    (void)argument, (void)certificate, (void)ret_refusal;
+    *ret_raft_id = 2;
+    return STATUS_OK;
+}
+
+TEST(silent_strangers_keep_no_member_out)
+{
+    enum { STRANGERS = 200 };
+    struct fixture *fixture = fixture_new();
+    struct peer early = {0}, late = {0};
+    struct address address;
+    int fds[STRANGERS];
+
+    fixture->config.identify = identify_second;
+    fixture_start(fixture, true);
+    peer_dial(fixture, &early);
+    assert_ok(address_parse(fixture->address, &address));
+    for (unsigned i = 0; i < STRANGERS; i++) {
+        struct sockaddr_in name = {.sin_family = AF_INET,
+                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
+                                   .sin_port = htons(address.port)};
+
+        fds[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        assert_int_equal(connect(fds[i], (struct sockaddr *)&name, sizeof name), 0);
+    }
+    loop_for(&fixture->loop, 50);
+    peer_dial(fixture, &late);
+    loop_for(&fixture->loop, 50);
+    assert_false(early.is_closed || late.is_closed);
+    connection_close(early.connection);
+    connection_close(late.connection);
+    for (unsigned i = 0; i < STRANGERS; i++) {
+        (void)close(fds[i]);
+    }
+    fixture_free(fixture);
+}
+
+/* --- a follower --- */
+
+static enum status identify_first(void *argument, struct view certificate, uint64_t *ret_raft_id,
+                                  struct refusal *ret_refusal)
+{
+    (void)argument, (void)certificate, (void)ret_refusal;
+    *ret_raft_id = 1;
+    return STATUS_OK;
+}
+
+static bool all_matters(void *argument, struct view command)
+{
+    (void)argument, (void)command;
+    return true;
+}
+
+/* The follower as it is between its write of an entry and the acknowledgement. */
+struct sight {
+    const struct fixture *follower;
+    uint64_t revision, applied_index;
+};
+
+static void sight_take(void *argument, void (*done)(void *done_argument), void *done_argument)
+{
+    struct sight *sight = argument;
+    struct replica_statistics statistics;
+
+    replica_statistics(sight->follower->replica, &statistics);
+    sight->revision = sight->follower->revision;
+    sight->applied_index = statistics.applied_index;
+    done(done_argument);
+}
+
+static void voter_add(struct fixture *leader, const struct fixture *follower)
+{
+    struct answer added = {0}, assigned = {0};
+
+    assert_ok(replica_add(leader->replica, 2, follower->address, on_answer, &added));
+    assert_true(loop_until(&leader->loop, &added.is_done, WAIT_MS));
+    assert_ok(replica_assign(leader->replica, 2, REPLICA_VOTER, on_answer, &assigned));
+    assert_true(loop_until(&leader->loop, &assigned.is_done, WAIT_MS));
+    assert_ok(assigned.status);
+}
+
+TEST(a_follower_acknowledges_an_entry_before_it_applies_the_one_before)
+{
+    enum { ROUNDS = 30, PATIENT_MS = 5000 };
+    struct fixture *leader = fixture_new(), *follower = fixture_new();
+    struct sight sight = {.follower = follower};
+    struct replica_statistics statistics;
+    unsigned postponed_count = 0;
+
+    leader->config.identify = identify_second;
+    follower->config.identify = identify_first;
+    leader->config.election_timeout_ms = follower->config.election_timeout_ms = PATIENT_MS;
+    follower->config.raft_id = 2;
+    follower->config.loop = &leader->loop;
+    follower->config.memory = (struct replica_memory){all_matters, sight_take, &sight};
+    fixture_start(leader, true);
+    fixture_start(follower, false);
+    assert_true(loop_until(&leader->loop, &leader->leads, WAIT_MS));
+    voter_add(leader, follower);
+    propose_and_wait(leader, view_string("first"));
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        propose_and_wait(leader, view_string("next"));
+        /* Not each time: a heartbeat, or a slow disk, has it applied sooner. */
+        postponed_count += sight.revision == leader->revision - 2;
+        assert_true(follower->revision >= leader->revision - 1);
+        /* What it tells others is what it has applied. */
+        replica_statistics(leader->replica, &statistics);
+        assert_true(statistics.applied_index - sight.applied_index >=
+                    leader->revision - sight.revision);
+    }
+    assert_true(postponed_count > 0);
+    fixture_stop(follower);
+    fixture_free(follower);
+    fixture_free(leader);
+}
