@@ -1,7 +1,7 @@
 /* bench/commit's load on a coordinator (bench/meter.h): audit notes, numbered in one session. */
 #include "bench/meter.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/envelope.h"
 #include "lib/net/connection.h"
 #include "proto/admin.pb-c.h"
 #include "tests/support/credentials.h"
@@ -16,11 +16,11 @@ struct load {
     uint64_t session, number;
 };
 
-static void request_send(struct load *load, const Tccp__AdminRequest *request)
+static void request_send(struct load *load, Tccp__AdminRequest *request)
 {
     OWN(bytes) struct bytes bytes = {0};
 
-    if (protobuf_pack(&request->base, FRAME_SIZE_MAX, &bytes) != STATUS_OK ||
+    if (envelope_pack(&request->base, FRAME_SIZE_MAX, &bytes) != STATUS_OK ||
         connection_send(load->connection, bytes_view(&bytes)) != STATUS_OK) {
         meter_fail("a request", "cannot be sent");
     }
@@ -58,7 +58,7 @@ static void on_open(struct connection *connection, void *argument,
 static void on_frame(struct connection *connection, void *argument, struct view frame)
 {
     struct load *load = argument;
-    Tccp__AdminResponse *response = (Tccp__AdminResponse *)protobuf_unpack(
+    Tccp__AdminResponse *response = (Tccp__AdminResponse *)envelope_unpack(
         &tccp__admin_response__descriptor, frame, FRAME_SIZE_MAX);
 
     (void)connection;
@@ -75,7 +75,7 @@ static void on_frame(struct connection *connection, void *argument, struct view 
     } else {
         meter_fail("an answer", "is of no known kind");
     }
-    tccp__admin_response__free_unpacked(response, NULL);
+    envelope_free(&response->base);
 }
 
 static void on_close(struct connection *connection, void *argument, enum status reason,

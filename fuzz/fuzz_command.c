@@ -87,18 +87,20 @@ static void apply(const struct command *command)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    OWN(command) struct command *command = NULL;
+    OWN(unpacked_command) struct unpacked_command unpacked = {0};
+    OWN(read_command) struct command command = {0};
     OWN(command) struct command *again = NULL;
     OWN(bytes) struct bytes first = {0}, second = {0};
 
     (void)command_takes_trust((struct view){data, size});
-    if (command_decode((struct view){data, size}, &command) != STATUS_OK) {
+    if (command_unpack((struct view){data, size}, &unpacked) != STATUS_OK ||
+        command_read(&unpacked, &command) != STATUS_OK) {
         return 0;
     }
-    ASSERT(command_encode(command, &first) == STATUS_OK);
+    ASSERT(command_encode(&command, &first) == STATUS_OK);
     ASSERT(command_decode(bytes_view(&first), &again) == STATUS_OK);
     ASSERT(command_encode(again, &second) == STATUS_OK);
     ASSERT(view_equal(bytes_view(&first), bytes_view(&second)));
-    apply(command);
+    apply(&command);
     return 0;
 }

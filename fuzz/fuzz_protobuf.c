@@ -1,6 +1,7 @@
 /* Messages of the wire and documents, as each side unpacks them. The first byte chooses which. */
-#include "lib/base/protobuf.h"
+#include "lib/base/envelope.h"
 #include "proto/admin.pb-c.h"
+#include "proto/command.pb-c.h"
 #include "proto/node.pb-c.h"
 #include "proto/perimeter.pb-c.h"
 
@@ -18,6 +19,29 @@ static const ProtobufCMessageDescriptor *const descriptors[] = {
     &tccp__admin_response__descriptor,
 };
 
+static const ProtobufCMessageDescriptor *const envelopes[] = {
+    &tccp__admin_request__descriptor,
+    &tccp__admin_response__descriptor,
+    &tccp__log__command__descriptor,
+};
+
+/* An envelope is what protobuf-c makes of the bytes with all its kinds in sight. */
+static void envelope_compare(const ProtobufCMessageDescriptor *descriptor, struct view bytes)
+{
+    ProtobufCMessage *plain = protobuf_unpack(descriptor, bytes, MESSAGE_SIZE_MAX);
+    ProtobufCMessage *envelope = envelope_unpack(descriptor, bytes, MESSAGE_SIZE_MAX);
+    OWN(bytes) struct bytes expected = {0}, found = {0};
+
+    ASSERT(!plain == !envelope);
+    if (plain) {
+        ASSERT(protobuf_pack(plain, SIZE_MAX, &expected) == STATUS_OK);
+        ASSERT(envelope_pack(envelope, SIZE_MAX, &found) == STATUS_OK);
+        ASSERT(view_equal(bytes_view(&expected), bytes_view(&found)));
+        protobuf_c_message_free_unpacked(plain, NULL);
+        envelope_free(envelope);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -31,6 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     descriptor = descriptors[data[0] % ARRAY_SIZE(descriptors)];
     bytes = (struct view){data + 1, size - 1};
+    envelope_compare(envelopes[data[0] % ARRAY_SIZE(envelopes)], bytes);
     message = protobuf_unpack(descriptor, bytes, MESSAGE_SIZE_MAX);
     if (message) {
         protobuf_c_message_free_unpacked(message, NULL);

@@ -45,20 +45,27 @@ static bool is_allowed(enum typed_kind kind, uint32_t character, bool is_first)
 }
 
 /* Every member reads every line of every command, and most have nothing to decode. */
-static size_t printable_ascii_count(const char *text)
+static size_t printable_blocks_size(struct view text)
 {
-    size_t count = 0;
+    enum { BLOCK_SIZE = 16 }; /* which the compiler looks at in one step */
+    size_t size = 0;
 
-    while (text[count] >= ' ' && text[count] <= '~') {
-        count++;
+    for (uint8_t any_other = 0; text.size - size >= BLOCK_SIZE; size += BLOCK_SIZE) {
+        for (size_t i = 0; i < BLOCK_SIZE; i++) {
+            any_other |= (uint8_t)(text.data[size + i] - ' ') > '~' - ' ';
+        }
+        if (any_other) {
+            break;
+        }
     }
-    return count;
+    return size;
 }
 
 bool typed_is_valid(enum typed_kind kind, const char *text, struct typed_fault *ret_fault)
 {
-    size_t count = kind == TYPED_LINE || kind == TYPED_ASCII ? printable_ascii_count(text) : 0;
-    struct reader reader = reader_of(view_string(text + count));
+    struct view all = view_string(text);
+    size_t count = kind == TYPED_LINE || kind == TYPED_ASCII ? printable_blocks_size(all) : 0;
+    struct reader reader = reader_of((struct view){all.data + count, all.size - count});
 
     while (reader.left) {
         uint32_t character = character_read(&reader);

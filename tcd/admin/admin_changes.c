@@ -16,15 +16,17 @@
 static bool take_text(struct admin_call *call, const char *what, enum typed_kind kind,
                       const char *text, char *field, size_t size)
 {
+    const size_t length = strlen(text);
     struct typed_fault fault;
     struct refusal refusal;
 
-    if (snprintf(field, size, "%s", text) >= (int)size) {
-        refusal = refusal_make(REFUSAL_TOO_LARGE, "%s: %zu bytes; at most %zu", what, strlen(text),
-                               size - 1);
+    if (length >= size) {
+        refusal =
+            refusal_make(REFUSAL_TOO_LARGE, "%s: %zu bytes; at most %zu", what, length, size - 1);
     } else if (!typed_is_valid(kind, text, &fault)) {
         refusal = refusal_make(REFUSAL_MALFORMED, "%s: %s", what, fault.text);
     } else {
+        memcpy(field, text, length + 1);
         return true;
     }
     admin_refuse(call, &refusal);

@@ -1,7 +1,7 @@
 #include "tcd/admin/admin_server.h"
 
+#include "lib/base/envelope.h"
 #include "lib/base/log.h"
-#include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/state/proposals.h"
@@ -49,7 +49,7 @@ void admin_end(struct admin_call *call)
 
     session->calls_size -= call->size;
     session_throttle(session);
-    tccp__admin_request__free_unpacked(call->request, NULL);
+    envelope_free(&call->request->base);
     free(call);
     session_release(session);
 }
@@ -64,7 +64,7 @@ void admin_answer(struct admin_call *call, Tccp__AdminResponse *response)
 
     response->tag = call->request->tag;
     if (call->session->open) {
-        status = protobuf_pack(&response->base, FRAME_SIZE_MAX, &bytes);
+        status = envelope_pack(&response->base, FRAME_SIZE_MAX, &bytes);
         if (status == STATUS_TOO_LARGE) {
             answer_failure(
                 call, refusal_name(REFUSAL_TOO_LARGE),
@@ -258,17 +258,15 @@ static void on_frame(struct api_session *api, struct view frame)
 {
     struct admin_session *session = (struct admin_session *)api;
     struct refusal refusal = {0};
-    struct admin_call *call = calloc(1, sizeof *call);
-    Tccp__AdminRequest *request = (Tccp__AdminRequest *)protobuf_unpack(
+    struct admin_call *call = malloc(sizeof *call);
+    Tccp__AdminRequest *request = (Tccp__AdminRequest *)envelope_unpack(
         &tccp__admin_request__descriptor, frame, FRAME_SIZE_MAX);
     enum caller caller;
     enum status status;
 
     if (!call || !request) {
         free(call);
-        if (request) {
-            tccp__admin_request__free_unpacked(request, NULL);
-        }
+        envelope_free((ProtobufCMessage *)request);
         connection_abort(session->connection, STATUS_MALFORMED, "a frame that is no AdminRequest");
         return;
     }

@@ -1,8 +1,7 @@
 #include "tcd/core/command.h"
 
+#include "lib/base/envelope.h"
 #include "tcd/core/documents.h"
-
-#include "proto/command.pb-c.h"
 
 #include <stdlib.h>
 
@@ -57,11 +56,8 @@ const char *quota_bound_name(enum quota_bound bound)
     return names[bound];
 }
 
-void command_free(struct command *command)
+void read_command_cleanup(struct command *command)
 {
-    if (!command) {
-        return;
-    }
     if (command->kind == COMMAND_RENEWAL_BATCH) {
         free(command->renewal_batch.items);
     } else if (command->kind == COMMAND_DISKS_NOTED) {
@@ -74,6 +70,13 @@ void command_free(struct command *command)
         manifest_facts_free(command->manifest_applied.manifest_facts);
         free(command->manifest_applied.endorsement_facts);
     }
-    tccp__log__command__free_unpacked(command->message, NULL);
-    free(command);
+}
+
+void command_free(struct command *command)
+{
+    if (command) {
+        read_command_cleanup(command);
+        envelope_free(command->message);
+        free(command);
+    }
 }

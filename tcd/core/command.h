@@ -486,7 +486,7 @@ struct command {
             uint64_t horizon_s;
         } tombstones_purged;
     };
-    void *message; /* What views and pointers above point into. NULL in a command made by hand. */
+    void *message; /* What views and pointers above point into, if the command owns that. */
 };
 
 /*
@@ -499,6 +499,22 @@ struct command {
 WARN_UNUSED enum status command_decode(struct view bytes, struct command **ret_command);
 void command_free(struct command *command);
 DEFINE_OWN_POINTER(command, command_free)
+
+/*
+ * command_decode() in two steps, for who reads the same bytes twice: the first takes most of the
+ * time, and what it yields is small. The second fills a command that is all zeros, which then
+ * points into the first's, and is cleaned up whether it succeeds or not.
+ */
+struct unpacked_command {
+    void *message;
+    struct digest digest;
+    uint32_t level;
+};
+WARN_UNUSED enum status command_unpack(struct view bytes, struct unpacked_command *ret_unpacked);
+void unpacked_command_cleanup(struct unpacked_command *unpacked);
+WARN_UNUSED enum status command_read(const struct unpacked_command *unpacked,
+                                     struct command *command);
+void read_command_cleanup(struct command *command);
 
 /* Whether the bytes hold a command that ends trust in somebody, or says who votes: one that a
  * member must never forget. False for anything that is no command. Cheap. */

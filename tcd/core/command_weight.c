@@ -1,30 +1,9 @@
 #include "tcd/core/command.h"
 
+#include "lib/base/envelope.h"
 #include "proto/command.pb-c.h"
 
-enum {
-    ACTOR_FIELD = 4,
-    KIND_FIELD_MIN = 10,
-    WIRE_VARINT = 0,
-    WIRE_SIZED = 2,
-    VARINT_SIZE_MAX = 10
-};
-
-static uint64_t varint_read(struct reader *reader)
-{
-    uint64_t value = 0;
-
-    for (unsigned i = 0; i < VARINT_SIZE_MAX; i++) {
-        uint8_t byte = reader_u8(reader);
-
-        value |= (uint64_t)(byte & 0x7f) << (7 * i);
-        if (!(byte & 0x80)) {
-            return value;
-        }
-    }
-    reader_require(reader, false);
-    return 0;
-}
+enum { ACTOR_FIELD = 4, KIND_FIELD_MIN = 10 };
 
 /* Only the heads of the outermost fields are looked at: the command is unpacked when it is applied.
  */
@@ -32,18 +11,12 @@ bool command_takes_trust(struct view command)
 {
     struct reader reader = reader_of(command);
     bool has_actor = false;
+    struct view content;
+    uint32_t field;
 
-    while (!reader.bad && reader.left > 0) {
-        uint64_t head = varint_read(&reader), field = head >> 3, size;
-
-        if ((head & 7) == WIRE_VARINT) {
-            (void)varint_read(&reader);
-            continue;
-        }
-        size = varint_read(&reader);
-        reader_require(&reader, (head & 7) == WIRE_SIZED && size <= reader.left);
+    while ((field = envelope_next_field(&reader, &content)) != 0) {
         if (field == ACTOR_FIELD) {
-            has_actor = size > 0;
+            has_actor = content.size > 0;
         } else if (field >= KIND_FIELD_MIN) {
             return field == TCCP__LOG__COMMAND__KIND_MANIFEST_APPLIED ||
                    field == TCCP__LOG__COMMAND__KIND_ENDORSEMENT_APPLIED ||
@@ -55,7 +28,6 @@ bool command_takes_trust(struct view command)
                    field == TCCP__LOG__COMMAND__KIND_NODE_REVOKED ||
                    (field == TCCP__LOG__COMMAND__KIND_NODE_QUARANTINED && has_actor);
         }
-        (void)reader_view(&reader, reader.bad ? 0 : (size_t)size);
     }
     return false;
 }

@@ -1,6 +1,7 @@
 /* Commands to and from their bytes, by the layouts of schema.c, and what holds between fields. */
 #include "tcd/core/command.h"
 
+#include "lib/base/envelope.h"
 #include "lib/protocol/second_disk_name.h"
 #include "tcd/core/documents.h"
 #include "tcd/core/fields.h"
@@ -144,34 +145,53 @@ static enum status body_read(Tccp__Log__Command *message, struct command *comman
     return STATUS_UNSUPPORTED;
 }
 
-enum status command_decode(struct view bytes, struct command **ret_command)
+enum status command_unpack(struct view bytes, struct unpacked_command *ret_unpacked)
 {
-    OWN(command) struct command *command = NULL;
-    Tccp__Log__Command *message;
+    ProtobufCMessage *message;
 
     if (bytes.size > COMMAND_SIZE_MAX) {
         return STATUS_TOO_LARGE;
     }
+    message = envelope_unpack(&tccp__log__command__descriptor, bytes, COMMAND_SIZE_MAX);
+    if (!message) {
+        return STATUS_MALFORMED;
+    }
+    *ret_unpacked = (struct unpacked_command){message, sha256(bytes), message_level(message)};
+    return STATUS_OK;
+}
+
+enum status command_read(const struct unpacked_command *unpacked, struct command *command)
+{
+    command->digest = unpacked->digest;
+    command->kind = COMMAND_KIND_COUNT;
+    command->level = unpacked->level;
+    if (command->level == 0) {
+        return STATUS_UNSUPPORTED;
+    }
+    TRY(layout_read(command_layout(), unpacked->message, command));
+    TRY(malformed_unless((command->session == 0) == (command->number == 0)));
+    return body_read(unpacked->message, command);
+}
+
+enum status command_decode(struct view bytes, struct command **ret_command)
+{
+    OWN(unpacked_command) struct unpacked_command unpacked = {0};
+    OWN(command) struct command *command = NULL;
+
+    TRY(command_unpack(bytes, &unpacked));
     command = calloc(1, sizeof *command);
     if (!command) {
         return STATUS_NO_MEMORY;
     }
-    message = tccp__log__command__unpack(NULL, bytes.size, bytes.data);
-    if (!message) {
-        return STATUS_MALFORMED;
-    }
-    command->message = message;
-    command->digest = sha256(bytes);
-    command->kind = COMMAND_KIND_COUNT;
-    command->level = message_level(&message->base);
-    if (command->level == 0) {
-        return STATUS_UNSUPPORTED;
-    }
-    TRY(layout_read(command_layout(), &message->base, command));
-    TRY(malformed_unless((command->session == 0) == (command->number == 0)));
-    TRY(body_read(message, command));
+    TRY(command_read(&unpacked, command));
+    command->message = TAKE(unpacked.message);
     *ret_command = TAKE(command);
     return STATUS_OK;
+}
+
+void unpacked_command_cleanup(struct unpacked_command *unpacked)
+{
+    envelope_free(TAKE(unpacked->message));
 }
 
 enum status command_encode(const struct command *command, struct bytes *ret_bytes)
@@ -185,5 +205,5 @@ enum status command_encode(const struct command *command, struct bytes *ret_byte
     message.kind_case = body->field;
     TRY(layout_write(command_layout(), command, &draft, &message.base));
     TRY(layout_write_new(body->layout(), command, &draft, body_of(&message)));
-    return protobuf_pack(&message.base, COMMAND_SIZE_MAX, ret_bytes);
+    return envelope_pack(&message.base, COMMAND_SIZE_MAX, ret_bytes);
 }

@@ -1,117 +1,148 @@
 #include "tcd/core/level.h"
 
-#include "lib/base/status.h"
+#include "lib/base/envelope.h"
 #include "lib/health/property.h"
 #include "proto/command.pb-c.h"
 
 #include <stdbool.h>
 #include <string.h>
 
-enum { FIELD_NUMBER_END = 256 }; /* in proto/command.proto */
+#define LATER(name, ...)                                                                           \
+    {                                                                                              \
+        &tccp__log__##name##__descriptor, (const uint8_t[]){__VA_ARGS__},                          \
+            sizeof((uint8_t[]){__VA_ARGS__})                                                       \
+    }
 
-/* What came after LEVEL_FIRST: fields by their message and number (kinds of commands are fields of
- * Command), values of enums by their enum and value. */
-static const struct {
+/* What came after LEVEL_FIRST: the levels of a message's fields by their numbers (kinds of commands
+ * are fields of Command), and those of an enum's values. */
+static const struct later {
     const void *descriptor;
-    uint32_t number, level;
-} later[] = {
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_LEVEL_RAISED, 2},
-    {&tccp__log__snapshot_header__descriptor, 16 /* level */, 2},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HOST_REPORTED, 2},
-    {&tccp__log__node_record__descriptor, 39 /* host */, 2},
-    {&tccp__log__vm_record__descriptor, 41 /* lost_with_node */, 2},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_RECOVERED, 3},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_LOCATED, 3},
-    {&tccp__log__perimeter_record__descriptor, 6 /* era */, 3},
-    {&tccp__log__perimeter_record__descriptor, 7 /* manifest_version_min */, 3},
-    {&tccp__log__vm_record__descriptor, 42 /* missed_generation */, 3},
-    {&tccp__log__node_registered__descriptor, 11 /* ek_not_after_s */, 3},
-    {&tccp__log__node_record__descriptor, 50 /* ek_not_after_s */, 3},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_NETWORK_ADDED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_NETWORK_REMOVED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_QUOTA_SET, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_QUOTA_REMOVED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_REBOOT_REQUESTED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_REBOOTED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_ALLOWED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_VM_RESIZED, 4},
-    {&tccp__log__host_resources__descriptor, 5 /* guest_version */, 4},
-    {&tccp__log__host_resources__descriptor, 6 /* cpu_level */, 4},
-    {&tccp__log__host_resources__descriptor, 7 /* firmwares */, 4},
-    {&tccp__log__host_resources__descriptor, 8 /* networks */, 4},
-    {&tccp__log__launch_authorized__descriptor, 11 /* guest */, 4},
-    {&tccp__log__vm_stop_requested__descriptor, 2 /* grace_ms */, 4},
-    {&tccp__log__vm_stopped__descriptor, 4 /* last_words */, 4},
-    {&tccp__log__snapshot_header__descriptor, 17 /* network_turn */, 4},
-    {&tccp__log__snapshot_record__descriptor, 12 /* network */, 4},
-    {&tccp__log__snapshot_record__descriptor, 13 /* quota */, 4},
-    {&tccp__log__vm_record__descriptor, 43 /* guest */, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISKS_OPENED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISKS_NOTED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_ACCEPTED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_RESIZED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_ERASED, 4},
-    {&tccp__log__host_resources__descriptor, 9 /* storage */, 4},
-    {&tccp__log__host_resources__descriptor, 10 /* disk_space */, 4},
-    {&tccp__log__vm_stopped__descriptor, 5 /* disk */, 4},
-    {&tccp__log__vm_stopped__descriptor, 6 /* found */, 4},
-    {&tccp__log__migration_reported__descriptor, 5 /* disk */, 4},
-    {&tccp__log__vm_record__descriptor, 44 /* disk */, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_REQUESTED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_ASSIGNED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_TAKEN, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_FAILED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_DELETED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOT_RESTORED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_RESTORE_CANCELLED, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_TIDIED, 4},
-    {&tccp__log__vm_record__descriptor, 45 /* snapshots */, 4},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_ADDED, 5},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_ATTACHED, 5},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_ATTACH_FAILED, 5},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_DETACHED, 5},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_DISK_REMOVED, 5},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SECOND_DISK_ERASED, 5},
-    {&tccp__log__host_resources__descriptor, 11 /* second_disks */, 5},
-    {&tccp__log__vm_stopped__descriptor, 7 /* second_disks */, 5},
-    {&tccp__log__vm_stopped__descriptor, 8 /* disk_id */, 5},
-    {&tccp__log__migration_reported__descriptor, 6 /* second_disks */, 5},
-    {&tccp__log__disks_opened__descriptor, 3 /* second_disks */, 5},
-    {&tccp__log__disks_opened__descriptor, 4 /* disk_id */, 5},
-    {&tccp__log__disks_opened__descriptor, 5 /* disk_generation */, 5},
-    {&tccp__log__disk_accepted__descriptor, 3 /* disk_id */, 5},
-    {&tccp__log__disk_resized__descriptor, 3 /* disk_id */, 5},
-    {&tccp__log__snapshot_named__descriptor, 3 /* disk_id */, 5},
-    {&tccp__log__restore_cancelled__descriptor, 2 /* disk_id */, 5},
-    {&tccp__log__snapshot_numbered__descriptor, 3 /* disk_id */, 5},
-    {&tccp__log__snapshot_taken__descriptor, 4 /* disk_id */, 5},
-    {&tccp__log__snapshot_failed__descriptor, 4 /* disk_id */, 5},
-    {&tccp__log__snapshot_record__descriptor, 14 /* second_disk */, 5},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_SNAPSHOTS_REQUESTED, 6},
-    {&tccp__log__host_resources__descriptor, 12 /* disk_backups */, 6},
-    {&tccp__log__launch_authorized__descriptor, 12 /* second_disks */, 6},
-    {&tccp__log__guest_traits__descriptor, 7 /* image_has_disks */, 6},
-    {&tccp__log__second_disk_record__descriptor, 16 /* origin */, 6},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_WATCHED, 5},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_JUDGED, 5},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_RESUMED, 5},
-    {&tccp__log__command__descriptor, TCCP__LOG__COMMAND__KIND_HEALTH_PROFILED, 5},
-    {&tccp__log__host_resources__descriptor, 20 /* health_version */, 5},
-    {&tccp__log__vm_policy__descriptor, 10 /* health */, 5},
-    {&tccp__log__vm_record__descriptor, 50 /* health */, 5},
-    {&tccp__log__node_registered__descriptor, 20 /* traits */, 5},
-    {&tccp__log__node_record__descriptor, 60 /* traits */, 5},
-    {&tccp__log__node_record__descriptor, 61 /* failed_isolation */, 5},
+    const uint8_t *levels;
+    size_t count;
+} laters[] = {
+    // clang-format off
+    LATER(command,
+          [TCCP__LOG__COMMAND__KIND_LEVEL_RAISED] = 2,
+          [TCCP__LOG__COMMAND__KIND_HOST_REPORTED] = 2,
+          [TCCP__LOG__COMMAND__KIND_RECOVERED] = 3,
+          [TCCP__LOG__COMMAND__KIND_VM_LOCATED] = 3,
+          [TCCP__LOG__COMMAND__KIND_NETWORK_ADDED] = 4,
+          [TCCP__LOG__COMMAND__KIND_NETWORK_REMOVED] = 4,
+          [TCCP__LOG__COMMAND__KIND_QUOTA_SET] = 4,
+          [TCCP__LOG__COMMAND__KIND_QUOTA_REMOVED] = 4,
+          [TCCP__LOG__COMMAND__KIND_VM_REBOOT_REQUESTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_VM_REBOOTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_VM_ALLOWED] = 4,
+          [TCCP__LOG__COMMAND__KIND_VM_RESIZED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISKS_OPENED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISKS_NOTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_ACCEPTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_RESIZED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_ERASED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_REQUESTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_ASSIGNED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_TAKEN] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_FAILED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_DELETED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_RESTORED] = 4,
+          [TCCP__LOG__COMMAND__KIND_RESTORE_CANCELLED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_TIDIED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_ADDED] = 5,
+          [TCCP__LOG__COMMAND__KIND_DISK_ATTACHED] = 5,
+          [TCCP__LOG__COMMAND__KIND_ATTACH_FAILED] = 5,
+          [TCCP__LOG__COMMAND__KIND_DISK_DETACHED] = 5,
+          [TCCP__LOG__COMMAND__KIND_DISK_REMOVED] = 5,
+          [TCCP__LOG__COMMAND__KIND_SECOND_DISK_ERASED] = 5,
+          [TCCP__LOG__COMMAND__KIND_HEALTH_WATCHED] = 5,
+          [TCCP__LOG__COMMAND__KIND_HEALTH_JUDGED] = 5,
+          [TCCP__LOG__COMMAND__KIND_HEALTH_RESUMED] = 5,
+          [TCCP__LOG__COMMAND__KIND_HEALTH_PROFILED] = 5,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOTS_REQUESTED] = 6),
+    LATER(snapshot_header,
+          [16 /* level */] = 2,
+          [17 /* network_turn */] = 4),
+    LATER(node_record,
+          [39 /* host */] = 2,
+          [50 /* ek_not_after_s */] = 3,
+          [60 /* traits */] = 5,
+          [61 /* failed_isolation */] = 5),
+    LATER(vm_record,
+          [41 /* lost_with_node */] = 2,
+          [42 /* missed_generation */] = 3,
+          [43 /* guest */] = 4,
+          [44 /* disk */] = 4,
+          [45 /* snapshots */] = 4,
+          [50 /* health */] = 5),
+    LATER(perimeter_record,
+          [6 /* era */] = 3,
+          [7 /* manifest_version_min */] = 3),
+    LATER(node_registered,
+          [11 /* ek_not_after_s */] = 3,
+          [20 /* traits */] = 5),
+    LATER(host_resources,
+          [5 /* guest_version */] = 4,
+          [6 /* cpu_level */] = 4,
+          [7 /* firmwares */] = 4,
+          [8 /* networks */] = 4,
+          [9 /* storage */] = 4,
+          [10 /* disk_space */] = 4,
+          [11 /* second_disks */] = 5,
+          [20 /* health_version */] = 5,
+          [12 /* disk_backups */] = 6),
+    LATER(launch_authorized,
+          [11 /* guest */] = 4,
+          [12 /* second_disks */] = 6),
+    LATER(vm_stop_requested, [2 /* grace_ms */] = 4),
+    LATER(vm_stopped,
+          [4 /* last_words */] = 4,
+          [5 /* disk */] = 4,
+          [6 /* found */] = 4,
+          [7 /* second_disks */] = 5,
+          [8 /* disk_id */] = 5),
+    LATER(snapshot_record,
+          [12 /* network */] = 4,
+          [13 /* quota */] = 4,
+          [14 /* second_disk */] = 5),
+    LATER(migration_reported,
+          [5 /* disk */] = 4,
+          [6 /* second_disks */] = 5),
+    LATER(disks_opened,
+          [3 /* second_disks */] = 5,
+          [4 /* disk_id */] = 5,
+          [5 /* disk_generation */] = 5),
+    LATER(disk_accepted, [3 /* disk_id */] = 5),
+    LATER(disk_resized, [3 /* disk_id */] = 5),
+    LATER(snapshot_named, [3 /* disk_id */] = 5),
+    LATER(restore_cancelled, [2 /* disk_id */] = 5),
+    LATER(snapshot_numbered, [3 /* disk_id */] = 5),
+    LATER(snapshot_taken, [4 /* disk_id */] = 5),
+    LATER(snapshot_failed, [4 /* disk_id */] = 5),
+    LATER(guest_traits, [7 /* image_has_disks */] = 6),
+    LATER(second_disk_record, [16 /* origin */] = 6),
+    LATER(vm_policy, [10 /* health */] = 5),
+    // clang-format on
 };
+
+/* NULL: all of it is of LEVEL_FIRST. */
+static const struct later *later_of(const void *descriptor)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(laters); i++) {
+        if (laters[i].descriptor == descriptor) {
+            return &laters[i];
+        }
+    }
+    return NULL;
+}
+
+static uint32_t level_in(const struct later *later, uint32_t number)
+{
+    return later && number < later->count && later->levels[number] ? later->levels[number]
+                                                                   : LEVEL_FIRST;
+}
 
 uint32_t level_of(const void *descriptor, uint32_t number)
 {
-    for (size_t i = 0; i < sizeof later / sizeof later[0]; i++) {
-        if (later[i].descriptor == descriptor && later[i].number == number) {
-            return later[i].level;
-        }
-    }
-    return LEVEL_FIRST;
+    return level_in(later_of(descriptor), number);
 }
 
 uint32_t level_of_after(uint64_t after_ms)
@@ -264,41 +295,32 @@ static uint32_t content_level(const ProtobufCMessage *message,
     return level;
 }
 
-/* One pass for all fields of a message: every member does this for every command. */
-static uint32_t fields_level(const void *descriptor, const bool is_there[FIELD_NUMBER_END])
+/* The level so far and that of the field, if it is there; 0 stays 0. */
+static uint32_t with_field(uint32_t level, const struct later *later,
+                           const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
-    uint32_t level = LEVEL_FIRST;
+    uint32_t content;
 
-    for (size_t i = 0; i < sizeof later / sizeof later[0]; i++) {
-        if (later[i].descriptor == descriptor && is_there[later[i].number]) {
-            level = higher(level, later[i].level);
-        }
+    if (level == 0 || !field || !is_present(message, field)) {
+        return level;
     }
-    return level;
+    content = content_level(message, field);
+    return content == 0 ? 0 : higher(higher(level, content), level_in(later, field->id));
 }
 
 uint32_t message_level(const ProtobufCMessage *message)
 {
-    uint32_t level = limits_level(message);
-    bool is_there[FIELD_NUMBER_END] = {false};
+    const ProtobufCMessageDescriptor *descriptor = message->descriptor;
+    const struct later *later = later_of(descriptor);
+    uint32_t level = message->n_unknown_fields > 0 ? 0 : limits_level(message);
+    unsigned count = descriptor->n_fields;
 
-    if (message->n_unknown_fields > 0) {
-        return 0;
+    if (descriptor == &tccp__log__command__descriptor) {
+        level = with_field(level, later, message, envelope_kind(message));
+        count = envelope_head_count(descriptor);
     }
-    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
-        uint32_t content;
-
-        ASSERT(field->id < FIELD_NUMBER_END);
-        if (!is_present(message, field)) {
-            continue;
-        }
-        content = content_level(message, field);
-        if (content == 0) {
-            return 0;
-        }
-        level = higher(level, content);
-        is_there[field->id] = true;
+    for (unsigned i = 0; i < count; i++) {
+        level = with_field(level, later, message, &descriptor->fields[i]);
     }
-    return higher(level, fields_level(message->descriptor, is_there));
+    return level;
 }

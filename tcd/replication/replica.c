@@ -348,7 +348,7 @@ enum status replica_propose(struct replica *replica, struct view command, void *
         return STATUS_BUSY;
     }
     if (machine->check) {
-        TRY(machine->check(machine->context, command));
+        TRY(machine->check(machine->context, command, proposer_slot));
     }
     proposal = malloc(sizeof *proposal + command.size);
     if (!proposal) {

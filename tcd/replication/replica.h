@@ -54,8 +54,8 @@ struct replica_machine {
     /* Where the state is: equal on two members exactly if they applied the same. */
     void (*position)(void *context, uint64_t *ret_revision, struct digest *ret_digest);
     /* May the command be proposed? Anything but STATUS_OK is what replica_propose() returns. NULL:
-     * every one may. */
-    enum status (*check)(void *context, struct view command);
+     * every one may. What it finds out it may leave in the slot, for apply(). */
+    enum status (*check)(void *context, struct view command, void *proposer_slot);
 };
 
 /* Whose certificate is it? Called for the peer of every connection, after the TLS context's verify

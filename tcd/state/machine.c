@@ -139,14 +139,18 @@ static void apply(void *context, struct view bytes, void *proposer_slot)
 {
     struct proposal_slot *slot = proposer_slot;
     struct machine *machine = context;
-    OWN(command) struct command *command = NULL;
+    OWN(unpacked_command) struct unpacked_command unpacked = {0};
+    OWN(read_command) struct command command = {0};
     struct outcome outcome = {0};
     enum status status;
 
     if (machine->halted) {
         return;
     }
-    status = command_decode(bytes, &command);
+    status = slot ? STATUS_OK : command_unpack(bytes, &unpacked);
+    if (status == STATUS_OK) {
+        status = command_read(slot ? &slot->checked : &unpacked, &command);
+    }
     if (status != STATUS_OK) {
         /* What was committed must be applied by everyone in the same way; guessing would part the
          * members. */
@@ -154,15 +158,15 @@ static void apply(void *context, struct view bytes, void *proposer_slot)
         return;
     }
     frontier_copy(registry_audit(machine->registry), &machine->audit_before);
-    if (registry_apply(machine->registry, command, &outcome) == REFUSAL_NONE &&
-        changes_perimeter(command->kind)) {
-        take_in_force(machine, command->time_s);
+    if (registry_apply(machine->registry, &command, &outcome) == REFUSAL_NONE &&
+        changes_perimeter(command.kind)) {
+        take_in_force(machine, command.time_s);
     }
     if (machine->halted) {
         return;
     }
     machine->outcome = &outcome;
-    machine->callbacks.on_applied(machine->callbacks.argument, command, &outcome);
+    machine->callbacks.on_applied(machine->callbacks.argument, &command, &outcome);
     if (slot) {
         slot->applied(slot, &outcome);
     }
@@ -225,13 +229,15 @@ static void position(void *context, uint64_t *ret_revision, struct digest *ret_d
  * start: texts come from outside, and no caller is trusted to have looked at every byte. Nor is one
  * trusted to have looked at the level that all members understand.
  */
-static enum status check(void *context, struct view bytes)
+static enum status check(void *context, struct view bytes, void *proposer_slot)
 {
     const struct machine *machine = context;
-    OWN(command) struct command *command = NULL;
+    struct proposal_slot *slot = proposer_slot;
+    OWN(read_command) struct command command = {0};
 
-    TRY(command_decode(bytes, &command));
-    return registry_has_level_of(machine->registry, command) ? STATUS_OK : STATUS_UNSUPPORTED;
+    TRY(command_unpack(bytes, &slot->checked));
+    TRY(command_read(&slot->checked, &command));
+    return registry_has_level_of(machine->registry, &command) ? STATUS_OK : STATUS_UNSUPPORTED;
 }
 
 struct replica_machine machine_interface(struct machine *machine)

@@ -49,6 +49,7 @@ struct replica_machine machine_interface(struct machine *machine);
  */
 struct proposal_slot {
     void (*applied)(struct proposal_slot *slot, const struct outcome *outcome);
+    struct unpacked_command checked; /* by the machine, for applying it; the proposer frees it */
 };
 
 #endif

@@ -10,6 +10,14 @@ struct proposal {
     void *argument;
 };
 
+static void proposal_free(struct proposal *proposal)
+{
+    if (proposal) {
+        unpacked_command_cleanup(&proposal->slot.checked);
+        free(proposal);
+    }
+}
+
 static void applied(struct proposal_slot *slot, const struct outcome *outcome)
 {
     struct proposal *proposal = (struct proposal *)slot;
@@ -26,13 +34,13 @@ static void finished(void *argument, enum status status)
     if (proposal->done) {
         proposal->done(proposal->argument, status == STATUS_OK ? STATUS_UNKNOWN : status, NULL);
     }
-    free(proposal);
+    proposal_free(proposal);
 }
 
 void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
 {
     OWN(bytes) struct bytes bytes = {0};
-    struct proposal *proposal = calloc(1, sizeof *proposal);
+    struct proposal *proposal = malloc(sizeof *proposal);
     enum status status = STATUS_NO_MEMORY;
 
     command->time_s = time_wall_s();
@@ -48,7 +56,7 @@ void propose(struct replica *replica, struct command *command, proposal_done don
         status = replica_propose(replica, bytes_view(&bytes), &proposal->slot, finished, proposal);
     }
     if (status != STATUS_OK) {
-        free(proposal);
+        proposal_free(proposal);
         done(argument, status, NULL);
     }
 }

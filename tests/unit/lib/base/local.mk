@@ -1,6 +1,7 @@
 # tests of lib/base
 UNIT_BASE = \
 	tests/unit/lib/base/test_bytes \
+	tests/unit/lib/base/test_envelope \
 	tests/unit/lib/base/test_firewall \
 	tests/unit/lib/base/test_ip \
 	tests/unit/lib/base/test_ip_range \
@@ -9,10 +10,13 @@ UNIT_BASE = \
 	tests/unit/lib/base/test_plain_text \
 	tests/unit/lib/base/test_table \
 	tests/unit/lib/base/test_text \
-	tests/unit/lib/base/test_time_text
+	tests/unit/lib/base/test_time_text \
+	tests/unit/lib/base/test_typed
 check_PROGRAMS += $(UNIT_BASE)
 TESTS += $(UNIT_BASE)
 
+tests_unit_lib_base_test_envelope_LDADD = $(LINK_PROTO) $(LINK_BASE) $(LINK_TEST)
+tests_unit_lib_base_test_typed_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_merkle_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_text_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_bytes_LDADD = $(LINK_BASE) $(LINK_TEST)

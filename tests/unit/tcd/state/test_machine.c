@@ -180,9 +180,45 @@ TEST(a_command_that_is_not_understood_halts_the_member)
 static enum status check(const struct fixture *fixture, const struct command *command)
 {
     OWN(bytes) struct bytes bytes = {0};
+    struct proposal_slot slot = {0};
+    enum status status;
 
     assert_ok(command_encode(command, &bytes));
-    return fixture->interface.check(fixture->interface.context, bytes_view(&bytes));
+    status = fixture->interface.check(fixture->interface.context, bytes_view(&bytes), &slot);
+    unpacked_command_cleanup(&slot.checked);
+    return status;
+}
+
+static void on_own_applied(struct proposal_slot *slot, const struct outcome *outcome)
+{
+    assert_int_equal(outcome->verdict, REFUSAL_NONE);
+    slot->applied = NULL;
+}
+
+TEST(the_proposer_comes_to_the_state_of_who_has_only_the_bytes)
+{
+    struct fixture *fixture = *state;
+    const struct replica_machine *leader = &fixture->interface;
+    struct command command = {.kind = COMMAND_PERIMETER_ADOPTED, .time_s = PERIMETER_TEST_NOW_S};
+    OWN(registry) struct registry *follower = registry_new();
+    OWN(command) struct command *decoded = NULL;
+    OWN(bytes) struct bytes bytes = {0};
+    struct proposal_slot slot = {.applied = on_own_applied};
+    struct digest expected, found;
+    struct outcome outcome;
+    uint64_t revision;
+
+    command.perimeter_adopted.root = bytes_view(&fixture->perimeter->root_bytes);
+    assert_ok(command_encode(&command, &bytes));
+    assert_ok(leader->check(leader->context, bytes_view(&bytes), &slot));
+    leader->apply(leader->context, bytes_view(&bytes), &slot);
+    unpacked_command_cleanup(&slot.checked);
+    assert_null(slot.applied);
+    assert_ok(command_decode(bytes_view(&bytes), &decoded));
+    assert_int_equal(registry_apply(follower, decoded, &outcome), REFUSAL_NONE);
+    expected = registry_digest(follower);
+    leader->position(leader->context, &revision, &found);
+    assert_true(digest_equal(&found, &expected));
 }
 
 /* An entry that none can decode would halt all members. */
