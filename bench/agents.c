@@ -33,7 +33,7 @@ enum { LINE_SIZE = 1024, FLOOR_ROUND_COUNT = 20, FLOOR_ROUND_US = 10000, HASH_SI
 struct member {
     char address[64];
     pid_t pid;
-    double cpu_us; /* when the measurement began */
+    double cpu_us, loop_us; /* when the measurement began */
 };
 
 struct bench {
@@ -80,21 +80,33 @@ static double process_cpu_us(pid_t pid)
     return clock_getcpuclockid(pid, &clock) == 0 ? seconds_of(clock) * 1e6 : 0;
 }
 
-static long process_rss(pid_t pid)
+/* The first or the second number in that file of /proc; 0 when the process is not there. */
+static long process_number(pid_t pid, const char *name, unsigned index)
 {
+    long numbers[2] = {0};
     char path[64];
-    long pages = 0;
     FILE *file;
 
-    (void)snprintf(path, sizeof path, "/proc/%d/statm", (int)pid);
+    (void)snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, name);
     file = fopen(path, "r");
-    if (!file || fscanf(file, "%*s %ld", &pages) != 1) {
-        pages = 0;
+    if (!file || fscanf(file, "%ld %ld", &numbers[0], &numbers[1]) != 2) {
+        numbers[index] = 0;
     }
     if (file) {
         (void)fclose(file);
     }
-    return pages * sysconf(_SC_PAGESIZE);
+    return numbers[index];
+}
+
+/* Of its first thread, which runs the loop. */
+static double process_loop_us(pid_t pid)
+{
+    return (double)process_number(pid, "schedstat", 0) / 1e3;
+}
+
+static long process_rss(pid_t pid)
+{
+    return process_number(pid, "statm", 1) * sysconf(_SC_PAGESIZE);
 }
 
 static const struct member *leader(const struct bench *bench)
@@ -129,6 +141,7 @@ static void measure_begin(struct bench *bench, size_t first, size_t count)
     fleet_watch(bench->fleet, first, count);
     for (size_t i = 0; i < bench->member_count; i++) {
         bench->members[i].cpu_us = process_cpu_us(bench->members[i].pid);
+        bench->members[i].loop_us = process_loop_us(bench->members[i].pid);
     }
     bench->begun_s = seconds_of(CLOCK_MONOTONIC);
 }
@@ -148,11 +161,12 @@ static void measure_end(void *argument)
     qsort(counts->latencies_ms, counts->latency_count, sizeof *counts->latencies_ms,
           compare_floats);
     (void)printf(
-        "seconds=%.3f cpu_us=%.0f rss=%ld registrations=%llu renewals=%llu "
+        "seconds=%.3f cpu_us=%.0f loop_us=%.0f rss=%ld registrations=%llu renewals=%llu "
         "connections=%llu disconnections=%llu redirects=%llu refusals=%llu lost=%llu "
         "left_ms=%llu live=%zu peak=%u p50_ms=%.2f p99_ms=%.2f longest_ms=%.2f leader=%s pid=%d "
         "refusal=\"%s\" failure=\"%s\"\n",
-        seconds, process_cpu_us(member->pid) - member->cpu_us, process_rss(member->pid),
+        seconds, process_cpu_us(member->pid) - member->cpu_us,
+        process_loop_us(member->pid) - member->loop_us, process_rss(member->pid),
         (unsigned long long)counts->registrations, (unsigned long long)counts->renewals,
         (unsigned long long)counts->connections, (unsigned long long)counts->disconnections,
         (unsigned long long)counts->redirects, (unsigned long long)counts->refusals,
