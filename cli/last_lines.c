@@ -40,7 +40,7 @@ static size_t lines_clean(struct view log, char *text)
     return count;
 }
 
-struct value *last_lines(struct view log, size_t count)
+struct value *last_lines(struct view log, size_t count, const char *cause)
 {
     struct value *list = value_list();
     char *text = malloc(log.size + 1);
@@ -48,7 +48,7 @@ struct value *last_lines(struct view log, size_t count)
 
     ASSERT(text);
     for (size_t left = lines_clean(log, text); left > 0; left--, line += strlen(line) + 1) {
-        if (left <= count) {
+        if (left <= count || value_count(list) > 0 || (cause && strstr(line, cause))) {
             value_add(list, value_string(line));
         }
     }

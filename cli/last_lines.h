@@ -4,8 +4,9 @@
 
 #include "cli/value.h"
 
-/* A list of at most `count` strings: the last lines that are not blank, without control sequences,
- * and with '?' for whatever else is not printable ASCII. */
-struct value *last_lines(struct view log, size_t count);
+/* A list of strings: the last `count` lines that are not blank, without control sequences, and with
+ * '?' for whatever else is not printable ASCII. More of them where an earlier one has `cause`
+ * (unless NULL): all from that one on. */
+struct value *last_lines(struct view log, size_t count, const char *cause);
 
 #endif

@@ -15,6 +15,7 @@
 #include <string.h>
 
 enum { QUOTED_LINE_COUNT = 12, PANIC_LINE_COUNT = 40 /* its cause stands above its trace */ };
+#define LINUX_PANIC "Kernel panic - "
 
 static const struct column columns[] = {
     {"NAME", "name", 0},
@@ -183,8 +184,9 @@ static struct value *last_lines_of(const struct cli_session *session, const Tccp
     if (vm->last_words.len == 0 || owned_vm_take(session, vm, &owned, NULL) != STATUS_OK) {
         return value_list();
     }
-    return last_lines(bytes_view(&owned.last_words),
-                      vm->panicked_at_s ? PANIC_LINE_COUNT : QUOTED_LINE_COUNT);
+    return vm->panicked_at_s
+               ? last_lines(bytes_view(&owned.last_words), PANIC_LINE_COUNT, LINUX_PANIC)
+               : last_lines(bytes_view(&owned.last_words), QUOTED_LINE_COUNT, NULL);
 }
 
 static enum exit_code last_lines_print(const struct cli *cli, const struct value *lines)

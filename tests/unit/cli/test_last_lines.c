@@ -6,7 +6,7 @@
 
 static void assert_lines(const char *log, size_t count, const char *expected)
 {
-    OWN(value) struct value *lines = last_lines(view_string(log), count);
+    OWN(value) struct value *lines = last_lines(view_string(log), count, "panic");
     char *text = value_text(lines);
 
     assert_string_equal(text, expected);
@@ -24,4 +24,10 @@ TEST(the_last_lines_that_are_not_blank_are_taken)
 {
     assert_lines("one\r\ntwo\r\n  \r\n\r\nthree", 2, "two, three");
     assert_lines("", 2, "");
+}
+
+TEST(a_long_trace_does_not_cut_its_cause_off)
+{
+    assert_lines("up\n[1] panic: why\none\ntwo\nthree", 2, "[1] panic: why, one, two, three");
+    assert_lines("up\nbefore\npanic", 2, "before, panic");
 }
