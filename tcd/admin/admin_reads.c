@@ -167,6 +167,16 @@ void admin_status(struct admin_call *call)
     admin_answer(call, &response);
 }
 
+/* Any member answers, also without a majority. But a follower hears of a commit only with the next
+ * heartbeat, and who has just applied a document is not to be shown the one before. */
+static bool leader_knows_better(const struct admin_session *session)
+{
+    const struct tcd *tcd = session->tcd;
+
+    return session->caller != CALLER_LOCAL && *tcd_leader_address(tcd) && !tcd_leads(tcd) &&
+           replica_awaits_what_matters(tcd->replica);
+}
+
 void admin_perimeter_get(struct admin_call *call)
 {
     const struct in_force *in_force = machine_in_force(call->session->tcd->machine);
@@ -174,6 +184,10 @@ void admin_perimeter_get(struct admin_call *call)
     Tccp__PerimeterBundle *bundle;
     struct refusal refusal = {0};
 
+    if (leader_knows_better(call->session)) {
+        admin_fail(call, STATUS_NOT_LEADER);
+        return;
+    }
     if (!in_force) {
         refusal = refusal_make(REFUSAL_NOT_READY, "no perimeter is in force on this member yet");
         admin_refuse(call, &refusal);

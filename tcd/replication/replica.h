@@ -213,6 +213,9 @@ uint64_t replica_term(const struct replica *replica);
 /* Raft id of the leader as far as known here; 0 while nobody leads. */
 uint64_t replica_leader(const struct replica *replica);
 
+/* It has an entry that matters (replica_memory) and has not applied it: the leader may have. */
+bool replica_awaits_what_matters(const struct replica *replica);
+
 struct replica_member {
     uint64_t raft_id;
     char address[REPLICA_ADDRESS_SIZE];

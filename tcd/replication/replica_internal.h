@@ -102,6 +102,7 @@ struct replica {
     bool is_disk_low;
 
     struct promise *promises; /* entries that are not acknowledged yet, in order */
+    uint64_t mattering_index; /* no entry after it matters */
     int (*append_stored)(struct raft_io *io, struct raft_io_append *request,
                          const struct raft_entry entries[], unsigned count, raft_io_append_cb done);
 

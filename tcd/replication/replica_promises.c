@@ -108,6 +108,9 @@ static int append_promise(struct raft_io *io, struct raft_io_append *outer,
     for (unsigned i = 0; i < count && !promise->matters; i++) {
         promise->matters = entry_matters(&replica->config.memory, &entries[i]);
     }
+    if (promise->matters) {
+        replica->mattering_index = raft_last_index(&replica->raft);
+    }
     while (*last) {
         last = &(*last)->next;
     }
@@ -118,6 +121,15 @@ static int append_promise(struct raft_io *io, struct raft_io_append *outer,
         free(promise);
     }
     return error;
+}
+
+bool replica_awaits_what_matters(const struct replica *replica)
+{
+    struct replica_statistics now;
+
+    replica_statistics(replica, &now);
+    /* A new leader may have cut the log shorter. */
+    return now.applied_index < replica->mattering_index && now.applied_index < now.last_index;
 }
 
 void replica_watch_promises(struct replica *replica)

@@ -99,6 +99,7 @@ static bool all_matters(void *argument, struct view command)
 struct sight {
     const struct fixture *follower;
     uint64_t revision, applied_index;
+    bool awaits;
 };
 
 static void sight_take(void *argument, void (*done)(void *done_argument), void *done_argument)
@@ -107,6 +108,7 @@ static void sight_take(void *argument, void (*done)(void *done_argument), void *
     struct replica_statistics statistics;
 
     replica_statistics(sight->follower->replica, &statistics);
+    sight->awaits = replica_awaits_what_matters(sight->follower->replica);
     sight->revision = sight->follower->revision;
     sight->applied_index = statistics.applied_index;
     done(done_argument);
@@ -147,12 +149,17 @@ TEST(a_follower_acknowledges_an_entry_before_it_applies_the_one_before)
         /* Not each time: a heartbeat, or a slow disk, has it applied sooner. */
         postponed_count += sight.revision == leader->revision - 2;
         assert_true(follower->revision >= leader->revision - 1);
+        assert_true(sight.awaits);
         /* What it tells others is what it has applied. */
         replica_statistics(leader->replica, &statistics);
         assert_true(statistics.applied_index - sight.applied_index >=
                     leader->revision - sight.revision);
     }
     assert_true(postponed_count > 0);
+    while (follower->revision < leader->revision) {
+        (void)uv_run(&leader->loop, UV_RUN_ONCE);
+    }
+    assert_false(replica_awaits_what_matters(follower->replica));
     fixture_stop(follower);
     fixture_free(follower);
     fixture_free(leader);
