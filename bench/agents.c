@@ -13,7 +13,7 @@
  *     close FIRST COUNT                     these hosts leave
  *     floor                                 what OpenSSL needs on this machine
  *
- * cpu_us and rss are the leader's: of the member that leads when the answer is given.
+ * cpu_us, loop_us and rss are the leader's: of the member that leads when the answer is given.
  */
 #include "bench/fleet.h"
 #include "bench/trickle.h"

@@ -274,13 +274,15 @@ static enum status dial(struct client *client, const char *address,
     return connection_dial(&config, ret_connection);
 }
 
-/* The wait grows: a member nearby would else win for ever against a distant leader that it names.
+/*
+ * The wait grows: a member nearby would else win for ever against a distant leader that it names.
+ * After a failure there are no rivals: who answers first may be the stranger that was just refused.
  */
 static void rival_await(struct client *client)
 {
     const unsigned doublings = client->rivals_taken / 2;
 
-    if (client->config.rival_ms > 0 && doublings <= RIVAL_DOUBLING_MAX) {
+    if (client->config.rival_ms > 0 && client->failures == 0 && doublings <= RIVAL_DOUBLING_MAX) {
         timer_start(client->timer, (uint64_t)client->config.rival_ms << doublings);
     }
 }

@@ -45,7 +45,8 @@ struct client_config {
      * an election may end at any moment, and the pauses do not grow. */
     unsigned election_ms;
     /* For the same: when a member has not begun to answer after so long, the next is dialed beside
-     * it, and the first to answer is taken. 0: each has all of its time. */
+     * it, and the first to answer is taken; until the first failure. 0: each has all of its time.
+     */
     unsigned rival_ms;
     /* How long the next attempt, or the pause before it, may take at most, for who has to be served
      * by a certain time; UINT_MAX: as the limits and the backoff say. May be NULL. */

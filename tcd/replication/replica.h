@@ -4,8 +4,8 @@
  *
  * Group commit: what is proposed while an entry is being written goes into the next one; one entry
  * is in flight. Each entry carries its proposer's position in the state (revision, digest); a
- * member whose state is another one at that point halts. A follower applies an entry only after it
- * has acknowledged the one that it is writing.
+ * member whose state is another one at that point halts. A follower that is writing an entry puts
+ * off applying the one before (replica_machine.c).
  *
  * Everything runs on the loop's thread. Callbacks never run inside a call of this header, except
  * machine.restore inside replica_start(), and on_fatal.

@@ -289,19 +289,16 @@ TEST(a_silent_leader_is_not_waited_for_while_others_answer)
     (void)close(frozen[0]), (void)close(frozen[1]);
 }
 
-TEST(a_distant_leader_is_reached_although_a_near_member_answers_sooner)
+/* The loop of `distant` turns seldom, and an answer takes it several turns. */
+static void distant_leader_find(struct fixture *fixture, struct fixture *distant)
 {
     enum { DISTANCE_MS = 40 };
-    struct fixture *fixture = fixture_new(), *distant = fixture_new();
     const uint64_t begin_ms = time_boot_ms();
     uint64_t turn_ms = begin_ms;
 
     fixture->rival_ms = 1;
     distant->members[0].is_leader = true;
-    (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "%s",
-                   distant->members[0].address);
     client_start(fixture, 0);
-    /* Its loop turns seldom, and an answer takes it several turns. */
     while (!fixture->found) {
         assert_true(time_boot_ms() - begin_ms < 6 * WAIT_MS);
         loop_for(&fixture->loop, 1);
@@ -311,8 +308,35 @@ TEST(a_distant_leader_is_reached_although_a_near_member_answers_sooner)
         }
     }
     assert_string_equal(fixture->answered_by, distant->members[0].address);
+}
+
+TEST(a_distant_leader_is_reached_although_a_near_member_answers_sooner)
+{
+    struct fixture *fixture = fixture_new(), *distant = fixture_new();
+
+    (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "%s",
+                   distant->members[0].address);
+    distant_leader_find(fixture, distant);
     fixture_free(fixture);
     fixture_free(distant);
+}
+
+/* Its caller gives up after as many refusals as there are addresses. */
+TEST(strangers_that_answer_sooner_than_a_member_are_not_asked_again_and_again)
+{
+    struct fixture *fixture = fixture_new(), *distant = fixture_new();
+    struct tls_context *stranger = credentials_context(&client_credentials, TLS_SERVER, ALPN, NULL);
+
+    listener_set_tls(fixture->members[0].listener, stranger);
+    listener_set_tls(fixture->members[1].listener, stranger);
+    member_stop(&fixture->members[2]);
+    memcpy(fixture->members[2].address, distant->members[0].address,
+           sizeof fixture->members[2].address);
+    distant_leader_find(fixture, distant);
+    assert_true(fixture->failures < MEMBERS);
+    fixture_free(fixture);
+    fixture_free(distant);
+    tls_context_release(stranger);
 }
 
 TEST(a_rival_that_fails_ends_nothing_and_one_that_waits_ends_with_its_client)
