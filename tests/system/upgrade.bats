@@ -142,8 +142,8 @@ changes_are_made() {
     upgrade tc2
     level_is 1
     upgrade tc3
-    eventually 20 tc1 tc2 tc3 -- level_is 6
-    [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = 6 ]
+    eventually 20 tc1 tc2 tc3 -- level_is 7
+    [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = 7 ]
     run -1 perimeter_ctl cluster raise-level
     grep -q "the latest" <<<"$output"
     # What was launched before counts, too.
