@@ -100,7 +100,8 @@ host_memory()
 
     pid=$(process_pid "$1-qemu") || return 1
     for fd in /proc/"$pid"/fd/*; do
-        [[ $(readlink "$fd") == /memfd:memory-backend* ]] && LC_ALL=C grep -azoE -- "$2" "$fd" | tr '\0' '\n'
+        [[ $(readlink "$fd") == /memfd:memory-backend* ]] || continue
+        LC_ALL=C grep -azoE -- "$2" "$fd" | tr '\0' '\n'
     done
     return 0
 }

@@ -106,10 +106,10 @@ host_root()
 {
     local root=$1 files program module tcti
     local -A from=(
-        [/usr/sbin/nodeagent]=nodeagent/nodeagent
-        [/usr/sbin/tccp-launcher]=nodeagent/launcher/tccp-launcher
-        [/usr/sbin/tccp-disk]=nodeagent/launcher/tccp-disk
-        [/usr/sbin/tccp-monitor]=nodeagent/launcher/tccp-monitor
+        ["/usr/sbin/nodeagent"]=nodeagent/nodeagent
+        ["/usr/sbin/tccp-launcher"]=nodeagent/launcher/tccp-launcher
+        ["/usr/sbin/tccp-disk"]=nodeagent/launcher/tccp-disk
+        ["/usr/sbin/tccp-monitor"]=nodeagent/launcher/tccp-monitor
     )
 
     files=$(host_files) || return 1

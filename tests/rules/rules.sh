@@ -523,6 +523,17 @@ rule_manifest_page_names_every_key()
     done <<<"$keys"
 }
 
+# The scripts that assert by `set -e`. Those of the rules print what they find instead.
+rule_no_assertion_is_ignored()
+{
+    local file
+
+    texts | grep -E '^tests/(.*\.(bats|bash|sh)|system/[a-z_]+)$' | grep -v '^tests/rules/' |
+        while read -r file; do
+            shfmt --to-json --filename "$file" <"$top/$file"
+        done 2>&3 | jq -nr -f "${BASH_SOURCE[0]%/*}/ignored_assertions.jq" 2>&3
+} 3>&1
+
 rule_scripts_pass_shellcheck()
 {
     local file

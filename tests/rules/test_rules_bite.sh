@@ -27,6 +27,7 @@ fresh_tree()
     printf 'x' >"$top/fuzz/corpus/fuzz_good/one"
     printf 'list-tests:\n\t@echo tests/test_listed.sh\n' >"$built/Makefile"
     printf '#!/bin/sh\nexit 0\n' >"$top/tests/test_listed.sh"
+    put tests/good.bash 'both() {\n    [ -e c ] && return\n    [ -e a ] || return\n    [ -e b ] && ! [ -e d ]\n}\n'
     put docs/full.md "$(printf '─%.0s' {1..120})\n"
     put lib/perimeter/manifest_keys.c 'static const struct key keys[] = {\n    {SECTION_NODE, "ek", 0},\n};\n'
     put docs/man/manifest.5 '.Ss node NAME\n.It Cm ek\n'
@@ -210,5 +211,19 @@ put tests/test_forgotten.c 'int x;\n'
 bites every_test_runs a_test_that_nobody_runs_is_found 'tests/test_forgotten: in no TESTS'
 put bad.sh '#!/bin/sh\nfor i in $(ls *.txt); do [ $i == x ]; done\nread unused <x\n'
 bites scripts_pass_shellcheck scripts_are_checked 'bad.sh:'
+
+put tests/bad.bats '@test "x" {\n    [ -e a ] && [ -e b ]\n    true\n}\n'
+bites no_assertion_is_ignored the_first_of_two_assertions_counts 'tests/bad.bats:2: a failure before &&'
+put tests/bad.bats '@test "x" {\n    n=$(count) &&\n        [ "$n" = 1 ]\n    true\n}\n'
+bites no_assertion_is_ignored an_assignment_before_an_assertion_counts 'tests/bad.bats:2: a failure before &&'
+put tests/bad.bats '@test "x" {\n    if true; then\n        false || ! true\n    fi\n    true\n}\n'
+bites no_assertion_is_ignored a_negation_counts_only_at_the_end 'tests/bad.bats:3: the result of'
+put tests/bad.bash 'all() {\n    for i in 1 2; do\n        ! test -e $i\n    done\n}\n'
+bites no_assertion_is_ignored every_round_of_a_loop_in_a_helper_counts 'tests/bad.bash:3: the result of'
+put tests/bad.bash 'both() {\n    [ -e a ]\n    [ -e b ]\n}\n'
+put tests/bad.bats 'ready() { both; }\n@test "x" {\n    eventually 5 n1 -- ready\n}\n'
+bites no_assertion_is_ignored every_test_in_a_condition_counts 'tests/bad.bash:2: both is called as a condition'
+put tests/bad.bats '@test "x" {\n    if\n}\n'
+bites no_assertion_is_ignored a_script_that_cannot_be_parsed_is_reported 'tests/bad.bats:[0-9]'
 
 printf '1..%d\n' $count

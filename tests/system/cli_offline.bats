@@ -138,7 +138,7 @@ perimeter_signed() {
     t help --man
     expect 0
     printf '%s\n' "$output" >page.1
-    [ -z "$(man --warnings -l page.1 2>&1 >/dev/null)" ] || ! command -v man
+    [ -z "$(man --warnings -l page.1 2>&1 >/dev/null)" ] || [ -z "$(command -v man)" ]
     t completion bash
     printf '%s\n' "$output" | bash -n
     contains "$output" "perimeter"

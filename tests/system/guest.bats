@@ -121,7 +121,8 @@ refused() {
 @test "a VM whose bridge is not there does not start, and says why" {
     run -1 customer vm launch image --name unplugged --network unplugged --wait
     [[ $output == *"card"*"unplugged"* ]]
-    qemu_count n1 0 && qemu_count n2 0
+    qemu_count n1 0
+    qemu_count n2 0
     run -1 customer vm ssh unplugged
     [[ $output == *"unplugged is lost"* ]]
     customer vm delete unplugged --yes

@@ -116,7 +116,8 @@ children() {
         [ "$(grep -c '"\?vm-runs' "$run/n1.log")" -ge 2 ]
     }
     eventually 20 tc1 n1 -- granted
-    [[ $(children nodeagent) == [0-9]* ]] && refute pid_alive "$agent"
+    [[ $(children nodeagent) == [0-9]* ]]
+    refute pid_alive "$agent"
     [ "$(children qemu-system-x86)" = "$qemu" ]
     eventually 20 tc1 n1 -- counts_above n1 "$counted"
 }

@@ -54,7 +54,8 @@ applies() {
     [ "$(perimeter_json .appraised_by node get n2)" = current ]
     [ "$(perimeter_json .policy node get n2)" = any ]
     left=$(perimeter_json .lease_left node get n2)
-    [ "$left" -ge 1 ] && [ "$left" -le 5 ]
+    [ "$left" -ge 1 ]
+    [ "$left" -le 5 ]
     eventually 20 n2 tc1 -- node_renewed_after n2 1
     [ "$(perimeter_json '[.[] | select(.name == "n2")][0].verdict' node list)" = good ]
 }
