@@ -343,11 +343,8 @@ const struct node *registry_node_by_registration(const struct registry *registry
     return node_find_registration(registry, registration);
 }
 
-enum refusal_code registry_node_admits(const struct registry *registry, const struct node *node)
+enum refusal_code node_check_trust(const struct registry *registry, const struct node *node)
 {
-    if (registry->perimeter.expired) {
-        return REFUSAL_MANIFEST_EXPIRED;
-    }
     if (!node->in_manifest) {
         return REFUSAL_EK_NOT_IN_MANIFEST;
     }
@@ -367,6 +364,12 @@ enum refusal_code registry_node_admits(const struct registry *registry, const st
         return REFUSAL_STALE_VERSION;
     }
     return REFUSAL_NONE;
+}
+
+enum refusal_code registry_node_admits(const struct registry *registry, const struct node *node)
+{
+    return registry->perimeter.expired ? REFUSAL_MANIFEST_EXPIRED
+                                       : node_check_trust(registry, node);
 }
 
 bool registry_was_seen(const struct registry *registry, const struct digest *digest)

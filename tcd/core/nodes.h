@@ -31,6 +31,8 @@ struct node *node_find(const struct registry *registry, uint64_t id);
 struct node *node_find_registration(const struct registry *registry, uint64_t registration);
 void node_insert(struct registry *registry, struct node *node);
 void node_free(struct node *node);
+/* Every check of registry_node_admits() except whether the manifest has expired. */
+enum refusal_code node_check_trust(const struct registry *registry, const struct node *node);
 /* Back to NODE_GOOD. */
 void node_release(const struct registry *registry, struct node *node);
 
