@@ -72,3 +72,15 @@ may_become_root()
     [ ! -t 0 ] || ask=()
     [ "$(id -u)" != 0 ] && command -v sudo >/dev/null && sudo "${ask[@]}" -- true 2>/dev/null
 }
+
+# git in the source tree, which may be another user's: tests run as root.
+build_git()
+{
+    git -c "safe.directory=$top" -C "$top" "$@"
+}
+
+# Whether the source tree's own history has this commit. A tarball and a shallow clone lack it.
+build_has_commit()
+{
+    [ -e "$top/.git" ] && build_git cat-file -e "$1^{commit}" 2>/dev/null
+}
