@@ -1,6 +1,7 @@
 #include "tcd/api_server.h"
 
 #include "lib/base/log.h"
+#include "lib/net/listener_group.h"
 #include "tcd/admin/admin_server.h"
 #include "tcd/nodes/node_server.h"
 
@@ -17,7 +18,8 @@ enum {
 
 struct api_server {
     struct tcd *tcd;
-    struct listener *local, *api;
+    struct listener *local;
+    struct listener_group api;
     struct shares users; /* connections by key */
     unsigned listeners_open;
     void (*on_closed)(void *argument);
@@ -99,29 +101,29 @@ enum status api_server_new(struct tcd *tcd, struct api_server **ret_server,
     return STATUS_OK;
 }
 
+enum status api_server_listen_on(struct api_server *server, const char *address, char *ret_error)
+{
+    const struct listener_config config = {
+        .loop = server->tcd->loop,
+        .address = address,
+        .tls = server->tcd->credentials->api,
+        .connection_max = API_CONNECTION_MAX,
+        .limits = {.queue_max = API_QUEUE_MAX},
+        .callbacks = callbacks,
+        .argument = server,
+    };
+
+    return listener_group_add(&server->api, &config, ret_error);
+}
+
 enum status api_server_listen(struct api_server *server, struct refusal *ret_refusal)
 {
-    struct tcd *tcd = server->tcd;
     char error[LISTENER_ERROR_SIZE] = "";
 
-    if (server->api) {
-        listener_set_tls(server->api, tcd->credentials->api);
-        return STATUS_OK;
-    }
-    if (listener_open(
-            &(struct listener_config){
-                .loop = tcd->loop,
-                .address = tcd->config.listen,
-                .tls = tcd->credentials->api,
-                .connection_max = API_CONNECTION_MAX,
-                .limits = {.queue_max = API_QUEUE_MAX},
-                .callbacks = callbacks,
-                .argument = server,
-            },
-            &server->api, error) != STATUS_OK) {
-        return refuse(ret_refusal, REFUSAL_NOT_READY, "%s", error);
-    }
-    return STATUS_OK;
+    listener_group_set_tls(&server->api, server->tcd->credentials->api);
+    return api_server_listen_on(server, server->tcd->config.listen, error) == STATUS_OK
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_NOT_READY, "%s", error);
 }
 
 static void on_listener_closed(void *argument)
@@ -139,9 +141,9 @@ void api_server_close(struct api_server *server, void (*on_closed)(void *argumen
 {
     server->on_closed = on_closed;
     server->argument = argument;
-    server->listeners_open = server->api ? 2 : 1;
-    if (server->api) {
-        listener_close(server->api, on_listener_closed, server);
+    server->listeners_open = server->api.count > 0 ? 2 : 1;
+    if (server->api.count > 0) {
+        listener_group_close(&server->api, on_listener_closed, server);
     }
     listener_close(server->local, on_listener_closed, server);
 }

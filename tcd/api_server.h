@@ -24,6 +24,9 @@ WARN_UNUSED enum status api_server_new(struct tcd *tcd, struct api_server **ret_
 /* Opens the API port, with tcd->credentials; called again it only takes the new credentials over.
  */
 WARN_UNUSED enum status api_server_listen(struct api_server *server, struct refusal *ret_refusal);
+/* After api_server_listen(): also listens on this address. As listener_group_add(). */
+WARN_UNUSED enum status api_server_listen_on(struct api_server *server, const char *address,
+                                             char *ret_error);
 /* Closes ports and connections, then calls on_closed and frees itself. */
 void api_server_close(struct api_server *server, void (*on_closed)(void *argument), void *argument);
 

@@ -51,10 +51,12 @@ tcd_libtcd_a_SOURCES = \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
 	%D%/keys/quoter.c %D%/keys/quoter.h \
+	%D%/members/addresses.c %D%/members/addresses.h \
 	%D%/members/conditions.c %D%/members/conditions.h \
 	%D%/members/leadership.c %D%/members/leadership.h \
 	%D%/members/levels.c %D%/members/levels.h \
 	%D%/members/membership.c %D%/members/membership.h \
+	%D%/members/membership_plan.c %D%/members/membership_plan.h \
 	%D%/members/peers.c %D%/members/peers.h \
 	%D%/nodes/boot_record.c %D%/nodes/boot_record.h \
 	%D%/nodes/evidence_budget.c %D%/nodes/evidence_budget.h \
@@ -98,6 +100,7 @@ tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 noinst_LIBRARIES += tcd/libreplica.a
 tcd_libreplica_a_SOURCES = \
 	%D%/members/ek_ends.c %D%/members/ek_ends.h \
+	%D%/replication/address_book.c %D%/replication/address_book.h \
 	%D%/replication/entry.c %D%/replication/entry.h \
 	%D%/replication/raft_format.c %D%/replication/raft_format.h \
 	%D%/replication/raft_wrap.c %D%/replication/raft_wrap.h \

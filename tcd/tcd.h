@@ -13,6 +13,7 @@
 #include "tcd/keys/authority.h"
 #include "tcd/keys/credentials.h"
 #include "tcd/keys/quoter.h"
+#include "tcd/members/addresses.h"
 #include "tcd/members/conditions.h"
 #include "tcd/state/machine.h"
 
@@ -69,6 +70,7 @@ struct tcd {
     uint64_t ek_not_after_s;   /* ek_ends_own_s() by the manifest in force */
 
     char address[MANIFEST_ADDRESS_LENGTH_MAX + 1]; /* the manifest's, where none is configured */
+    struct addresses addresses;
     struct api_server *api_server;
     struct node_server *node_server;
     struct leases *leases;

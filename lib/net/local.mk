@@ -10,6 +10,7 @@ lib_net_libnet_a_SOURCES = \
 	%D%/dial.c \
 	%D%/frame.c %D%/frame.h \
 	%D%/listener.c \
+	%D%/listener_group.c %D%/listener_group.h \
 	%D%/timer.c %D%/timer.h \
 	%D%/tls.c %D%/tls.h \
 	%D%/tls_buffer.c \

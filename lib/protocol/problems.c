@@ -46,7 +46,8 @@ struct quorum quorum_of(const Tccp__MembersReply *members)
 
         if (strcmp(member->role, "voter") == 0) {
             quorum.voters++;
-            quorum.answering += strcmp(member->contact, "silent") != 0;
+            quorum.answering +=
+                strcmp(member->contact, "silent") != 0 && strcmp(member->contact, "behind") != 0;
         }
     }
     majority = quorum.voters / 2 + 1;
@@ -77,6 +78,17 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
     uint64_t off_s = member->clock_ahead_s < 0 ? 0 - ahead_s : ahead_s;
     char duration[32], end[TIME_TEXT_SIZE];
 
+    if (strcmp(member->contact, "behind") == 0) {
+        tell(finder, "member-behind", member->name,
+             "check its disk, and that the leader can reach its `raft_address`",
+             "member %s answers but does not replicate, so it does not count", member->name);
+    }
+    if (member->address_unbound) {
+        tell(finder, "member-address-unbound", member->name,
+             "give the machine that address before tcd restarts; `journalctl -u tcd` there has the "
+             "error",
+             "member %s cannot listen on its address in the manifest", member->name);
+    }
     if (member->disk_low) {
         tell(finder, "disk-low", member->name,
              "make room where its state folder is; `df -h /var/lib/tccp`",
@@ -109,7 +121,11 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
     for (size_t i = 0; i < members->n_members; i++) {
         const Tccp__MemberStatus *member = members->members[i];
 
-        if (strcmp(member->contact, "silent") == 0) {
+        if (member->leaving) {
+            tell(finder, "member-leaving", member->name,
+                 "keep it running: it is removed as soon as a majority of the others replicates",
+                 "member %s is no longer in the manifest, but still votes", member->name);
+        } else if (strcmp(member->contact, "silent") == 0) {
             time_said_print(member->silent_since_s, since);
             tell(finder, "member-silent", member->name,
                  "there `systemctl status tcd`; where its disk is lost it joins again by itself",

@@ -29,8 +29,8 @@ struct problem {
 void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *members,
                    void (*found)(void *argument, const struct problem *problem), void *argument);
 
-/* How many voters there are and how many of them are not known to be silent; how many may fail now
- * before nothing is decided any more. */
+/* How many voters there are and how many of them are not known to be silent or behind; how many
+ * may fail now before nothing is decided any more. */
 struct quorum {
     unsigned voters, answering, tolerance;
 };

@@ -20,6 +20,8 @@ static const char *contact_text(enum contact contact)
     switch (contact) {
     case CONTACT_ANSWERS:
         return "answers";
+    case CONTACT_BEHIND:
+        return "behind";
     case CONTACT_SILENT:
         return "silent";
     case CONTACT_UNKNOWN:
@@ -43,6 +45,7 @@ static void fill_condition(const struct condition *condition, uint64_t now_ms,
         item->reported = true;
         item->level = report->command_level;
         item->level_held = report->is_level_held;
+        item->address_unbound = report->is_address_unbound;
         item->version = protobuf_string(report->version);
         item->disk_free = report->disk_free;
         item->disk_low = report->is_disk_low;
@@ -52,6 +55,32 @@ static void fill_condition(const struct condition *condition, uint64_t now_ms,
         item->clock_ahead_s = condition->clock_ahead_s;
         item->clock_wrong = condition->clock_is_wrong;
     }
+}
+
+/* Voters that the manifest has dropped count towards the majority until they are removed. Returns
+ * how many there are. */
+static size_t fill_leaving(const struct registry *registry, const struct conditions *conditions,
+                           uint64_t leader, uint64_t now_ms, Tccp__MemberStatus *items)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < conditions->count; i++) {
+        const struct condition *condition = &conditions->members[i];
+        const struct member *member = registry_member(registry, condition->raft_id);
+
+        if (member && condition->is_voter && !registry_member_is_listed(registry, member)) {
+            Tccp__MemberStatus *item = &items[count++];
+
+            tccp__member_status__init(item);
+            item->name = protobuf_string(member->name.text);
+            item->ak_name = protobuf_data(tpm_name_view(&member->ak_name));
+            item->raft_id = member->raft_id;
+            item->leader = member->raft_id == leader;
+            item->leaving = true;
+            fill_condition(condition, now_ms, item);
+        }
+    }
+    return count;
 }
 
 bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
@@ -64,7 +93,7 @@ bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
     size_t count = entry_count(registry), cursor = 0;
     Tccp__MemberStatus *items;
 
-    if (!admin_list_make(call, count, sizeof *items, ret_list)) {
+    if (!admin_list_make(call, count + REPLICA_MEMBER_MAX, sizeof *items, ret_list)) {
         return false;
     }
     if (tcd->replica) {
@@ -74,9 +103,12 @@ bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
     for (size_t i = 0; i < count; i++) {
         const struct member_entry *entry = registry_member_entry_next(registry, &cursor);
         const struct member *member = registry_member_by_name(registry, entry->name.text);
-        const struct condition *condition =
-            member ? conditions_find(&conditions, member->raft_id) : NULL;
+        const struct condition *condition;
 
+        if (member && !registry_member_is_listed(registry, member)) {
+            member = NULL; /* It is the one that this entry replaces. */
+        }
+        condition = member ? conditions_find(&conditions, member->raft_id) : NULL;
         tccp__member_status__init(&items[i]);
         items[i].name = protobuf_string(entry->name.text);
         items[i].address = protobuf_string(entry->address);
@@ -90,7 +122,7 @@ bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
                 ek_ends_need_decision(tcd, &entry->ek_name, items[i].ek_not_after_s);
         }
     }
-    reply->n_members = count;
+    reply->n_members = count + fill_leaving(registry, &conditions, leader, now_ms, items + count);
     reply->members = (Tccp__MemberStatus **)ret_list->pointers;
     reply->clocks_differ = conditions.clocks_differ;
     return true;

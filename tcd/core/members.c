@@ -159,5 +159,6 @@ bool registry_member_is_listed(const struct registry *registry, const struct mem
 {
     const struct member_entry *entry = entry_by_ek(registry, tpm_name_view(&member->ek_name));
 
-    return entry && view_equal(tpm_name_view(&entry->ak_name), tpm_name_view(&member->ak_name));
+    return entry && same_name(&entry->ak_name, &member->ak_name) &&
+           strcmp(entry->name.text, member->name.text) == 0;
 }

@@ -104,7 +104,7 @@ const struct member_entry *registry_member_entry(const struct registry *registry
 const struct member *registry_member_next(const struct registry *registry, size_t *cursor);
 const struct member *registry_member(const struct registry *registry, uint64_t raft_id);
 const struct member *registry_member_by_name(const struct registry *registry, const char *name);
-/* A member that joined and that the manifest still names, by EK and AK. */
+/* A member that joined and that the manifest still names, with the same EK and AK. */
 bool registry_member_is_listed(const struct registry *registry, const struct member *member);
 
 const struct node *registry_node_next(const struct registry *registry, size_t *cursor);

@@ -11,6 +11,7 @@ const char *hindrance_text(enum hindrance hindrance)
         [HINDRANCE_CLOCK] = "the clock is wrong",
         [HINDRANCE_DISK] = "the disk is full",
         [HINDRANCE_PHASE] = "it does not take part, or is about to leave",
+        [HINDRANCE_BEHIND] = "it does not replicate",
         [HINDRANCE_SILENT] = "it does not answer",
     };
 
@@ -110,6 +111,9 @@ static enum hindrance hindrance_of(const struct condition *condition)
     if (condition->contact == CONTACT_SILENT) {
         return HINDRANCE_SILENT;
     }
+    if (condition->contact == CONTACT_BEHIND) {
+        return HINDRANCE_BEHIND;
+    }
     if (!report) {
         return HINDRANCE_UNKNOWN;
     }
@@ -136,6 +140,9 @@ struct conditions conditions_make(const struct conditions_source *source)
         condition->is_self = condition->raft_id == source->own->raft_id;
         condition->is_voter = source->members[i].role == REPLICA_VOTER;
         listen_to(source, condition);
+        if (condition->contact == CONTACT_ANSWERS && source->members[i].is_behind) {
+            condition->contact = CONTACT_BEHIND;
+        }
         conditions.voters += condition->is_voter;
     }
     clocks_compare(source, &conditions);

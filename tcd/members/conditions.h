@@ -25,6 +25,7 @@ enum hindrance {
     HINDRANCE_CLOCK,   /* people and nodes refuse it, and it them */
     HINDRANCE_DISK,    /* it decides nothing */
     HINDRANCE_PHASE,   /* it does not take part, or is about to end or to be removed */
+    HINDRANCE_BEHIND,  /* it answers, but does not replicate */
     HINDRANCE_SILENT,
     HINDRANCE_COUNT
 };
@@ -34,6 +35,7 @@ const char *hindrance_text(enum hindrance hindrance);
 enum contact {
     CONTACT_UNKNOWN, /* this member has no reason to talk to that one */
     CONTACT_ANSWERS,
+    CONTACT_BEHIND, /* it is heard, but does not confirm the log; only the leader knows that */
     CONTACT_SILENT,
 };
 

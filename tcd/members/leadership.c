@@ -3,8 +3,8 @@
 #include "lib/base/log.h"
 #include "lib/net/timer.h"
 #include "tcd/core/level.h"
-#include "tcd/core/pending.h"
 #include "tcd/members/levels.h"
+#include "tcd/members/membership_plan.h"
 
 #include <config.h>
 
@@ -19,20 +19,6 @@ static const unsigned patience_ms[HINDRANCE_COUNT] = {
 
 /* --- what members say --- */
 
-/* Who is about to be removed hands over like one that is in trouble, and gets nothing back. */
-static bool is_leaving(const struct tcd *tcd)
-{
-    const struct member *member;
-    size_t cursor = 0;
-
-    while ((member = pending_member_removal(tcd_registry(tcd), &cursor))) {
-        if (member->raft_id == tcd->raft_id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static struct peer_report own_report(const struct tcd *tcd)
 {
     struct replica_statistics statistics;
@@ -43,6 +29,7 @@ static struct peer_report own_report(const struct tcd *tcd)
         .is_tpm_well = host_is_well(tcd->host),
         .ek_not_after_s = tcd->ek_not_after_s,
         .is_level_held = levels_is_held(tcd),
+        .is_address_unbound = tcd->addresses.is_unbound,
     };
 
     replica_statistics(tcd->replica, &statistics);
@@ -51,8 +38,9 @@ static struct peer_report own_report(const struct tcd *tcd)
     report.term = statistics.term;
     report.disk_free = statistics.disk_free;
     report.is_disk_low = statistics.is_disk_low;
+    /* A member that is about to be removed hands over like one that is in trouble. */
     report.can_lead = !report.is_disk_low && report.is_tpm_well && tcd->phase == PHASE_RUNNING &&
-                      !is_leaving(tcd);
+                      !membership_is_leaving(tcd_registry(tcd), tcd->raft_id);
     (void)snprintf(report.phase, sizeof report.phase, "%s", tcd_phase_name(tcd->phase));
     (void)snprintf(report.version, sizeof report.version, "%s", PACKAGE_VERSION);
     return report;

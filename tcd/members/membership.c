@@ -1,15 +1,19 @@
 #include "tcd/members/membership.h"
 
 #include "lib/base/log.h"
-#include "tcd/core/pending.h"
+#include "tcd/members/membership_plan.h"
 #include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+/* Heartbeats are far more frequent. A member that died longer ago than this does not count. */
+enum { CONFIRMED_WITHIN_MS = 250 };
+
 struct membership {
     struct tcd *tcd;
     bool busy; /* one change at a time */
+    uint64_t last_promoted;
 };
 
 enum status membership_new(struct tcd *tcd, struct membership **ret_membership)
@@ -104,17 +108,6 @@ static bool found(struct membership *membership)
 
 /* --- the raft configuration --- */
 
-static const struct replica_member *find(const struct replica_member *members, size_t count,
-                                         uint64_t raft_id)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (members[i].raft_id == raft_id) {
-            return &members[i];
-        }
-    }
-    return NULL;
-}
-
 static void start_change(struct membership *membership, enum status status)
 {
     membership->busy = status == STATUS_OK;
@@ -123,75 +116,40 @@ static void start_change(struct membership *membership, enum status status)
     }
 }
 
-/* The next member that joined and is not a voter yet. */
-static bool admit(struct membership *membership, const struct replica_member *members, size_t count)
+static void carry_out(struct membership *membership, struct membership_step step)
 {
-    struct tcd *tcd = membership->tcd;
-    const struct registry *registry = tcd_registry(tcd);
-    const struct member *member;
-    size_t cursor = 0;
+    struct replica *replica = membership->tcd->replica;
 
-    while ((member = registry_member_next(registry, &cursor))) {
-        const struct replica_member *known = find(members, count, member->raft_id);
-        const struct member_entry *entry = registry_member_entry(registry, member->name.text);
-
-        if (!entry || !registry_member_is_listed(registry, member)) {
-            continue;
-        }
-        if (!known) {
-            start_change(membership, replica_add(tcd->replica, member->raft_id, entry->raft_address,
-                                                 changed, membership));
-            return true;
-        }
-        if (known->role != REPLICA_VOTER) {
-            start_change(membership, replica_assign(tcd->replica, member->raft_id, REPLICA_VOTER,
-                                                    changed, membership));
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A member that the manifest does not name any more, or that joined again under another id. True
- * when there was something to do. This one is somebody else's task: it hands over by itself
- * (tcd/members/leadership.c). */
-static bool dismiss(struct membership *membership, const struct replica_member *members,
-                    size_t count)
-{
-    struct tcd *tcd = membership->tcd;
-    size_t cursor = 0;
-    const struct member *member;
-    struct command command = {.kind = COMMAND_MEMBER_REMOVED};
-    bool is_leaving = false;
-
-    while ((member = pending_member_removal(tcd_registry(tcd), &cursor)) &&
-           member->raft_id == tcd->raft_id) {
-        is_leaving = true;
-    }
-    if (!member) {
-        return is_leaving;
-    }
-    if (find(members, count, member->raft_id)) {
+    switch (step.action) {
+    case MEMBERSHIP_WAIT:
+        break;
+    case MEMBERSHIP_ADD:
         start_change(membership,
-                     replica_remove(tcd->replica, member->raft_id, changed, membership));
-    } else {
-        command.member_removed.raft_id = member->raft_id;
-        submit(membership, &command);
+                     replica_add(replica, step.raft_id, step.address, changed, membership));
+        break;
+    case MEMBERSHIP_PROMOTE:
+        membership->last_promoted = step.raft_id;
+        start_change(membership,
+                     replica_assign(replica, step.raft_id, REPLICA_VOTER, changed, membership));
+        break;
+    case MEMBERSHIP_REMOVE:
+        start_change(membership, replica_remove(replica, step.raft_id, changed, membership));
+        break;
+    case MEMBERSHIP_FORGET:
+        submit(membership, &(struct command){.kind = COMMAND_MEMBER_REMOVED,
+                                             .member_removed.raft_id = step.raft_id});
+        break;
     }
-    return true;
 }
 
 void membership_tick(struct membership *membership)
 {
-    struct replica_member members[REPLICA_MEMBER_MAX];
-    size_t count;
+    const struct tcd *tcd = membership->tcd;
+    struct roster roster = {.since_ms = time_boot_ms() - CONFIRMED_WITHIN_MS};
 
     if (membership->busy || found(membership)) {
         return;
     }
-    count = replica_members(membership->tcd->replica, members);
-    /* Who joined again comes back at the address of its former self, which has to go first. */
-    if (!dismiss(membership, members, count)) {
-        (void)admit(membership, members, count);
-    }
+    roster.count = replica_members(tcd->replica, roster.members);
+    carry_out(membership, membership_plan(tcd_registry(tcd), &roster, membership->last_promoted));
 }

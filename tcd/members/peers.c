@@ -27,6 +27,7 @@ enum status peer_report_pack(const struct peer_report *report, struct bytes *ret
     message.tpm_well = report->is_tpm_well;
     message.can_lead = report->can_lead;
     message.level_held = report->is_level_held;
+    message.address_unbound = report->is_address_unbound;
     message.phase = protobuf_string(report->phase);
     message.version = protobuf_string(report->version);
     return protobuf_pack(&message.base, PEER_REPORT_SIZE_MAX, ret_bytes);
@@ -64,6 +65,7 @@ static bool take(const Tccp__MemberReport *message, struct peer_report *ret_repo
         .is_tpm_well = message->tpm_well,
         .can_lead = message->can_lead,
         .is_level_held = message->level_held,
+        .is_address_unbound = message->address_unbound,
     };
     return message->raft_id != 0 && message->command_level >= 1 &&
            message->command_level <= COMMAND_LEVEL_MAX && message->wall_s <= INT64_MAX &&

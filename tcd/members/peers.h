@@ -30,8 +30,9 @@ struct peer_report {
     uint64_t disk_free;      /* bytes */
     uint64_t ek_not_after_s; /* tcd/members/ek_ends.h; 0: not known */
     bool is_disk_low, is_tpm_well;
-    bool is_level_held; /* it was asked to hold the command level (tcd/members/levels.h) */
-    bool can_lead;      /* as far as it knows itself */
+    bool is_level_held;      /* it was asked to hold the command level (tcd/members/levels.h) */
+    bool is_address_unbound; /* it cannot listen where the manifest says (addresses.h) */
+    bool can_lead;           /* as far as it knows itself */
     char phase[PEER_TEXT_SIZE], version[PEER_TEXT_SIZE]; /* printable ASCII */
 };
 

@@ -1,7 +1,8 @@
 #include "tcd/replication/raft_transport.h"
 
 #include "lib/base/log.h"
-#include "lib/net/connection.h"
+#include "lib/net/listener_group.h"
+#include "tcd/replication/address_book.h"
 
 #include <limits.h>
 #include <raft.h>
@@ -31,9 +32,10 @@ enum {
 struct link {
     struct raft_transport *transport;
     struct link *next, *previous;
-    struct connection *connection;  /* NULL: gone */
-    struct raft_uv_connect *dialed; /* libraft waits for this connection */
-    uint64_t raft_id;               /* of the other member; 0: not known yet */
+    struct connection *connection;      /* NULL: gone */
+    struct raft_uv_connect *dialed;     /* libraft waits for this connection */
+    uint64_t raft_id;                   /* of the other member; 0: not known yet */
+    char address[REPLICA_ADDRESS_SIZE]; /* that was dialed */
     uv_pipe_t pipe;
     bool has_pipe, pipe_is_closing, is_paused, is_server;
 };
@@ -44,13 +46,15 @@ struct raft_transport {
     struct tls_context *server_tls, *client_tls;
     replica_identify identify;
     void *identify_argument;
-    bool (*is_member)(void *argument, uint64_t raft_id);
+    size_t (*members)(void *argument, struct replica_member ret_members[REPLICA_MEMBER_MAX]);
     void (*on_connected)(void *argument, uint64_t raft_id);
     void *argument;
     struct replica_talk talk;
     char *listen_address;
-    const char *address; /* announced; libraft's, which outlives us */
-    struct listener *listener;
+    uint64_t raft_id;
+    char address[REPLICA_ADDRESS_SIZE]; /* announced */
+    struct address_book book;
+    struct listener_group listeners;
     struct link *links;
     raft_uv_accept_cb on_accept;
     raft_uv_transport_close_cb on_close;
@@ -65,7 +69,7 @@ static void maybe_closed(struct raft_transport *transport)
 {
     raft_uv_transport_close_cb on_close = transport->on_close;
 
-    if (transport->is_closing && !transport->links && !transport->listener && on_close) {
+    if (transport->is_closing && !transport->links && transport->listeners.count == 0 && on_close) {
         transport->on_close = NULL;
         on_close(&transport->interface);
     }
@@ -303,6 +307,7 @@ static void hello_take(struct link *link, struct view hello)
         link_drop(link, STATUS_MALFORMED, "malformed greeting");
         return;
     }
+    address_book_note_announced(&link->transport->book, link->raft_id, address);
     stream = pair_make(link);
     if (!stream) {
         link_drop(link, STATUS_IO, "no socket pair");
@@ -418,8 +423,12 @@ static void on_dialed(struct connection *connection, void *argument,
     struct link *link = argument;
     uint64_t raft_id = 0;
     uv_stream_t *stream;
+    const bool is_member = identify(link->transport, peer, &raft_id) == STATUS_OK;
 
-    if (identify(link->transport, peer, &raft_id) != STATUS_OK || raft_id != link->raft_id) {
+    if (is_member) {
+        address_book_note_reached(&link->transport->book, raft_id, link->address);
+    }
+    if (!is_member || raft_id != link->raft_id) {
         link_drop(link, STATUS_REFUSED, "another member answers at this address");
         return;
     }
@@ -446,31 +455,42 @@ static const struct connection_limits link_limits = {
 };
 
 /* Members ask who is not in their configuration yet or any more, and get an answer. */
-static bool is_to_be_dialed(const struct raft_transport *transport, uint64_t raft_id)
+static bool is_to_be_dialed(const struct raft_transport *transport, uint64_t raft_id,
+                            const struct replica_member *members, size_t count)
 {
     for (const struct link *link = transport->links; link; link = link->next) {
         if (link->is_server && link->connection && link->raft_id == raft_id) {
             return true;
         }
     }
-    return transport->is_member(transport->argument, raft_id);
+    for (size_t i = 0; i < count; i++) {
+        if (members[i].raft_id == raft_id) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int transport_connect(struct raft_uv_transport *interface, struct raft_uv_connect *request,
                              raft_id id, const char *address, raft_uv_connect_cb on_connect)
 {
     struct raft_transport *transport = interface->impl;
+    struct replica_member members[REPLICA_MEMBER_MAX];
+    const size_t count = transport->members(transport->argument, members);
     struct link *link;
     struct dial_config config = {
         .loop = transport->loop,
-        .address = address,
         .tls = transport->client_tls,
         .limits = link_limits,
         .callbacks = {on_dialed, on_frame, on_drain, on_connection_closed},
     };
     struct connection *connection;
 
-    if (!is_to_be_dialed(transport, id)) {
+    (void)address;
+    if (is_to_be_dialed(transport, id, members, count)) {
+        config.address = address_book_next(&transport->book, id, members, count);
+    }
+    if (!config.address) {
         on_connect(request, NULL, RAFT_NOCONNECTION); /* It asks again, and again costs nothing. */
         return 0;
     }
@@ -480,6 +500,7 @@ static int transport_connect(struct raft_uv_transport *interface, struct raft_uv
     }
     config.argument = link;
     link->raft_id = id;
+    (void)snprintf(link->address, sizeof link->address, "%s", config.address);
     if (connection_dial(&config, &connection) != STATUS_OK) {
         link_maybe_free(link);
         return RAFT_NOCONNECTION;
@@ -494,29 +515,36 @@ static int transport_init(struct raft_uv_transport *interface, raft_id id, const
 {
     struct raft_transport *transport = interface->impl;
 
-    (void)id;
-    transport->address = address;
+    transport->raft_id = id;
+    (void)snprintf(transport->address, sizeof transport->address, "%s", address);
     return 0;
 }
 
-static int transport_listen(struct raft_uv_transport *interface, raft_uv_accept_cb on_accept)
+enum status raft_transport_listen_on(struct raft_transport *transport, const char *address,
+                                     char *ret_error)
 {
-    struct raft_transport *transport = interface->impl;
-    struct listener_config config = {
+    const struct listener_config config = {
         .loop = transport->loop,
-        .address = transport->listen_address ? transport->listen_address : transport->address,
+        .address = address,
         .tls = transport->server_tls,
         .connection_max = CONNECTION_MAX,
         .limits = link_limits,
         .callbacks = {on_accepted, on_frame, on_drain, on_connection_closed},
         .argument = transport,
     };
+
+    return listener_group_add(&transport->listeners, &config, ret_error);
+}
+
+static int transport_listen(struct raft_uv_transport *interface, raft_uv_accept_cb on_accept)
+{
+    struct raft_transport *transport = interface->impl;
     char error[LISTENER_ERROR_SIZE];
 
     transport->on_accept = on_accept;
-    transport->listen_status = listener_open(&config, &transport->listener, error);
+    transport->listen_status =
+        raft_transport_listen_on(transport, transport->listen_address ?: transport->address, error);
     if (transport->listen_status != STATUS_OK) {
-        transport->listener = NULL;
         (void)snprintf(interface->errmsg, sizeof interface->errmsg, "%.*s",
                        (int)sizeof interface->errmsg - 1, error);
         return RAFT_IOERR;
@@ -524,12 +552,9 @@ static int transport_listen(struct raft_uv_transport *interface, raft_uv_accept_
     return 0;
 }
 
-static void on_listener_closed(void *argument)
+static void on_listeners_closed(void *argument)
 {
-    struct raft_transport *transport = argument;
-
-    transport->listener = NULL;
-    maybe_closed(transport);
+    maybe_closed(argument);
 }
 
 static void transport_close(struct raft_uv_transport *interface,
@@ -542,8 +567,8 @@ static void transport_close(struct raft_uv_transport *interface,
     for (struct link *link = transport->links; link; link = link->next) {
         link_drop(link, STATUS_OK, "closed");
     }
-    if (transport->listener) {
-        listener_close(transport->listener, on_listener_closed, transport);
+    if (transport->listeners.count > 0) {
+        listener_group_close(&transport->listeners, on_listeners_closed, transport);
     }
     maybe_closed(transport);
 }
@@ -570,7 +595,7 @@ enum status raft_transport_new(const struct raft_transport_config *config,
     transport->client_tls = tls_context_hold(config->client_tls);
     transport->identify = config->identify;
     transport->identify_argument = config->identify_argument;
-    transport->is_member = config->is_member;
+    transport->members = config->members;
     transport->on_connected = config->on_connected;
     transport->argument = config->argument;
     transport->talk = config->talk;
@@ -588,7 +613,7 @@ enum status raft_transport_new(const struct raft_transport_config *config,
 
 void raft_transport_free(struct raft_transport *transport)
 {
-    ASSERT(!transport->links && !transport->listener);
+    ASSERT(!transport->links && transport->listeners.count == 0);
     tls_context_release(transport->server_tls);
     tls_context_release(transport->client_tls);
     free(transport->listen_address);
@@ -615,8 +640,17 @@ void raft_transport_set_tls(struct raft_transport *transport, struct tls_context
     tls_context_release(transport->client_tls);
     transport->server_tls = server_tls;
     transport->client_tls = client_tls;
-    if (transport->listener) {
-        listener_set_tls(transport->listener, server_tls);
+    listener_group_set_tls(&transport->listeners, server_tls);
+}
+
+void raft_transport_set_addresses(struct raft_transport *transport,
+                                  const struct replica_address *addresses, size_t count)
+{
+    address_book_list(&transport->book, addresses, count);
+    for (size_t i = 0; i < count; i++) {
+        if (addresses[i].raft_id == transport->raft_id) {
+            memcpy(transport->address, addresses[i].address, sizeof transport->address);
+        }
     }
 }
 

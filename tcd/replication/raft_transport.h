@@ -3,7 +3,8 @@
  * (ALPN "tccp-raft/1"). Each direction between two members is a connection of its own, made by the
  * sender; the member that was dialed says on it only what replica_talk gives it to say. Whose
  * certificate a connection shows is asked of the caller; a connection whose
- * certificate names another member than the one that was dialed is closed.
+ * certificate names another member than the one that was dialed is closed. The address that libraft
+ * gives for a member is ignored: see address_book.h.
  */
 #ifndef TCCP_TCD_RAFT_TRANSPORT_H
 #define TCCP_TCD_RAFT_TRANSPORT_H
@@ -20,9 +21,9 @@ struct raft_transport_config {
     struct tls_context *server_tls, *client_tls;
     replica_identify identify;
     void *identify_argument;
-    /* libraft dials for ever whom it has once spoken to. Who is no member (any more) is dialed only
-     * as long as a connection that it made itself is open. */
-    bool (*is_member)(void *argument, uint64_t raft_id);
+    /* The raft configuration. libraft dials for ever whom it has once spoken to. Who is no member
+     * (any more) is dialed only as long as a connection that it made itself is open. */
+    size_t (*members)(void *argument, struct replica_member ret_members[REPLICA_MEMBER_MAX]);
     /* What was sent to this member before may not have arrived; from now on it does. */
     void (*on_connected)(void *argument, uint64_t raft_id);
     void *argument;
@@ -39,6 +40,11 @@ struct raft_uv_transport *raft_transport_interface(struct raft_transport *transp
 enum status raft_transport_error(const struct raft_transport *transport, const char **ret_text);
 void raft_transport_set_tls(struct raft_transport *transport, struct tls_context *server_tls,
                             struct tls_context *client_tls);
+/* As replica_set_addresses() and replica_listen_on(). */
+void raft_transport_set_addresses(struct raft_transport *transport,
+                                  const struct replica_address *addresses, size_t count);
+WARN_UNUSED enum status raft_transport_listen_on(struct raft_transport *transport,
+                                                 const char *address, char *ret_error);
 /* What libraft has written goes to the network now, before whatever else the loop has to do. */
 void raft_transport_flush(struct raft_transport *transport);
 /* Says what there is to say to all that dialed this member. */

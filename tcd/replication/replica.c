@@ -33,6 +33,17 @@ struct replica *replica_of(struct raft_io *io)
     return ((struct raft *)io->data)->data;
 }
 
+/* libraft drops its connection to a member whenever a message names another address than the last
+ * one did, and requests and replies take theirs from different sources. */
+int replica_send(struct replica *replica, struct raft_io_send *request,
+                 const struct raft_message *message, raft_io_send_cb done)
+{
+    struct raft_message by_id = *message;
+
+    by_id.server_address = "";
+    return replica->inner.send(&replica->io, request, &by_id, done);
+}
+
 enum status status_of_raft(int error)
 {
     switch (error) {
@@ -287,6 +298,7 @@ static void turn(struct replica *replica)
     }
     if (replica->led_term == 0 && replica->raft.state == RAFT_LEADER) {
         replica->led_term = raft_current_term(&replica->raft);
+        replica->led_ms = time_boot_ms();
     }
     round_start_next(replica);
 }
@@ -383,6 +395,17 @@ void replica_set_tls(struct replica *replica, struct tls_context *server_tls,
     raft_transport_set_tls(replica->transport, server_tls, client_tls);
 }
 
+void replica_set_addresses(struct replica *replica, const struct replica_address *addresses,
+                           size_t count)
+{
+    raft_transport_set_addresses(replica->transport, addresses, count);
+}
+
+enum status replica_listen_on(struct replica *replica, const char *address, char *ret_error)
+{
+    return raft_transport_listen_on(replica->transport, address, ret_error);
+}
+
 /* --- begin and end --- */
 
 static void defaults_fill(struct replica_config *config)
@@ -467,17 +490,9 @@ static void handles_init(struct replica *replica)
     replica->handles_open = HANDLE_COUNT;
 }
 
-static bool is_member(void *argument, uint64_t raft_id)
+static size_t members_of(void *argument, struct replica_member ret_members[REPLICA_MEMBER_MAX])
 {
-    const struct replica *replica = argument;
-    const struct raft_configuration *configuration = &replica->raft.configuration;
-
-    for (unsigned i = 0; i < configuration->n; i++) {
-        if (configuration->servers[i].id == raft_id) {
-            return true;
-        }
-    }
-    return false;
+    return replica_members(argument, ret_members);
 }
 
 static void on_connected(void *argument, uint64_t raft_id)
@@ -496,7 +511,7 @@ enum status replica_open(const struct replica_config *config, struct replica **r
         .client_tls = config->client_tls,
         .identify = config->identify,
         .identify_argument = config->identify_argument,
-        .is_member = is_member,
+        .members = members_of,
         .on_connected = on_connected,
         .argument = replica,
         .talk = config->talk,

@@ -23,6 +23,7 @@ enum {
     REPLICA_COMMAND_SIZE_MAX = 1024 * 1024, /* bytes of one command */
     REPLICA_MEMBER_MAX = 16,
     REPLICA_ADDRESS_SIZE = 300, /* with NUL */
+    REPLICA_BEHIND_MS = 3000,   /* without confirming the log, until a voter counts as behind */
 };
 
 /* The application protocol of connections between members. */
@@ -159,6 +160,18 @@ void replica_close(struct replica *replica, void (*on_closed)(void *argument), v
 void replica_set_tls(struct replica *replica, struct tls_context *server_tls,
                      struct tls_context *client_tls);
 
+/* Where a member should be now (tcd/replication/address_book.h). */
+struct replica_address {
+    uint64_t raft_id; /* 0: it is not known which member is there */
+    char address[REPLICA_ADDRESS_SIZE];
+};
+/* At most REPLICA_MEMBER_MAX. This member announces its own entry from now on. */
+void replica_set_addresses(struct replica *replica, const struct replica_address *addresses,
+                           size_t count);
+/* After replica_start(): also listens on this address. As listener_group_add(). */
+WARN_UNUSED enum status replica_listen_on(struct replica *replica, const char *address,
+                                          char *ret_error);
+
 typedef void (*replica_done)(void *argument, enum status status);
 
 /*
@@ -192,7 +205,8 @@ enum replica_role { REPLICA_STANDBY = 0, REPLICA_VOTER = 1, REPLICA_SPARE = 2 };
  * STATUS_UNKNOWN leadership lost; STATUS_TIMEOUT: the member that was to vote did not catch up. At
  * once: STATUS_NOT_LEADER, STATUS_NOT_READY, STATUS_EXISTS (id or address taken), STATUS_NOT_FOUND,
  * STATUS_CONFLICT (has that role already), STATUS_DENIED (the leader does not remove itself: step
- * down first), STATUS_MALFORMED (address).
+ * down first), STATUS_MALFORMED (address). A member that is added with the address NULL is found
+ * only by replica_set_addresses().
  */
 WARN_UNUSED enum status replica_add(struct replica *replica, uint64_t raft_id, const char *address,
                                     replica_done done, void *argument);
@@ -218,8 +232,14 @@ bool replica_awaits_what_matters(const struct replica *replica);
 
 struct replica_member {
     uint64_t raft_id;
-    char address[REPLICA_ADDRESS_SIZE];
+    char address[REPLICA_ADDRESS_SIZE]; /* under which it was added */
     enum replica_role role;
+    bool is_self;
+    /* Only the leader knows these two. A follower confirms the log when it acknowledges all that
+     * the leader had at its previous confirmation, so a busy follower does, and a stuck one does
+     * not. */
+    uint64_t confirmed_ms; /* time_boot_ms(); 0: not in this term */
+    bool is_behind;
 };
 /* The members as known here, uncommitted changes included; returns their number. */
 size_t replica_members(const struct replica *replica,

@@ -4,7 +4,6 @@
  */
 #include "tcd/replication/replica_internal.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 /*
@@ -24,11 +23,17 @@ static bool leader_is_overdue(struct replica *replica)
 static void on_message(struct raft_io *io, struct raft_message *message)
 {
     struct replica *replica = replica_of(io);
+    const uint64_t sender = message->server_id;
+    const bool acknowledges =
+        message->type == RAFT_APPEND_ENTRIES_RESULT && message->append_entries_result.rejected == 0;
 
     if (message->type == RAFT_REQUEST_VOTE && leader_is_overdue(replica)) {
         message->request_vote.disrupt_leader = true;
     }
     replica->on_message(io, message);
+    if (acknowledges) {
+        replica_note_acknowledgement(replica, sender);
+    }
 }
 
 static int start_watch(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb on_tick,
@@ -49,7 +54,6 @@ struct ballot {
     struct raft_io_send request;
     struct replica *replica;
     struct raft_message message;
-    char address[REPLICA_ADDRESS_SIZE];
     struct raft_io_send *outer;
     raft_io_send_cb done;
     bool is_repeated;
@@ -88,8 +92,6 @@ static int send_watch(struct raft_io *io, struct raft_io_send *outer,
     }
     *ballot =
         (struct ballot){.replica = replica, .message = *message, .outer = outer, .done = done};
-    (void)snprintf(ballot->address, sizeof ballot->address, "%s", message->server_address);
-    ballot->message.server_address = ballot->address;
     ballot->request.data = ballot;
     error = replica->send_other(io, &ballot->request, &ballot->message, on_sent);
     if (error != 0) {

@@ -51,6 +51,13 @@ struct transfer {
     void *argument;
 };
 
+/* What a leader knows about how a follower keeps up. */
+struct follower {
+    uint64_t raft_id, term;
+    uint64_t target_index; /* which it has to acknowledge next */
+    uint64_t acknowledged_ms, confirmed_ms;
+};
+
 /* A committed entry that a follower applies once it has acknowledged the next. */
 struct postponed {
     struct bytes entry; /* empty: there is none */
@@ -78,6 +85,7 @@ struct replica {
     void *on_closed_argument;
 
     uint64_t led_term;   /* in which this member leads; 0: it does not */
+    uint64_t led_ms;     /* time_boot_ms() when it began to */
     uint64_t ready_term; /* ... and has applied all that came before; 0: not yet */
     uint64_t turn_ms;    /* CLOCK_BOOTTIME of the loop's last turn */
     bool has_slept;      /* before that turn */
@@ -87,6 +95,7 @@ struct replica {
     struct reads waiting_reads;
     struct change change;
     struct transfer transfer;
+    struct follower followers[REPLICA_MEMBER_MAX];
     struct postponed postponed;
     bool has_sent; /* since the transport was flushed */
 
@@ -119,6 +128,9 @@ struct replica {
 
 /* Whose `io` libraft calls. */
 struct replica *replica_of(struct raft_io *io);
+/* libraft's own send(). The message's address is not read: the transport finds the member. */
+int replica_send(struct replica *replica, struct raft_io_send *request,
+                 const struct raft_message *message, raft_io_send_cb done);
 /* What an error of libraft means to a caller. */
 enum status status_of_raft(int error);
 /* Ends the process. */
@@ -159,5 +171,7 @@ void replica_connected(struct replica *replica, uint64_t raft_id);
 void replica_forget_deliveries(struct replica *replica);
 /* replica_members.c: ends a change of membership that cannot come to an end. */
 void replica_check_change(struct replica *replica);
+/* After libraft has handled a follower's acknowledgement. */
+void replica_note_acknowledgement(struct replica *replica, uint64_t raft_id);
 
 #endif

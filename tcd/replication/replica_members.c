@@ -54,10 +54,14 @@ void replica_check_change(struct replica *replica)
 enum status replica_add(struct replica *replica, uint64_t raft_id, const char *address,
                         replica_done done, void *argument)
 {
+    char placeholder[32];
     struct address parsed;
 
-    if (address_parse(address, &parsed) != STATUS_OK || parsed.is_unix || parsed.port == 0 ||
-        strlen(address) >= REPLICA_ADDRESS_SIZE) {
+    if (!address) {
+        (void)snprintf(placeholder, sizeof placeholder, "member %llu", (unsigned long long)raft_id);
+        address = placeholder;
+    } else if (address_parse(address, &parsed) != STATUS_OK || parsed.is_unix || parsed.port == 0 ||
+               strlen(address) >= REPLICA_ADDRESS_SIZE) {
         return STATUS_MALFORMED;
     }
     if (replica->raft.configuration.n >= REPLICA_MEMBER_MAX) {
@@ -132,6 +136,54 @@ uint64_t replica_leader(const struct replica *replica)
     return id;
 }
 
+/* The follower's slot, or else the one that has been unused for longest. */
+static size_t follower_slot(const struct replica *replica, uint64_t raft_id)
+{
+    const struct follower *followers = replica->followers;
+    size_t slot = 0;
+
+    for (size_t i = 1; i < REPLICA_MEMBER_MAX && followers[slot].raft_id != raft_id; i++) {
+        if (followers[i].raft_id == raft_id ||
+            followers[i].acknowledged_ms < followers[slot].acknowledged_ms) {
+            slot = i;
+        }
+    }
+    return slot;
+}
+
+void replica_note_acknowledgement(struct replica *replica, uint64_t raft_id)
+{
+    struct follower *follower = &replica->followers[follower_slot(replica, raft_id)];
+    raft_index stored;
+
+    if (!replica_leads_in(replica, replica->led_term) ||
+        raft_match_index(&replica->raft, raft_id, &stored) != 0) {
+        return;
+    }
+    if (follower->raft_id != raft_id || follower->term != replica->led_term) {
+        *follower = (struct follower){.raft_id = raft_id,
+                                      .term = replica->led_term,
+                                      .target_index = raft_last_index(&replica->raft)};
+    }
+    follower->acknowledged_ms = time_boot_ms();
+    if (stored >= follower->target_index) {
+        follower->confirmed_ms = follower->acknowledged_ms;
+        follower->target_index = raft_last_index(&replica->raft);
+    }
+}
+
+static void fill_progress(const struct replica *replica, struct replica_member *member)
+{
+    const struct follower *follower = &replica->followers[follower_slot(replica, member->raft_id)];
+
+    if (follower->raft_id == member->raft_id && follower->term == replica->led_term) {
+        member->confirmed_ms = follower->confirmed_ms;
+    }
+    member->is_behind =
+        member->role == REPLICA_VOTER &&
+        time_boot_ms() >= (member->confirmed_ms ?: replica->led_ms) + REPLICA_BEHIND_MS;
+}
+
 size_t replica_members(const struct replica *replica,
                        struct replica_member ret_members[REPLICA_MEMBER_MAX])
 {
@@ -140,11 +192,15 @@ size_t replica_members(const struct replica *replica,
 
     for (; count < configuration->n && count < REPLICA_MEMBER_MAX; count++) {
         const struct raft_server *server = &configuration->servers[count];
+        struct replica_member *member = &ret_members[count];
 
-        ret_members[count].raft_id = server->id;
-        ret_members[count].role = (enum replica_role)server->role;
-        (void)snprintf(ret_members[count].address, sizeof ret_members[count].address, "%s",
-                       server->address);
+        *member = (struct replica_member){.raft_id = server->id,
+                                          .role = (enum replica_role)server->role,
+                                          .is_self = server->id == replica->config.raft_id};
+        (void)snprintf(member->address, sizeof member->address, "%s", server->address);
+        if (!member->is_self && replica_leads_in(replica, replica->led_term)) {
+            fill_progress(replica, member);
+        }
     }
     return count;
 }

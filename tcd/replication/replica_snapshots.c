@@ -2,7 +2,6 @@
 
 #include "lib/base/log.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 /*
@@ -15,7 +14,6 @@ struct delivery {
     struct delivery *next;
     struct replica *replica;
     struct raft_message message;
-    char address[REPLICA_ADDRESS_SIZE];
     struct raft_io_snapshot_get get;
     struct raft_io_send send;
     bool is_under_way;
@@ -79,7 +77,7 @@ static void on_loaded(struct raft_io_snapshot_get *request, struct raft_snapshot
     log_event(LOG_INFO, "snapshot-sent", "raft_id=%llu index=%llu size=%zu",
               (unsigned long long)delivery->message.server_id,
               (unsigned long long)install->last_index, install->data.len);
-    if (replica->inner.send(&replica->io, &delivery->send, &delivery->message, on_sent) != 0) {
+    if (replica_send(replica, &delivery->send, &delivery->message, on_sent) != 0) {
         delivery_end(delivery, false);
     }
 }
@@ -111,8 +109,6 @@ static void delivery_begin(struct replica *replica, const struct raft_message *m
         return;
     }
     delivery->message = *message;
-    (void)snprintf(delivery->address, sizeof delivery->address, "%s", message->server_address);
-    delivery->message.server_address = delivery->address;
     delivery->is_under_way =
         replica->inner.snapshot_get(&replica->io, &delivery->get, on_loaded) == 0;
 }
@@ -124,7 +120,7 @@ static int send_watch(struct raft_io *io, struct raft_io_send *request,
 
     if (message->type != RAFT_INSTALL_SNAPSHOT) {
         replica->has_sent = true;
-        return replica->inner.send(io, request, message, done);
+        return replica_send(replica, request, message, done);
     }
     delivery_begin(replica, message);
     done(request, 0);

@@ -4,6 +4,8 @@ TESTS += %D%/processes.bats %D%/startup.bats %D%/cluster.bats %D%/quickstart.bat
 # VMs of nodes that are found bad.
 TESTS += %D%/quarantine.bats %D%/node_verdicts.bats
 TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats %D%/member_tpm.bats
+# Manifests that change the members.
+TESTS += %D%/members.bats
 # TPMs as manufacturers ship them.
 TESTS += %D%/endorsement_keys.bats
 TESTS += %D%/loud_nodes.bats

@@ -25,6 +25,7 @@ UNIT_TCD = \
 	tests/unit/tcd/nodes/test_refusals \
 	tests/unit/tcd/nodes/test_registration_places \
 	tests/unit/tcd/nodes/test_staged_verdicts \
+	tests/unit/tcd/replication/test_address_book \
 	tests/unit/tcd/replication/test_entry \
 	tests/unit/tcd/replication/test_raft_wrap \
 	tests/unit/tcd/replication/test_replica \
@@ -49,6 +50,7 @@ check_PROGRAMS += $(UNIT_TCD)
 TESTS += $(UNIT_TCD)
 
 tests_unit_tcd_keys_test_authority_LDADD = $(LINK_AUTHORITY) $(LINK_SWTPM)
+tests_unit_tcd_replication_test_address_book_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_replication_test_entry_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
 tests_unit_tcd_replication_test_witness_LDADD = tcd/libreplica.a $(LINK_BASE) $(LINK_TEST)
 tests_unit_tcd_replication_test_raft_wrap_LDADD = tcd/libreplica.a $(RAFT_LIBS) $(LINK_BASE) $(LINK_TEST)
