@@ -3,6 +3,7 @@
 #include "lib/protocol/launch_request.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/networks.h"
+#include "tcd/core/placement.h"
 #include "tcd/core/second_disks.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/vms/vm_orders_internal.h"
@@ -102,7 +103,24 @@ static enum status order_digest(struct view order, struct digest *ret_digest)
     return STATUS_OK;
 }
 
-static enum status send_order(const struct release *release, const struct ticket *ticket)
+/* The commit went by the state's copy of the policy, which is only some leader's word. The ticket
+ * has what the customer sealed, so it has the last say on who gets the key. */
+static enum status check_ticket_policy(const struct release *release, const struct node *node,
+                                       const struct ticket *ticket, struct refusal *ret_refusal)
+{
+    if (placement_allows(node, &ticket->policy) != REFUSAL_NONE) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
+                      "the policy in the VM's ticket does not allow node %s", node->name.text);
+    }
+    if (release->purpose == ORDER_MIGRATE && !ticket->policy.may_migrate) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
+                      "the policy in the VM's ticket forbids migration");
+    }
+    return STATUS_OK;
+}
+
+static enum status send_order(const struct release *release, const struct ticket *ticket,
+                              struct refusal *ret_refusal)
 {
     struct vm_orders *orders = release->orders;
     const struct registry *registry = tcd_registry(orders->tcd);
@@ -115,6 +133,7 @@ static enum status send_order(const struct release *release, const struct ticket
     if (!node || !node->registration.live) {
         return STATUS_CONFLICT;
     }
+    TRY(check_ticket_policy(release, node, ticket, ret_refusal));
     TRY(make_order(release, vm, node, ticket, &order));
     TRY(order_digest(bytes_view(&order), &digest));
     state->sent_ms = orders->now_ms;
@@ -142,7 +161,7 @@ static void ticket_was_opened(void *argument, enum status status, struct secret 
         status = ticket_parse(plaintext, &ticket, &refusal);
     }
     if (status == STATUS_OK) {
-        status = send_order(release, &ticket);
+        status = send_order(release, &ticket, &refusal);
     }
     if (status != STATUS_OK) {
         vm_orders_log_failure("order-not-sent", &release->vm, status, &refusal);

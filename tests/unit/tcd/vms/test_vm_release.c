@@ -12,6 +12,7 @@
 #include "tcd/replication/replica.h"
 #include "tcd/vms/vm_orders_internal.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 struct fixture_release {
@@ -129,6 +130,19 @@ static void launch(struct fixture_release *fixture, bool disk_lasts)
     assert_int_equal(fixture_do(&fixture->core, &command), REFUSAL_NONE);
 }
 
+/* The policy in the tickets that are sealed from now on. Node 0 is in the zone "even". */
+static void policy_set(struct vm_fixture *vm, const char *zone, bool may_migrate)
+{
+    vm->policy = (struct launch_policy){.rule_count = 1,
+                                        .rules = {{"zone", 1, {""}}},
+                                        .on_lost_lease = ON_LOST_LEASE_STOP,
+                                        .after_ms = 60000,
+                                        .may_migrate = may_migrate};
+    (void)snprintf(vm->policy.rules[0].values[0], sizeof vm->policy.rules[0].values[0], "%s", zone);
+    bytes_free(&vm->policy_bytes);
+    assert_ok(launch_policy_build(&vm->policy, &vm->policy_bytes));
+}
+
 static int set_up(void **state)
 {
     struct fixture_release *fixture = calloc(1, sizeof *fixture);
@@ -139,6 +153,7 @@ static int set_up(void **state)
     played = fixture;
     vm_set_up(&vm);
     fixture->vm = vm;
+    policy_set(fixture->vm, "even", true);
     fixture_start(&fixture->core, 2);
     assert_ok(authority_create(&(struct scope){fixture->vm->scope.perimeter_id,
                                                registry_perimeter(fixture->core.registry)->epoch},
@@ -262,6 +277,45 @@ TEST(a_vm_that_was_decided_on_meanwhile_is_not_released)
 
     release(fixture);
     decide(fixture, COMMAND_VM_STOPPED);
+    answer(fixture, STATUS_OK);
+    expect_nothing_sent(fixture);
+}
+
+/* The state's copy of the policy allows everything, as a leader that lied would have committed. */
+static void launch_with_ticket(struct fixture_release *fixture, const char *zone, bool may_migrate)
+{
+    fixture_stop(&fixture->core);
+    fixture_start(&fixture->core, 2);
+    policy_set(fixture->vm, zone, may_migrate);
+    launch(fixture, false);
+}
+
+TEST(a_node_that_only_the_states_copy_of_the_policy_allows_gets_no_key)
+{
+    struct fixture_release *fixture = *state;
+
+    launch_with_ticket(fixture, "odd", true);
+    release(fixture);
+    answer(fixture, STATUS_OK);
+    expect_nothing_sent(fixture);
+}
+
+TEST(a_migration_that_only_the_states_copy_of_the_policy_allows_gets_no_key)
+{
+    struct fixture_release *fixture = *state;
+    struct command command;
+
+    launch_with_ticket(fixture, "odd", false);
+    decide(fixture, COMMAND_GRANT_ISSUED);
+    decide(fixture, COMMAND_LAUNCHED);
+    command = fixture_command(&fixture->core, COMMAND_MIGRATION_AUTHORIZED);
+    registry_rest_on_node(fixture_node(&fixture->core, 0), &command.rests);
+    registry_rest_on_peer(fixture_node(&fixture->core, 1), &command.rests);
+    command.rests.generation = registry_vm(fixture->core.registry, &fixture->vm->vm)->generation;
+    command.vm.vm = fixture->vm->vm;
+    command.vm.lifetime_ms = 1000;
+    assert_int_equal(fixture_do(&fixture->core, &command), REFUSAL_NONE);
+    vm_orders_release(&fixture->orders, &fixture->vm->vm, ORDER_MIGRATE);
     answer(fixture, STATUS_OK);
     expect_nothing_sent(fixture);
 }
