@@ -141,27 +141,23 @@ void path_beside(const char *path, const char *name, size_t size, char *ret_path
     (void)snprintf(ret_path, size, "%.*s%s", folder, path, name);
 }
 
-static enum exit_code write_file(const struct cli *cli, const char *path, mode_t mode,
-                                 struct view content, bool may_exist)
+/* False leaves the reason in errno. */
+static bool write_atomically(const char *path, mode_t mode, struct view content, bool may_exist)
 {
     char temporary[PATH_MAX], folder[PATH_MAX];
     OWN(descriptor) struct descriptor file = {-1};
     OWN(descriptor) struct descriptor parent = {-1};
-    struct stat info;
     bool done;
 
-    if (may_exist && stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
-        return report(cli, EXIT_FAILED, "name a file",
-                      "cannot write %s: it is a folder, a device or a pipe", path);
-    }
     if (snprintf(temporary, sizeof temporary, "%s.%ld.new", path, (long)getpid()) >=
         (int)sizeof temporary) {
-        return report(cli, EXIT_FAILED, "", "the path %s is too long", path);
+        errno = ENAMETOOLONG;
+        return false;
     }
     path_beside(path, ".", sizeof folder, folder);
     file.fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, mode);
     if (file.fd < 0) {
-        return report_errno(cli, "create", path);
+        return false;
     }
     done = write_all(file.fd, content);
     /* link() fails where the name exists already: no check that could be outrun. */
@@ -173,13 +169,28 @@ static enum exit_code write_file(const struct cli *cli, const char *path, mode_t
         errno = saved;
     }
     if (!done) {
-        return report_errno(cli, "write", path);
+        return false;
     }
     parent.fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (parent.fd < 0 || fsync(parent.fd) != 0) {
-        return report_errno(cli, "write", folder);
+    return parent.fd >= 0 && fsync(parent.fd) == 0;
+}
+
+static enum exit_code write_file(const struct cli *cli, const char *path, mode_t mode,
+                                 struct view content, bool may_exist)
+{
+    struct stat info;
+
+    if (may_exist && stat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
+        return report(cli, EXIT_FAILED, "name a file",
+                      "cannot write %s: it is a folder, a device or a pipe", path);
     }
-    return EXIT_DONE;
+    return write_atomically(path, mode, content, may_exist) ? EXIT_DONE
+                                                            : report_errno(cli, "write", path);
+}
+
+bool file_try_store(const char *path, mode_t mode, struct view content)
+{
+    return write_atomically(path, mode, content, true);
 }
 
 enum exit_code file_store(const struct cli *cli, const char *path, mode_t mode, struct view content)

@@ -23,6 +23,8 @@ bool file_exists(const char *path);
 /* Writes it whole or not at all: beside it, fsync, rename. `mode`: 0600 or 0644. */
 enum exit_code file_store(const struct cli *cli, const char *path, mode_t mode,
                           struct view content);
+/* The same without a report; false leaves the reason in errno. */
+bool file_try_store(const char *path, mode_t mode, struct view content);
 /* The same, of a message that the user gave a place: an older one of its kind gives way, or an
  * empty file, and nothing else. */
 enum exit_code file_store_message(const struct cli *cli, const char *path,

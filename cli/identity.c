@@ -6,8 +6,10 @@
 
 #include "lib/crypto/x509.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 
 /* A bare certificate serves one connection; clocks may differ. */
 enum { BARE_VALIDITY_S = 600 };
@@ -55,10 +57,30 @@ enum exit_code identity_load(const struct cli *cli, bool bare, struct identity *
                    ? file_load(cli, certificate, CERTIFICATE_SIZE_MAX, &ret_identity->certificate)
                    : exit_code;
     }
-    return certificate_make_bare(ret_identity->key, now_s() - BARE_VALIDITY_S,
-                                 now_s() + BARE_VALIDITY_S, &ret_identity->certificate) == STATUS_OK
+    return identity_make_bare(cli, ret_identity);
+}
+
+enum exit_code identity_make_bare(const struct cli *cli, struct identity *identity)
+{
+    return certificate_make_bare(identity->key, now_s() - BARE_VALIDITY_S,
+                                 now_s() + BARE_VALIDITY_S, &identity->certificate) == STATUS_OK
                ? EXIT_DONE
                : report_status(cli, "make a certificate", STATUS_CRYPTO);
+}
+
+enum status identity_check_certificate(const struct identity *identity,
+                                       const struct cluster_trust *trust, struct view der,
+                                       struct certificate *ret_certificate,
+                                       struct refusal *ret_refusal)
+{
+    const struct scope scope = {trust->root.id, trust->endorsement.epoch};
+    OWN(public_key) struct public_key *tc_sign = NULL;
+
+    TRY(public_key_parse(perimeter_key_view(&trust->endorsement.tc_sign), &tc_sign));
+    TRY(certificate_check(der, tc_sign, &scope, now_s(), ret_certificate, ret_refusal));
+    return view_equal(certificate_spki(ret_certificate), private_key_spki(identity->key))
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_KEY_POSSESSION, "the certificate is for another key");
 }
 
 enum exit_code identity_store_certificate(const struct cli *cli, const struct identity *identity,
@@ -68,4 +90,20 @@ enum exit_code identity_store_certificate(const struct cli *cli, const struct id
     enum exit_code exit_code = certificate_path(cli, identity, path);
 
     return exit_code == EXIT_DONE ? file_store(cli, path, 0644, certificate) : exit_code;
+}
+
+void identity_renew_certificate(const struct cli *cli, struct identity *identity,
+                                struct bytes certificate)
+{
+    char path[PATH_MAX];
+
+    bytes_free(&identity->certificate);
+    identity->certificate = certificate;
+    if (certificate_path(cli, identity, path) == EXIT_DONE &&
+        !file_try_store(path, 0644, bytes_view(&certificate))) {
+        note(cli,
+             "warning: cannot save the renewed certificate as %s (%s), so each command renews it "
+             "again",
+             path, strerror(errno));
+    }
 }

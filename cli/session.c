@@ -33,16 +33,17 @@ struct cli_session {
     struct client *client;
     struct tls_context *tls;
     struct identity identity;
-    size_t address_count;
+    struct address_list addresses;
 
     struct bundle_expectation expectation;
     struct cluster_trust trust;
     bool trusted;
-    bool own_is_over;       /* our certificate */
-    struct refusal own;     /* since when */
-    unsigned rejections;    /* of it by members that we trust, in a row */
-    struct refusal refusal; /* of the last member that was not trusted */
-    unsigned refusals;      /* in a row */
+    enum certificate_role role; /* in our certificate; ROLE_NONE where that is not valid */
+    bool own_is_over;           /* our certificate */
+    bool needs_renewal;         /* of it, before anything is sent */
+    unsigned rejections;        /* of it by members that we trust, in a row */
+    struct refusal refusal;     /* of the last member that was not trusted */
+    unsigned refusals;          /* in a row */
 
     /* The question that is out. */
     enum session_kind kind;
@@ -78,6 +79,18 @@ const struct identity *session_identity(const struct cli_session *session)
     return &session->identity;
 }
 
+struct digest session_caller(const struct cli_session *session)
+{
+    const struct private_key *key = session->identity.key;
+
+    return key ? sha256(private_key_spki(key)) : (struct digest){{0}};
+}
+
+bool session_is_staff(const struct cli_session *session)
+{
+    return session->role == ROLE_OPERATOR || session->role == ROLE_AUDITOR;
+}
+
 enum refusal_code session_refusal(const struct cli_session *session)
 {
     return session->answered;
@@ -106,7 +119,9 @@ static enum status member_check(struct cli_session *session, const struct view *
 {
     OWN(public_key) struct public_key *tc_sign = NULL;
     struct certificate certificate;
+    struct refusal own = {0};
     struct scope scope;
+    enum status status;
 
     if (count != 2) {
         return refuse(ret_refusal, REFUSAL_CERTIFICATE_CHAIN,
@@ -120,11 +135,12 @@ static enum status member_check(struct cli_session *session, const struct view *
                           ret_refusal));
     TRY(certificate_require_role(&certificate, ROLE_MEMBER, ret_refusal));
     /* A member only ends the connection of who shows one that is over. */
-    session->own_is_over = certificate_check(bytes_view(&session->identity.certificate), tc_sign,
-                                             &scope, session->expectation.now_s, &certificate,
-                                             &session->own) == STATUS_REFUSED &&
-                           (session->own.code == REFUSAL_CERTIFICATE_EXPIRED ||
-                            session->own.code == REFUSAL_OLD_EPOCH);
+    status =
+        identity_check_certificate(&session->identity, &session->trust,
+                                   bytes_view(&session->identity.certificate), &certificate, &own);
+    session->role = status == STATUS_OK ? certificate.role : ROLE_NONE;
+    session->own_is_over = status == STATUS_REFUSED && (own.code == REFUSAL_CERTIFICATE_EXPIRED ||
+                                                        own.code == REFUSAL_OLD_EPOCH);
     return STATUS_OK;
 }
 
@@ -152,7 +168,8 @@ static void finish(struct cli_session *session, enum exit_code result)
 
 static void send_question(struct cli_session *session)
 {
-    if (session->done || !session->question.size || !client_connection(session->client)) {
+    if (session->done || session->needs_renewal || !session->question.size ||
+        !client_connection(session->client)) {
         return;
     }
     if (client_send(session->client, bytes_view(&session->question)) == STATUS_OK) {
@@ -164,7 +181,7 @@ static void stream_open(struct cli_session *session)
 {
     struct connection *connection = client_connection(session->client);
 
-    if (session->stream && !session->done && connection) {
+    if (session->stream && !session->done && !session->needs_renewal && connection) {
         connection_set_idle_timeout(connection, SESSION_SILENCE_MS);
         session->stream->on_open(session->stream->argument);
     }
@@ -185,9 +202,7 @@ static void on_open(struct client *client, void *argument, const struct connecti
     session->failures = session->refusals = 0;
     (void)peer;
     if (session->own_is_over) {
-        finish(session, report(session->cli, EXIT_DENIED, "run `tccpctl user enroll`",
-                               "the certificate of %s has ended (%s)", session->identity.path,
-                               session->own.detail));
+        session->needs_renewal = true;
         return;
     }
     send_question(session);
@@ -323,6 +338,9 @@ static void on_failure(struct client *client, void *argument, enum status reason
     struct cli_session *session = argument;
 
     (void)is_final;
+    if (session->needs_renewal) {
+        return; /* The member closes the connection of a certificate that has expired. */
+    }
     (void)snprintf(session->detail, sizeof session->detail, "%s", detail);
     session->failures++;
     session->rejections =
@@ -334,9 +352,9 @@ static void on_failure(struct client *client, void *argument, enum status reason
     if (session->done) {
         return;
     }
-    if (session->refusals >= session->address_count) {
+    if (session->refusals >= session->addresses.count) {
         finish(session, report_distrust(session));
-    } else if (session->rejections >= ROUNDS_MAX * session->address_count &&
+    } else if (session->rejections >= ROUNDS_MAX * session->addresses.count &&
                !option_is_set(session->cli, "wait")) {
         finish(session, report(session->cli, EXIT_DENIED,
                                "where the clocks agree, run `tccpctl user enroll`",
@@ -344,7 +362,7 @@ static void on_failure(struct client *client, void *argument, enum status reason
     } else if (session->sent && session->kind == SESSION_ONCE) {
         finish(session, report(session->cli, EXIT_FAILED, "look at the state before asking again",
                                "the connection was lost before the answer came: %s", detail));
-    } else if (!session->sent && session->failures >= ROUNDS_MAX * session->address_count &&
+    } else if (!session->sent && session->failures >= ROUNDS_MAX * session->addresses.count &&
                !session->waiting && !option_is_set(session->cli, "wait")) {
         finish(session,
                report(session->cli, EXIT_NOT_READY,
@@ -423,6 +441,22 @@ void session_heed_interruptions(struct cli_session *session, bool heeds)
     }
 }
 
+static enum exit_code certificate_renew(struct cli_session *session);
+
+static void run_until_done(struct cli_session *session)
+{
+    while (!session->done) {
+        const enum exit_code exit_code =
+            session->needs_renewal ? certificate_renew(session) : EXIT_DONE;
+
+        if (exit_code == EXIT_DONE) {
+            (void)uv_run(&session->loop, UV_RUN_ONCE);
+        } else {
+            finish(session, exit_code);
+        }
+    }
+}
+
 /* --- streams --- */
 
 enum exit_code session_stream(struct cli_session *session, const char *what,
@@ -437,9 +471,7 @@ enum exit_code session_stream(struct cli_session *session, const char *what,
     session->stream = stream;
     session_restart_timeout(session);
     stream_open(session);
-    while (!session->done) {
-        (void)uv_run(&session->loop, UV_RUN_ONCE);
-    }
+    run_until_done(session);
     session->stream = NULL;
     session_restart_timeout(session);
     return session->result;
@@ -488,9 +520,7 @@ static enum exit_code ask(struct cli_session *session, enum session_kind kind,
     session->answer = NULL;
     session->answered = REFUSAL_NONE;
     send_question(session);
-    while (!session->done) {
-        (void)uv_run(&session->loop, UV_RUN_ONCE);
-    }
+    run_until_done(session);
     bytes_free(&session->question);
     *ret_response = session->answer;
     return session->result;
@@ -570,10 +600,8 @@ enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const cha
 
 /* --- opening and closing --- */
 
-static enum exit_code tls_open(struct cli_session *session, bool bare)
+static enum exit_code settings_load(struct cli_session *session, bool bare)
 {
-    static const char *const alpn[] = {ALPN_ADMIN, NULL};
-    struct view chain;
     enum exit_code exit_code =
         setting_perimeter_id(session->cli, &session->expectation.perimeter_id);
 
@@ -581,13 +609,15 @@ static enum exit_code tls_open(struct cli_session *session, bool bare)
         exit_code = remember_load(session->cli, &session->expectation.perimeter_id,
                                   &session->expectation.memory);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = identity_load(session->cli, bare, &session->identity);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    chain = bytes_view(&session->identity.certificate);
+    return exit_code == EXIT_DONE ? identity_load(session->cli, bare, &session->identity)
+                                  : exit_code;
+}
+
+static enum exit_code tls_open(struct cli_session *session)
+{
+    static const char *const alpn[] = {ALPN_ADMIN, NULL};
+    const struct view chain = bytes_view(&session->identity.certificate);
+
     return tls_context_new(
                &(struct tls_config){
                    .role = TLS_CLIENT,
@@ -604,13 +634,19 @@ static enum exit_code tls_open(struct cli_session *session, bool bare)
                         "the certificate of %s does not fit its key", session->identity.path);
 }
 
-static enum exit_code connect_start(struct cli_session *session, const char *const *addresses)
+static enum exit_code connect_start(struct cli_session *session)
 {
-    enum status status = client_open(
+    const enum exit_code exit_code = session->identity.key ? tls_open(session) : EXIT_DONE;
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    status = client_open(
         &(struct client_config){
             .loop = &session->loop,
-            .addresses = addresses,
-            .address_count = session->address_count,
+            .addresses = session->addresses.items,
+            .address_count = session->addresses.count,
             .tls = session->tls,
             .election_ms = ELECTION_MS,
             .rival_ms = RIVAL_MS,
@@ -622,31 +658,37 @@ static enum exit_code connect_start(struct cli_session *session, const char *con
     return status == STATUS_OK ? EXIT_DONE : report_status(session->cli, "connect", status);
 }
 
-enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session)
+static enum exit_code session_new(const struct cli *cli, struct cli_session **ret_session)
 {
-    OWN(cli_session) struct cli_session *session = calloc(1, sizeof *session);
-    struct address_list addresses;
-    bool needs_tls = bare;
-    enum exit_code exit_code;
+    struct cli_session *session = calloc(1, sizeof *session);
 
     if (!session || uv_loop_init(&session->loop) != 0) {
-        free(TAKE(session));
-        return report_status(cli, "start", STATUS_NO_MEMORY);
+        free(session);
+        (void)report_status(cli, "start", STATUS_NO_MEMORY);
+        return EXIT_FAILED;
     }
     session->cli = cli;
     (void)uv_timer_init(&session->loop, &session->timer);
     (void)uv_timer_init(&session->loop, &session->interruption_timer);
     session->timer.data = session->interruption_timer.data = session;
-    exit_code = setting_addresses(cli, &addresses);
-    session->address_count = addresses.count;
-    for (size_t i = 0; exit_code == EXIT_DONE && i < session->address_count; i++) {
-        needs_tls |= strncmp(addresses.items[i], "unix:", 5) != 0;
+    *ret_session = session;
+    return setting_addresses(cli, &session->addresses);
+}
+
+enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    bool needs_tls = bare;
+    enum exit_code exit_code = session_new(cli, &session);
+
+    for (size_t i = 0; exit_code == EXIT_DONE && i < session->addresses.count; i++) {
+        needs_tls |= strncmp(session->addresses.items[i], "unix:", 5) != 0;
     }
     if (exit_code == EXIT_DONE && needs_tls) {
-        exit_code = tls_open(session, bare);
+        exit_code = settings_load(session, bare);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = connect_start(session, addresses.items);
+        exit_code = connect_start(session);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -670,4 +712,86 @@ void cli_session_close(struct cli_session *session)
     identity_free(&session->identity);
     bytes_free(&session->question);
     free(session);
+}
+
+/* --- certificates --- */
+
+enum exit_code session_enroll(struct cli_session *session, const char *what, struct bytes *ret_der,
+                              struct certificate *ret_certificate)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__Enroll enroll = TCCP__ENROLL__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct refusal refusal = {0};
+    struct view der;
+    enum exit_code exit_code;
+    enum status status;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_ENROLL;
+    request.enroll = &enroll;
+    exit_code = session_ask(session, SESSION_READ, what, &request, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_ENROLLED) {
+        return report(session->cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind",
+                      what);
+    }
+    if (!session->trusted) {
+        return report(session->cli, EXIT_UNTRUSTED, "", "the coordinator was not verified");
+    }
+    der = protobuf_view(response->enrolled->certificate);
+    status = identity_check_certificate(&session->identity, &session->trust, der, ret_certificate,
+                                        &refusal);
+    if (status == STATUS_OK) {
+        status = bytes_copy(der, ret_der);
+    }
+    return status == STATUS_OK ? EXIT_DONE
+                               : report_either(session->cli, "keep the certificate that was issued",
+                                               status, &refusal);
+}
+
+/* Enrolls on a second connection. That borrows the key, so nobody types a passphrase twice. */
+static enum exit_code certificate_fetch(const struct cli_session *session, struct bytes *ret_der)
+{
+    OWN(cli_session) struct cli_session *bare = NULL;
+    struct certificate certificate;
+    enum exit_code exit_code = session_new(session->cli, &bare);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    bare->expectation = session->expectation;
+    bare->identity = session->identity;
+    bare->identity.certificate = (struct bytes){0};
+    session_restart_timeout(bare);
+    exit_code = identity_make_bare(session->cli, &bare->identity);
+    if (exit_code == EXIT_DONE) {
+        exit_code = connect_start(bare);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = session_enroll(bare, "renew the expired certificate", ret_der, &certificate);
+    }
+    bare->identity.key = NULL;
+    return exit_code;
+}
+
+/* A user's certificate expires with each endorsement. The question that is out has not been sent on
+ * this connection, and goes on with the new certificate. */
+static enum exit_code certificate_renew(struct cli_session *session)
+{
+    struct bytes der = {0};
+    const enum exit_code exit_code = certificate_fetch(session, &der);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (session->cli->verbose) {
+        note(session->cli, "renewed the certificate of %s", session->identity.path);
+    }
+    identity_renew_certificate(session->cli, &session->identity, der);
+    client_close(TAKE(session->client));
+    tls_context_release(TAKE(session->tls));
+    session->needs_renewal = false;
+    return connect_start(session);
 }

@@ -96,5 +96,14 @@ struct uv_loop_s *session_loop(struct cli_session *session);
 /* How the coordinator was verified; NULL over a unix socket. Valid after a successful question. */
 const struct cluster_trust *session_trust(const struct cli_session *session);
 const struct identity *session_identity(const struct cli_session *session);
+/* The key id of the caller; zeroes over a unix socket. */
+struct digest session_caller(const struct cli_session *session);
+/* Whether the caller's certificate is an operator's or an auditor's. Valid like session_trust(). */
+bool session_is_staff(const struct cli_session *session);
+
+/* In a bare session: asks for a certificate for the identity's key, and verifies it. Other sessions
+ * do that by themselves when they find that their certificate has expired. */
+enum exit_code session_enroll(struct cli_session *session, const char *what, struct bytes *ret_der,
+                              struct certificate *ret_certificate);
 
 #endif
