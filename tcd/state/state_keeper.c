@@ -23,7 +23,7 @@ struct state_keeper {
     struct host *host;
     char *folder;
     struct waiting *next, *running; /* for the next raise, and for the one under way */
-    bool is_raising, is_unsupported;
+    bool is_raising;
     uint64_t raised_ms, raised_term, term;
 };
 
@@ -85,9 +85,6 @@ static void raised(void *argument, struct host_report *report)
     struct state_keeper *keeper = argument;
 
     keeper->is_raising = false;
-    if (report->status == STATUS_UNSUPPORTED) {
-        keeper->is_unsupported = true;
-    }
     if (report->status != STATUS_OK && report->status != STATUS_CLOSED) {
         log_event(LOG_WARNING, "state-not-numbered",
                   "reason=\"%s\" hint=\"an older copy of this member's state would not be known as "
@@ -118,8 +115,7 @@ static void raise_begin(struct state_keeper *keeper)
 
 void state_keeper_keep(struct state_keeper *keeper, void (*done)(void *argument), void *argument)
 {
-    struct waiting *waiting =
-        keeper->is_unsupported || !host_is_well(keeper->host) ? NULL : malloc(sizeof *waiting);
+    struct waiting *waiting = host_is_well(keeper->host) ? malloc(sizeof *waiting) : NULL;
 
     if (!waiting) {
         done(argument);
@@ -156,7 +152,7 @@ void state_keeper_tick(struct state_keeper *keeper, uint64_t term, uint64_t now_
         waiting_end(&keeper->running);
         waiting_end(&keeper->next);
     }
-    if (is_due && !keeper->is_raising && !keeper->is_unsupported) {
+    if (is_due && !keeper->is_raising) {
         raise_begin(keeper);
     }
 }

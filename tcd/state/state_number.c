@@ -39,6 +39,20 @@ const char *state_number_loss(enum status checked)
                : NULL;
 }
 
+enum status state_number_require(enum status result, bool is_development,
+                                 struct refusal *ret_refusal)
+{
+    if (result != STATUS_UNSUPPORTED) {
+        return result;
+    }
+    return is_development
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_NOT_READY,
+                        "the TPM's rollback counter cannot be used: NV index 0x1817463 is "
+                        "something else, or the TPM has no room for it. Find out who changed it, "
+                        "remove it with `tpm2_nvundefine 0x1817463`, and start tcd again");
+}
+
 enum status state_number_raise(const struct state_number_store *store)
 {
     uint64_t number;

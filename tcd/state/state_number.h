@@ -9,6 +9,7 @@
 #define TCCP_TCD_STATE_NUMBER_H
 
 #include "lib/base/bytes.h"
+#include "lib/base/refusal.h"
 
 struct tpm;
 
@@ -27,6 +28,14 @@ WARN_UNUSED enum status state_number_check(const struct state_number_store *stor
 /* What it said, as a reason to join again; NULL: none. That a TPM does not answer now is none:
  * after a power cut it may be late on all members, and then nobody would be left to join. */
 const char *state_number_loss(enum status checked);
+
+/*
+ * Judges the result of a check or a raise. STATUS_UNSUPPORTED means that the TPM has no usable
+ * counter, which an operator can arrange in order to roll the state back. Only a development
+ * perimeter goes on without one; any other is refused. Other results are passed on.
+ */
+WARN_UNUSED enum status state_number_require(enum status result, bool is_development,
+                                             struct refusal *ret_refusal);
 
 /*
  * After this every copy of the folder that was made before is known as old. To be called at each
