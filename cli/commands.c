@@ -20,6 +20,19 @@ const struct option_spec common_options[] = {
     {NULL, 0, NULL, NULL},
 };
 
+static const struct option_spec owner_options[] = {
+    {"owner", 0, "OWNER", "its first owner: a key id, a public key file (*.pub) or a user name"},
+    OPTIONS_END,
+};
+
+const struct option_spec *command_noun_options(const struct cli_command *command)
+{
+    /* The commands that take only a directory make a new VM, which is the caller's own. */
+    return strcmp(command->noun, "vm") == 0 && strcmp(command->arguments, "DIR") != 0
+               ? owner_options
+               : NULL;
+}
+
 OPTIONS(help_options) = {{"man", 0, NULL, "print the man page"}, OPTIONS_END};
 
 static const struct cli_command lone_commands[] = {
@@ -79,6 +92,9 @@ const struct option_spec *option_find(const struct cli_command *command, const c
 {
     const struct option_spec *found = command ? find_in(command->options, name, length) : NULL;
 
+    if (!found && command) {
+        found = find_in(command_noun_options(command), name, length);
+    }
     return found ? found : find_in(common_options, name, length);
 }
 

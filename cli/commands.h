@@ -21,6 +21,8 @@ const struct cli_command *command_at(size_t index);
 
 /* Of every command. */
 extern const struct option_spec common_options[];
+/* The options that a command shares with others of its noun, beside its own; NULL: none. */
+const struct option_spec *command_noun_options(const struct cli_command *command);
 
 /* The option of a command, or the common one, by its long name (`length` characters) or its letter;
  * NULL where there is none. command may be NULL. */

@@ -71,10 +71,11 @@ static void bash_print(FILE *file)
     options_print(common_options, file);
     (void)fprintf(file, "\"\n        case \"$noun $verb ${COMP_WORDS[3]-}\" in\n");
     for (size_t i = 0; command_at(i); i++) {
-        if (command_at(i)->options) {
+        if (command_at(i)->options || command_noun_options(command_at(i))) {
             (void)fprintf(file, "        \"%s %s\"*) words+=\"", command_at(i)->noun,
                           command_at(i)->verb ? command_at(i)->verb : "");
             options_print(command_at(i)->options, file);
+            options_print(command_noun_options(command_at(i)), file);
             (void)fprintf(file, "\" ;;\n");
         }
     }
@@ -164,6 +165,7 @@ static void fish_print(FILE *file)
             fish_verb(i, file);
         }
         fish_options(command->options, command, file);
+        fish_options(command_noun_options(command), command, file);
     }
     fish_options(common_options, NULL, file);
 }

@@ -131,18 +131,19 @@ enum exit_code disks_ask(const struct cli *cli, struct cli_session *session, con
     return exit_code;
 }
 
-/* Anybody can name the caller's key as a disk's second one, and must not be able to put that disk
- * in the place of the customer's own. */
-static size_t disks_match(const Tccp__DisksReply *disks, const char *word, struct view customer,
-                          bool is_own, const Tccp__LastingDisk **ret_disk)
+/* Those of the scope's preferred owner, or all the others. */
+static size_t disks_match(const Tccp__DisksReply *disks, const char *word,
+                          const struct name_scope *scope, bool is_preferred,
+                          const Tccp__LastingDisk **ret_disk)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = disks->disks[i];
+        const struct listed_owner owner = disk_listed_owner(disk);
 
-        if (!disk->removed && view_equal(protobuf_view(disk->customer), customer) == is_own &&
-            (strcmp(disk->name, word) == 0 || id_begins_with(protobuf_view(disk->id), word))) {
+        if (!disk->removed && name_scope_prefers(scope, owner) == is_preferred &&
+            name_scope_matches(scope, word, disk->name, protobuf_view(disk->id), owner)) {
             *ret_disk = disk;
             count++;
         }
@@ -150,21 +151,37 @@ static size_t disks_match(const Tccp__DisksReply *disks, const char *word, struc
     return count;
 }
 
+static enum exit_code report_no_disk(const struct cli *cli, const char *word)
+{
+    (void)report(cli, EXIT_NOT_FOUND, "`tccpctl vm disk list` lists the data disks",
+                 "there is no disk %s", word);
+    return EXIT_NOT_FOUND;
+}
+
 enum exit_code disk_look_up(const struct cli *cli, struct cli_session *session, const char *word,
-                            struct view customer, Tccp__AdminResponse **ret_response,
+                            const Tccp__VmStatus *vm, Tccp__AdminResponse **ret_response,
                             const Tccp__LastingDisk **ret_disk)
 {
-    size_t count = 0;
+    const Tccp__DisksReply *disks;
+    struct name_scope scope;
+    size_t count;
+    enum exit_code exit_code;
 
-    if (word_may_name(word)) {
-        const enum exit_code exit_code = disks_ask(cli, session, word, ret_response);
-
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
-        count = disks_match((*ret_response)->disks, word, customer, true, ret_disk)
-                    ?: disks_match((*ret_response)->disks, word, customer, false, ret_disk);
+    if (!word_may_name(word)) {
+        return report_no_disk(cli, word);
     }
+    exit_code = disks_ask(cli, session, word, ret_response);
+    if (vm) {
+        scope = name_scope_of_customer(protobuf_view(vm->customer));
+    } else if (exit_code == EXIT_DONE) {
+        exit_code = name_scope_read(cli, session, &scope);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    disks = (*ret_response)->disks;
+    count = disks_match(disks, word, &scope, true, ret_disk)
+                ?: disks_match(disks, word, &scope, false, ret_disk);
     if (count == 1) {
         return EXIT_DONE;
     }
@@ -173,7 +190,10 @@ enum exit_code disk_look_up(const struct cli *cli, struct cli_session *session, 
                      "%zu disks are named %s: give the id of one", count, word);
         return EXIT_USAGE;
     }
-    (void)report(cli, EXIT_NOT_FOUND, "`tccpctl vm disk list` lists the second disks",
-                 "there is no disk %s", word);
-    return EXIT_NOT_FOUND;
+    for (size_t i = 0; !vm && i < disks->n_disks; i++) {
+        if (!disks->disks[i]->removed && strcmp(disks->disks[i]->name, word) == 0) {
+            return name_scope_report_other(cli, "disk", word, disk_listed_owner(disks->disks[i]));
+        }
+    }
+    return report_no_disk(cli, word);
 }

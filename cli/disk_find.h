@@ -25,10 +25,16 @@ enum exit_code disk_name_check(const struct cli *cli, const char *what, const ch
 /* Second disks that the caller may see: all, or those that the word may name. */
 enum exit_code disks_ask(const struct cli *cli, struct cli_session *session, const char *word,
                          Tccp__AdminResponse **ret_response);
-/* The one that a name, or the beginning of an id, means; those of `customer` (a key id) go first.
- * *ret_disk points into *ret_response, which the caller frees in either case. */
+/* The one that a name, or the beginning of an id, means: among those of the VM's first owner, or
+ * without a VM within the caller's name scope. *ret_disk points into *ret_response, which the
+ * caller frees in either case. */
 enum exit_code disk_look_up(const struct cli *cli, struct cli_session *session, const char *word,
-                            struct view customer, Tccp__AdminResponse **ret_response,
+                            const Tccp__VmStatus *vm, Tccp__AdminResponse **ret_response,
                             const Tccp__LastingDisk **ret_disk);
+
+static inline struct listed_owner disk_listed_owner(const Tccp__LastingDisk *disk)
+{
+    return (struct listed_owner){protobuf_view(disk->customer), disk->customer_name};
+}
 
 #endif

@@ -35,7 +35,7 @@ static void summary_print(const struct cli_command *command, FILE *file)
 
 static void options_print(const struct option_spec *options, FILE *file)
 {
-    for (const struct option_spec *option = options; option->name; option++) {
+    for (const struct option_spec *option = options; option && option->name; option++) {
         char text[96];
 
         (void)snprintf(text, sizeof text, "--%s%s%s", option->name, option->argument ? " " : "",
@@ -76,9 +76,10 @@ void help_command(const struct cli_command *command, FILE *file)
     if (command->help) {
         (void)fprintf(file, "\n%s\n", command->help);
     }
-    if (command->options) {
+    if (command->options || command_noun_options(command)) {
         (void)fprintf(file, "\noptions:\n");
         options_print(command->options, file);
+        options_print(command_noun_options(command), file);
     }
     (void)fprintf(file, "\noptions of every command:\n");
     options_print(common_options, file);
@@ -140,6 +141,9 @@ static void man_command(const struct cli_command *command, FILE *file)
     }
     if (command->options) {
         man_options(command->options, file);
+    }
+    if (command_noun_options(command)) {
+        man_options(command_noun_options(command), file);
     }
 }
 

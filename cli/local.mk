@@ -53,6 +53,7 @@ cli_libcli_a_SOURCES = \
 	%D%/node.c %D%/node.h \
 	%D%/node_drain.c %D%/node_drain.h \
 	%D%/node_evidence.c %D%/node_evidence.h \
+	%D%/name_scope.c %D%/name_scope.h \
 	%D%/network.c \
 	%D%/node_explain.c \
 	%D%/node_replace.c \
@@ -86,6 +87,7 @@ cli_libcli_a_SOURCES = \
 	%D%/ssh_wait.c %D%/ssh_wait.h \
 	%D%/table.c %D%/table.h \
 	%D%/user.c \
+	%D%/user_remove.c %D%/user_remove.h \
 	%D%/value.c %D%/value.h \
 	%D%/vm.c %D%/vm.h \
 	%D%/value_print.c \

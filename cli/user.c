@@ -7,6 +7,7 @@
 #include "cli/perimeter.h"
 #include "cli/session.h"
 #include "cli/settings.h"
+#include "cli/user_remove.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -58,61 +59,21 @@ static enum exit_code user_new(struct cli *cli)
 
 /* --- user enroll --- */
 
-/* A certificate is kept only when it is ours: for our key, under the authority that was verified.
- */
-static enum exit_code certificate_verify(const struct cli *cli, const struct cli_session *session,
-                                         struct view der, struct certificate *ret_certificate)
-{
-    const struct cluster_trust *trust = session_trust(session);
-    const struct identity *identity = session_identity(session);
-    OWN(public_key) struct public_key *tc_sign = NULL;
-    struct refusal refusal = {.code = REFUSAL_NONE};
-    struct scope scope;
-    enum status status;
-
-    if (!trust ||
-        public_key_parse(perimeter_key_view(&trust->endorsement.tc_sign), &tc_sign) != STATUS_OK) {
-        return report(cli, EXIT_UNTRUSTED, "", "the coordinator was not verified");
-    }
-    scope = (struct scope){trust->root.id, trust->endorsement.epoch};
-    status = certificate_check(der, tc_sign, &scope, now_s(), ret_certificate, &refusal);
-    if (status == STATUS_OK &&
-        !view_equal(certificate_spki(ret_certificate), private_key_spki(identity->key))) {
-        status = refuse(&refusal, REFUSAL_KEY_POSSESSION, "the certificate is for another key");
-    }
-    return status == STATUS_OK
-               ? EXIT_DONE
-               : report_either(cli, "keep the certificate that was issued", status, &refusal);
-}
-
 enum exit_code user_enroll(struct cli *cli)
 {
     static const struct column columns[] = {
         {"NAME", "name", 0}, {"ROLE", "role", 0}, {"VALID UNTIL", "not_after", 0}, {NULL, NULL, 0}};
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    Tccp__Enroll enroll = TCCP__ENROLL__INIT;
     OWN(cli_session) struct cli_session *session = NULL;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = value_object();
+    OWN(bytes) struct bytes der = {0};
     struct certificate certificate;
     enum exit_code exit_code = cli_session_open(cli, true, &session);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_ENROLL;
-    request.enroll = &enroll;
-    exit_code = session_ask(session, SESSION_READ, "enroll", &request, &response);
-    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_ENROLLED) {
-        exit_code = report(cli, EXIT_FAILED, "", "cannot enroll: the answer is of another kind");
+    if (exit_code == EXIT_DONE) {
+        exit_code = session_enroll(session, "enroll", &der, &certificate);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = certificate_verify(cli, session, protobuf_view(response->enrolled->certificate),
-                                       &certificate);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = identity_store_certificate(cli, session_identity(session),
-                                               protobuf_view(response->enrolled->certificate));
+        exit_code = identity_store_certificate(cli, session_identity(session), bytes_view(&der));
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -167,8 +128,10 @@ static enum exit_code user_list(struct cli *cli)
     static const struct column columns[] = {{"NAME", "name", 0},
                                             {"ROLE", "role", 0},
                                             {"FROM MANIFEST", "from_manifest", 0},
+                                            {"SPONSOR", "sponsor", 0},
                                             {"KEY ID", "key_id", COLUMN_WIDE},
                                             {NULL, NULL, 0}};
+    static const struct answer_rule rules[] = {{"sponsor", .show = SHOW_OR_NULL}, {0}};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UsersList users = TCCP__USERS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -183,25 +146,9 @@ static enum exit_code user_list(struct cli *cli)
         return exit_code;
     }
     for (size_t i = 0; i < response->users->n_users; i++) {
-        value_add(list, answer_value(&response->users->users[i]->base, NULL));
+        value_add(list, answer_value(&response->users->users[i]->base, rules));
     }
     return output_list(cli, list, columns);
-}
-
-static enum exit_code user_remove(struct cli *cli)
-{
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    Tccp__UserRemove remove_request;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
-
-    tccp__user_remove__init(&remove_request);
-    remove_request.name = protobuf_string(argument_at(cli, 0));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_USER_REMOVE;
-    request.user_remove = &remove_request;
-    exit_code = ask_once(cli, SESSION_CHANGE, "remove the user", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
 }
 
 static enum exit_code audit_note(struct cli *cli)
@@ -233,13 +180,27 @@ OPTIONS(user_add_options) = {
     OPTIONS_END,
 };
 
+OPTIONS(user_remove_options) = {
+    {"dry-run", 0, NULL, "only list what the user owns"},
+    OPTIONS_END,
+};
+
 const struct cli_command user_commands[] = {
     {"user", "new", "NAME", 1, 1, "make a key for a user", NULL, user_new_options, user_new},
     {"user", "enroll", "", 0, 0, "get a certificate for the identity's key",
-     "The manifest or an operator must have named the key.", NULL, user_enroll},
-    {"user", "add", "NAME", 1, 1, "let a user in", NULL, user_add_options, user_add},
+     "The manifest or an operator must have named the key. It is needed once: when the "
+     "certificate\n"
+     "has expired, any command gets a new one by itself.",
+     NULL, user_enroll},
+    {"user", "add", "NAME", 1, 1, "let a user in",
+     "An operator or auditor that is added this way is removed when its sponsor leaves the\n"
+     "manifest. The sponsor is the manifest's operator who added it, directly or through others.",
+     user_add_options, user_add},
     {"user", "list", "", 0, 0, "list the users", NULL, NULL, user_list},
-    {"user", "remove", "NAME", 1, 1, "shut a user out", NULL, NULL, user_remove},
+    {"user", "remove", "NAME", 1, 1, "shut a user out",
+     "First lists the VMs and data disks that the user owns, and at a terminal asks if there are\n"
+     "any. They stay as they are, but operators may delete those that have no other owner.",
+     user_remove_options, user_remove},
     {"audit", "note", "TEXT", 1, 1, "write a note into the audit log", NULL, NULL, audit_note},
     {0},
 };

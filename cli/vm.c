@@ -31,6 +31,7 @@ static const struct column columns[] = {
     {"RESTORE", "restore", COLUMN_ALONE},
     {"NODE", "node", COLUMN_WIDE},
     {"PSEUDONYM", "pseudonym", COLUMN_WIDE},
+    {"OWNER", "customer_name", COLUMN_WIDE},
     {"CUSTOMER", "customer", COLUMN_WIDE},
     {"VM", "vm", COLUMN_WIDE},
     {"MIGRATION", "migration", COLUMN_WIDE},
@@ -75,6 +76,7 @@ static const struct answer_rule vm_rules[] = {
     {"health", .show = SHOW_OR_NULL},
     {"health_response", .show = SHOW_OR_NULL},
     {"health_property", .show = SHOW_OR_NULL},
+    {"actions", .show = SHOW_NEVER},
     {"request", .show = SHOW_NEVER},
     {"last_words", .show = SHOW_NEVER},
     {0},
@@ -154,11 +156,15 @@ enum exit_code vm_list(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct answer_plan plan;
     struct output_rows rows;
+    struct name_scope scope;
     const bool has_deleted = option_is_set(cli, "all");
     enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
         exit_code = vms_ask(cli, session, &response);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = name_scope_read(cli, session, &scope);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -167,8 +173,11 @@ enum exit_code vm_list(struct cli *cli)
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     output_rows_narrow(&rows, &plan);
     for (size_t i = 0; i < response->vms->n_vms; i++) {
-        if (has_deleted || !vm_is_in(response->vms->vms[i], "deleted")) {
-            OWN(value) struct value *object = vm_shown(&plan, response->vms->vms[i]);
+        const Tccp__VmStatus *vm = response->vms->vms[i];
+
+        if ((has_deleted || !vm_is_in(vm, "deleted")) &&
+            name_scope_lists(&scope, vm_listed_owner(vm))) {
+            OWN(value) struct value *object = vm_shown(&plan, vm);
 
             output_rows_add(&rows, object);
         }
@@ -199,6 +208,37 @@ static enum exit_code last_lines_print(const struct cli *cli, const struct value
         free(line);
     }
     return output_end(cli);
+}
+
+static struct value *actions_of(const Tccp__VmStatus *vm)
+{
+    static const struct answer_rule rules[] = {
+        {"user", .show = SHOW_OR_NULL},
+        {"role", .show = SHOW_OR_NULL},
+        {"key_id", .show = SHOW_OR_NULL},
+        {0},
+    };
+    struct value *list = value_list();
+
+    for (size_t i = 0; i < vm->n_actions; i++) {
+        value_add(list, answer_value(&vm->actions[i]->base, rules));
+    }
+    return list;
+}
+
+static enum exit_code actions_print(const struct cli *cli, const struct value *actions)
+{
+    static const struct column action_columns[] = {
+        {"LAST", "action", 0},
+        {"AT", "at", 0},
+        {"ASKED BY", "user", 0},
+        {"ROLE", "role", 0},
+        {"KEY ID", "key_id", COLUMN_WIDE},
+        {NULL, NULL, 0},
+    };
+
+    (void)printf("\n");
+    return output_list(cli, actions, action_columns);
 }
 
 /* The coordinator's own account takes the place of the advice that a list has room for; but it has
@@ -237,10 +277,16 @@ enum exit_code vm_get(struct cli *cli)
     next_set(object, vm);
     value_set_string(object, "restore", vm->disk && *vm->disk->restore ? vm->disk->restore : NULL);
     value_set(object, "last_lines", last_lines_of(session, vm));
+    value_set(object, "actions", actions_of(vm));
     lines = value_get(object, "last_lines");
     exit_code = output_object(cli, object, columns);
-    if (exit_code == EXIT_DONE && value_count(lines) > 0 &&
-        (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE)) {
+    if (cli->format != FORMAT_TABLE && cli->format != FORMAT_WIDE) {
+        return exit_code;
+    }
+    if (exit_code == EXIT_DONE && vm->n_actions > 0) {
+        exit_code = actions_print(cli, value_get(object, "actions"));
+    }
+    if (exit_code == EXIT_DONE && value_count(lines) > 0) {
         exit_code = last_lines_print(cli, lines);
     }
     return exit_code;
@@ -291,8 +337,11 @@ const struct cli_command vm_commands[] = {
     {"vm", "list", "", 0, 0, "list the VMs; a customer sees its own", NULL, vm_list_options,
      vm_list},
     {"vm", "get", "NAME|ID", 1, 1, "show one VM",
-     "Of one that ended or panicked, its owners also see the last lines of its console.", NULL,
-     vm_get},
+     "Also shows who last started, stopped, rebooted, migrated and deleted it, and when; no user "
+     "is\n"
+     "named where the guest, its node or its policy did it. Of a VM that ended or panicked, its\n"
+     "owners also see the last lines of its console.",
+     NULL, vm_get},
     {"vm", "ssh", "[USER@]NAME|ID [-- [SSH-OPTION...] COMMAND...]", 1, ARGUMENT_COUNT_MAX,
      "log in to a VM, whose host key is known beforehand",
      "Runs ssh(1), which accepts no other host key than the VM's own, and ends as ssh does. Waits\n"
@@ -335,8 +384,9 @@ const struct cli_command vm_commands[] = {
      vm_start_options, vm_start},
     {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, and its disk, for good",
      "Its snapshots go with it; its second disks stay, detached. Says what is lost and asks,\n"
-     "unless --yes. Operators may also have a VM destroyed that the coordinator does not know\n"
-     "(`unknown`).",
+     "unless --yes. Only its owners may delete it. Operators may delete a VM whose owners were "
+     "all\n"
+     "removed, and one that the coordinator does not know (`unknown`).",
      NULL, vm_delete_run},
     {0},
 };

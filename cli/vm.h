@@ -3,9 +3,11 @@
 #define TCCP_CLI_VM_H
 
 #include "cli/launch_record.h"
+#include "cli/name_scope.h"
 #include "cli/session.h"
 #include "cli/value.h"
 
+#include "lib/base/protobuf.h"
 #include "lib/protocol/launch_request.h"
 
 #include "proto/admin.pb-c.h"
@@ -25,16 +27,16 @@ static inline bool vm_has_ended(const Tccp__VmStatus *vm)
 
 /* Could it be a name or an id at all? Pure. */
 bool word_may_name(const char *word);
-/* In hexadecimal, and with enough digits to mean it. Pure. */
-bool id_begins_with(struct view id, const char *word);
 
-/* The VM that a word names: a name, an id in hexadecimal, or the beginning of one (8 digits at
- * least). Live ones go before deleted ones, then those that the caller (a key id) launched before
- * others. NULL where there is none, or more than one. Pure. */
-const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word, struct view caller,
-                              size_t *ret_matches);
-/* The key id of who asks; zeroes on a local socket. */
-struct digest vm_caller(const struct cli_session *session);
+static inline struct listed_owner vm_listed_owner(const Tccp__VmStatus *vm)
+{
+    return (struct listed_owner){protobuf_view(vm->customer), vm->customer_name};
+}
+
+/* The VM that a word means within the scope: by its name, its id in hexadecimal, or the beginning
+ * of that. Live ones go before deleted ones. NULL where there is none, or more than one. Pure. */
+const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word,
+                              const struct name_scope *scope, size_t *ret_matches);
 
 /* All that the caller may see. */
 enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,

@@ -129,10 +129,14 @@ static enum exit_code list_of_all(const struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
+    struct name_scope scope;
     enum exit_code exit_code = cli_session_open(cli, false, &session);
 
     if (exit_code == EXIT_DONE) {
         exit_code = disks_ask(cli, session, "", &response);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = name_scope_read(cli, session, &scope);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -140,7 +144,8 @@ static enum exit_code list_of_all(const struct cli *cli)
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const struct listed_disk disk = listed_disk_second(NULL, response->disks->disks[i]);
 
-        if (!disk.status->removed || option_is_set(cli, "all")) {
+        if ((!disk.status->removed || option_is_set(cli, "all")) &&
+            name_scope_lists(&scope, disk_listed_owner(disk.status))) {
             value_add(list, disk_value(&disk));
         }
     }

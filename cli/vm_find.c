@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ID_PREFIX_LENGTH_MIN = 8 };
-
 /* --- asking --- */
 
 /* Those that come after a VM, or all: as many as one answer has. */
@@ -54,7 +52,8 @@ enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session,
 {
     const Tccp__VmsList list = {.base = PROTOBUF_C_MESSAGE_INIT(&tccp__vms_list__descriptor),
                                 .word = protobuf_string(word),
-                                .whole = whole};
+                                .whole = whole,
+                                .knows_owners = true};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     enum exit_code exit_code =
         vms_ask_after(cli, session, list, (ProtobufCBinaryData){0}, &response);
@@ -85,27 +84,25 @@ bool word_may_name(const char *word)
     return typed_is_valid(TYPED_ASCII, word, NULL) && *word && strlen(word) < HEX_SIZE(SHA256_SIZE);
 }
 
-bool id_begins_with(struct view id, const char *word)
+/* The lower, the sooner it is meant. Among a customer's matches its own VM comes first even if it
+ * was deleted, so that no other VM can take its place. */
+static unsigned rank_of(const Tccp__VmStatus *vm, const struct name_scope *scope)
 {
-    char text[HEX_SIZE(SHA256_SIZE)];
-    size_t length = strlen(word);
+    const unsigned is_deleted = vm_is_in(vm, "deleted");
+    const unsigned is_foreign = !name_scope_prefers(scope, vm_listed_owner(vm));
 
-    if (id.size != SHA256_SIZE || length < ID_PREFIX_LENGTH_MIN) {
-        return false;
-    }
-    hex_encode(id, text);
-    return strncmp(text, word, length) == 0;
+    return scope->reach == REACH_ALL ? 2 * is_deleted + is_foreign : 2 * is_foreign + is_deleted;
 }
 
-/* The lower, the sooner it is meant. Anybody can name the caller's key as a VM's second one, and
- * must not be able to put that VM in the place of the caller's own. */
-static unsigned rank_of(const Tccp__VmStatus *vm, struct view caller)
+/* Of the deleted VMs that a customer had under one name, the name means the last. */
+static bool are_one_history(const Tccp__VmStatus *one, const Tccp__VmStatus *other)
 {
-    return 2U * vm_is_in(vm, "deleted") + !view_equal(protobuf_view(vm->customer), caller);
+    return vm_is_in(one, "deleted") && strcmp(one->name, other->name) == 0 &&
+           view_equal(protobuf_view(one->customer), protobuf_view(other->customer));
 }
 
-const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word, struct view caller,
-                              size_t *ret_matches)
+const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word,
+                              const struct name_scope *scope, size_t *ret_matches)
 {
     const Tccp__VmStatus *found = NULL;
 
@@ -113,52 +110,79 @@ const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word, struc
     for (size_t i = 0; i < vms->n_vms; i++) {
         const Tccp__VmStatus *vm = vms->vms[i];
 
-        if (strcmp(vm->name, word) != 0 && !id_begins_with(protobuf_view(vm->vm), word)) {
+        if (!name_scope_matches(scope, word, vm->name, protobuf_view(vm->vm),
+                                vm_listed_owner(vm))) {
             continue;
         }
-        if (!found || rank_of(vm, caller) < rank_of(found, caller)) {
+        if (!found || rank_of(vm, scope) < rank_of(found, scope)) {
             found = vm;
             *ret_matches = 1;
-        } else if (rank_of(vm, caller) == rank_of(found, caller)) {
+        } else if (rank_of(vm, scope) == rank_of(found, scope) && are_one_history(vm, found)) {
+            found = vm->changed_at_s >= found->changed_at_s ? vm : found;
+        } else if (rank_of(vm, scope) == rank_of(found, scope)) {
             ++*ret_matches;
         }
     }
     return *ret_matches == 1 ? found : NULL;
 }
 
-struct digest vm_caller(const struct cli_session *session)
+static enum exit_code report_not_found(const struct cli *cli, const Tccp__VmsReply *vms,
+                                       const char *word)
 {
-    const struct private_key *key = session_identity(session)->key;
+    for (size_t i = 0; vms && i < vms->n_vms; i++) {
+        if (strcmp(vms->vms[i]->name, word) == 0 && !vm_is_in(vms->vms[i], "deleted")) {
+            return name_scope_report_other(cli, "VM", word, vm_listed_owner(vms->vms[i]));
+        }
+    }
+    (void)report(cli, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs", "there is no VM %s", word);
+    return EXIT_NOT_FOUND;
+}
 
-    return key ? sha256(private_key_spki(key)) : (struct digest){{0}};
+/* Hints name a VM by its name alone, which for this caller means another VM or none. */
+static void note_second_owner(const struct cli *cli, const struct cli_session *session,
+                              const Tccp__VmStatus *vm)
+{
+    const struct digest caller = session_caller(session);
+    const struct listed_owner owner = vm_listed_owner(vm);
+
+    if (!session_is_staff(session) && !view_equal(owner.key_id, digest_view(&caller))) {
+        note(cli,
+             "%s belongs to %s, and yours is its second key: commands find it by name only "
+             "with --owner %s",
+             vm->name, listed_owner_text(owner).text, hex_short(owner.key_id).text);
+    }
 }
 
 enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, const char *word,
                           bool whole, Tccp__AdminResponse **ret_response,
                           const Tccp__VmStatus **ret_vm)
 {
-    const struct digest caller = vm_caller(session);
+    struct name_scope scope;
     size_t matches = 0;
+    enum exit_code exit_code;
 
     *ret_vm = NULL;
-    if (word_may_name(word)) {
-        enum exit_code exit_code = vms_ask_about(cli, session, word, whole, ret_response);
-
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
-        *ret_vm = vm_find((*ret_response)->vms, word, digest_view(&caller), &matches);
+    if (!word_may_name(word)) {
+        return report_not_found(cli, NULL, word);
     }
+    exit_code = vms_ask_about(cli, session, word, whole, ret_response);
+    if (exit_code == EXIT_DONE) {
+        exit_code = name_scope_read(cli, session, &scope);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    *ret_vm = vm_find((*ret_response)->vms, word, &scope, &matches);
     if (*ret_vm) {
+        note_second_owner(cli, session, *ret_vm);
         return EXIT_DONE;
     }
     if (matches > 0) {
-        (void)report(cli, EXIT_USAGE, "`tccpctl vm list -o wide` shows ids",
+        (void)report(cli, EXIT_USAGE, "`tccpctl vm list --all -o wide` shows ids and owners",
                      "%zu VMs are named %s: give the id of one", matches, word);
         return EXIT_USAGE;
     }
-    (void)report(cli, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs", "there is no VM %s", word);
-    return EXIT_NOT_FOUND;
+    return report_not_found(cli, (*ret_response)->vms, word);
 }
 
 enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,

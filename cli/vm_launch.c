@@ -325,7 +325,7 @@ static enum exit_code name_check(const struct cli *cli, struct vm_launch *launch
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *name = option_value(cli, "name");
-    const struct digest customer = vm_caller(launch->session);
+    const struct digest customer = session_caller(launch->session);
     struct refusal refusal;
     enum exit_code exit_code = vms_ask_about(cli, launch->session, name, false, &response);
 

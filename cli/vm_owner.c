@@ -57,7 +57,6 @@ enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatu
 enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session, const char *word,
                              struct owned_vm *owned)
 {
-    const struct digest caller = vm_caller(session);
     struct refusal refusal = {0};
     const Tccp__VmStatus *vm;
     enum exit_code exit_code = vm_look_up(cli, session, word, true, &owned->response, &vm);
@@ -79,14 +78,7 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
                                    "launch it anew once the perimeter is upgraded");
     }
     status = owned_vm_take(session, vm, owned, &refusal);
-    if (status != STATUS_OK) {
-        return report_either(cli, "open the VM", status, &refusal);
-    }
-    if (!view_equal(protobuf_view(vm->customer), digest_view(&caller))) {
-        note(cli, "%s was launched by the key %s; yours is its second one", owned->name,
-             hex_short(protobuf_view(vm->customer)).text);
-    }
-    return EXIT_DONE;
+    return status == STATUS_OK ? EXIT_DONE : report_either(cli, "open the VM", status, &refusal);
 }
 
 const char *location_folder(const char *location)

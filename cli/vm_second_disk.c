@@ -57,7 +57,7 @@ static enum exit_code report_detached(const struct attachment *attachment)
     const Tccp__LastingDisk *disk;
     const enum exit_code exit_code =
         disk_look_up(cli, attachment->session, hex_digest(&attachment->key.id).text,
-                     (struct view){0}, &response, &disk);
+                     attachment->vm.status, &response, &disk);
 
     return exit_code != EXIT_DONE
                ? exit_code
@@ -193,8 +193,8 @@ enum exit_code vm_disk_attach(struct cli *cli)
     enum status status;
 
     if (exit_code == EXIT_DONE) {
-        exit_code = disk_look_up(cli, attachment.session, argument_at(cli, 1),
-                                 protobuf_view(attachment.vm.status->customer), &disks, &disk);
+        exit_code = disk_look_up(cli, attachment.session, argument_at(cli, 1), attachment.vm.status,
+                                 &disks, &disk);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -265,14 +265,10 @@ static enum exit_code look_up_once(const struct cli *cli, Tccp__AdminResponse **
 {
     OWN(cli_session) struct cli_session *session = NULL;
     const enum exit_code exit_code = cli_session_open(cli, false, &session);
-    struct digest caller;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    caller = vm_caller(session);
-    return disk_look_up(cli, session, argument_at(cli, 0), digest_view(&caller), ret_response,
-                        ret_disk);
+    return exit_code == EXIT_DONE
+               ? disk_look_up(cli, session, argument_at(cli, 0), NULL, ret_response, ret_disk)
+               : exit_code;
 }
 
 static enum exit_code remove_confirm(const struct cli *cli, const char *what,

@@ -460,15 +460,26 @@ static void on_frame(struct connection *connection, void *argument, struct view 
     }
 }
 
+/* The VM's owners read why a migration failed, so the destination's address goes only to the log.
+ */
+static void dial_failed(struct migration_link *link, enum status status, const char *detail)
+{
+    log_event(LOG_NOTICE, "migration-peer-unreachable", "address=%s detail=\"%s\"", link->address,
+              detail);
+    attempt_over(link, "cannot connect to the destination: %s", status_text(status));
+}
+
 static void on_close(struct connection *connection, void *argument, enum status reason,
                      const char *detail)
 {
     struct migration_link *link = argument;
 
-    (void)connection, (void)reason;
+    (void)connection;
     link->connection = NULL;
     if (link->phase == LINK_READY) {
         fail(link, "the other agent is gone: %s", detail);
+    } else if (link->phase == LINK_DIALING && reason != STATUS_UNTRUSTED) {
+        dial_failed(link, reason, detail);
     } else {
         attempt_over(link, "%s", detail);
     }
@@ -563,7 +574,7 @@ static void attempt(struct migration_link *link)
 
     if (status != STATUS_OK) {
         link->connection = NULL;
-        attempt_over(link, "cannot connect to %s: %s", link->address, status_text(status));
+        dial_failed(link, status, "");
         return;
     }
     link->phase = LINK_DIALING;

@@ -325,6 +325,9 @@ static void second_describe(const struct registry *registry, const struct second
 
     item->customer = protobuf_data(digest_view(&second->customer));
     item->customer_name = protobuf_string(customer ? customer->name.text : "");
+    if (!digest_is_zero(&second->second_key)) {
+        item->second_key = protobuf_data(digest_view(&second->second_key));
+    }
     item->detail = protobuf_string(second->detail);
     item->has_origin = second->origin.size > 0;
     item->removed = second_disk_is_removed(second);

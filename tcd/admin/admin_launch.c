@@ -105,13 +105,15 @@ static enum status launch_show_places(struct launch *launch, struct refusal *ret
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__LaunchPlaces places = TCCP__LAUNCH_PLACES__INIT;
     Tccp__LaunchObjection items[OBJECTION_COUNT], *pointers[OBJECTION_COUNT];
-    struct placement_group groups[OBJECTION_COUNT];
+    struct placement_group groups[OBJECTION_COUNT] = {{0}};
 
-    if (*wanted && !only) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "node %s", wanted);
-    }
     TRY(vm_check_admission(registry, &launch->command, ret_refusal));
-    placement_survey(registry, &demand, only, groups);
+    if (*wanted && (!only || placement_objection(registry, only, &demand) != OBJECTION_NONE)) {
+        groups[OBJECTION_UNFIT] =
+            (struct placement_group){.count = 1, .reason = ADMIN_NAMED_NODE_OBJECTION};
+    } else {
+        placement_survey(registry, &demand, only, groups);
+    }
     for (unsigned i = OBJECTION_NONE + 1; i < OBJECTION_COUNT; i++) {
         if (groups[i].count > 0) {
             tccp__launch_objection__init(&items[i]);

@@ -236,8 +236,10 @@ void admin_users_list(struct admin_call *call)
     items = list.items;
     for (size_t i = 0; i < count; i++) {
         const struct user *user = registry_user_next(registry, &cursor);
+        const struct user *sponsor = registry_user_by_key(registry, &user->sponsor);
 
         tccp__user_status__init(&items[i]);
+        items[i].sponsor = protobuf_string(sponsor ? sponsor->name.text : "");
         items[i].name = protobuf_string(user->name.text);
         items[i].role = protobuf_string(user_role_name(user->role));
         items[i].key_id = digest_data(&user->key_id);

@@ -93,11 +93,37 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->customer_name = protobuf_string(customer ? customer->name.text : "");
 }
 
+/* The messages of one VM's actions. */
+struct action_items {
+    Tccp__VmActionStatus messages[ACTION_KIND_COUNT], *pointers[ACTION_KIND_COUNT];
+};
+
+static void fill_actions(Tccp__VmStatus *item, const struct vm *vm, struct action_items *room)
+{
+    for (unsigned i = 0; i < vm->action_count; i++) {
+        const struct vm_action *action = &vm->actions[i];
+        Tccp__VmActionStatus *message = room->pointers[i] = &room->messages[i];
+
+        tccp__vm_action_status__init(message);
+        message->action = protobuf_string(vm_action_name(action->kind));
+        message->at_s = action->time_s;
+        if (!digest_is_zero(&action->actor)) {
+            message->user = protobuf_string(action->user);
+            message->role = protobuf_string(
+                user_role_name(action->by_operator ? USER_OPERATOR : USER_CUSTOMER));
+            message->key_id = protobuf_data(digest_view(&action->actor));
+        }
+    }
+    item->actions = room->pointers;
+    item->n_actions = vm->action_count;
+}
+
 /* In one answer: far below what a message may be long. */
 enum {
     VMS_REPLY_COUNT_MAX = 4096,
     VMS_REPLY_CARD_COUNT_MAX = 8192,
-    VMS_REPLY_DISK_COUNT_MAX = 32, /* that are described: a first one costs a look at all nodes */
+    VMS_REPLY_DISK_COUNT_MAX = 32,  /* that are described: a first one costs a look at all nodes */
+    VMS_REPLY_NAMED_COUNT_MAX = 32, /* VMs that a word finds, which come with their actions */
     VMS_REPLY_SECOND_DISK_COUNT_MAX = 1024,
     VMS_REPLY_SIZE_MAX = 3 * 1024 * 1024,
     VMS_UNKNOWN_COUNT_MAX = 1024,
@@ -112,6 +138,19 @@ bool admin_word_means(const char *word, const char *name, const struct digest *i
     }
     hex_encode(digest_view(id), text);
     return strncmp(text, word, strlen(word)) == 0;
+}
+
+/* Released clients take any VM of the right name for the caller's, although anybody can make the
+ * caller the second owner of one. So those clients find another customer's VM only by its id. */
+static bool is_asked_for(const struct admin_call *call, const struct vm *vm)
+{
+    const Tccp__VmsList *request = call->request->vms_list;
+    const bool answers_to_name = request->knows_owners ||
+                                 call->session->caller != CALLER_CUSTOMER ||
+                                 digest_equal(&vm->customer, &call->session->key_id);
+
+    return admin_may_see(call->session, vm) &&
+           admin_word_means(request->word, answers_to_name ? vm->name.text : "", &vm->id);
 }
 
 /* After all others, for those who run the cloud. `names`: a place for each. */
@@ -169,6 +208,7 @@ static size_t size_of(const Tccp__VmStatus *item)
     enum {
         REST_SIZE_MAX = 640,
         CARD_SIZE_MAX = 160,
+        ACTION_SIZE_MAX = 160,
         DISK_NAME_SIZE_MAX = 96,
         DISK_PART_SIZE_MAX = 1536,
         SNAPSHOT_PART_SIZE_MAX = CORE_DETAIL_LENGTH_MAX + 160
@@ -176,7 +216,7 @@ static size_t size_of(const Tccp__VmStatus *item)
     size_t size = REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
                   strlen(item->allow) + strlen(item->network_problem) + item->request.len +
                   item->last_words.len + strlen(item->disk_problem) +
-                  item->n_second_disks * DISK_NAME_SIZE_MAX;
+                  item->n_second_disks * DISK_NAME_SIZE_MAX + item->n_actions * ACTION_SIZE_MAX;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];
@@ -190,6 +230,7 @@ static size_t size_of(const Tccp__VmStatus *item)
 struct vm_parts {
     struct admin_list cards, second_disks;
     struct disk_item disks[VMS_REPLY_DISK_COUNT_MAX];
+    struct action_items actions[VMS_REPLY_NAMED_COUNT_MAX];
     size_t card_count, second_count, disk_count;
 };
 
@@ -234,6 +275,7 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
 {
     const struct registry *registry = tcd_registry(call->session->tcd);
     const char *word = call->request->vms_list->word;
+    const size_t count_max = *word ? VMS_REPLY_NAMED_COUNT_MAX : VMS_REPLY_COUNT_MAX;
     struct disk_survey survey = {.session = call->session};
     const struct vm *vm;
     size_t size = 0;
@@ -241,15 +283,17 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
     while ((vm = registry_vm_next(registry, &cursor))) {
         Tccp__VmStatus *item = &items[reply->n_vms];
 
-        if (!admin_may_see(call->session, vm) || !admin_word_means(word, vm->name.text, &vm->id)) {
+        if (!is_asked_for(call, vm)) {
             continue;
         }
-        if (reply->n_vms == VMS_REPLY_COUNT_MAX || size > VMS_REPLY_SIZE_MAX ||
-            !has_room(parts, vm)) {
+        if (reply->n_vms == count_max || size > VMS_REPLY_SIZE_MAX || !has_room(parts, vm)) {
             reply->has_more = true;
             return;
         }
         fill_vm(call->session, item, vm);
+        if (*word) {
+            fill_actions(item, vm, &parts->actions[reply->n_vms]);
+        }
         if (vm->guest_version >= GUEST_VERSION_SETUP) {
             fill_guest(call, &survey, item, vm, parts->cards.pointers + parts->card_count);
         }

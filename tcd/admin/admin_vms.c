@@ -4,6 +4,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
+#include "tcd/core/ownership.h"
 #include "tcd/state/proposals.h"
 #include "tcd/vms/vm_orders.h"
 
@@ -19,9 +20,15 @@ const struct node *admin_place(const struct admin_session *session, const char *
     const struct node *node = wanted[0] ? registry_node_by_name(registry, wanted)
                                         : placement_pick(registry, demand, besides);
     enum refusal_code code = REFUSAL_NO_PLACEMENT;
+    const bool hides_node = wanted[0] && session->caller == CALLER_CUSTOMER;
 
-    if (node && (!wanted[0] || placement_objection(registry, node, demand) == OBJECTION_NONE)) {
+    if (node && !(hides_node && node->id == besides) &&
+        (!wanted[0] || placement_objection(registry, node, demand) == OBJECTION_NONE)) {
         return node;
+    }
+    if (hides_node) {
+        *ret_refusal = refusal_make(REFUSAL_NO_PLACEMENT, "%s", ADMIN_NAMED_NODE_OBJECTION);
+        return NULL;
     }
     if (wanted[0]) {
         code = node ? registry_node_admits(registry, node) : REFUSAL_NOT_FOUND;
@@ -249,6 +256,7 @@ void admin_vm_delete(struct admin_call *call)
 {
     const struct tcd *tcd = call->session->tcd;
     const struct vm *known;
+    struct refusal refusal;
     struct digest vm;
 
     if (call->session->caller == CALLER_OPERATOR && tcd_leads(tcd) &&
@@ -257,9 +265,18 @@ void admin_vm_delete(struct admin_call *call)
         destroy_unknown(call, &vm);
         return;
     }
-    if ((known = admin_find_vm(call, call->request->vm_delete->vm))) {
-        admin_change_vm(call, known, &(struct command){.kind = COMMAND_VM_DELETED});
+    known = admin_find_vm(call, call->request->vm_delete->vm);
+    if (!known) {
+        return;
     }
+    /* Until the level has risen the state does not check this, so the leader does. */
+    if (tcd_leads(tcd) && registry_level(tcd_registry(tcd)) < LEVEL_OWNER_RIGHTS &&
+        ownership_check_deletion(tcd_registry(tcd), &call->session->key_id, &known->customer,
+                                 &known->guest.traits.second_key, &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
+        return;
+    }
+    admin_change_vm(call, known, &(struct command){.kind = COMMAND_VM_DELETED});
 }
 
 /* --- migrate, start --- */

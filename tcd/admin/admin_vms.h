@@ -5,6 +5,12 @@
 #include "tcd/admin/admin_call.h"
 #include "tcd/core/placement.h"
 
+/* The one answer to a customer who names a node that does not get the VM. Reasons would tell which
+ * names exist, how each node is, and where the VM runs now. */
+#define ADMIN_NAMED_NODE_OBJECTION                                                                 \
+    "the node that you named cannot take the VM, has it already, or does not exist: leave out "    \
+    "--node to let the coordinator choose"
+
 /* The node that an outside scheduler asks for (`wanted`, or "") is appraised like any other.
  * besides: where the VM is (node id), or 0. NULL: none takes it. */
 const struct node *admin_place(const struct admin_session *session, const char *wanted,

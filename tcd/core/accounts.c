@@ -44,7 +44,9 @@ static struct account *account_open(struct registry *registry, const struct dige
 
 static void account_close_if_empty(struct registry *registry, const struct account *account)
 {
-    if (account->used[BOUND_VMS] == 0 && account->second_disk_count == 0) {
+    if (account->used[BOUND_VMS] == 0 && account->second_disk_count == 0 &&
+        account->tombstone_counts[TOMBSTONE_VM] == 0 &&
+        account->tombstone_counts[TOMBSTONE_DISK] == 0) {
         free(table_remove(&registry->accounts, &account->customer));
     }
 }
@@ -125,6 +127,45 @@ void account_remove_disk(struct registry *registry, const struct second_disk *se
     }
 }
 
+void account_add_tombstone(struct registry *registry, const struct digest *customer,
+                           enum tombstone_kind kind)
+{
+    account_open(registry, customer)->tombstone_counts[kind]++;
+}
+
+void account_remove_tombstone(struct registry *registry, const struct digest *customer,
+                              enum tombstone_kind kind)
+{
+    struct account *account = table_find(&registry->accounts, customer);
+
+    ASSERT(account && account->tombstone_counts[kind] > 0);
+    account->tombstone_counts[kind]--;
+    account_close_if_empty(registry, account);
+}
+
+enum status account_check_tombstones(const struct registry *registry, const struct digest *customer,
+                                     enum tombstone_kind kind, struct refusal *ret_refusal)
+{
+    const unsigned count = registry_account(registry, customer).tombstone_counts[kind];
+    const size_t free_count = kind == TOMBSTONE_VM
+                                  ? CORE_VM_COUNT_MAX - registry->vms.count
+                                  : CORE_SECOND_DISK_COUNT_MAX - registry->second_disks.count;
+
+    if (registry_level(registry) < LEVEL_OWNER_RIGHTS || count <= free_count / 4) {
+        return STATUS_OK;
+    }
+    return kind == TOMBSTONE_VM
+               ? refuse(ret_refusal, REFUSAL_LIMIT,
+                        "the coordinator still keeps records of %u VMs that you deleted, which is "
+                        "your share: wait until their tickets expire, and launch short-lived VMs "
+                        "with a shorter --validity",
+                        count)
+               : refuse(ret_refusal, REFUSAL_LIMIT,
+                        "the coordinator still keeps records of %u disks that you removed, which "
+                        "is your share: they go about 15 minutes after their files are erased",
+                        count);
+}
+
 struct account registry_account(const struct registry *registry, const struct digest *customer)
 {
     const struct account *account = table_find(&registry->accounts, customer);
@@ -152,7 +193,7 @@ enum status account_check_launch(const struct registry *registry, const struct c
                       "in all: launch with less user data, or delete VMs that have much",
                       REQUEST_EXCESS_OF_CUSTOMER_SIZE_MAX >> 20, REQUEST_EXCESS_SIZE_MAX >> 20);
     }
-    return STATUS_OK;
+    return account_check_tombstones(registry, &wanted.key.customer, TOMBSTONE_VM, ret_refusal);
 }
 
 bool account_has_room_for_last_words(const struct registry *registry, const struct vm *vm,

@@ -8,6 +8,9 @@
 
 #include "tcd/core/registry.h"
 
+/* The records that stay after a VM was deleted or a data disk was removed. */
+enum tombstone_kind { TOMBSTONE_VM, TOMBSTONE_DISK, TOMBSTONE_KIND_COUNT };
+
 /* Of a key that has VMs or disks. Memory and vCPUs count unless a VM is stopped: one that is lost
  * may come back by itself. The others count until it is deleted. */
 struct account {
@@ -15,6 +18,7 @@ struct account {
     uint64_t used[BOUND_COUNT];
     uint64_t request_excess_size, last_words_size;
     unsigned second_disk_count;
+    unsigned tombstone_counts[TOMBSTONE_KIND_COUNT];
 };
 /* All zeroes where the key has neither. */
 struct account registry_account(const struct registry *registry, const struct digest *customer);
@@ -36,6 +40,21 @@ void account_add(struct registry *registry, const struct vm *vm);
 void account_remove(struct registry *registry, const struct vm *vm);
 void account_add_disk(struct registry *registry, struct second_disk *second);
 void account_remove_disk(struct registry *registry, const struct second_disk *second);
+void account_add_tombstone(struct registry *registry, const struct digest *customer,
+                           enum tombstone_kind kind);
+void account_remove_tombstone(struct registry *registry, const struct digest *customer,
+                              enum tombstone_kind kind);
+
+/*
+ * Tombstones count against the limits of the whole state, and no quota covers them. So a customer
+ * may create another VM or data disk only while its tombstones of that kind are at most a quarter
+ * of the records that are still free. Churn then blocks the customer who causes it, and nobody
+ * else.
+ */
+WARN_UNUSED enum status account_check_tombstones(const struct registry *registry,
+                                                 const struct digest *customer,
+                                                 enum tombstone_kind kind,
+                                                 struct refusal *ret_refusal);
 
 /* Its name is free, and the state has room for its request. */
 WARN_UNUSED enum status account_check_launch(const struct registry *registry,

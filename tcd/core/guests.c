@@ -4,6 +4,7 @@
 #include "tcd/core/accounts.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/networks.h"
+#include "tcd/core/ownership.h"
 #include "tcd/core/vms.h"
 
 #include <stdlib.h>
@@ -121,6 +122,7 @@ enum refusal_code guest_request_reboot(struct registry *registry, const struct c
     if (vm->stop_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is to be stopped");
     }
+    ownership_note_action(registry, vm, ACTION_REBOOT);
     vm->guest.reboot_requested = true;
     vm->guest.reboot_number = state_number_after(registry, vm->guest.reboot_number);
     vm->guest.reboot_grace_ms = command->vm.grace_ms;

@@ -16,6 +16,7 @@ enum {
     LEVEL_HEALTH = 5, /* the health of VMs */
     LEVEL_COVERT_CHANNEL = 6,
     LEVEL_DISK_BACKUPS = 6, /* second disks in backups */
+    LEVEL_OWNER_RIGHTS = 7, /* limits on operators and on records of deleted VMs; VM actions */
     LEVEL_LATEST = 7,       /* that this version knows */
 };
 

@@ -27,6 +27,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/networks.c %D%/networks.h \
 	%D%/nodes.c %D%/nodes.h \
 	%D%/operations.c %D%/operations.h \
+	%D%/ownership.c %D%/ownership.h \
 	%D%/pending.c %D%/pending.h \
 	%D%/placement.c %D%/placement.h \
 	%D%/quotas.c %D%/quotas.h \
@@ -43,6 +44,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/second_disks.c %D%/second_disks.h \
 	%D%/sessions.c %D%/sessions.h \
 	%D%/snapshot.c %D%/snapshot.h \
+	%D%/sponsors.c %D%/sponsors.h \
 	%D%/state.h \
 	%D%/users.c %D%/users.h \
 	%D%/vm_life.c \

@@ -7,6 +7,7 @@
 #include "tcd/core/disks.h"
 #include "tcd/core/health.h"
 #include "tcd/core/nodes.h"
+#include "tcd/core/ownership.h"
 #include "tcd/core/responses.h"
 #include "tcd/core/second_disks.h"
 #include "tcd/core/vms.h"
@@ -36,10 +37,10 @@ static enum refusal_code check_source(struct registry *registry, const struct vm
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is held for its health");
     }
     if (verdict != REFUSAL_NONE) {
-        return state_refuse(registry, verdict, "node %s", source->name.text);
+        return state_refuse_node(registry, verdict, source, "");
     }
     if (!source->registration.live) {
-        return state_refuse(registry, REFUSAL_NO_LEASE, "node %s", source->name.text);
+        return state_refuse_node(registry, REFUSAL_NO_LEASE, source, "");
     }
     return REFUSAL_NONE;
 }
@@ -131,6 +132,7 @@ enum refusal_code migration_authorize(struct registry *registry, const struct co
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
+    ownership_note_action(registry, vm, ACTION_MIGRATE);
     interrupt_disks(registry, vm);
     disk_move_begin(registry, vm, destination);
     vm_set_peer(registry, vm, (struct vm_place){destination->id, destination->registration.id});

@@ -83,6 +83,7 @@ struct user {
     struct digest key_id;
     bool from_manifest;
     uint64_t added_at_s;
+    struct digest sponsor; /* see sponsors.h; zero: none, or not known */
 };
 
 enum node_standing { NODE_GOOD, NODE_QUARANTINED, NODE_REVOKED };
@@ -310,6 +311,25 @@ enum vm_state {
 };
 const char *vm_state_name(enum vm_state state);
 
+enum vm_action_kind {
+    ACTION_START,
+    ACTION_STOP,
+    ACTION_REBOOT,
+    ACTION_MIGRATE,
+    ACTION_DELETE,
+    ACTION_KIND_COUNT
+};
+const char *vm_action_name(enum vm_action_kind kind); /* "start", "stop", ... */
+
+/* Who asked for something to be done to a VM. The name is a copy, since the user may be removed. */
+struct vm_action {
+    enum vm_action_kind kind;
+    bool by_operator;
+    uint64_t time_s;
+    struct digest actor; /* key id; zero: no user asked for it */
+    char user[CORE_NAME_LENGTH_MAX + 1];
+};
+
 struct vm_place {
     uint64_t node;         /* node.id; 0: nowhere */
     uint64_t registration; /* under which it got there */
@@ -358,6 +378,8 @@ struct vm {
     unsigned second_count;
     struct second_disk *seconds[SECOND_DISK_COUNT_MAX]; /* by rising slot */
     struct vm_health health;
+    unsigned action_count;
+    struct vm_action *actions; /* the last one of each kind, the oldest first */
 };
 
 /* Is this the key of its customer, or its second key? */

@@ -1,6 +1,7 @@
 /* Records from snapshots. Strict: a registry that was restored is one that could have been. */
 #include "tcd/core/snapshot.h"
 
+#include "tcd/core/accounts.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
@@ -11,6 +12,7 @@
 #include "tcd/core/members.h"
 #include "tcd/core/networks.h"
 #include "tcd/core/nodes.h"
+#include "tcd/core/ownership.h"
 #include "tcd/core/references.h"
 #include "tcd/core/schema.h"
 #include "tcd/core/second_disks.h"
@@ -358,7 +360,8 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
         !place_is_known(registry, &owner) || !place_is_known(registry, &peer) ||
         !vm_is_consistent(registry, vm, &owner, &peer) || table_find(&registry->vms, &vm->id) ||
         registry->vms.count >= CORE_VM_COUNT_MAX || !guest_is_consistent(vm) ||
-        !health_is_consistent(vm) || vm_disk_lasts(vm) != (message->disk != NULL) ||
+        !ownership_actions_are_consistent(vm) || !health_is_consistent(vm) ||
+        vm_disk_lasts(vm) != (message->disk != NULL) ||
         (message->disk && !disk_is_consistent(registry, &vm->disk, owner.node)) ||
         !leftovers_are_consistent(registry, &vm->disk, peer.node) ||
         (message->snapshots && !snapshots_are_consistent(registry, &vm->disk)) ||
@@ -367,6 +370,9 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
     }
     vm_set_owner(registry, vm, owner);
     vm_set_peer(registry, vm, peer);
+    if (vm->state == VM_DELETED) {
+        account_add_tombstone(registry, &vm->customer, TOMBSTONE_VM);
+    }
     table_insert(&registry->vms, TAKE(vm));
     return STATUS_OK;
 }

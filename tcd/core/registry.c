@@ -88,6 +88,17 @@ enum refusal_code state_refuse_as(struct registry *registry, const struct refusa
     return state_refuse(registry, refusal->code, "%s", refusal->detail);
 }
 
+enum refusal_code state_refuse_node(struct registry *registry, enum refusal_code code,
+                                    const struct node *node, const char *rest)
+{
+    const struct user *user = registry_user_by_key(registry, &registry->command->actor);
+
+    if (user && user->role == USER_CUSTOMER && registry->level >= LEVEL_OWNER_RIGHTS) {
+        return state_refuse(registry, code, "the node%s", rest);
+    }
+    return state_refuse(registry, code, "node %s%s", node->name.text, rest);
+}
+
 struct registry *registry_new(void)
 {
     struct registry *registry = calloc(1, sizeof *registry);

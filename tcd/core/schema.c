@@ -48,6 +48,13 @@ static const uint32_t vm_states[] = {
     [VM_LOST] = TCCP__LOG__VM_STATE__VM_STATE_LOST,
     [VM_DELETED] = TCCP__LOG__VM_STATE__VM_STATE_DELETED,
 };
+static const uint32_t action_kinds[] = {
+    [ACTION_START] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_START,
+    [ACTION_STOP] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_STOP,
+    [ACTION_REBOOT] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_REBOOT,
+    [ACTION_MIGRATE] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_MIGRATE,
+    [ACTION_DELETE] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_DELETE,
+};
 static const uint32_t snapshot_statuses[] = {
     [SNAPSHOT_WANTED] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_WANTED,
     [SNAPSHOT_READY] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_READY,
@@ -659,7 +666,8 @@ LAYOUT(user_record, struct user,
     ENUM(role, role, user_roles),
     BY_HAND(key),
     VALUE(from_manifest, from_manifest),
-    VALUE(added_at_s, added_at_s));
+    VALUE(added_at_s, added_at_s),
+    OPTIONAL_DIGEST(sponsor, sponsor));
 
 static LAYOUT_OF(attribute, tccp__attribute, struct core_attribute,
     TEXT(key, key),
@@ -806,6 +814,13 @@ static LAYOUT(health_record, struct vm_health,
     OPTIONAL_PART(profile, profile, added_profile, profile_is_empty),
     VALUE(exposed_generation, exposed_generation));
 
+static LAYOUT(vm_action, struct vm_action,
+    ENUM(kind, kind, action_kinds),
+    VALUE(time_s, time_s),
+    OPTIONAL_DIGEST(actor, actor),
+    TEXT(user, user),
+    VALUE(by_operator, by_operator));
+
 LAYOUT(vm_record, struct vm,
     DIGEST(id, id),
     ENUM(state, state, vm_states),
@@ -843,6 +858,7 @@ LAYOUT(vm_record, struct vm,
     VALUE(last_migration, last_migration),
     VALUE(last_migration_done, last_migration_done),
     OPTIONAL_PART(health, health, health_record, health_is_empty),
+    PART_LIST(actions, actions, action_count, vm_action, 0, ACTION_KIND_COUNT),
     OPTIONAL_PART(guest, guest, guest_record, guest_is_empty),
     OPTIONAL_PART(disk, disk, disk_record, disk_is_empty),
     OPTIONAL_PART(snapshots, disk.snapshots, disk_snapshots, snapshots_are_empty));

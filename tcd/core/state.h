@@ -72,6 +72,13 @@ PRINTF_LIKE(3, 4)
 enum refusal_code state_refuse(struct registry *registry, enum refusal_code code,
                                const char *format, ...);
 enum refusal_code state_refuse_as(struct registry *registry, const struct refusal *refusal);
+/*
+ * A refusal whose detail is "node NAME" and then `rest`, for commands that a customer can ask for.
+ * From LEVEL_OWNER_RIGHTS on a customer is told "the node", since customers do not learn which node
+ * has their VM. The detail goes into the audit log, so earlier levels must keep their words.
+ */
+enum refusal_code state_refuse_node(struct registry *registry, enum refusal_code code,
+                                    const struct node *node, const char *rest);
 
 /* Higher than any that a node has heard, also of members that were lost. */
 uint64_t state_number_after(const struct registry *registry, uint64_t number);

@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/sponsors.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -74,6 +75,7 @@ enum refusal_code user_add(struct registry *registry, const struct command *comm
     }
     user = user_new(&command->user_added.name, command->user_added.role, command->user_added.key);
     user->added_at_s = registry->time_s;
+    user->sponsor = sponsor_for(registry, &command->actor, user->role);
     user_insert(registry, user);
     audit_begin(registry);
     audit_text(registry, "user", user->name.text);
@@ -104,11 +106,25 @@ enum refusal_code user_remove(struct registry *registry, const struct command *c
 
 void users_of_manifest(struct registry *registry, const struct manifest_facts *facts)
 {
+    struct departures departures;
     struct user *user;
     size_t cursor = 0;
 
+    departures_begin(registry, &departures);
+    for (unsigned i = 0; i < facts->operator_count; i++) {
+        if (facts->operators[i].role == USER_OPERATOR) {
+            departures_exempt(&departures, &facts->operators[i].key_id);
+        }
+    }
     while ((user = table_next(&registry->users, &cursor))) {
-        if (user->from_manifest) {
+        const bool loses_sponsor = departures_include(&departures, user);
+
+        if (loses_sponsor) {
+            audit_begin_effect(registry, command_kind_name(COMMAND_USER_REMOVED));
+            audit_text(registry, "user", user->name.text);
+            audit_digest(registry, "key", &user->key_id);
+        }
+        if (user->from_manifest || loses_sponsor) {
             user_drop(registry, user);
         }
     }

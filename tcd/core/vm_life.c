@@ -13,6 +13,7 @@
 #include "tcd/core/health.h"
 #include "tcd/core/networks.h"
 #include "tcd/core/nodes.h"
+#include "tcd/core/ownership.h"
 #include "tcd/core/pending.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/quotas.h"
@@ -127,6 +128,7 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     vm->release_count = 1;
     guest_launch(registry, vm, &command->launch_authorized.guest);
     disk_launch(vm, node);
+    ownership_note_action(registry, vm, ACTION_START);
     table_insert(&registry->vms, vm);
     vm_set_owner(registry, vm, place_of(node));
     vm_decide(registry, vm, VM_LAUNCHING);
@@ -215,6 +217,7 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
     vm->release_count++;
     restart_note(registry, vm, command);
+    ownership_note_action(registry, vm, ACTION_START);
     disk_restart(registry, vm);
     health_begin_anew(vm);
     vm_decide(registry, vm, VM_LAUNCHING);
@@ -274,6 +277,7 @@ enum refusal_code vm_request_stop(struct registry *registry, const struct comman
 {
     struct vm *vm = checked_vm(registry, command);
 
+    ownership_note_action(registry, vm, ACTION_STOP);
     if (vm->state == VM_LOST) {
         vm_decide_stopped(registry, vm);
     } else {
@@ -301,6 +305,10 @@ static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause
     const bool is_stopped =
         cause == STOP_ENDED || (cause == STOP_LOST && vm->stop_requested && vm_disk_lasts(vm));
 
+    /* Otherwise the owners would blame whoever had asked for an earlier stop. */
+    if (!vm->stop_requested) {
+        ownership_note_action(registry, vm, ACTION_STOP);
+    }
     vm->lost_with_node = cause == STOP_LOST && goes_with_node(registry, vm);
     vm->stop_requested = false;
     if (is_stopped) {
@@ -386,6 +394,8 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
+    ownership_note_action(registry, vm, ACTION_DELETE);
+    account_add_tombstone(registry, &vm->customer, TOMBSTONE_VM);
     second_disks_outlive(registry, vm);
     disk_delete(vm);
     vm_set_owner(registry, vm, (struct vm_place){0});
@@ -489,7 +499,8 @@ bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *
                               uint64_t horizon_s)
 {
     return vm->state == VM_DELETED && vm->ticket_expiry_s <= horizon_s &&
-           vm->guest.cards_held_until_s <= horizon_s && !disk_awaits_erasure(registry, &vm->disk);
+           ownership_notice_until_s(vm) <= horizon_s && vm->guest.cards_held_until_s <= horizon_s &&
+           !disk_awaits_erasure(registry, &vm->disk);
 }
 
 enum refusal_code tombstones_purge(struct registry *registry, const struct command *command)
@@ -505,6 +516,7 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
     while ((vm = table_next(&registry->vms, &cursor))) {
         if (registry_vm_is_purgeable(registry, vm, horizon_s)) {
             cards_take_back(registry, &vm->guest);
+            account_remove_tombstone(registry, &vm->customer, TOMBSTONE_VM);
             ASSERT(table_remove(&registry->vms, &vm->id) == vm);
             vm_free(vm);
         }

@@ -8,6 +8,7 @@
 #include "tcd/core/guests.h"
 #include "tcd/core/health.h"
 #include "tcd/core/nodes.h"
+#include "tcd/core/ownership.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/recovery.h"
 
@@ -121,6 +122,7 @@ enum refusal_code vm_authorize(struct registry *registry, const struct vm *vm,
                                const struct command *command)
 {
     const struct user *user;
+    struct refusal refusal;
 
     if (digest_is_zero(&command->actor)) {
         return REFUSAL_NONE;
@@ -128,6 +130,11 @@ enum refusal_code vm_authorize(struct registry *registry, const struct vm *vm,
     user = table_find(&registry->users_by_key, &command->actor);
     if (user->role == USER_CUSTOMER && !vm_is_owned_by(vm, &command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "the VM belongs to another customer");
+    }
+    if (command->kind == COMMAND_VM_DELETED && registry_level(registry) >= LEVEL_OWNER_RIGHTS &&
+        ownership_check_deletion(registry, &command->actor, &vm->customer,
+                                 &vm->guest.traits.second_key, &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
     }
     return REFUSAL_NONE;
 }
@@ -161,8 +168,7 @@ enum refusal_code vm_check_release(struct registry *registry, const struct node 
     if (verdict == REFUSAL_NONE) {
         verdict = placement_allows(node, policy);
     }
-    return verdict == REFUSAL_NONE ? REFUSAL_NONE
-                                   : state_refuse(registry, verdict, "node %s", node->name.text);
+    return verdict == REFUSAL_NONE ? REFUSAL_NONE : state_refuse_node(registry, verdict, node, "");
 }
 
 enum refusal_code vm_check_placement(struct registry *registry, const struct node *node,
@@ -173,9 +179,9 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_POLICY:
         return vm_check_release(registry, node, demand->policy);
     case OBJECTION_IDLE:
-        return state_refuse(registry, REFUSAL_NO_PLACEMENT, "node %s runs no VMs", node->name.text);
+        return state_refuse_node(registry, REFUSAL_NO_PLACEMENT, node, " runs no VMs");
     case OBJECTION_CORDONED:
-        return state_refuse(registry, REFUSAL_NO_PLACEMENT, "node %s", node->name.text);
+        return state_refuse_node(registry, REFUSAL_NO_PLACEMENT, node, "");
     case OBJECTION_DISK_ELSEWHERE:
     case OBJECTION_STORAGE:
     case OBJECTION_LEFTOVER:
@@ -189,14 +195,13 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "%s",
                             placement_reasons(registry, demand, node, 0, false).text);
     case OBJECTION_CPU:
-        return state_refuse(registry, REFUSAL_NO_PLACEMENT, "node %s has another CPU",
-                            node->name.text);
+        return state_refuse_node(registry, REFUSAL_NO_PLACEMENT, node, " has another CPU");
     case OBJECTION_MEMORY:
-        return state_refuse(registry, REFUSAL_STALE_VERSION, "node %s has no memory left for it",
-                            node->name.text);
+        return state_refuse_node(registry, REFUSAL_STALE_VERSION, node,
+                                 " has no memory left for it");
     case OBJECTION_DISK_SPACE:
-        return state_refuse(registry, REFUSAL_STALE_VERSION,
-                            "node %s has no space left for its disk", node->name.text);
+        return state_refuse_node(registry, REFUSAL_STALE_VERSION, node,
+                                 " has no space left for its disk");
     case OBJECTION_NONE:
     case OBJECTION_COUNT:
         break;
@@ -338,6 +343,7 @@ void vm_free(struct vm *vm)
     free(vm->guest.cards);
     free(vm->guest.allow);
     free(vm->disk.snapshots.items);
+    free(vm->actions);
     health_forget(vm);
     free(vm);
 }

@@ -31,7 +31,7 @@ enum refusal_code vm_check_owner(struct registry *registry, const struct vm *vm,
 
 /* The VM that a command concerns: by id, or by its open migration. NULL: none. */
 struct vm *vm_of_command(const struct registry *registry, const struct command *command);
-/* A customer acts only on VMs that it owns. */
+/* A customer acts only on VMs that it owns, and an operator deletes only abandoned ones. */
 enum refusal_code vm_authorize(struct registry *registry, const struct vm *vm,
                                const struct command *command);
 /* The table of legal moves: REFUSAL_NONE, or REFUSAL_WRONG_STATE. */

@@ -217,7 +217,7 @@ at() {
     t carol vm launch image-carol --name far --policy policy -o json
     refused 1 no-placement
     t carol vm launch image-carol --name far --node n9 -o json
-    refused 4 not-found
+    refused 1 no-placement
     t carol vm launch image-carol --name web --require zone=n1,n3 -o json
     expect 0
     vm=$(json .vm)

@@ -6,6 +6,9 @@ TESTS += %D%/quarantine.bats %D%/node_verdicts.bats
 TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats %D%/member_tpm.bats
 # Manifests that change the members.
 TESTS += %D%/members.bats
+TESTS += %D%/rollback_counter.bats
+# Customers against operators and each other.
+TESTS += %D%/owners.bats %D%/certificates.bats
 # TPMs as manufacturers ship them.
 TESTS += %D%/endorsement_keys.bats
 TESTS += %D%/loud_nodes.bats

@@ -56,7 +56,9 @@ TEST(a_word_names_one_vm_or_none)
     static const struct {
         const char *name, *state;
     } shown[4] = {{"web", "deleted"}, {"web", "running"}, {"db", "stopped"}, {"old", "deleted"}};
-    const struct view caller = view_string("the key of who asks");
+    const struct digest key_id = sha256(view_string("the key of who asks"));
+    const struct view caller = digest_view(&key_id);
+    struct name_scope scope = name_scope_of_customer(caller);
     size_t matches;
 
     for (unsigned i = 0; i < 4; i++) {
@@ -69,18 +71,49 @@ TEST(a_word_names_one_vm_or_none)
     }
     vms.vms = pointers;
     vms.n_vms = 4;
-    assert_ptr_equal(vm_find(&vms, "web", caller, &matches), &items[1]);
-    assert_ptr_equal(vm_find(&vms, "old", caller, &matches), &items[3]);
-    assert_ptr_equal(vm_find(&vms, "a2a2a2a2", caller, &matches), &items[2]);
-    assert_null(vm_find(&vms, "a2a2a2a", caller, &matches));
+    scope.reach = REACH_ALL;
+    assert_ptr_equal(vm_find(&vms, "web", &scope, &matches), &items[1]);
+    assert_ptr_equal(vm_find(&vms, "old", &scope, &matches), &items[3]);
+    assert_ptr_equal(vm_find(&vms, "a2a2a2a2", &scope, &matches), &items[2]);
+    assert_null(vm_find(&vms, "a2a2a2a", &scope, &matches));
     assert_int_equal(matches, 0);
-    assert_null(vm_find(&vms, "we", caller, &matches));
+    assert_null(vm_find(&vms, "we", &scope, &matches));
     items[2].name = protobuf_string("web");
-    assert_null(vm_find(&vms, "web", caller, &matches));
+    assert_null(vm_find(&vms, "web", &scope, &matches));
     assert_int_equal(matches, 2);
     /* A VM of somebody who named the caller as its second key does not hide the caller's own. */
     items[2].customer = protobuf_data(caller);
-    assert_ptr_equal(vm_find(&vms, "web", caller, &matches), &items[2]);
+    assert_ptr_equal(vm_find(&vms, "web", &scope, &matches), &items[2]);
+}
+
+TEST(a_customers_word_never_means_a_strangers_vm_by_its_name)
+{
+    const struct digest mine = sha256(view_string("mine")), other = sha256(view_string("other"));
+    uint8_t own_id[SHA256_SIZE] = {1}, other_id[SHA256_SIZE] = {0x20, 0x26, 0x12, 0x26};
+    Tccp__VmStatus own = TCCP__VM_STATUS__INIT, foreign = TCCP__VM_STATUS__INIT;
+    Tccp__VmStatus *pointers[] = {&foreign, &own};
+    Tccp__VmsReply vms = {.vms = pointers, .n_vms = 2};
+    struct name_scope scope = name_scope_of_customer(digest_view(&mine));
+    size_t matches;
+
+    own.name = foreign.name = protobuf_string("web");
+    own.state = protobuf_string("deleted");
+    own.vm = protobuf_data(VIEW_OF_ARRAY(own_id));
+    own.customer = protobuf_data(digest_view(&mine));
+    foreign.state = protobuf_string("running");
+    foreign.vm = protobuf_data(VIEW_OF_ARRAY(other_id));
+    foreign.customer = protobuf_data(digest_view(&other));
+    assert_ptr_equal(vm_find(&vms, "web", &scope, &matches), &own);
+    vms.n_vms = 1;
+    assert_null(vm_find(&vms, "web", &scope, &matches));
+    /* Nor does a name that looks like the beginning of an id, which a stranger can search for. */
+    assert_null(vm_find(&vms, "20261226", &scope, &matches));
+    assert_ptr_equal(vm_find(&vms, "2026122600000000", &scope, &matches), &foreign);
+    vms.n_vms = 2;
+    scope = name_scope_of_customer(digest_view(&other));
+    scope.reach = REACH_OWNER;
+    assert_ptr_equal(vm_find(&vms, "web", &scope, &matches), &foreign);
+    assert_null(vm_find(&vms, "0100000000000000", &scope, &matches));
 }
 
 /* ---- records and proofs ---- */

@@ -19,6 +19,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_networks \
 	tests/unit/tcd/core/test_nodes \
 	tests/unit/tcd/core/test_operations \
+	tests/unit/tcd/core/test_ownership \
 	tests/unit/tcd/core/test_quotas \
 	tests/unit/tcd/core/test_references \
 	tests/unit/tcd/core/test_registry \
@@ -43,6 +44,7 @@ tests_unit_tcd_core_test_level_LDADD = tests/support/libsofttpm.a $(LINK_CORE_TE
 tests_unit_tcd_core_test_networks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_nodes_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_operations_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_ownership_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_quotas_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_references_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_registry_LDADD = $(LINK_CORE_TEST)
