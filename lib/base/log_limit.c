@@ -3,74 +3,112 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A notice with another peer is of something else that somebody did. */
-static struct digest key_of(enum log_level level, const char *line)
-{
-    const char *peer = level <= LOG_WARNING ? strstr(line, " peer=") : NULL, *end, *port;
+#define DIGITS "0123456789"
 
-    if (!peer) {
-        return sha256(view_string(line));
+struct stage {
+    struct log_limit_line *entries;
+    const struct stage *next; /* NULL: the stage of events, whose lines are written */
+    log_limit_write write;
+    uint64_t now_ms;
+};
+
+/* A retry comes from another port and at another time. A notice that differs in these records
+ * another action. */
+static struct digest line_key(enum log_level level, const char *line)
+{
+    char text[LOG_LINE_SIZE_MAX], *at;
+
+    (void)snprintf(text, sizeof text, "%s", line);
+    if (level <= LOG_WARNING && (at = strstr(text, " peer="))) {
+        char *end = at + 1 + strcspn(at + 1, " "), *port = memrchr(at, ':', (size_t)(end - at));
+
+        if (port && port + 1 + strspn(port + 1, DIGITS) == end) {
+            memmove(port, end, strlen(end) + 1);
+        }
     }
-    end = peer + 1 + strcspn(peer + 1, " ");
-    port = end;
-    while (port > peer && port[-1] >= '0' && port[-1] <= '9') {
-        port--;
+    for (at = text; level <= LOG_WARNING && (at = strchr(at, 'T')); at++) {
+        if (strspn(at + 1, DIGITS ":") == strlen("00:00:00")) {
+            memset(at + 1, '0', strlen("00:00:00"));
+        }
     }
-    if (port[-1] != ':') {
-        port = end;
-    }
-    return sha256_two((struct view){(const uint8_t *)line, (size_t)(port - line)},
-                      view_string(end));
+    return sha256(view_string(text));
 }
 
-static void line_end(struct log_limit_line *line, log_limit_write write)
+static void stage_pass(const struct stage *stage, enum log_level level, const char *line,
+                       unsigned repeated);
+
+static void stage_emit(const struct stage *stage, enum log_level level, const char *line,
+                       unsigned repeated)
 {
-    if (line->times > LOG_LIMIT_TIMES) {
-        write(line->level, line->text, line->times - LOG_LIMIT_TIMES - 1);
+    if (stage->next) {
+        stage_pass(stage->next, level, line, repeated);
+    } else {
+        stage->write(level, line, repeated);
     }
-    line->times = 0;
 }
 
-/* Where the line is remembered, or is to be. */
-static struct log_limit_line *line_place(struct log_limit *limit, const struct digest *key,
-                                         log_limit_write write)
+static void period_end(const struct stage *stage, struct log_limit_line *entry)
 {
-    struct log_limit_line *place = &limit->lines[0];
+    if (entry->omitted > 0) {
+        stage_emit(stage, entry->level, entry->text, entry->omitted - 1);
+    }
+    entry->times = entry->omitted = 0;
+}
+
+static struct log_limit_line *entry_of(const struct stage *stage, struct digest key)
+{
+    struct log_limit_line *oldest = &stage->entries[0];
 
     for (size_t i = 0; i < LOG_LIMIT_LINES; i++) {
-        struct log_limit_line *line = &limit->lines[i];
+        struct log_limit_line *entry = &stage->entries[i];
 
-        if (line->times > 0 && digest_equal(&line->key, key)) {
-            return line;
+        if (entry->times > 0 && digest_equal(&entry->key, &key)) {
+            return entry;
         }
-        if (place->times > 0 && (line->times == 0 || line->since_ms < place->since_ms)) {
-            place = line;
+        if (oldest->times > 0 && (entry->times == 0 || entry->since_ms < oldest->since_ms)) {
+            oldest = entry;
         }
     }
-    line_end(place, write);
-    return place;
+    period_end(stage, oldest);
+    oldest->key = key;
+    oldest->since_ms = stage->now_ms;
+    return oldest;
+}
+
+static void stage_pass(const struct stage *stage, enum log_level level, const char *line,
+                       unsigned repeated)
+{
+    const struct view event = {(const uint8_t *)line, strcspn(line, " ")};
+    const unsigned budget = level <= LOG_WARNING ? LOG_LIMIT_WARNINGS : LOG_LIMIT_NOTICES;
+    struct log_limit_line *entry =
+        entry_of(stage, stage->next ? line_key(level, line) : sha256(event));
+
+    if (entry->times < (stage->next ? LOG_LIMIT_TIMES : budget)) {
+        entry->times++;
+        stage_emit(stage, level, line, repeated);
+        return;
+    }
+    entry->omitted += 1 + repeated;
+    entry->level = level;
+    (void)snprintf(entry->text, sizeof entry->text, "%s", line);
+}
+
+static void stage_expire(const struct stage *stage)
+{
+    for (size_t i = 0; i < LOG_LIMIT_LINES; i++) {
+        if (stage->now_ms - stage->entries[i].since_ms >= LOG_LIMIT_PERIOD_MS) {
+            period_end(stage, &stage->entries[i]);
+        }
+    }
 }
 
 void log_limit_pass(struct log_limit *limit, uint64_t now_ms, enum log_level level,
                     const char *line, log_limit_write write)
 {
-    const struct digest key = key_of(level, line);
-    struct log_limit_line *place;
+    const struct stage events = {limit->events, NULL, write, now_ms};
+    const struct stage lines = {limit->lines, &events, write, now_ms};
 
-    for (size_t i = 0; i < LOG_LIMIT_LINES; i++) {
-        if (now_ms - limit->lines[i].since_ms >= LOG_LIMIT_PERIOD_MS) {
-            line_end(&limit->lines[i], write);
-        }
-    }
-    place = line_place(limit, &key, write);
-    if (place->times == 0) {
-        place->key = key;
-        place->since_ms = now_ms;
-    }
-    if (place->times++ < LOG_LIMIT_TIMES) {
-        write(level, line, 0);
-        return;
-    }
-    place->level = level;
-    (void)snprintf(place->text, sizeof place->text, "%s", line);
+    stage_expire(&events);
+    stage_expire(&lines);
+    stage_pass(&lines, level, line, 0);
 }

@@ -1,7 +1,8 @@
 /*
- * Keeps the log readable where something goes wrong ten times a second: the same line is written a
- * few times a minute. The last one that was left out follows when its minute is over and another
- * event comes, with how many more there were. A line that is another one is never left out.
+ * Rate limiting for the log, in two stages. The same line is written a few times a minute. Lines
+ * that pass count against a budget for their event, so no event can flood the log, however its
+ * fields vary. When a minute is over, the last line that was left out follows with the next event,
+ * together with the number of the others.
  */
 #ifndef TCCP_BASE_LOG_LIMIT_H
 #define TCCP_BASE_LOG_LIMIT_H
@@ -10,29 +11,33 @@
 #include "lib/base/sha256.h"
 
 enum {
-    LOG_LIMIT_TIMES = 4, /* the same line, at once */
     LOG_LIMIT_PERIOD_MS = 60 * 1000,
-    LOG_LIMIT_LINES = 128, /* different ones that are remembered; of more, the oldest go */
+    /* Lines in one period. Notices record ordinary work, which a large cluster has much of. */
+    LOG_LIMIT_TIMES = 4,      /* of the same line */
+    LOG_LIMIT_WARNINGS = 60,  /* of one event that is an error or a warning */
+    LOG_LIMIT_NOTICES = 1000, /* of any other event */
+    LOG_LIMIT_LINES = 128,    /* keys that a stage remembers; the oldest one makes room */
 };
 
-/* Zeros are an empty one. */
+/* All zeros is an empty one. */
 struct log_limit {
     struct log_limit_line {
         struct digest key;
         uint64_t since_ms;
-        unsigned times; /* 0: a free place */
+        unsigned times;   /* written in this period; 0: the entry is free */
+        unsigned omitted; /* left out in this period; `text` is the last of them */
         enum log_level level;
         char text[LOG_LINE_SIZE_MAX];
-    } lines[LOG_LIMIT_LINES];
+    } lines[LOG_LIMIT_LINES], events[LOG_LIMIT_LINES];
 };
 
-/* repeated: how many more there were, which are not written. */
+/* repeated: how many more lines there were, which are not written. */
 typedef void (*log_limit_write)(enum log_level level, const char *line, unsigned repeated);
 
 /*
- * Gives `write` what is due: lines that were left out and whose time is over, then this one, unless
- * it is left out. Two lines are the same where they differ only in the port of a `peer=`, which is
- * another one at each connection. The time is a steady clock's.
+ * Passes to `write` what is due: lines that were left out in a period that is over, then this one,
+ * unless it is left out. Two warnings or errors are the same line if they differ only in the times
+ * that they quote and in the port of a `peer=`. now_ms comes from a monotonic clock.
  */
 void log_limit_pass(struct log_limit *limit, uint64_t now_ms, enum log_level level,
                     const char *line, log_limit_write write);

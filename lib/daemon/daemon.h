@@ -38,7 +38,7 @@ WARN_UNUSED enum status daemon_harden(const struct daemon_hardening *hardening, 
 /* --- log --- */
 
 /* Events to standard error: with `<N>` prefixes when systemd's journal reads them, with ISO 8601
- * time (UTC) otherwise. The same line is written a few times a minute (lib/base/log_limit.h). A
+ * time (UTC) otherwise. Every event is rate limited (lib/base/log_limit.h). A
  * line that cannot be written at once is dropped; the next one that is written ends with how many
  * were. */
 void daemon_log_start(enum log_level most_verbose);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,10 +22,10 @@ _Static_assert(LINE_SIZE_MAX <= PIPE_BUF, "a pipe with any room must take a whol
 static atomic_uint dropped;
 
 static struct {
-    atomic_flag is_taken;
+    pthread_mutex_t lock;
     struct log_limit limit;
     log_limit_write write;
-} sink = {.is_taken = ATOMIC_FLAG_INIT};
+} sink = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 static const struct {
     const char *name;
@@ -96,20 +97,17 @@ static void plain_write(enum log_level level, const char *line, unsigned repeate
     line_write(text, repeated);
 }
 
-/* Two threads that log at once do not wait for each other: the second one's line is not counted. */
+/* The lock is held only briefly, because line_write() does not wait for the reader. */
 static void limited_sink(enum log_level level, const char *line)
 {
     const int error = errno;
     struct timespec now;
 
-    if (atomic_flag_test_and_set(&sink.is_taken)) {
-        sink.write(level, line, 0);
-    } else {
-        (void)clock_gettime(CLOCK_BOOTTIME, &now);
-        log_limit_pass(&sink.limit, (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000,
-                       level, line, sink.write);
-        atomic_flag_clear(&sink.is_taken);
-    }
+    (void)pthread_mutex_lock(&sink.lock);
+    (void)clock_gettime(CLOCK_BOOTTIME, &now);
+    log_limit_pass(&sink.limit, (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000,
+                   level, line, sink.write);
+    (void)pthread_mutex_unlock(&sink.lock);
     errno = error;
 }
 

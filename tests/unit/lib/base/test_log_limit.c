@@ -64,9 +64,54 @@ TEST(the_last_one_that_was_left_out_follows_with_its_level)
     free(limit);
 }
 
-TEST(a_line_that_is_another_one_is_never_left_out)
+TEST(a_warning_that_quotes_the_time_is_the_same_line_every_second)
 {
-    enum { LINES = 20000 };
+    struct log_limit *limit = limit_new();
+    char line[128];
+
+    for (unsigned i = 0; i < 442; i++) {
+        (void)snprintf(line, sizeof line,
+                       "raft-peer-refused peer=10.0.0.1:%u detail=\"now 2030-01-01T10:00:%02uZ\"",
+                       40000 + i, i / 8);
+        log_limit_pass(limit, BEGIN_MS + i * 125, LOG_WARNING, line, see);
+    }
+    assert_int_equal(seen.written, LOG_LIMIT_TIMES);
+    free(limit);
+}
+
+/* More different lines take turns than the first stage remembers. */
+TEST(no_event_floods_the_log_however_its_fields_vary_and_other_events_still_pass)
+{
+    enum { LINES = 5000 };
+    static const struct {
+        enum log_level level;
+        unsigned budget;
+    } cases[] = {{LOG_ERROR, LOG_LIMIT_WARNINGS},
+                 {LOG_WARNING, LOG_LIMIT_WARNINGS},
+                 {LOG_NOTICE, LOG_LIMIT_NOTICES},
+                 {LOG_DEBUG, LOG_LIMIT_NOTICES}};
+    char line[64];
+
+    for (size_t k = 0; k < ARRAY_SIZE(cases); k++) {
+        struct log_limit *limit = limit_new();
+
+        for (unsigned i = 0; i < LINES; i++) {
+            (void)snprintf(line, sizeof line, "refused number=%u", i % (LOG_LIMIT_LINES * 10));
+            log_limit_pass(limit, BEGIN_MS + i, cases[k].level, line, see);
+        }
+        assert_int_equal(seen.written, cases[k].budget);
+        log_limit_pass(limit, BEGIN_MS + LINES, cases[k].level, "refused-too number=1", see);
+        assert_string_equal(seen.last, "refused-too number=1");
+        log_limit_pass(limit, BEGIN_MS + 2 * MINUTE_MS, cases[k].level, "refused number=1", see);
+        assert_string_equal(seen.last, "refused number=1");
+        assert_int_equal(seen.written + seen.repeated, LINES + 2);
+        free(limit);
+    }
+}
+
+TEST(different_lines_within_the_budget_of_their_event_are_all_written)
+{
+    enum { LINES = LOG_LIMIT_NOTICES };
     struct log_limit *limit = limit_new();
     char line[64];
 
@@ -82,7 +127,7 @@ TEST(a_line_that_is_another_one_is_never_left_out)
 /* More lines at once than are remembered: none is lost, be it that one is written more often. */
 TEST(what_is_forgotten_was_counted)
 {
-    enum { LINES = LOG_LIMIT_LINES * 2, EACH = 50 };
+    enum { LINES = LOG_LIMIT_LINES + 50, EACH = 50 };
     struct log_limit *limit = limit_new();
     char line[64];
 
