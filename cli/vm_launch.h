@@ -39,7 +39,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"after", 0, "DURATION", "so long after it lost it, up to 7d (5m)"}, \
     {"may-migrate", 0, NULL, "the VM may be moved to another node"}, \
     {"may-restart", 0, NULL, \
-     "it is started by itself when it is lost with its node (on, where its disk lasts)"}, \
+     "restart it when QEMU crashes or its node is lost (default with a persistent disk)"}, \
     {"no-restart", 0, NULL, "when it is lost it stays down until its owner starts it"}, \
     {"may-revert", 0, NULL, \
      "a migration that got lost may go back to the copy that was left, above a disk that may " \

@@ -276,6 +276,13 @@ static bool on_vm_message(void *argument, Tccp__NodeMessageKind kind, struct vie
     return vms_message(program->vms, kind, payload);
 }
 
+static bool holds_vms(void *argument)
+{
+    const struct program *program = argument;
+
+    return program->vms && vms_holds_any(program->vms);
+}
+
 /* --- what VMs need of the registrant --- */
 
 static enum status vms_identity(void *argument, struct registrant_identity *ret_identity)
@@ -343,7 +350,7 @@ static enum status registrant_begin(struct program *program)
             .attempt_max =
                 program->options->try_once ? TRY_ROUNDS * (unsigned)config->coordinator_count : 0,
             .callbacks = {on_registered, on_registration_lost, on_refused, on_failure, on_renewed,
-                          on_vm_message, on_tpm},
+                          on_vm_message, on_tpm, holds_vms},
             .argument = program,
         },
         &program->registrant);

@@ -58,6 +58,7 @@ static enum status say_hello(struct registration_attempt *attempt)
     struct attester_config session = {
         .role = config->role,
         .command_level = config->command_level,
+        .holds_vms = config->holds_vms,
         .perimeter_id = config->perimeter_id,
         .memory = config->memory,
         .channel = config->channel,

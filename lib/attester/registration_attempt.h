@@ -53,6 +53,7 @@ struct registration_attempt_config {
     const struct cluster_trust *trust; /* by which the member at the other end was accepted */
     struct view bundle;                /* that the host was shown before; empty: none */
     uint32_t command_level;            /* see attester_config */
+    bool holds_vms;                    /* see attester_config */
     struct registration_attempt_callbacks callbacks;
     void *argument;
 };

@@ -15,8 +15,8 @@ struct bundle_expectation {
     struct digest perimeter_id;     /* pinned */
     struct perimeter_memory memory; /* highest seen before */
     uint64_t now_s;                 /* wall clock */
-    /* Accept an expired manifest (the result says so): for looking at a perimeter, and for applying
-     * the manifest that follows. Never for registration. */
+    /* Accept an expired manifest (the result says so): for looking at a perimeter, for applying
+     * the manifest that follows, and for the registration of a node that holds VMs. */
     bool tolerate_expired_manifest;
     /* Accept a bundle whose seed is not endorsed, or not any more: for a member before its
      * bootstrap, and for `perimeter verify` of a manifest alone. Nothing may be trusted on it but

@@ -57,6 +57,8 @@ struct attester_config {
     struct view ek_certificate, ek_issuers, ek_public, ak_public;
     struct view bundle;     /* PerimeterBundle that the host was shown before; empty: none */
     uint32_t command_level; /* members only: that it knows */
+    /* Nodes only. To keep its VMs running, such a node accepts a manifest that has expired. */
+    bool holds_vms;
     const struct private_key *tk_sign;
     uint8_t tk_kem[P256_POINT_SIZE];
     uint8_t nonce[NONCE_SIZE]; /* fresh */

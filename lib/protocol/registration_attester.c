@@ -233,7 +233,8 @@ enum status attester_challenge(struct attester *attester, struct view message,
     TRY(bundle_check(attester->bundle_bytes,
                      &(struct bundle_expectation){.perimeter_id = config->perimeter_id,
                                                   .memory = config->memory,
-                                                  .now_s = config->now_s},
+                                                  .now_s = config->now_s,
+                                                  .tolerate_expired_manifest = config->holds_vms},
                      &attester->bundle, ret_refusal));
     attester->scope = bundle_scope(attester->bundle);
     TRY(appraise_coordinator(attester, ret_refusal));

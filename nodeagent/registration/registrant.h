@@ -60,6 +60,8 @@ struct registrant_callbacks {
     bool (*on_vm_message)(void *argument, Tccp__NodeMessageKind kind, struct view payload);
     /* The TPM is in trouble, which the log has explained, or works again. */
     void (*on_tpm)(void *argument, bool is_well);
+    /* Asked before each registration; see `holds_vms` in lib/protocol/registration.h. */
+    bool (*holds_vms)(void *argument);
 };
 
 struct registrant_config {

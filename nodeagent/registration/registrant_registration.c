@@ -106,6 +106,8 @@ static void on_failure(void *argument, enum status reason, const struct refusal 
 
 void registrant_registration_begin(struct registrant *registrant)
 {
+    const struct registrant_config *config = &registrant->config;
+
     /* After the machine slept it may be, and the timer has not said so yet. */
     registrant_forget_registration(registrant, "the lease is over");
     registrant->state = REGISTRANT_REGISTERING;
@@ -120,6 +122,8 @@ void registrant_registration_begin(struct registrant *registrant)
                                    .channel = registrant->channel,
                                    .trust = &registrant->trust,
                                    .bundle = bytes_view(&registrant->bundle),
+                                   .holds_vms = config->callbacks.holds_vms &&
+                                                config->callbacks.holds_vms(config->argument),
                                    .callbacks = {on_verified, on_accepted, on_failure},
                                    .argument = registrant,
                                });

@@ -283,6 +283,19 @@ static void tell_lease(struct vms *vms, uint64_t registration_id, uint64_t renew
     }
 }
 
+bool vms_holds_any(const struct vms *vms)
+{
+    const struct vm_entry *entry;
+    size_t cursor = 0;
+
+    while ((entry = table_next(&vms->table, &cursor))) {
+        if (record_survives(&entry->record)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void vms_registration_lost(struct vms *vms)
 {
     struct vm_entry *entry;
@@ -309,6 +322,12 @@ void vms_registered(struct vms *vms)
     consoles_reset(vms->consoles);
     while ((entry = table_next(&vms->table, &cursor))) {
         if (entry->record.state == RECORD_OVER) {
+            /* Otherwise the inventory would have a guest that shut down count as lost, and it
+             * would be restarted. */
+            if (entry->record.outcome == RECORD_ENDED && entry->record.was_shut_down) {
+                vms_report(vms, &entry->record.vm, entry->record.generation, RECORD_ENDED,
+                           entry->record.detail);
+            }
             entry_forget(entry);
         } else if (!record_survives(&entry->record)) {
             entry_end(entry, RECORD_NO_OUTCOME, "its registration was lost");

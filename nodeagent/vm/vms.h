@@ -51,6 +51,8 @@ struct vms_config {
  * it is "". */
 WARN_UNUSED enum status vms_open(const struct vms_config *config, struct vms **ret_vms,
                                  char *ret_error);
+/* Whether the node has a VM, running or frozen, that a new registration could readopt. */
+bool vms_holds_any(const struct vms *vms);
 /* A new registration: what survived is reported, the rest of an older one is taken down. */
 void vms_registered(struct vms *vms);
 /* The registration was lost or ended: what was only being started for it is taken down. */

@@ -24,6 +24,35 @@ static enum refusal_code check_boot(const struct boot_counters *before,
     return REFUSAL_NONE;
 }
 
+/* An expired manifest is not to stop VMs that run. A manifest that a recovery has ruled out counts
+ * as expired too, but it may name nodes that have been dropped since. */
+static bool keeps_vms_despite_expiry(const struct registry *registry)
+{
+    return registry_level(registry) >= LEVEL_EXPIRED_READOPTION &&
+           registry->perimeter.manifest_version >= registry->perimeter.manifest_version_min;
+}
+
+enum refusal_code registry_node_keeps_vms(const struct registry *registry, const struct node *node)
+{
+    return keeps_vms_despite_expiry(registry) ? node_check_trust(registry, node)
+                                              : registry_node_admits(registry, node);
+}
+
+/* Only a boot that was admitted before the expiry can still have VMs. Since a registration ends a
+ * quarantine, a quarantined node has to wait for the next manifest. */
+static bool returns_to_its_vms(const struct registry *registry, const struct node *node,
+                               const struct command *command)
+{
+    const struct registration *before = &node->registration;
+
+    return keeps_vms_despite_expiry(registry) && node->vm_count > 0 &&
+           node->standing == NODE_GOOD && before->epoch == registry->perimeter.epoch &&
+           view_equal(tpm_name_view(&before->ak_name),
+                      tpm_name_view(&command->node_registered.ak_name)) &&
+           before->boot.reset_count == command->node_registered.boot.reset_count &&
+           before->boot.restart_count == command->node_registered.boot.restart_count;
+}
+
 static enum refusal_code check_registration(struct registry *registry, const struct node *node,
                                             const struct command *command)
 {
@@ -36,7 +65,7 @@ static enum refusal_code check_registration(struct registry *registry, const str
         return state_refuse(registry, REFUSAL_EK_NOT_IN_MANIFEST, "node %s",
                             command->node_registered.node.text);
     }
-    if (registry->perimeter.expired) {
+    if (registry->perimeter.expired && !returns_to_its_vms(registry, node, command)) {
         return state_refuse(registry, REFUSAL_MANIFEST_EXPIRED, "version %llu",
                             (unsigned long long)registry->perimeter.manifest_version);
     }

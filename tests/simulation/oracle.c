@@ -27,10 +27,13 @@ static void check_release(struct world *world, const struct command *command, ui
 {
     struct oracle *oracle = &world->oracle;
     unsigned host = host_of_registration(oracle, registration);
+    /* An expired manifest leaves a node the VMs that it already has. */
+    const bool continues = command->kind == COMMAND_VM_READOPTED ||
+                           (command->kind == COMMAND_KEY_REISSUED && !command->vm.destination);
 
     oracle->releases++;
     if (host == HOST_COUNT || !oracle->lease_live[registration] || !oracle->listed[host] ||
-        oracle->revoked[host] || oracle->quarantined[host] || oracle->expired) {
+        oracle->revoked[host] || oracle->quarantined[host] || (oracle->expired && !continues)) {
         world_fail(world, "I1: %s for registration %llu, which may have no key",
                    command_kind_name(command->kind), (unsigned long long)registration);
     }
@@ -91,11 +94,13 @@ static void follow_registration(struct world *world, const struct command *comma
 {
     struct oracle *oracle = &world->oracle;
     unsigned host = 0;
+    bool is_returning;
 
     while (strcmp(fixture_node_name(host).text, command->node_registered.node.text) != 0) {
         host++;
     }
-    if (oracle->revoked[host] || !oracle->listed[host] || oracle->expired) {
+    is_returning = oracle->registration[host] != 0 && !oracle->quarantined[host];
+    if (oracle->revoked[host] || !oracle->listed[host] || (oracle->expired && !is_returning)) {
         world_fail(world, "I1: host %u was registered", host);
     }
     if (id <= oracle->registration[host] || oracle->lease_live[id]) {

@@ -98,7 +98,7 @@ terminal_shows() {
 @test "a follower waits for a VM that is launching, and gets its log from the first line" {
     printf '#!/bin/sh\n# tccp.shell\n' >"$seen/user-data"
     "$carol" vm launch "$perimeter/image" --name web --node n1 --may-migrate --user-data "$seen/user-data" \
-        --second-key "$perimeter/deputy.key.pub"
+        --no-restart --second-key "$perimeter/deputy.key.pub"
     follow follower carol
     eventually 120 n1 -- has_counted_above follower 1
     eventually 60 n1 -- grep -aq 'guest# ' "$seen/follower"

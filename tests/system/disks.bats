@@ -250,11 +250,14 @@ survives() {
     log_has web 'of 524288 sectors'
 }
 
+# It has just been restarted, so the next restart has to wait.
 @test "when its store is killed it ends, and says so" {
     pkill -KILL -P "$(process_pid n1)" -x tccp-disk
     eventually 30 n1 -- vm_is web lost
     [[ $(perimeter_json .detail vm get web) == *tccp-disk* ]]
     eventually 20 n1 -- qemu_count n1 0
+    [[ $(customer vm get web) == *"starts again by itself"* ]]
+    customer vm stop web --wait
     cp -a "$(files)" latest
 }
 

@@ -668,7 +668,7 @@ TEST(a_vm_that_is_lost_with_its_node_starts_anew_by_its_policy)
 TEST(a_vm_does_not_start_anew_by_itself)
 {
     /* why not */
-    enum { IT_FAILED, IT_WAS_TO_STOP, POLICY_SAYS_NO, IT_IS_PAUSED_THERE, CASE_COUNT };
+    enum { START_FAILED, IT_WAS_TO_STOP, POLICY_SAYS_NO, IT_IS_PAUSED_THERE, CASE_COUNT };
 
     for (int i = 0; i < CASE_COUNT; i++) {
         struct fixture fixture;
@@ -681,8 +681,10 @@ TEST(a_vm_does_not_start_anew_by_itself)
         command.launch_authorized.policy.may_restart = i != POLICY_SAYS_NO;
         command.launch_authorized.policy.on_quarantine = ON_QUARANTINE_PAUSE;
         assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
-        assert_verdict(do_vm(&fixture, COMMAND_LAUNCHED, 1), REFUSAL_NONE);
-        if (i == IT_FAILED) {
+        if (i != START_FAILED) {
+            assert_verdict(do_vm(&fixture, COMMAND_LAUNCHED, 1), REFUSAL_NONE);
+        }
+        if (i == START_FAILED) {
             command = fixture_vm_command(&fixture, COMMAND_VM_STOPPED, 1);
             command.vm.cause = STOP_FAILED;
             assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
@@ -692,7 +694,7 @@ TEST(a_vm_does_not_start_anew_by_itself)
             assert_verdict(do_node(&fixture, COMMAND_NODE_QUARANTINED, 0), REFUSAL_NONE);
             assert_verdict(do_vm(&fixture, COMMAND_GRANT_WITHDRAWN, 1), REFUSAL_NONE);
         }
-        if (i != IT_FAILED) {
+        if (i != START_FAILED) {
             lose_node(&fixture, 1, 0);
         }
         assert_int_equal(fixture_vm(&fixture, 1)->state, VM_LOST);

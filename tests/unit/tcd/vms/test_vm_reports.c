@@ -261,6 +261,9 @@ TEST(a_vm_that_had_ended_is_not_lost_again_with_each_registration)
         fixture_raise_level(fixture.core.registry);
         if (with_node) {
             fixture_expire(&fixture.core, 0);
+        } else {
+            command = fixture_vm_command(&fixture.core, COMMAND_VM_STOP_REQUESTED, 1);
+            assert_int_equal(fixture_do(&fixture.core, &command), REFUSAL_NONE);
         }
         command = fixture_vm_command(&fixture.core,
                                      with_node ? COMMAND_VM_FENCED : COMMAND_VM_STOPPED, 1);
