@@ -20,9 +20,12 @@ static struct digest line_key(enum log_level level, const char *line)
 
     (void)snprintf(text, sizeof text, "%s", line);
     if (level <= LOG_WARNING && (at = strstr(text, " peer="))) {
-        char *end = at + 1 + strcspn(at + 1, " "), *port = memrchr(at, ':', (size_t)(end - at));
+        char *end = at + 1 + strcspn(at + 1, " "), *port = end - 1;
 
-        if (port && port + 1 + strspn(port + 1, DIGITS) == end) {
+        while (strchr(DIGITS, *port)) {
+            port--;
+        }
+        if (*port == ':') {
             memmove(port, end, strlen(end) + 1);
         }
     }

@@ -18,7 +18,7 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/manifest_text.c %D%/manifest_text.h \
 	%D%/manifest_text_private.h \
 	%D%/manifest_values.c \
-	%D%/memory.c %D%/memory.h \
+	%D%/memory.c %D%/memory.h %D%/memory_text.c \
 	%D%/recovery.c %D%/recovery.h %D%/era.h \
 	%D%/root.c %D%/root.h %D%/root_private.h %D%/root_succession.c \
 	%D%/signed_document.c %D%/signed_document.h %D%/signed_document_make.c

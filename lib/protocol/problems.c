@@ -164,7 +164,7 @@ static void look_at_documents(const struct finder *finder)
     } else if (status->manifest_expired) {
         tell(finder, "manifest-expired", "",
              "sign a newer one (`tccpctl ete sign`), then `tccpctl perimeter apply`",
-             "the manifest has expired: no registration, launch or migration");
+             "the manifest has expired: no new node, launch, restart or migration");
     } else if (status->manifest_not_after_s && status->manifest_not_after_s < soon_s) {
         time_print(status->manifest_not_after_s, end);
         tell(finder, "manifest-ends", "",

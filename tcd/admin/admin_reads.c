@@ -7,6 +7,7 @@
 #include "tcd/admin/admin_networks.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/recovery.h"
+#include "tcd/core/vm_observed.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/members/levels.h"
 #include "tcd/nodes/refusals.h"
@@ -87,7 +88,7 @@ static void count_vms(const struct admin_session *session, const struct registry
         }
         reply->vms_sought += recovery_doubts(registry, vm);
         count_guest(session, &survey, vm, reply);
-        switch (vm->state) {
+        switch (vm_observe(registry, vm, time_wall_s()).state) {
         case VM_RUNNING:
             reply->vms_running++;
             break;

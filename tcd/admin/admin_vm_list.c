@@ -1,23 +1,17 @@
 /* The list of VMs, as each caller may see it. */
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/net/timer.h"
 #include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
+#include "tcd/core/vm_observed.h"
 #include "tcd/vms/vm_orders.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* What became of it, for people. The state has no words for a VM that was fenced. */
-static const char *detail_of(const struct vm *vm)
-{
-    return vm->state == VM_LOST && vm->detail[0] == '\0'
-               ? "its node lost its lease, and was not back in time"
-               : vm->detail;
-}
 
 /* The messages of a card, and the texts that they point to. */
 struct card_item {
@@ -71,11 +65,12 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
 {
     const struct node *node = registry_node(tcd_registry(session->tcd), vm->owner.node);
     const struct user *customer = registry_user_by_key(tcd_registry(session->tcd), &vm->customer);
+    const struct vm_observed observed = vm_observe(tcd_registry(session->tcd), vm, time_wall_s());
 
     tccp__vm_status__init(item);
     item->vm = protobuf_data(digest_view(&vm->id));
     item->name = protobuf_string(vm->name.text);
-    item->state = protobuf_string(vm_state_name(vm->state));
+    item->state = protobuf_string(vm_state_name(observed.state));
     item->generation = vm->generation;
     item->customer = protobuf_data(digest_view(&vm->customer));
     if (node && session->caller != CALLER_CUSTOMER) {
@@ -85,7 +80,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->vcpu_count = vm->vcpu_count;
     item->memory_size = vm->memory_size;
     item->changed_at_s = vm->changed_at_s;
-    item->detail = protobuf_string(detail_of(vm));
+    item->detail = protobuf_string(observed.detail);
     item->migration = vm->migration;
     item->last_migration = vm->last_migration;
     item->last_migration_done = vm->last_migration_done;

@@ -15,9 +15,11 @@ enum {
     LEVEL_SECOND_DISKS = 5,
     LEVEL_HEALTH = 5, /* the health of VMs */
     LEVEL_COVERT_CHANNEL = 6,
-    LEVEL_DISK_BACKUPS = 6, /* second disks in backups */
-    LEVEL_OWNER_RIGHTS = 7, /* limits on operators and on records of deleted VMs; VM actions */
-    LEVEL_LATEST = 7,       /* that this version knows */
+    LEVEL_DISK_BACKUPS = 6,  /* second disks in backups */
+    LEVEL_OWNER_RIGHTS = 7,  /* limits on operators and on records of deleted VMs; VM actions */
+    LEVEL_CRASH_RESTART = 7, /* a VM is restarted when its QEMU or its disk engine dies */
+    LEVEL_EXPIRED_READOPTION = 7, /* nodes keep their VMs under an expired manifest */
+    LEVEL_LATEST = 7,             /* that this version knows */
 };
 
 /*

@@ -48,4 +48,5 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/state.h \
 	%D%/users.c %D%/users.h \
 	%D%/vm_life.c \
+	%D%/vm_observed.c %D%/vm_observed.h \
 	%D%/vms.c %D%/vms.h

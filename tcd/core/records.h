@@ -359,7 +359,7 @@ struct vm {
     uint64_t release_count; /* how often its key went to a node */
     struct digest measurement, proof;
     uint64_t changed_at_s;
-    bool lost_with_node; /* in VM_LOST: it ran until then, and nobody had asked for its end */
+    bool lost_with_node; /* in VM_LOST: it ran until it crashed or its node was lost */
     char detail[CORE_DETAIL_LENGTH_MAX + 1];
 
     /* the migration that is open in VM_MIGRATING; session and configuration stay afterwards */

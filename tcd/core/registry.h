@@ -121,6 +121,8 @@ const struct node *registry_node_by_registration(const struct registry *registry
  * and in the current epoch. REFUSAL_NONE: yes.
  */
 enum refusal_code registry_node_admits(const struct registry *registry, const struct node *node);
+/* The same for the key of a VM that the node already runs: an expired manifest is no obstacle. */
+enum refusal_code registry_node_keeps_vms(const struct registry *registry, const struct node *node);
 /* Was the nonce or trusted key used (among the last SEEN_COUNT_MAX)? */
 bool registry_was_seen(const struct registry *registry, const struct digest *digest);
 

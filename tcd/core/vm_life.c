@@ -242,7 +242,9 @@ enum refusal_code vm_reissue_key(struct registry *registry, const struct command
     if (place->registration != command->rests.registration) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "the VM is not that registration's");
     }
-    verdict = vm_check_release(registry, resting_node(registry, command), &vm->policy);
+    verdict = vm->state == VM_RUNNING || vm->state == VM_RESUMING
+                  ? vm_check_continuation(registry, resting_node(registry, command), &vm->policy)
+                  : vm_check_release(registry, resting_node(registry, command), &vm->policy);
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
@@ -298,6 +300,15 @@ static bool goes_with_node(const struct registry *registry, const struct vm *vm)
            (vm->state != VM_LAUNCHING || (vm_disk_lasts(vm) && !digest_is_zero(&vm->measurement)));
 }
 
+/* The agent that held the VM saw its QEMU or its disk engine die. A start that fails is no crash:
+ * it would fail again. A later registration cannot know that the VM has really ended. */
+static bool has_crashed(const struct registry *registry, const struct vm *vm, enum stop_cause cause)
+{
+    return registry_level(registry) >= LEVEL_CRASH_RESTART && cause == STOP_FAILED &&
+           vm->state != VM_LAUNCHING &&
+           node_find(registry, vm->owner.node)->registration.id == vm->owner.registration;
+}
+
 /* The end of a run, with its leaf. One whose disk lasts, and that was to stop, has nothing to lose
  * with its node. */
 static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause cause)
@@ -309,7 +320,8 @@ static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause
     if (!vm->stop_requested) {
         ownership_note_action(registry, vm, ACTION_STOP);
     }
-    vm->lost_with_node = cause == STOP_LOST && goes_with_node(registry, vm);
+    vm->lost_with_node =
+        (cause == STOP_LOST || has_crashed(registry, vm, cause)) && goes_with_node(registry, vm);
     vm->stop_requested = false;
     if (is_stopped) {
         vm_decide_stopped(registry, vm);
@@ -425,7 +437,7 @@ enum refusal_code vm_readopt(struct registry *registry, const struct command *co
     if (node->registration.id == vm->owner.registration) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "that registration owns it already");
     }
-    verdict = vm_check_release(registry, node, &vm->policy);
+    verdict = vm_check_continuation(registry, node, &vm->policy);
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }

@@ -160,15 +160,26 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
     return REFUSAL_NONE;
 }
 
-enum refusal_code vm_check_release(struct registry *registry, const struct node *node,
-                                   const struct launch_policy *policy)
+static enum refusal_code check_release(struct registry *registry, const struct node *node,
+                                       const struct launch_policy *policy,
+                                       enum refusal_code verdict)
 {
-    enum refusal_code verdict = registry_node_admits(registry, node);
-
     if (verdict == REFUSAL_NONE) {
         verdict = placement_allows(node, policy);
     }
     return verdict == REFUSAL_NONE ? REFUSAL_NONE : state_refuse_node(registry, verdict, node, "");
+}
+
+enum refusal_code vm_check_release(struct registry *registry, const struct node *node,
+                                   const struct launch_policy *policy)
+{
+    return check_release(registry, node, policy, registry_node_admits(registry, node));
+}
+
+enum refusal_code vm_check_continuation(struct registry *registry, const struct node *node,
+                                        const struct launch_policy *policy)
+{
+    return check_release(registry, node, policy, registry_node_keeps_vms(registry, node));
 }
 
 enum refusal_code vm_check_placement(struct registry *registry, const struct node *node,

@@ -40,6 +40,9 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
 /* May a key of this VM go to the node now (I1), which holds the VM already? */
 enum refusal_code vm_check_release(struct registry *registry, const struct node *node,
                                    const struct launch_policy *policy);
+/* The same for a VM that is already on that node (registry_node_keeps_vms()). */
+enum refusal_code vm_check_continuation(struct registry *registry, const struct node *node,
+                                        const struct launch_policy *policy);
 /* ... and to one that does not hold it yet? STALE_VERSION where there is not enough room left:
  * whoever asked is to place the VM anew. */
 enum refusal_code vm_check_placement(struct registry *registry, const struct node *node,

@@ -184,7 +184,9 @@ static void still_leads(void *argument, enum status status)
 
     if (status == STATUS_OK && (!node || vm->generation != release->generation ||
                                 node->registration.id != release->registration ||
-                                registry_node_admits(registry, node) != REFUSAL_NONE)) {
+                                (release->purpose == ORDER_READOPT
+                                     ? registry_node_keeps_vms(registry, node)
+                                     : registry_node_admits(registry, node)) != REFUSAL_NONE)) {
         status = STATUS_CONFLICT;
     }
     if (status != STATUS_OK) {

@@ -118,6 +118,8 @@ TESTS += %D%/health.bats
 TESTS += %D%/faults.bats
 check_PROGRAMS += tests/support/slow_folder
 TESTS += %D%/vm_faults.bats
+# Running VMs through crashes, an expired manifest and a revocation.
+TESTS += %D%/vm_continuity.bats
 check_PROGRAMS += tests/support/secret_scan
 tests_support_secret_scan_LDADD = $(LINK_PROTOCOL)
 # Wall clocks that jump.
