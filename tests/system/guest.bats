@@ -143,7 +143,7 @@ END
     openssl genpkey -algorithm ed25519 -out second.key
     openssl pkey -in second.key -pubout -out second.key.pub
     customer vm launch image --name web --hostname www --network lan --network back --allow tcp/80 --node n1 \
-        --ssh-key id_ed25519.pub --user-data user-data --second-key second.key.pub --may-migrate --wait
+        --ssh-key id_ed25519.pub --user-data user-data --second-key second.key.pub --may-migrate --no-restart --wait
     [ "$(web '.addresses | join(" ")')" = "10.9.0.10 fd09::10 10.9.1.10" ]
     eventually 90 n1 -- has_booted 1
     answers
