@@ -8,7 +8,8 @@
 #ifndef TCCP_BASE_STATUS_H
 #define TCCP_BASE_STATUS_H
 
-/* name, what it means to a reader of a log line */
+/* name, what it means to a reader of a log line. A new one goes to the end: the launcher and
+ * tccp-disk send the number to an agent that may be of another release. */
 #define STATUS_LIST(X)                                                                             \
     X(OK, "ok")                                                                                    \
     X(MALFORMED, "malformed input")                                                                \

@@ -1,0 +1,167 @@
+/*
+ * Constants that one release sends to another, or leaves on disk for it. A launcher and its helpers
+ * outlive an upgrade of the agent, so even programs on one host can be of different releases.
+ *
+ * If a test here fails, restore the old value and put the new constant at the end of its list. Add
+ * new constants here when they are released. test_level.c covers the replicated state.
+ */
+#include "lib/base/refusal.h"
+#include "lib/base/status.h"
+#include "lib/crypto/x509.h"
+#include "lib/disk/store.h"
+#include "lib/disk/store_format.h"
+#include "lib/health/finding.h"
+#include "lib/health/host_trait.h"
+#include "lib/health/property.h"
+#include "lib/health/verdict.h"
+#include "lib/protocol/console_frame.h"
+#include "lib/protocol/console_message.h"
+#include "lib/protocol/guest_platform.h"
+#include "nodeagent/disk/disk_control.h"
+#include "nodeagent/disk/disk_frame.h"
+#include "nodeagent/fetch/fetch_call.h"
+#include "nodeagent/launcher/message.h"
+#include "nodeagent/monitor/monitor_message.h"
+#include "nodeagent/port/port_message.h"
+#include "tests/support/test.h"
+
+/* The constants have consecutive values, beginning with `first`. */
+#define assert_numbered_from(first, ...)                                                           \
+    do {                                                                                           \
+        const int values[] = {__VA_ARGS__};                                                        \
+        for (size_t i = 0; i < ARRAY_SIZE(values); i++) {                                          \
+            assert_int_equal(values[i], (first) + i);                                              \
+        }                                                                                          \
+    } while (0)
+
+/* The launcher and tccp-disk send a status to the agent as one byte. */
+TEST(statuses_keep_their_numbers)
+{
+    assert_numbered_from(0, STATUS_OK, STATUS_MALFORMED, STATUS_TOO_LARGE, STATUS_NO_MEMORY,
+                         STATUS_IO, STATUS_NOT_FOUND, STATUS_EXISTS, STATUS_DENIED, STATUS_REFUSED,
+                         STATUS_UNTRUSTED, STATUS_EXPIRED, STATUS_CONFLICT, STATUS_NOT_LEADER,
+                         STATUS_NOT_READY, STATUS_UNKNOWN, STATUS_TIMEOUT, STATUS_CLOSED,
+                         STATUS_BUSY, STATUS_CRYPTO, STATUS_TPM, STATUS_UNSUPPORTED, STATUS_FULL);
+}
+
+TEST(the_launcher_protocol_keeps_its_numbers)
+{
+    assert_numbered_from(1, LAUNCHER_TRUST, LAUNCHER_LEASE, LAUNCHER_START, LAUNCHER_GRANT,
+                         LAUNCHER_SETTLE, LAUNCHER_FREEZE, LAUNCHER_DESTROY, LAUNCHER_LIST,
+                         LAUNCHER_PROLONG, LAUNCHER_INSPECT, LAUNCHER_MONITOR, LAUNCHER_SWITCHES);
+    assert_numbered_from(1, LAUNCHER_ANSWER, LAUNCHER_INVENTORY, LAUNCHER_STATE, LAUNCHER_GONE);
+    assert_numbered_from(0, GUEST_PREPARING, GUEST_RUNNING, GUEST_SETTLING, GUEST_FROZEN,
+                         GUEST_STOPPED, GUEST_KILLED);
+    assert_numbered_from(0, FIRMWARE_BIOS, FIRMWARE_UEFI, FIRMWARE_UEFI_SECURE_BOOT);
+    assert_numbered_from(0, CPU_HOST, CPU_V2, CPU_V2_AES, CPU_V3, CPU_V4);
+    assert_numbered_from(0, BOARD_I440FX_7_2, BOARD_Q35_7_2);
+    assert_numbered_from(0, VM_FD_QMP, VM_FD_MEMORY, VM_FD_SECRETS, VM_FD_CONSOLE, VM_FD_NOTES,
+                         VM_FD_DISK);
+    assert_int_equal(START_FLAG_INCOMING, 1);
+    assert_int_equal(START_FLAG_KERNEL, 2);
+    assert_int_equal(START_FLAG_SETUP, 4);
+    assert_int_equal(START_FLAG_DISK, 8);
+}
+
+TEST(the_helper_protocols_keep_their_numbers)
+{
+    assert_numbered_from(1, DISK_REQUEST_SETUP, DISK_REQUEST_RUN, DISK_REQUEST_NOTE,
+                         DISK_REQUEST_RELEASE, DISK_REQUEST_COPY, DISK_REQUEST_LOOK,
+                         DISK_REQUEST_CUT, DISK_REQUEST_CANCEL, DISK_REQUEST_ADD, DISK_REQUEST_SEND,
+                         DISK_REQUEST_RECEIVE, DISK_REQUEST_LIST, DISK_REQUEST_DROP,
+                         DISK_REQUEST_CUT_ALL);
+    assert_numbered_from(0, DISK_COPY_NONE, DISK_COPY_UNDER_WAY, DISK_COPY_IN_STEP,
+                         DISK_COPY_FAILED, DISK_COPY_ARRIVED);
+    assert_numbered_from(1, MONITOR_SETUP, MONITOR_SCAN, MONITOR_REGISTERS);
+    assert_numbered_from(1, MONITOR_WANTS_REGISTERS, MONITOR_RESULT);
+    assert_numbered_from(1, PORT_ASK_HELLO, PORT_MAKE, PORT_KEEP);
+    assert_numbered_from(1, PORT_HELLO, PORT_TAPS, PORT_REFUSED, PORT_STATUS);
+    assert_int_equal(FETCH_WHOLE, 0);
+    assert_int_equal(FETCH_FAILED, 1);
+    assert_int_equal(FETCH_OTHER_SIZE, 3);
+}
+
+TEST(disk_files_and_disk_transfers_keep_their_numbers)
+{
+    assert_numbered_from(0, STORE_FILE_DATA, STORE_FILE_LEAVES, STORE_FILE_TREE, STORE_FILE_LOG);
+    assert_numbered_from(1, STORE_RECORD_MARK, STORE_RECORD_WRITE);
+    assert_numbered_from(1, DISK_FRAME_DATA, DISK_FRAME_SYNC, DISK_FRAME_WHOLE, DISK_FRAME_SYNCED,
+                         DISK_FRAME_ARRIVED, DISK_FRAME_NO_ROOM);
+}
+
+TEST(the_console_protocol_keeps_its_numbers)
+{
+    assert_numbered_from(1, CONSOLE_OPEN, CONSOLE_OPENED, CONSOLE_DATA, CONSOLE_CREDIT,
+                         CONSOLE_CLOSE, CONSOLE_PING);
+    assert_numbered_from(0, CONSOLE_AGAIN, CONSOLE_BUSY, CONSOLE_NODE_AWAY, CONSOLE_NODE_OUT,
+                         CONSOLE_ABSENT, CONSOLE_REFUSED);
+    assert_numbered_from(1, CONSOLE_PROOF, CONSOLE_ATTACH, CONSOLE_OUTPUT, CONSOLE_INPUT,
+                         CONSOLE_TYPED, CONSOLE_CAUGHT_UP, CONSOLE_ENDED, CONSOLE_PIECE,
+                         CONSOLE_LAST_PIECE);
+}
+
+TEST(certificates_and_health_records_keep_their_numbers)
+{
+    assert_numbered_from(0, ROLE_NONE, ROLE_MEMBER, ROLE_NODE, ROLE_CUSTOMER, ROLE_OPERATOR,
+                         ROLE_AUDITOR);
+    assert_numbered_from(0, PROPERTY_STARTUP, PROPERTY_RUNTIME, PROPERTY_CPU, PROPERTY_MEMORY,
+                         PROPERTY_MIGRATION, PROPERTY_COVERT);
+    assert_numbered_from(0, VERDICT_NONE, VERDICT_HEALTHY, VERDICT_UNKNOWN, VERDICT_UNHEALTHY);
+    assert_numbered_from(0, TRAIT_SECURE_BOOT, TRAIT_HARDWARE_TPM, TRAIT_ISOLATION);
+}
+
+/* Refusals are sent by name, and the agent rejects a message with a name that it does not know. */
+TEST(refusals_keep_their_names)
+{
+    /* clang-format off */
+    static const char *const names[] = {
+        "none", "malformed", "too-large", "out-of-order", "version", "rate", "wrong-perimeter",
+        "bad-signature", "too-few-signatures", "duplicate-signer", "unknown-signer",
+        "undeclared-replacement", "old-version", "old-epoch", "old-succession", "epoch-mismatch",
+        "manifest-expired", "not-yet-valid", "endorsement-expired", "endorsement-missing",
+        "version-signed", "epoch-endorsed", "era-begun", "recovery-void", "certificate-chain",
+        "certificate-role", "certificate-expired", "not-authorized", "ek-not-in-manifest",
+        "ek-certificate", "ek-chain", "ek-mismatch", "ak-attributes", "ak-name", "credential",
+        "key-possession", "key-reused", "quote-not-a-quote", "quote-signature", "quote-scheme",
+        "quote-binding", "quote-bank", "quote-selection", "quote-digest", "reset", "clock",
+        "firmware", "event-log", "ima-log", "event-unexpected", "event-missing", "secure-boot",
+        "file-not-allowed", "ima-violation", "pcr-not-allowed", "policy-missing", "not-predictable",
+        "unreadable", "reference-missing", "reference-ended", "reference-digest", "stale-version",
+        "level", "unknown-request", "not-found", "already-exists", "no-lease", "node-revoked",
+        "node-quarantined", "wrong-state", "generation", "registration", "tombstone",
+        "no-placement", "limit", "not-ready", "ticket", "ticket-expired", "no-disk-image",
+        "no-room", "image-digest", "order", "proof", "grant-expired", "development", "node-absent",
+        "other-seed", "members-dropped", "member-unfit", "no-operator", "nodes-too-old", "quota",
+        "network-unknown", "network-full", "network-in-use", "card", "no-console", "image-source",
+        "disk-older", "disk-newer", "disk-changed", "disk-missing", "export",
+    };
+    /* clang-format on */
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        assert_string_equal(refusal_name(refusal_of_name(names[i])), names[i]);
+    }
+}
+
+TEST(health_findings_keep_their_names)
+{
+    /* clang-format off */
+    static const char *const names[] = {
+        "not-running", "no-answer", "node-too-old", "node-not-good", "node-unfit",
+        "node-not-believed", "kernel-moved", "moved-by-bad-node", "startup-differs",
+        "constants-changed", "cpu-starved", "host-swaps", "qemu-traced", "host-unreadable",
+        "two-peaks", "few-intervals", "cpus-contended", "switches-lost", "no-perf", "no-monitor",
+        "no-registers", "no-profile", "kernel-not-in-profile", "booting", "no-types", "unprotected",
+        "structure-broken", "unsettled", "syscall-hooked", "code-patched", "table-patched",
+        "kernel-remapped", "entry-hooked", "interrupt-hooked", "protection-off", "unowned-code",
+        "writable-code", "hidden-module", "hidden-task", "ftrace-hook", "kprobe-hook", "call-hook",
+        "traced",
+    };
+    /* clang-format on */
+    enum health_finding finding;
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        if (!health_finding_by_name(names[i], &finding)) {
+            fail_msg("the finding %s is gone", names[i]);
+        }
+    }
+}
