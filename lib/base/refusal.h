@@ -19,8 +19,8 @@ enum refusal_cause {
 };
 
 /* code, stable name, what tccpctl ends with (EXIT_...), cause (REFUSAL_CAUSE_...), sentence, what
- * to do next ("" where the sentence says it all). A new one goes to the end: the launcher tells its
- * agent, which may be of another release, the number. */
+ * to do next ("" where the sentence says it all). Other processes, which may be of another release,
+ * receive the name and never the number. */
 #define REFUSAL_LIST(X)                                                                            \
     X(NONE, "none", FAILED, ASKER, "accepted", "")                                                 \
     /* messages */                                                                                 \

@@ -162,6 +162,8 @@ tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 check_PROGRAMS += tests/support/recorder_watch
 LONG_TESTS = %D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
 	%D%/test_scan_honest %D%/health_honest.bats
+# Upgrades from the releases before the last.
+LONG_TESTS += %D%/test_upgrade_older.sh
 TESTS += $(LONG_TESTS)
 tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400

@@ -1,7 +1,8 @@
 #!/usr/bin/env bats
-# The programs of the last release (tests/support/releases) beside those of today: an upgrade of members, nodes and
-# clients, one after the other, in which nobody halts and nothing is lost.
-# The tests of this file build on each other: one perimeter, and one VM, live through all of them.
+# The programs of a release beside those of today: an upgrade of members, nodes and clients, one after the other, in
+# which nobody halts and nothing is lost. The release is $TCCP_RELEASE, or the last line of tests/support/releases.
+# The tests of this file build on each other: one perimeter and its VMs live through all of them. The VM web migrates;
+# db stays on n1 with local disks, if the release has them.
 
 load_support() {
     bats_require_minimum_version 1.5.0
@@ -11,7 +12,7 @@ load_support() {
     perimeter_lease=20s
     perimeter_accelerator=tcg
     today=$programs
-    release=$(tail -n 1 "$TOP_SRCDIR/tests/support/releases")
+    release=${TCCP_RELEASE:-$(tail -n 1 "$TOP_SRCDIR/tests/support/releases")}
     last=$TOP_BUILDDIR/releases/$release/build
 }
 
@@ -24,11 +25,15 @@ agent_is() {
 }
 
 setup_file() {
+    local status=0
+
     load_support
-    "$TOP_SRCDIR/build-aux/build-release" "$release" "$TOP_BUILDDIR/releases/$release"
+    "$TOP_SRCDIR/build-aux/build-release" "$release" "$TOP_BUILDDIR/releases/$release" || status=$?
+    [ "$status" != 77 ] || return 0
+    [ "$status" = 0 ]
     perimeter_begin
     programs=$last
-    # That release names these TPMs by RSA-2048, where P-384 is preferred today.
+    # The first release names these TPMs by RSA-2048, where P-384 is preferred today.
     perimeter_ek=rsa perimeter_make 3 2
     for name in n1 n2; do
         [ "$(id -u)" = 0 ] || continue
@@ -48,6 +53,8 @@ setup_file() {
     eventually 30 n1 tc1 -- node_is n1 live
     eventually 30 n2 tc1 -- node_is n2 live
     perimeter_json '[.[] | "\(.name) \(.registration)"] | sort | .[]' node list >"$perimeter/registrations"
+    # The first release does not report its level.
+    programs=$last perimeter_json '.level // 1' status >"$perimeter/level"
 }
 
 teardown_file() {
@@ -57,6 +64,18 @@ teardown_file() {
 
 setup() {
     load_support
+    [ -f "$perimeter_place" ] || skip "the git history does not reach release $release"
+    cd "$perimeter" || return
+    release_level=$(cat level)
+}
+
+needs_root() {
+    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+}
+
+needs_disks_and_health() {
+    needs_root
+    [ "$release_level" -ge 6 ] || skip "release $release has no persistent disks and no health checks"
 }
 
 level_is() {
@@ -91,98 +110,203 @@ nodes_kept_their_leases() {
     refute grep -h 'lease-expired' "$run"/tc?.log
 }
 
-long_after_is_refused() {
-    run -1 customer vm launch "$perimeter/image" --name patient --after 2d
-    grep -q "needs command level 3" <<<"$output"
-}
-
 changes_are_made() {
     perimeter_ctl node cordon n2
     programs=$last perimeter_ctl node uncordon n2
     eventually 20 tc1 tc2 tc3 -- digests_agree
 }
 
-@test "clients of today ask members of the last release" {
+# The guest counts its boots on its boot disk. On a data disk it reports what it finds, and leaves that count.
+user_data_make() {
+    cat >user-data <<'END'
+#!/bin/sh
+# tccp.quiet
+echo >>/data/boots
+sync
+boots=$(wc -l </data/boots)
+echo "this is boot $boots."
+disk=/dev/disk/by-id/virtio-data
+until [ -b $disk ]; do usleep 200000; done
+found=$(head -c 1 $disk | tr -d '\0')
+echo "$boots" >$disk
+sync
+echo "the data disk had '$found'."
+END
+}
+
+log_has() {
+    customer vm log "$1" 2>/dev/null | grep -aqF -- "$2"
+}
+
+guest_says() {
+    eventually 120 n1 n2 -- log_has "$@"
+}
+
+is_healthy() {
+    customer vm attest "$1" --property startup-integrity --property runtime-integrity --wait "${@:2}"
+}
+
+snapshots_are() {
+    [ "$(customer vm snapshot list db -o json | jq -r '[.[].name] | unique | join(" ")')" = "$1" ]
+}
+
+@test "clients of today ask members of the release" {
     perimeter_ctl status
     perimeter_ctl cluster members
     perimeter_ctl node get n1
 }
 
-@test "a customer's VM runs on a node of the last release" {
-    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+@test "a client of today launches a VM on a node of the release" {
+    needs_root
     customer_make
-    # Who counts on a disk that lasts does not get another in silence.
-    run -1 customer vm launch "$perimeter/image" --name large --disk-size 1G
-    # Nor is a response to bad health left out.
-    run ! customer vm launch "$perimeter/image" --name watched --on-unhealthy runtime-integrity=suspend
-    [[ $output == *"a policy on health needs members and nodes of this release"* ]]
-    run -0 customer vm launch "$perimeter/image" --name web --node n1 --may-migrate --wait --timeout 60s
-    [[ $output == *"does NOT last"* ]]
-    long_after_is_refused
+    user_data_make
+    if [ "$release_level" = 1 ]; then
+        run -0 customer vm launch image --name web --node n1 --may-migrate --wait --timeout 60s
+        [[ $output == *"does NOT last"* ]]
+    else
+        customer vm launch image --name web --node n1 --may-migrate --user-data user-data --wait --timeout 60s
+        guest_says web "this is boot 1."
+    fi
 }
 
-@test "a member of today leads those of the last release, and none of them halts" {
+@test "the release makes persistent disks, a snapshot and health reports" {
+    local demo=$TOP_BUILDDIR/tests/guest/demo
+
+    needs_disks_and_health
+    programs=$last
+    customer image seal "$demo/disk.raw" --out old-image --kernel "$demo/kernel" --initrd "$demo/initrd" \
+        --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1
+    customer vm launch old-image --name db --node n1 --disk-size 128M --user-data user-data --wait --timeout 60s \
+        --on-unhealthy runtime-integrity=suspend
+    customer vm disk add db data 8M --wait
+    guest_says db "the data disk had ''."
+    customer vm snapshot create db old --wait
+    eventually 60 n1 tc1 -- is_healthy db --out old.health
+}
+
+@test "a member of today leads those of the release, and none of them halts" {
     upgrade tc1
     eventually 60 tc1 tc2 tc3 -- leads tc1
     eventually 20 n1 tc1 -- node_renewed_after n1 "$(perimeter_json .renewal node get n1)"
     changes_are_made
     nobody_halted
-    level_is 1
+    level_is "$release_level"
     run -1 perimeter_ctl cluster raise-level
     grep -q "not every member" <<<"$output"
-    [ "$(id -u)" != 0 ] || long_after_is_refused
+    # The first release's client leaves the check of names to the coordinator.
+    programs=$last run ! perimeter_ctl node cordon "n 2"
+    grep -q "character 2 is a space" <<<"$output"
+}
+
+@test "what the release's members cannot apply is refused, and not left out in silence" {
+    needs_root
+    [ "$release_level" = 1 ] || skip "release $release has all of these features"
+    run -1 customer vm launch image --name large --disk-size 1G
+    run ! customer vm launch image --name watched --on-unhealthy runtime-integrity=suspend
+    [[ $output == *"a policy on health needs members and nodes of this release"* ]]
+    run -1 customer vm launch image --name patient --after 2d
+    grep -q "needs command level 3" <<<"$output"
     run -1 perimeter_ctl network add lan
     grep -q "need command level 4" <<<"$output"
-    # Such a client leaves names to the coordinator.
-    programs=$last run -1 perimeter_ctl node cordon "n 2"
-    grep -q "character 2 is a space" <<<"$output"
+}
+
+@test "members of both releases agree on a snapshot and on health verdicts" {
+    needs_disks_and_health
+    customer vm snapshot create db mixed --wait
+    eventually 60 n1 tc1 -- is_healthy db
+    eventually 20 tc1 tc2 tc3 -- digests_agree
+    nobody_halted
 }
 
 @test "the others follow, and then the level rises by itself" {
     upgrade tc2
-    level_is 1
+    level_is "$release_level"
     upgrade tc3
     eventually 20 tc1 tc2 tc3 -- level_is 7
     [ "$(perimeter_json '[.[].level] | unique | join(" ")' cluster members)" = 7 ]
     run -1 perimeter_ctl cluster raise-level
     grep -q "the latest" <<<"$output"
     # What was launched before counts, too.
-    [ "$(id -u)" != 0 ] || [ "$(customer quota list -o json | jq '.[0].vms.used')" = 1 ]
+    [ "$(id -u)" != 0 ] || [ "$(customer quota list -o json | jq '.[0].vms.used')" = "$(perimeter_qemus n1 | wc -l)" ]
     changes_are_made
     nobody_halted
     nodes_kept_their_leases
 }
 
-@test "an agent of today takes over a VM under the launcher of the last release" {
-    local qemu
+@test "an agent of today takes over the VMs under the launcher of the release" {
+    local qemus
 
-    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
-    qemu=$(perimeter_qemus n1)
-    [ -n "$qemu" ]
+    needs_root
+    qemus=$(perimeter_qemus n1)
+    [ -n "$qemus" ]
     agent_is n1 "$today"
     pkill -KILL -P "$(process_pid n1)" -x agent
-    granted_anew() {
-        [ "$(perimeter_json '.generation > 1 and .state == "running"' vm get web)" = true ]
+    all_have_new_grants() {
+        [ "$(perimeter_json 'all(.generation > 1 and .state == "running")' vm list)" = true ]
     }
-    eventually 60 n1 tc1 -- granted_anew
-    [ "$(perimeter_qemus n1)" = "$qemu" ]
+    eventually 60 n1 tc1 -- all_have_new_grants
+    [ "$(perimeter_qemus n1)" = "$qemus" ]
 }
 
-@test "a VM moves from a node of today to one of the last release" {
-    [ "$(id -u)" = 0 ] || skip "the launcher needs root"
+@test "an agent of today takes a snapshot and checks health with the helpers of the release" {
+    needs_disks_and_health
+    customer vm snapshot create db new --wait
+    snapshots_are "mixed new old"
+    eventually 60 n1 tc1 -- is_healthy db
+}
+
+@test "a VM moves from an agent of today to one of the release" {
+    needs_root
     customer vm migrate web --node n2 --wait --timeout 60s
     vm_is web running
 }
 
-@test "clients of the last release ask members of today" {
+@test "a node that is upgraded as a whole opens the release's disks and restores its snapshot" {
+    needs_disks_and_health
+    customer vm stop db --wait
+    process_end n1
+    perimeter_start n1
+    eventually 60 n1 tc1 -- customer vm start db --wait
+    guest_says db "this is boot 2."
+    guest_says db "the data disk had '1'."
+    customer vm stop db --force --wait
+    customer vm snapshot restore db old --yes --wait
+    customer vm start db --wait
+    # Without the restore it would be the third.
+    guest_says db "this is boot 2."
+    eventually 60 n1 tc1 -- is_healthy db --out new.health
+}
+
+@test "a shared disk that the release created moves to a node of today, and keeps its data" {
+    needs_disks_and_health
+    customer vm migrate web --node n1 --wait --timeout 60s
+    customer vm stop web --wait
+    customer vm start web --wait
+    guest_says web "this is boot 2."
+}
+
+@test "each release verifies the health reports of the other" {
+    needs_disks_and_health
+    perimeter_tool vm health verify old.health --healthy --perimeter "$(cat id)"
+    programs=$last perimeter_tool vm health verify new.health --healthy --perimeter "$(cat id)"
+}
+
+@test "clients of the release ask members of today" {
     programs=$last
     perimeter_ctl status
     perimeter_ctl cluster members
     perimeter_ctl node list
-    [ "$(id -u)" != 0 ] || customer vm list
+    [ "$(id -u)" = 0 ] || return 0
+    customer vm list
+    [ "$release_level" -ge 6 ] || return 0
+    customer vm get db
+    customer vm disk list db
+    customer vm health db --healthy
+    customer vm snapshot delete db mixed --yes
+    eventually 30 n1 tc1 -- snapshots_are "new old"
 }
 
-@test "a member of the last release that would join is refused, and told what to install" {
+@test "a member of the release that would join is refused, and told what to install" {
     process_end tc3
     rm -r "$perimeter/tc3/state"
     programs=$last perimeter_start tc3
