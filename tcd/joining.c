@@ -70,6 +70,7 @@ static void settled(void *argument, struct host_report *report)
     }
     if (status == STATUS_OK) {
         tcd->authority = TAKE(joining->authority);
+        tcd->is_seed_locked = false;
         status = lifecycle_run(tcd, joining->in_force, joining->raft_id, false, &refusal);
     }
     if (status != STATUS_OK) {

@@ -2,11 +2,13 @@
 
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
+#include "lib/base/time_text.h"
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/file.h"
 #include "lib/net/timer.h"
 #include "tcd/api_server.h"
 #include "tcd/chores.h"
+#include "tcd/expiry.h"
 #include "tcd/joining.h"
 #include "tcd/keys/custody.h"
 #include "tcd/members/ek_ends.h"
@@ -44,6 +46,7 @@ const char *tcd_phase_name(enum tcd_phase phase)
         [PHASE_EMPTY] = "empty",
         [PHASE_AWAITING_ENDORSEMENT] = "awaiting-endorsement",
         [PHASE_JOINING_AGAIN] = "joining-again",
+        [PHASE_ENDORSEMENT_EXPIRED] = "endorsement-expired",
         [PHASE_RUNNING] = "running",
         [PHASE_STOPPING] = "stopping",
     };
@@ -185,9 +188,41 @@ static bool is_voter(const struct tcd *tcd)
     return false;
 }
 
+/* Certificates carry the endorsement: with a new one, new certificates. */
+static enum status take_credentials(struct tcd *tcd, const struct in_force *in_force)
+{
+    struct credentials *credentials;
+
+    TRY(credentials_new(tcd->authority, in_force, tcd->config.member, tcd->raft_id, time_wall_s(),
+                        &credentials));
+    /* Connections that are being made still ask the old ones who their peer is. */
+    credentials->previous = tcd->credentials;
+    tcd->credentials = credentials;
+    return STATUS_OK;
+}
+
+/* A running member never goes back to an earlier endorsement, although its log passes through them
+ * all when it is replayed. */
+static void endorsement_show(struct tcd *tcd, const struct in_force *in_force)
+{
+    struct refusal refusal = {0};
+
+    if (tcd->phase != PHASE_RUNNING || !credentials_are_outdated(tcd->credentials, in_force) ||
+        take_credentials(tcd, in_force) != STATUS_OK) {
+        return;
+    }
+    log_event(LOG_NOTICE, "endorsement-renewed", "member=%s valid_until=%s", tcd->config.member,
+              time_show(tcd->credentials->endorsed_until_s).text);
+    replica_set_tls(tcd->replica, tcd->credentials->raft_server, tcd->credentials->raft_client);
+    if (api_server_listen(tcd->api_server, &refusal) != STATUS_OK) {
+        log_event(LOG_ERROR, "port-not-open", "detail=\"%s\"", refusal.detail);
+    }
+}
+
 static void on_tick(void *argument)
 {
     struct tcd *tcd = argument;
+    OWN(in_force) struct in_force *endorsed = NULL;
 
     if (tcd->starts_again) {
         lifecycle_stop(tcd);
@@ -195,6 +230,15 @@ static void on_tick(void *argument)
     }
     timer_start(tcd->ticker, TICK_MS);
     notify_watchdog();
+    endorsed = expiry_poll(tcd, time_boot_ms());
+    if (tcd->phase == PHASE_ENDORSEMENT_EXPIRED) {
+        /* It may have waited for days, so it checks its seed and its log again. */
+        tcd->starts_again = endorsed != NULL;
+        return;
+    }
+    if (endorsed) {
+        endorsement_show(tcd, endorsed);
+    }
     state_keeper_tick(tcd->state_keeper, replica_term(tcd->replica), time_boot_ms());
     if (tcd->has_set_aside && is_voter(tcd)) {
         tcd->has_set_aside = false;
@@ -204,6 +248,7 @@ static void on_tick(void *argument)
     if (reference_sets_is_waiting(tcd->reference_sets)) {
         references_follow(tcd);
     }
+    addresses_tick(tcd, time_boot_ms());
     leadership_tick(tcd, time_boot_ms());
     survivor_tick(tcd);
     if (tcd_leads(tcd)) {
@@ -300,19 +345,6 @@ static enum status identify_member(void *argument, struct view certificate, uint
     return survivor_check_peer(tcd, *ret_raft_id, ret_refusal);
 }
 
-/* Certificates carry the endorsement: with a new one, new certificates. */
-static enum status take_credentials(struct tcd *tcd, const struct in_force *in_force)
-{
-    struct credentials *credentials;
-
-    TRY(credentials_new(tcd->authority, in_force, tcd->config.member, tcd->raft_id, time_wall_s(),
-                        &credentials));
-    /* Connections that are being made still ask the old ones who their peer is. */
-    credentials->previous = tcd->credentials;
-    tcd->credentials = credentials;
-    return STATUS_OK;
-}
-
 enum status lifecycle_keep_member(const struct tcd *tcd, const struct in_force *in_force,
                                   uint64_t raft_id)
 {
@@ -320,6 +352,14 @@ enum status lifecycle_keep_member(const struct tcd *tcd, const struct in_force *
 
     (void)snprintf(state.name, sizeof state.name, "%s", tcd->config.member);
     return member_state_write(tcd->config.state_directory, &state);
+}
+
+static void kept_set(struct tcd *tcd, struct in_force *in_force)
+{
+    struct in_force *former = tcd->kept;
+
+    tcd->kept = in_force_hold(in_force);
+    in_force_release(former);
 }
 
 static void on_in_force(void *argument, struct in_force *in_force)
@@ -338,22 +378,20 @@ static void on_in_force(void *argument, struct in_force *in_force)
     tcd->ek_not_after_s = ek_ends_own_s(tcd, in_force);
     staged_verdicts_follow(tcd->staged_verdicts, in_force->bundle->manifest);
     references_follow(tcd);
-    if (!in_force->bundle->endorsed ||
-        bundle_scope(in_force->bundle).epoch != authority_scope(tcd->authority)->epoch) {
-        return; /* While the log is read at the start, or before the endorsement of a new epoch. */
+    seal_anew(tcd, in_force);
+    /* The log is replayed at each start. What it passes through must not replace what is newer. */
+    if (!in_force->bundle->has_endorsement ||
+        bundle_scope(in_force->bundle).epoch != authority_scope(tcd->authority)->epoch ||
+        in_force_is_older(in_force, tcd->kept)) {
+        return;
     }
+    kept_set(tcd, in_force);
     if (!tcd->starts_again && tcd->phase != PHASE_STOPPING &&
         lifecycle_keep_member(tcd, in_force, tcd->raft_id) != STATUS_OK) {
         log_event(LOG_ERROR, "member-file-not-written", "directory=%s",
                   tcd->config.state_directory);
     }
-    seal_anew(tcd, in_force);
-    if (tcd->phase == PHASE_RUNNING && take_credentials(tcd, in_force) == STATUS_OK) {
-        replica_set_tls(tcd->replica, tcd->credentials->raft_server, tcd->credentials->raft_client);
-        if (api_server_listen(tcd->api_server, &refusal) != STATUS_OK) {
-            log_event(LOG_ERROR, "port-not-open", "detail=\"%s\"", refusal.detail);
-        }
-    }
+    endorsement_show(tcd, in_force);
 }
 
 static bool matters(void *argument, struct view command)
@@ -426,11 +464,11 @@ static enum status member_keep(const struct tcd *tcd, const struct in_force *in_
                                         tcd->config.state_directory, status_text(status));
 }
 
-enum status lifecycle_run(struct tcd *tcd, struct in_force *in_force, uint64_t raft_id, bool first,
-                          struct refusal *ret_refusal)
+/* `endorsed`: the documents whose endorsement it shows. */
+static enum status run(struct tcd *tcd, struct in_force *in_force, const struct in_force *endorsed,
+                       uint64_t raft_id, bool first, struct refusal *ret_refusal)
 {
-    const struct manifest_member *entry =
-        manifest_member_by_name(in_force->bundle->manifest, tcd->config.member);
+    const struct manifest_member *entry = addresses_begin(tcd, in_force->bundle->manifest);
 
     if (!entry) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the manifest names no member %s",
@@ -445,7 +483,8 @@ enum status lifecycle_run(struct tcd *tcd, struct in_force *in_force, uint64_t r
     if (tcd->replica) {
         return refuse(ret_refusal, REFUSAL_NOT_READY, "the start failed half-way: restart tcd");
     }
-    TRY(take_credentials(tcd, in_force));
+    kept_set(tcd, in_force);
+    TRY(take_credentials(tcd, endorsed));
     /* A port that is taken is found before anything is written. Nothing is read from it before
      * this returns to the loop. */
     TRY(api_server_listen(tcd->api_server, ret_refusal));
@@ -463,6 +502,25 @@ enum status lifecycle_run(struct tcd *tcd, struct in_force *in_force, uint64_t r
     timer_start(tcd->ticker, TICK_MS);
     log_event(LOG_NOTICE, "running", "member=%s raft_id=%llu listen=%s", tcd->config.member,
               (unsigned long long)raft_id, tcd->config.listen);
+    return STATUS_OK;
+}
+
+enum status lifecycle_run(struct tcd *tcd, struct in_force *in_force, uint64_t raft_id, bool first,
+                          struct refusal *ret_refusal)
+{
+    return run(tcd, in_force, in_force, raft_id, first, ret_refusal);
+}
+
+enum status lifecycle_resume(struct tcd *tcd, uint64_t raft_id, struct refusal *ret_refusal)
+{
+    OWN(in_force) struct in_force *kept = in_force_hold(tcd->kept);
+    OWN(in_force) struct in_force *endorsed = expiry_find_endorsed(tcd);
+
+    if (endorsed) {
+        return run(tcd, kept, endorsed, raft_id, false, ret_refusal);
+    }
+    tcd->phase = PHASE_ENDORSEMENT_EXPIRED;
+    timer_start(tcd->ticker, TICK_MS);
     return STATUS_OK;
 }
 
@@ -538,6 +596,7 @@ static void finish(struct tcd *tcd)
         authority_free(tcd->authority);
     }
     in_force_release(tcd->founding);
+    in_force_release(tcd->kept);
     bytes_free(&tcd->founding_root);
     bytes_free(&tcd->founding_manifest);
     bytes_free(&tcd->founding_endorsement);

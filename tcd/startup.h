@@ -7,7 +7,7 @@
 enum { STARTUP_PATH_SIZE = 512 };
 
 /* Runs as the member that it was, where seed and log are whole and the latest; else it joins, or
- * awaits its endorsement. */
+ * waits for its first or its next endorsement. */
 WARN_UNUSED enum status startup_go_on(struct tcd *tcd, struct refusal *ret_refusal);
 /* Where its log lies. */
 WARN_UNUSED enum status startup_raft_directory(const struct tcd *tcd,

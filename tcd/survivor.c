@@ -6,6 +6,7 @@
 #include "lib/daemon/file.h"
 #include "lib/perimeter/recovery.h"
 #include "tcd/core/recovery.h"
+#include "tcd/expiry.h"
 #include "tcd/lifecycle.h"
 #include "tcd/state/proposals.h"
 
@@ -71,10 +72,22 @@ static uint64_t state_time_s(const struct tcd *tcd)
 
 static enum status check_has_state(const struct tcd *tcd, struct refusal *ret_refusal)
 {
+    if (tcd->is_seed_locked) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "this member's state is intact, but its seed does not open in this boot: "
+                      "reboot the members into the approved boot that they last ran in; `tccpctl "
+                      "cluster status` names the cause");
+    }
+    if (tcd->phase == PHASE_ENDORSEMENT_EXPIRED ||
+        (tcd->phase == PHASE_RUNNING && !expiry_is_endorsed(tcd))) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "the endorsement has expired, so the members cannot reach each other: renew "
+                      "it first; `tccpctl cluster status` lists the steps");
+    }
     if (tcd->phase != PHASE_RUNNING || tcd->is_superseded || last_index(tcd) == 0) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,
-                      "this member has no state to go on from (%s): ask another one; where none "
-                      "has, a new epoch begins",
+                      "this member has no state to recover from (%s): run `tccpctl cluster status` "
+                      "on each of the others, and ask one that is running",
                       tcd_phase_name(tcd->phase));
     }
     return STATUS_OK;

@@ -40,9 +40,11 @@ static enum status endorsement_read(const Tccp__PerimeterBundle *message, uint64
     if (!message->endorsement) {
         return refuse(ret_refusal, REFUSAL_ENDORSEMENT_MISSING, "the bundle holds none");
     }
-    TRY(endorsement_check(message->endorsement, &bundle->root, now_s, &bundle->endorsement,
-                          ret_refusal));
-    return bundle->endorsement.epoch == bundle->manifest->epoch
+    TRY(endorsement_check_signed(message->endorsement, &bundle->root, &bundle->endorsement,
+                                 ret_refusal));
+    bundle->has_endorsement = bundle->endorsement.epoch == bundle->manifest->epoch;
+    TRY(endorsement_check_dates(&bundle->endorsement, now_s, ret_refusal));
+    return bundle->has_endorsement
                ? STATUS_OK
                : refuse(ret_refusal, REFUSAL_EPOCH_MISMATCH,
                         "the endorsement is of epoch %" PRIu64 ", the manifest of %" PRIu64,

@@ -13,9 +13,10 @@ struct bundle {
     struct perimeter_root root; /* with all successions applied */
     struct manifest *manifest;
     bool manifest_expired;
-    bool endorsed;
-    struct endorsement endorsement; /* where endorsed */
-    struct refusal unendorsed;      /* why, where not */
+    bool has_endorsement; /* signed by the keys in force and of this epoch, whatever its dates */
+    bool endorsed;        /* and it is valid now */
+    struct endorsement endorsement; /* if has_endorsement */
+    struct refusal unendorsed;      /* why it is not endorsed */
     struct perimeter_memory seen;   /* for perimeter_memory_raise() */
 };
 void bundle_free(struct bundle *bundle);

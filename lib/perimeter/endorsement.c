@@ -79,9 +79,10 @@ enum status endorsement_parse(struct view document, struct endorsement *ret_endo
     return STATUS_OK;
 }
 
-enum status endorsement_check(const Tccp__SignedDocument *document,
-                              const struct perimeter_root *root, uint64_t now_s,
-                              struct endorsement *ret_endorsement, struct refusal *ret_refusal)
+enum status endorsement_check_signed(const Tccp__SignedDocument *document,
+                                     const struct perimeter_root *root,
+                                     struct endorsement *ret_endorsement,
+                                     struct refusal *ret_refusal)
 {
     struct endorsement endorsement;
     struct scope scope;
@@ -93,18 +94,36 @@ enum status endorsement_check(const Tccp__SignedDocument *document,
     }
     scope = (struct scope){root->id, endorsement.epoch};
     TRY(signed_document_check(document, DOCUMENT_ENDORSEMENT, &scope, root, ret_refusal));
-    if (now_s < endorsement.not_before_s) {
+    *ret_endorsement = endorsement;
+    return STATUS_OK;
+}
+
+enum status endorsement_check_dates(const struct endorsement *endorsement, uint64_t now_s,
+                                    struct refusal *ret_refusal)
+{
+    if (now_s < endorsement->not_before_s) {
         return refuse(ret_refusal, REFUSAL_NOT_YET_VALID,
                       "the endorsement of epoch %" PRIu64 " begins %s, now it is %s",
-                      endorsement.epoch, time_show(endorsement.not_before_s).text,
+                      endorsement->epoch, time_show(endorsement->not_before_s).text,
                       time_show(now_s).text);
     }
-    if (now_s > endorsement.not_after_s) {
+    if (now_s > endorsement->not_after_s) {
         return refuse(ret_refusal, REFUSAL_ENDORSEMENT_EXPIRED,
                       "the endorsement of epoch %" PRIu64 " ended %s, now it is %s",
-                      endorsement.epoch, time_show(endorsement.not_after_s).text,
+                      endorsement->epoch, time_show(endorsement->not_after_s).text,
                       time_show(now_s).text);
     }
+    return STATUS_OK;
+}
+
+enum status endorsement_check(const Tccp__SignedDocument *document,
+                              const struct perimeter_root *root, uint64_t now_s,
+                              struct endorsement *ret_endorsement, struct refusal *ret_refusal)
+{
+    struct endorsement endorsement;
+
+    TRY(endorsement_check_signed(document, root, &endorsement, ret_refusal));
+    TRY(endorsement_check_dates(&endorsement, now_s, ret_refusal));
     *ret_endorsement = endorsement;
     return STATUS_OK;
 }

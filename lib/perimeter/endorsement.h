@@ -24,8 +24,15 @@ struct endorsement {
 WARN_UNUSED enum status endorsement_parse(struct view document, struct endorsement *ret_endorsement,
                                           struct refusal *ret_refusal);
 
-/* Parses it and refuses it unless it belongs to root's perimeter, is signed by the threshold, and
- * `now_s` lies within its validity. */
+/* Parses it and refuses it unless it belongs to root's perimeter and is signed by the threshold. */
+WARN_UNUSED enum status endorsement_check_signed(const Tccp__SignedDocument *document,
+                                                 const struct perimeter_root *root,
+                                                 struct endorsement *ret_endorsement,
+                                                 struct refusal *ret_refusal);
+/* Refuses it unless `now_s` lies within its validity. */
+WARN_UNUSED enum status endorsement_check_dates(const struct endorsement *endorsement,
+                                                uint64_t now_s, struct refusal *ret_refusal);
+/* Both of these checks. */
 WARN_UNUSED enum status endorsement_check(const Tccp__SignedDocument *document,
                                           const struct perimeter_root *root, uint64_t now_s,
                                           struct endorsement *ret_endorsement,

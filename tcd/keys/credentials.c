@@ -124,6 +124,7 @@ enum status credentials_new(const struct authority *authority, const struct in_f
                                       endorsement->not_before_s, endorsement->not_after_s,
                                       &credentials->ca_certificate));
     credentials->endorsed_until_s = endorsement->not_after_s;
+    credentials->succession = in_force->bundle->seen.succession;
     TRY(credentials_issue(authority, endorsement->not_after_s, ROLE_MEMBER, member,
                           private_key_spki(key), (struct view){0}, raft_id, now_s,
                           &credentials->certificate));
@@ -131,6 +132,16 @@ enum status credentials_new(const struct authority *authority, const struct in_f
     TRY(make_contexts(credentials, key));
     *ret_credentials = TAKE(credentials);
     return STATUS_OK;
+}
+
+bool credentials_are_outdated(const struct credentials *credentials,
+                              const struct in_force *in_force)
+{
+    const struct bundle *bundle = in_force->bundle;
+
+    return bundle->seen.succession == credentials->succession
+               ? bundle->endorsement.not_after_s > credentials->endorsed_until_s
+               : bundle->seen.succession > credentials->succession;
 }
 
 void credentials_free(struct credentials *credentials)

@@ -23,6 +23,7 @@ struct credentials {
     struct bytes certificate;    /* our leaf, DER */
     struct digest certificate_digest;
     uint64_t endorsed_until_s;       /* as we show it */
+    uint64_t succession;             /* of the key holders who signed that endorsement */
     struct tls_context *api;         /* server: nodes, operators, customers */
     struct tls_context *raft_server; /* members only */
     struct tls_context *raft_client;
@@ -37,6 +38,10 @@ WARN_UNUSED enum status credentials_new(const struct authority *authority,
                                         const struct in_force *in_force, const char *member,
                                         uint64_t raft_id, uint64_t now_s,
                                         struct credentials **ret_credentials);
+
+/* Do these documents have a later endorsement than the one that the credentials show? */
+bool credentials_are_outdated(const struct credentials *credentials,
+                              const struct in_force *in_force);
 
 /* A leaf under the authority, for a key that was proved: valid from now until the endorsement ends.
  */

@@ -31,19 +31,19 @@ static enum status pcrs_make(const struct manifest *manifest, struct tpm *tpm,
     return policy->listed & cap ? STATUS_OK : tpm_pcr_allow_present(tpm, cap, ret_pcrs);
 }
 
-static enum status folder_begin(const struct tcd *tcd, struct tpm *tpm)
+static enum status folder_begin(const struct tcd *tcd, const struct manifest *manifest,
+                                struct tpm *tpm)
 {
     char folder[PATH_MAX];
     struct state_number_place place = {folder, tpm};
     struct state_number_store store = state_number_store_of(&place);
-    enum status status;
 
     (void)snprintf(folder, sizeof folder, "%s/raft", tcd->config.state_directory);
     if (mkdir(folder, 0700) != 0 && errno != EEXIST) {
         return STATUS_IO;
     }
-    status = state_number_raise(&store);
-    return status == STATUS_UNSUPPORTED ? STATUS_OK : status; /* Which was logged. */
+    /* The TPM's driver has logged why it has no counter. */
+    return state_number_require(state_number_raise(&store), manifest->development, NULL);
 }
 
 enum status custody_keep(const struct tcd *tcd, const struct authority *authority,
@@ -51,7 +51,7 @@ enum status custody_keep(const struct tcd *tcd, const struct authority *authorit
 {
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
 
-    TRY(folder_begin(tcd, tpm));
+    TRY(folder_begin(tcd, manifest, tpm));
     TRY(pcrs_make(manifest, tpm, &pcrs));
     return authority_store(authority, tpm, &pcrs, tcd->config.state_directory);
 }
@@ -82,6 +82,15 @@ static enum status boot_check(struct tpm *tpm, const struct pcr_policy *pcrs,
     TRY(tpm_pcr_read(tpm, mask, &values));
     TRY(pcr_bank_of_view(bytes_view(&values), mask, &bank));
     return pcr_policy_check(pcrs, &bank, ret_refusal);
+}
+
+enum status custody_check_boot(const struct manifest *manifest, struct tpm *tpm,
+                               struct refusal *ret_refusal)
+{
+    OWN(pcr_policy) struct pcr_policy pcrs = {0};
+
+    TRY(pcrs_make(manifest, tpm, &pcrs));
+    return boot_check(tpm, &pcrs, ret_refusal);
 }
 
 static enum status seal_anew(void *argument, struct tpm *tpm)

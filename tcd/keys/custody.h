@@ -15,6 +15,10 @@ enum { CUSTODY_TIMEOUT_MS = 60 * 1000 };
  * seals the seed into the state directory. On the TPM's thread. As authority_store(). */
 WARN_UNUSED enum status custody_keep(const struct tcd *tcd, const struct authority *authority,
                                      const struct manifest *manifest, struct tpm *tpm);
+/* Refuses, naming the PCR, unless the manifest allows members the boot that the TPM has measured.
+ * Blocks on the TPM. */
+WARN_UNUSED enum status custody_check_boot(const struct manifest *manifest, struct tpm *tpm,
+                                           struct refusal *ret_refusal);
 /*
  * These documents are in force, or the command level rose: seals the seed anew where they ask for
  * it, as soon as the TPM can. At LEVEL_FIRST it stays as it is: the first release opens only what

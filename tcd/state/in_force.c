@@ -74,6 +74,19 @@ enum status in_force_new(const struct in_force_documents *documents,
     return in_force_of_bundle(bytes_view(&bytes), perimeter_id, now_s, ret_in_force, ret_refusal);
 }
 
+bool in_force_is_older(const struct in_force *in_force, const struct in_force *other)
+{
+    const struct bundle *left = in_force->bundle, *right = other->bundle;
+
+    if (left->seen.succession != right->seen.succession) {
+        return left->seen.succession < right->seen.succession;
+    }
+    if (left->endorsement.not_after_s != right->endorsement.not_after_s) {
+        return left->endorsement.not_after_s < right->endorsement.not_after_s;
+    }
+    return left->manifest->version < right->manifest->version;
+}
+
 static struct open_reference *open_find(const struct in_force *in_force,
                                         const struct digest *digest)
 {

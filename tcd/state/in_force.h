@@ -45,6 +45,9 @@ WARN_UNUSED enum status in_force_new(const struct in_force_documents *documents,
 WARN_UNUSED enum status in_force_of_bundle(struct view bundle, const struct digest *perimeter_id,
                                            uint64_t now_s, struct in_force **ret_in_force,
                                            struct refusal *ret_refusal);
+/* Do these documents come before `other` in the life of one seed? Endorsements decide first, then
+ * manifests. Both must have an endorsement, valid or not. */
+bool in_force_is_older(const struct in_force *in_force, const struct in_force *other);
 /* Holds what was opened since, of the sets that its policies name. */
 void in_force_take_references(struct in_force *in_force, const struct reference_sets *sets);
 /*

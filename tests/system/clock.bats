@@ -134,28 +134,21 @@ in_a_month() {
         process_end "$name"
     done
     in_a_month perimeter_start tc1
-    eventually 10 tc1 -- perimeter_logged tc1 "put a new one into $perimeter/bundle"
+    eventually 10 tc1 -- perimeter_logged tc1 "endorsement-expired .*bundle=\"$perimeter/bundle\""
     process_end tc1
     for key in 2 3; do
         in_a_month perimeter_step perimeter_tool ete endorse "$perimeter/request" "${root[@]}" --yes \
             --manifest "$perimeter/manifest.signed" --key "$perimeter/ete/key-$key.pem" --out "$perimeter/renewed"
     done
-    # Not among older documents than the member knows.
+    # The bundle's manifest does not come into force, so an older one does no harm.
     in_a_month perimeter_step perimeter_tool perimeter bundle "$perimeter/bundle" "${root[@]}" \
         --manifest "$perimeter/older.signed" --endorsement "$perimeter/renewed"
-    : >"$run/tc1.log"
-    in_a_month perimeter_start tc1
-    eventually 10 tc1 -- perimeter_logged tc1 "put a new one into $perimeter/bundle, with the manifest in force (version 2)"
-    process_end tc1
-    in_a_month perimeter_step perimeter_tool perimeter bundle "$perimeter/bundle" "${root[@]}" \
-        --manifest "$perimeter/manifest.signed" --endorsement "$perimeter/renewed"
     for name in $(perimeter_names member); do
         in_a_month perimeter_start "$name"
     done
-    in_a_month run -5 perimeter_ctl node list --wait
-    [[ $output == *"user enroll"* ]]
     in_a_month perimeter_step perimeter_ctl user enroll --wait
     in_a_month perimeter_step perimeter_ctl perimeter apply --endorsement "$perimeter/renewed" --wait
+    in_a_month version_is 2
     in_a_month perimeter_start n1
     in_a_month eventually 20 n1 tc1 tc2 tc3 -- node_is n1 live
 }

@@ -10,6 +10,7 @@ setup() {
     perimeter_begin
     perimeter_make 1 0
     cd "$perimeter" || return 1
+    perimeter_manifest 2
     sed -i '/development/d' manifest tc1/tcd.conf
     perimeter_sign
 }
