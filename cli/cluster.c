@@ -1,5 +1,6 @@
 /* `cluster`: the coordinator's members; `status`: everything at a glance. */
 #include "cli/answer.h"
+#include "cli/challenge.h"
 #include "cli/commands.h"
 #include "cli/documents.h"
 #include "cli/files.h"
@@ -34,7 +35,8 @@ static enum exit_code status_ask(const struct cli *cli, Tccp__AdminResponse **re
                     TCCP__ADMIN_RESPONSE__KIND_STATUS, ret_response);
 }
 
-/* Into the file that --out names. `next`: the command that takes the endorsement. */
+/* Into the file that --out names. `next`: the command that takes the endorsement; NULL: none does,
+ * because the last endorsement has expired. */
 static enum exit_code request_store(const struct cli *cli, const Tccp__EndorsementRequest *made,
                                     struct view bytes, const char *next)
 {
@@ -60,10 +62,20 @@ static enum exit_code request_store(const struct cli *cli, const Tccp__Endorseme
     value_set_perimeter(object, "perimeter", &perimeter_id);
     value_set_number(object, "epoch", made->epoch);
     value_set_string(object, "member", made->member);
-    note(cli,
-         "Now the key holders run `tccpctl ete endorse %s --manifest SIGNED --key KEY`,\nand then "
-         "`tccpctl %s --endorsement %s.endorsement` brings it into force.",
-         out, next, out);
+    note(cli, "Now the key holders run `tccpctl ete endorse %s%s --manifest SIGNED --key KEY`.",
+         out, made->challenge.len ? " --challenge CHALLENGE" : "");
+    if (next) {
+        note(cli, "Then `tccpctl %s --endorsement %s.endorsement` brings it into force.", next,
+             out);
+    } else {
+        note(
+            cli,
+            "The last endorsement has expired, so copy the result of\n`tccpctl perimeter bundle "
+            "FILE --manifest SIGNED --endorsement %s.endorsement`\nover each member's bundle. Then "
+            "run\n`tccpctl perimeter apply --endorsement "
+            "%s.endorsement`.",
+            out, out);
+    }
     return output_object(cli, object, columns);
 }
 
@@ -94,7 +106,7 @@ static enum exit_code bootstrap_begin(const struct cli *cli)
 
 /* As the key holders will appraise it, by the manifest in force: here it shows before they meet. */
 static enum exit_code request_try(const struct cli *cli, const Tccp__EndorsementRequest *made,
-                                  struct view bytes)
+                                  struct view bytes, bool *ret_is_endorsed)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
@@ -119,9 +131,11 @@ static enum exit_code request_try(const struct cli *cli, const Tccp__Endorsement
         status = bundle_check_message(response->perimeter, &expectation, &bundle, &refusal);
     }
     if (status == STATUS_OK) {
-        status = endorsement_request_check(bytes, bundle->manifest, &read, &refusal);
+        status =
+            endorsement_request_check(bytes, bundle->manifest, (struct view){0}, &read, &refusal);
     }
     if (status == STATUS_OK) {
+        *ret_is_endorsed = bundle->endorsed;
         return EXIT_DONE;
     }
     note(cli, "The key holders would refuse what %s shows. Ask another member: --addr ADDRESS.",
@@ -136,8 +150,15 @@ static enum exit_code cluster_request(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes bytes = {0};
     const Tccp__EndorsementRequest *made;
-    enum exit_code exit_code;
+    uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
+    struct view challenge;
+    bool is_endorsed = false;
+    enum exit_code exit_code = challenge_option(cli, buffer, &challenge);
 
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    ask.challenge = protobuf_data(challenge);
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_ENDORSEMENT_ASK;
     request.endorsement_ask = &ask;
     exit_code = ask_once(cli, SESSION_READ, "get an endorsement request", &request,
@@ -146,11 +167,19 @@ static enum exit_code cluster_request(struct cli *cli)
         return exit_code;
     }
     made = response->endorsement_request;
+    if (!view_equal(protobuf_view(made->challenge), challenge)) {
+        return report(cli, EXIT_FAILED,
+                      "ask an upgraded member (--addr), or agree with the key holders to leave out "
+                      "--challenge",
+                      "member %s is of an earlier release, which answers no challenge",
+                      made->member);
+    }
     if (protobuf_pack(&made->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) != STATUS_OK) {
         return report_status(cli, "keep the request", STATUS_TOO_LARGE);
     }
-    exit_code = request_try(cli, made, bytes_view(&bytes));
-    return exit_code == EXIT_DONE ? request_store(cli, made, bytes_view(&bytes), "perimeter apply")
+    exit_code = request_try(cli, made, bytes_view(&bytes), &is_endorsed);
+    return exit_code == EXIT_DONE ? request_store(cli, made, bytes_view(&bytes),
+                                                  is_endorsed ? "perimeter apply" : NULL)
                                   : exit_code;
 }
 
@@ -304,6 +333,7 @@ static const struct answer_rule status_rules[] = {
     {"level", .show = SHOW_NEVER},
     {"members", .show = SHOW_NEVER},
     /* These show as problems. */
+    {"own", .show = SHOW_NEVER},
     {"manifest_version_min", .show = SHOW_NEVER},
     {"vms_sought", .show = SHOW_NEVER},
     {"nodes_expired", .show = SHOW_NEVER},
@@ -510,6 +540,7 @@ OPTIONS(bootstrap_options) = {
     OPTIONS_END,
 };
 OPTIONS(request_options) = {
+    {"challenge", 0, "HEX", "have the quote cover this challenge from `ete challenge`"},
     {"out", 0, "FILE", "where the request goes (endorsement-request)"},
     OPTIONS_END,
 };
@@ -525,9 +556,9 @@ const struct cli_command cluster_commands[] = {
      "request for the ETE; with it the cluster starts.",
      bootstrap_options, cluster_bootstrap},
     {"cluster", "request", "", 0, 0, "ask a member for a request for the next endorsement",
-     "For the seed that is in use, with a quote of what that member has booted now: any member "
-     "that\n"
-     "runs, at any time. It is tried by the manifest in force first, as the key holders will do.",
+     "The request is for the seed in use, and has a quote of that member's current boot. It is\n"
+     "checked against the manifest in force, as the key holders will check it. If the endorsement\n"
+     "has expired, run this on a member's machine, with --addr unix:/run/tccp/tcd.sock.",
      request_options, cluster_request},
     {"cluster", "recover", "", 0, 0, "go on from one member where a majority is lost for good",
      "On that member's machine. Without --order it writes a request for `ete recover`, and\n"

@@ -1,4 +1,5 @@
 /* The folder of the external trusted entity: its root, its keys. Offline. */
+#include "cli/challenge.h"
 #include "cli/commands.h"
 #include "cli/documents.h"
 #include "cli/files.h"
@@ -212,6 +213,7 @@ OPTIONS(ete_endorse_options) = {
     KEY_OPTION,
     ROOT_OPTION,
     {"manifest", 0, "FILE", "the signed manifest of this epoch"},
+    {"challenge", 0, "HEX", "refuse the request unless its quote covers this challenge"},
     {"validity", 0, "DURATION", "how long the endorsement holds (30d)"},
     {"out", 0, "FILE", "where the endorsement goes (REQUEST.endorsement)"},
     OPTIONS_END,
@@ -251,10 +253,16 @@ const struct cli_command ete_commands[] = {
      "asks,\n"
      "and adds one signature. A key never signs two manifests of one version (KEY.ledger).",
      ete_sign_options, ete_sign},
+    {"ete", "challenge", "", 0, 0, "make a random challenge for the next endorsement request",
+     "Give it to the operator for `cluster request --challenge`, and to the other key holders for\n"
+     "`ete endorse --challenge`. The request then proves an approved boot after this moment. Make "
+     "a\n"
+     "new challenge for each endorsement.",
+     NULL, ete_challenge},
     {"ete", "endorse", "REQUEST", 1, 1, "appraise a cluster's new seed and endorse it with one key",
      "REQUEST comes from `cluster bootstrap`, or from `cluster request` for the next endorsement.\n"
      "The member's quote is appraised under the signed manifest. A key never endorses two seeds\n"
-     "for one epoch (KEY.ledger).",
+     "for one epoch (KEY.ledger). Without --challenge, the quote may be of any age.",
      ete_endorse_options, ete_endorse},
     {"ete", "recover", "REQUEST", 1, 1, "let one member go on alone, signed by one key",
      "REQUEST comes from `cluster recover`, and holds for 3 days. Your signature says that the\n"

@@ -1,4 +1,5 @@
 /* `ete endorse`: a new seed of the cluster, appraised and endorsed by one key. Offline. */
+#include "cli/challenge.h"
 #include "cli/commands.h"
 #include "cli/files.h"
 #include "cli/ledger.h"
@@ -103,6 +104,10 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     }
     note(cli, "Member %s was appraised: its quote covers this seed, and its PCRs are allowed.",
          request->member->name);
+    note(cli,
+         option_value(cli, "challenge")
+             ? "The quote covers your challenge, so it was made after that."
+             : "The quote may be of any age. For a renewal, see `tccpctl help ete challenge`.");
     (void)snprintf(question, sizeof question, "Endorse the seed of %s for epoch %" PRIu64,
                    request->member->name, request->endorsement.epoch);
     exit_code = confirm(cli, question);
@@ -126,6 +131,8 @@ enum exit_code ete_endorse(struct cli *cli)
     struct endorsement_request request;
     struct refusal refusal = {.code = REFUSAL_NONE};
     char out_path[PATH_MAX], what[PATH_MAX + 32];
+    uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
+    struct view challenge;
     enum exit_code exit_code;
     enum status status;
 
@@ -133,7 +140,10 @@ enum exit_code ete_endorse(struct cli *cli)
         (int)sizeof out_path) {
         return report_usage(cli, "the path %s is too long", path);
     }
-    exit_code = file_load(cli, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes);
+    exit_code = challenge_option(cli, buffer, &challenge);
+    if (exit_code == EXIT_DONE) {
+        exit_code = file_load(cli, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes);
+    }
     if (exit_code == EXIT_DONE) {
         exit_code = signing_begin(cli, &signing);
     }
@@ -144,7 +154,7 @@ enum exit_code ete_endorse(struct cli *cli)
         return exit_code;
     }
     (void)snprintf(what, sizeof what, "endorse %s", path);
-    status = endorsement_request_check(bytes_view(&bytes), manifest, &request, &refusal);
+    status = endorsement_request_check(bytes_view(&bytes), manifest, challenge, &request, &refusal);
     if (status != STATUS_OK) {
         return report_either(cli, what, status, &refusal);
     }

@@ -3,10 +3,15 @@
  * locked memory, seals it to its TPM, and quotes the seed's public keys for the ETE; when the ETE
  * has endorsed them it starts the cluster. On the local socket only. Both steps can be repeated:
  * the first yields a request for the same seed, the second says that the cluster runs.
+ *
+ * Anybody can seal a seed of their own to this TPM and the approved PCRs. So the TPM quotes a
+ * seed's keys only if this process has just made the seed, or if the key holders have endorsed it
+ * before. The founding request is stored beside the seed, and a repeated first step gets that copy.
  */
 #include "lib/attest/evidence_message.h"
 #include "lib/base/log.h"
 #include "lib/crypto/entropy.h"
+#include "lib/daemon/file.h"
 #include "lib/net/timer.h"
 #include "lib/perimeter/endorsement_request.h"
 #include "tcd/admin/admin_call.h"
@@ -15,16 +20,22 @@
 #include "tcd/lifecycle.h"
 #include "tcd/members/ek_ends.h"
 
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
-enum { FIRST_RAFT_ID = 1, REQUEST_FORMAT = 1 };
+enum { FIRST_RAFT_ID = 1 };
 
 /* A seed that is being made: the TPM seals it and quotes its keys. */
 struct founding {
     struct admin_call *call;
     struct tcd *tcd;
     struct scope scope;
-    struct authority *authority; /* NULL: it was made before */
+    struct authority *authority;
+    struct refusal refusal; /* of this boot */
 };
 
 static void answer_refusal(struct admin_call *call, enum refusal_code code, const char *detail)
@@ -57,26 +68,36 @@ static enum status make_seed(struct founding *founding)
     return status;
 }
 
-static enum status seal(void *argument, struct tpm *tpm)
+static void request_path(const struct tcd *tcd, char ret_path[PATH_MAX])
 {
-    const struct founding *founding = argument;
-    const struct tcd *tcd = founding->tcd;
-
-    return founding->authority
-               ? custody_keep(tcd, founding->authority, tcd->founding->bundle->manifest, tpm)
-               : STATUS_OK;
+    (void)snprintf(ret_path, PATH_MAX, "%s/seed-%" PRIu64 ".request", tcd->config.state_directory,
+                   bundle_scope(tcd->founding->bundle).epoch);
 }
 
-/* The seed's public keys, with the quote over them. */
-static void answer_request(struct admin_call *call, const struct host_evidence *evidence)
+static enum status seal(void *argument, struct tpm *tpm)
 {
-    const struct tcd *tcd = call->session->tcd;
+    struct founding *founding = argument;
+    const struct tcd *tcd = founding->tcd;
+    char path[PATH_MAX];
+
+    /* A seed is quoted only once, so one that is made in another boot could never be endorsed. */
+    TRY(custody_check_boot(tcd->founding->bundle->manifest, tpm, &founding->refusal));
+    request_path(tcd, path);
+    if (unlink(path) != 0 && errno != ENOENT) {
+        return STATUS_IO;
+    }
+    return custody_keep(tcd, founding->authority, tcd->founding->bundle->manifest, tpm);
+}
+
+/* An EndorsementRequest: the seed's public keys, with the quote over them. */
+static enum status request_pack(const struct tcd *tcd, const struct host_evidence *evidence,
+                                struct view challenge, struct bytes *ret_request)
+{
     const struct scope *scope = authority_scope(tcd->authority);
-    const struct in_force *in_force = machine_in_force(tcd->machine);
+    const struct in_force *in_force = tcd_documents(tcd);
     const struct tpm_ek *ek =
         ek_ends_own_key(tcd, (in_force ? in_force : tcd->founding)->bundle->manifest);
     struct evidence_view view = host_evidence_view(evidence);
-    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__EndorsementRequest request = TCCP__ENDORSEMENT_REQUEST__INIT;
     Tccp__Evidence message;
 
@@ -86,24 +107,60 @@ static void answer_request(struct admin_call *call, const struct host_evidence *
         view.ek_public = bytes_view(&ek->public_area);
     }
     message = evidence_view_to_message(&view);
-    request.format = REQUEST_FORMAT;
+    request.format = endorsement_request_format(challenge);
     request.perimeter_id = protobuf_data(digest_view(&scope->perimeter_id));
     request.epoch = scope->epoch;
     request.tc_sign = protobuf_data(authority_tc_sign_public(tcd->authority));
     request.tc_kem = protobuf_data(authority_tc_kem_point(tcd->authority));
     request.member = protobuf_string(tcd->config.member);
     request.evidence = &message;
+    request.challenge = protobuf_data(challenge);
+    return protobuf_pack(&request.base, ENDORSEMENT_REQUEST_SIZE_MAX, ret_request);
+}
+
+/* Ends the call: with the request if `status` is STATUS_OK. */
+static void answer_request(struct admin_call *call, enum status status, struct view request)
+{
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    ProtobufCMessage *message = status == STATUS_OK
+                                    ? protobuf_unpack(&tccp__endorsement_request__descriptor,
+                                                      request, ENDORSEMENT_REQUEST_SIZE_MAX)
+                                    : NULL;
+
+    if (!message) {
+        admin_fail(call, status == STATUS_OK ? STATUS_MALFORMED : status);
+        return;
+    }
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_ENDORSEMENT_REQUEST;
-    response.endorsement_request = &request;
+    response.endorsement_request = (Tccp__EndorsementRequest *)message;
     admin_answer(call, &response);
+    protobuf_c_message_free_unpacked(message, NULL);
+}
+
+static void answer_stored_request(struct admin_call *call)
+{
+    OWN(bytes) struct bytes request = {0};
+    char path[PATH_MAX];
+    enum status status;
+
+    request_path(call->session->tcd, path);
+    status = file_read(path, ENDORSEMENT_REQUEST_SIZE_MAX, &request);
+    if (status == STATUS_NOT_FOUND) {
+        answer_refusal(call, REFUSAL_WRONG_STATE,
+                       "a seed from the disk is not quoted: have its first request endorsed. Only "
+                       "if no key holder has signed one for this epoch, empty this member's state "
+                       "directory, restart tcd and bootstrap again");
+        return;
+    }
+    answer_request(call, status, bytes_view(&request));
 }
 
 static struct digest request_qualifying(const struct authority *authority,
-                                        const struct manifest_member *member)
+                                        const struct manifest_member *member, struct view challenge)
 {
     return endorsement_request_qualifying(authority_scope(authority),
                                           authority_tc_sign_public(authority),
-                                          authority_tc_kem_point(authority), member);
+                                          authority_tc_kem_point(authority), member, challenge);
 }
 
 /* The manifest's entry for this member, if it is for this TPM. */
@@ -119,25 +176,36 @@ static const struct manifest_member *own_entry(const struct tcd *tcd,
                : NULL;
 }
 
+/* The request is durable before anybody sees it: a key holder's ledger allows no second seed. */
 static void done(void *argument, struct host_report *report)
 {
     struct founding *founding = argument;
     struct tcd *tcd = founding->tcd;
+    OWN(bytes) struct bytes request = {0};
+    char path[PATH_MAX];
+    enum status status;
 
     tcd->is_sealing = false;
+    if (report->status == STATUS_REFUSED && founding->refusal.code != REFUSAL_NONE) {
+        admin_refuse(founding->call, &founding->refusal);
+        return;
+    }
     if (report->status != STATUS_OK) {
         admin_fail(founding->call, report->status);
         return;
     }
-    if (founding->authority) {
-        ASSERT(!tcd->authority); /* One founding at a time. */
-        tcd->authority = TAKE(founding->authority);
-        if (tcd->phase != PHASE_STOPPING) {
-            tcd->phase = PHASE_AWAITING_ENDORSEMENT;
-        }
-        log_event(LOG_NOTICE, "seed-made", "epoch=%llu", (unsigned long long)founding->scope.epoch);
+    ASSERT(!tcd->authority); /* One founding at a time. */
+    tcd->authority = TAKE(founding->authority);
+    if (tcd->phase != PHASE_STOPPING) {
+        tcd->phase = PHASE_AWAITING_ENDORSEMENT;
     }
-    answer_request(founding->call, &report->evidence);
+    log_event(LOG_NOTICE, "seed-made", "epoch=%llu", (unsigned long long)founding->scope.epoch);
+    request_path(tcd, path);
+    status = request_pack(tcd, &report->evidence, (struct view){0}, &request);
+    if (status == STATUS_OK) {
+        status = file_replace(path, bytes_view(&request));
+    }
+    answer_request(founding->call, status, bytes_view(&request));
 }
 
 static enum status found(struct admin_call *call, const struct manifest_member *member)
@@ -145,7 +213,6 @@ static enum status found(struct admin_call *call, const struct manifest_member *
     struct tcd *tcd = call->session->tcd;
     const struct pcr_policy *policy = &tcd->founding->bundle->manifest->member_policy->pcrs;
     OWN(founding) struct founding *founding = calloc(1, sizeof *founding);
-    const struct authority *authority = tcd->authority;
     struct host_task task;
 
     if (!founding) {
@@ -153,13 +220,10 @@ static enum status found(struct admin_call *call, const struct manifest_member *
     }
     *founding =
         (struct founding){.call = call, .tcd = tcd, .scope = bundle_scope(tcd->founding->bundle)};
-    if (!authority) {
-        TRY(make_seed(founding));
-        authority = founding->authority;
-    }
+    TRY(make_seed(founding));
     task = (struct host_task){
         .work = {.run = seal, .free = founding_free, .argument = founding},
-        .qualifying = request_qualifying(authority, member),
+        .qualifying = request_qualifying(founding->authority, member, (struct view){0}),
         .demand = appraisal_demand(policy, NULL),
         .deadline_ms = time_boot_ms() + CUSTODY_TIMEOUT_MS,
     };
@@ -173,7 +237,8 @@ void admin_bootstrap_begin(struct admin_call *call)
 {
     struct tcd *tcd = call->session->tcd;
     const struct manifest_member *member = own_entry(tcd, tcd->founding->bundle->manifest);
-    bool is_member = tcd->phase == PHASE_RUNNING || tcd->phase == PHASE_JOINING_AGAIN;
+    bool is_member = tcd->phase == PHASE_RUNNING || tcd->phase == PHASE_JOINING_AGAIN ||
+                     tcd->phase == PHASE_ENDORSEMENT_EXPIRED;
     enum status status;
 
     if (is_member || tcd->phase == PHASE_STOPPING || tcd->is_sealing) {
@@ -184,6 +249,10 @@ void admin_bootstrap_begin(struct admin_call *call)
     if (!member) {
         answer_refusal(call, REFUSAL_EK_NOT_IN_MANIFEST,
                        "the manifest does not name this member with this TPM");
+        return;
+    }
+    if (tcd->authority) {
+        answer_stored_request(call);
         return;
     }
     joining_stop(tcd);
@@ -218,6 +287,12 @@ void admin_bootstrap_complete(struct admin_call *call)
                        "--endorsement FILE` brings another endorsement into force");
         return;
     }
+    if (tcd->phase == PHASE_ENDORSEMENT_EXPIRED) {
+        answer_refusal(call, REFUSAL_WRONG_STATE,
+                       "this member belongs to a cluster already: its next endorsement comes in "
+                       "its bundle; `tccpctl cluster status` lists the steps");
+        return;
+    }
     if (tcd->phase != PHASE_RUNNING) {
         if (tcd->phase != PHASE_AWAITING_ENDORSEMENT || !endorsement) {
             answer_refusal(call, REFUSAL_WRONG_STATE,
@@ -248,6 +323,7 @@ void admin_bootstrap_complete(struct admin_call *call)
 static void shown(void *argument, enum status status, struct host_evidence *evidence)
 {
     struct admin_call *call = argument;
+    OWN(bytes) struct bytes request = {0};
 
     if (status != STATUS_OK) {
         answer_refusal(call, REFUSAL_NOT_READY, "this member's TPM made no quote: ask another one");
@@ -255,21 +331,35 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
     }
     log_event(LOG_NOTICE, "endorsement-asked", "peer=%s epoch=%llu", call->session->address,
               (unsigned long long)authority_scope(call->session->tcd->authority)->epoch);
-    answer_request(call, evidence);
+    status = request_pack(call->session->tcd, evidence,
+                          protobuf_view(call->request->endorsement_ask->challenge), &request);
+    answer_request(call, status, bytes_view(&request));
 }
 
-/* Later, of any member that runs: a request for the next endorsement of the same seed, quoting what
- * the member has booted now. */
+/* Later, of any member that has the seed: a request for the next endorsement of the same seed,
+ * quoting what the member has booted now. */
 void admin_endorsement_ask(struct admin_call *call)
 {
     const struct tcd *tcd = call->session->tcd;
-    const struct in_force *in_force = machine_in_force(tcd->machine);
+    const struct in_force *in_force = tcd_documents(tcd);
+    const struct view challenge = protobuf_view(call->request->endorsement_ask->challenge);
     const struct manifest_member *member;
     struct evidence_demand demand;
     struct digest qualifying;
     enum status status;
 
-    if (tcd->phase != PHASE_RUNNING || !in_force) {
+    if (challenge.size != 0 && challenge.size != ENDORSEMENT_CHALLENGE_SIZE) {
+        answer_refusal(call, REFUSAL_MALFORMED, "the challenge has the wrong size");
+        return;
+    }
+    if (tcd->phase == PHASE_JOINING_AGAIN) {
+        answer_refusal(call, REFUSAL_WRONG_STATE,
+                       "this member cannot use its seed or its state: ask another one; `tccpctl "
+                       "cluster status` here says why");
+        return;
+    }
+    /* In these two phases the seed is known to be the endorsed one. */
+    if (tcd->phase != PHASE_RUNNING && tcd->phase != PHASE_ENDORSEMENT_EXPIRED) {
         answer_refusal(
             call, REFUSAL_WRONG_STATE,
             "this member runs in no coordinator: `tccpctl cluster bootstrap` founds one");
@@ -283,7 +373,7 @@ void admin_endorsement_ask(struct admin_call *call)
         return;
     }
     demand = appraisal_demand(&in_force->bundle->manifest->member_policy->pcrs, NULL);
-    qualifying = request_qualifying(tcd->authority, member);
+    qualifying = request_qualifying(tcd->authority, member, challenge);
     status = quoter_show(tcd->quoter, &qualifying, &demand, shown, call);
     if (status == STATUS_BUSY) {
         answer_refusal(call, REFUSAL_RATE, "its TPM is quoting for somebody else");

@@ -5,11 +5,10 @@
 
 #include <inttypes.h>
 
-enum { ENDORSEMENT_REQUEST_FORMAT = 1 };
-
 struct digest endorsement_request_qualifying(const struct scope *scope, struct view tc_sign,
                                              struct view tc_kem,
-                                             const struct manifest_member *member)
+                                             const struct manifest_member *member,
+                                             struct view challenge)
 {
     struct canonical canonical = canonical_begin("tccp-endorsement-request", scope);
 
@@ -18,6 +17,9 @@ struct digest endorsement_request_qualifying(const struct scope *scope, struct v
     canonical_field(&canonical, view_string(member->name));
     canonical_field(&canonical, tpm_name_view(&member->ek_name));
     canonical_field(&canonical, tpm_name_view(&member->ak_name));
+    if (challenge.size) {
+        canonical_field(&canonical, challenge);
+    }
     return canonical_hash(&canonical);
 }
 
@@ -43,15 +45,16 @@ enum status member_request_appraise(const struct manifest *manifest,
 }
 
 static enum status request_read(const Tccp__EndorsementRequest *message,
-                                const struct manifest *manifest,
+                                const struct manifest *manifest, struct view challenge,
                                 struct endorsement_request *ret_request,
                                 struct refusal *ret_refusal)
 {
+    const struct view answered = protobuf_view(message->challenge);
     const struct scope scope = {manifest->perimeter_id, manifest->epoch};
     struct endorsement *endorsement = &ret_request->endorsement;
     struct digest qualifying;
 
-    if (message->format != ENDORSEMENT_REQUEST_FORMAT) {
+    if (message->format != endorsement_request_format(answered)) {
         return refuse(ret_refusal, REFUSAL_VERSION, "endorsement request of format %" PRIu32,
                       message->format);
     }
@@ -63,6 +66,10 @@ static enum status request_read(const Tccp__EndorsementRequest *message,
                       "the request is for epoch %" PRIu64 ", the manifest for %" PRIu64,
                       message->epoch, manifest->epoch);
     }
+    if (challenge.size && !view_equal(answered, challenge)) {
+        return refuse(ret_refusal, REFUSAL_REQUEST_NOT_FRESH, "it was made %s",
+                      answered.size ? "for another challenge" : "without a challenge");
+    }
     TRY(endorsement_read_keys(message->tc_sign, message->tc_kem, endorsement, ret_refusal));
     ret_request->member = manifest_member_by_name(manifest, message->member);
     if (!ret_request->member) {
@@ -71,14 +78,15 @@ static enum status request_read(const Tccp__EndorsementRequest *message,
     }
     endorsement->perimeter_id = manifest->perimeter_id;
     endorsement->epoch = manifest->epoch;
-    qualifying =
-        endorsement_request_qualifying(&scope, perimeter_key_view(&endorsement->tc_sign),
-                                       VIEW_OF_ARRAY(endorsement->tc_kem), ret_request->member);
+    qualifying = endorsement_request_qualifying(&scope, perimeter_key_view(&endorsement->tc_sign),
+                                                VIEW_OF_ARRAY(endorsement->tc_kem),
+                                                ret_request->member, answered);
     return member_request_appraise(manifest, ret_request->member, message->evidence, &qualifying,
                                    &ret_request->appraisal, ret_refusal);
 }
 
 enum status endorsement_request_check(struct view request, const struct manifest *manifest,
+                                      struct view challenge,
                                       struct endorsement_request *ret_request,
                                       struct refusal *ret_refusal)
 {
@@ -95,7 +103,7 @@ enum status endorsement_request_check(struct view request, const struct manifest
     if (!message) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "not an endorsement request");
     }
-    status = request_read(message, manifest, &result, ret_refusal);
+    status = request_read(message, manifest, challenge, &result, ret_refusal);
     tccp__endorsement_request__free_unpacked(message, NULL);
     TRY(status);
     *ret_request = result;

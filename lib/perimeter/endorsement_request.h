@@ -4,6 +4,9 @@
  * The first member of an epoch makes the seed and asks for the endorsement with a quote over the
  * seed's public keys. The holders of the ETE's keys appraise that quote against the manifest that
  * they signed, offline, and sign. Two seeds are never endorsed for one epoch.
+ *
+ * A quote has no date. A request is known to be recent only if its quote covers a challenge that
+ * the key holders chose.
  */
 #ifndef TCCP_PERIMETER_ENDORSEMENT_REQUEST_H
 #define TCCP_PERIMETER_ENDORSEMENT_REQUEST_H
@@ -14,14 +17,23 @@
 
 /* With the member's logs. */
 enum { ENDORSEMENT_REQUEST_SIZE_MAX = 4 << 20 };
+enum { ENDORSEMENT_CHALLENGE_SIZE = 16 };
+
+/* A request with a challenge has a format of its own, which earlier releases refuse by name. */
+static inline uint32_t endorsement_request_format(struct view challenge)
+{
+    return challenge.size ? 2 : 1;
+}
 
 /*
  * What the quote of an endorsement request is made over: SHA-256 of the canonical input
- * "tccp-endorsement-request" with the fields tc_sign, tc_kem, member's name, EK name, AK name.
+ * "tccp-endorsement-request" with the fields tc_sign, tc_kem, member's name, EK name, AK name,
+ * and the challenge unless it is empty.
  */
 struct digest endorsement_request_qualifying(const struct scope *scope, struct view tc_sign,
                                              struct view tc_kem,
-                                             const struct manifest_member *member);
+                                             const struct manifest_member *member,
+                                             struct view challenge);
 
 /* Of any request to the ETE: the quote is by this member over `qualifying`, in a boot that members
  * may have. `evidence` may be NULL. */
@@ -42,10 +54,12 @@ struct endorsement_request {
 /*
  * Appraises the bytes of an EndorsementRequest under a manifest that the caller has checked: same
  * perimeter and epoch, the member and its AK are named in the manifest, the quote is by that AK
- * over this very request, and its PCRs are allowed by the policy for members.
+ * over this very request, and its PCRs are allowed by the policy for members. Unless `challenge` is
+ * empty, the quote must cover that challenge.
  */
 WARN_UNUSED enum status endorsement_request_check(struct view request,
                                                   const struct manifest *manifest,
+                                                  struct view challenge,
                                                   struct endorsement_request *ret_request,
                                                   struct refusal *ret_refusal);
 

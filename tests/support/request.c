@@ -111,7 +111,7 @@ static void request_make(char **arguments)
     }
     private_key_point(tc_kem, point);
     qualifying = endorsement_request_qualifying(&scope, private_key_spki(tc_sign),
-                                                VIEW_OF_ARRAY(point), member);
+                                                VIEW_OF_ARRAY(point), member, (struct view){0});
     for (uint8_t pcr = 0; pcr < 8; pcr++) {
         values[pcr] = sha256((struct view){&pcr, 1});
     }

@@ -97,6 +97,7 @@ enum { PCR_MASK = 0xff };
 
 /* What a member would send; a test changes one thing before it is quoted, signed or packed. */
 struct request {
+    struct view challenge, quoted_challenge, demanded;
     struct perimeter_test *perimeter;
     struct manifest *manifest;
     struct soft_key ak;
@@ -172,14 +173,15 @@ static struct bytes request_bytes(const struct request *request)
     const struct manifest_member *member = manifest_member_by_name(request->manifest, "tc2");
     struct digest qualifying = endorsement_request_qualifying(
         &request->quoted_scope, private_key_spki(request->quoted_tc_sign),
-        VIEW_OF_ARRAY(request->tc_kem), member);
+        VIEW_OF_ARRAY(request->tc_kem), member, request->quoted_challenge);
     OWN(bytes) struct bytes quote = {0}, signature = {0};
     Tccp__Evidence evidence = evidence_of(request, &qualifying, &quote, &signature);
     Tccp__EndorsementRequest message;
     struct bytes bytes;
 
     tccp__endorsement_request__init(&message);
-    message.format = 1;
+    message.format = endorsement_request_format(request->challenge);
+    message.challenge = protobuf_data(request->challenge);
     message.perimeter_id = protobuf_data(digest_view(&request->perimeter_id));
     message.epoch = request->epoch;
     message.tc_sign = protobuf_data(private_key_spki(request->perimeter->tc_sign));
@@ -195,12 +197,34 @@ static enum status request_check(const struct request *request, struct refusal *
     OWN(bytes) struct bytes bytes = request_bytes(request);
     struct endorsement_request result;
 
-    TRY(endorsement_request_check(bytes_view(&bytes), request->manifest, &result, refusal));
+    TRY(endorsement_request_check(bytes_view(&bytes), request->manifest, request->demanded, &result,
+                                  refusal));
     assert_string_equal(result.member->name, "tc2");
     assert_int_equal(result.endorsement.epoch, 2);
     assert_true(view_equal(perimeter_key_view(&result.endorsement.tc_sign),
                            private_key_spki(request->perimeter->tc_sign)));
     return STATUS_OK;
+}
+
+TEST(a_request_must_answer_the_challenge_that_the_key_holder_demands)
+{
+    OWN(request) struct request *request = request_new();
+    const struct view old = view_string("of the last month"), fresh = view_string("of this month");
+    struct refusal refusal = {.code = REFUSAL_NONE};
+
+    request->demanded = fresh;
+    assert_refused(request_check(request, &refusal), refusal, REFUSAL_REQUEST_NOT_FRESH);
+    request->challenge = request->quoted_challenge = old;
+    assert_refused(request_check(request, &refusal), refusal, REFUSAL_REQUEST_NOT_FRESH);
+    /* An old quote in a request that claims the new challenge. */
+    request->challenge = fresh;
+    assert_int_equal(request_check(request, &refusal), STATUS_REFUSED);
+    request->quoted_challenge = (struct view){0};
+    assert_int_equal(request_check(request, &refusal), STATUS_REFUSED);
+    request->quoted_challenge = fresh;
+    assert_ok(request_check(request, &refusal));
+    request->demanded = (struct view){0};
+    assert_ok(request_check(request, &refusal));
 }
 
 TEST(a_good_request_is_accepted)
@@ -278,7 +302,8 @@ TEST(a_request_that_is_too_long_is_refused_unread)
     struct endorsement_request request;
     struct refusal refusal;
 
-    assert_refused(endorsement_request_check(VIEW_OF_ARRAY(bytes), &manifest, &request, &refusal),
+    assert_refused(endorsement_request_check(VIEW_OF_ARRAY(bytes), &manifest, (struct view){0},
+                                             &request, &refusal),
                    refusal, REFUSAL_TOO_LARGE);
 }
 
@@ -294,13 +319,14 @@ TEST(a_request_without_evidence_is_refused)
 
     message->evidence = NULL;
     assert_ok(protobuf_pack(&message->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bare));
-    assert_refused(
-        endorsement_request_check(bytes_view(&bare), request->manifest, &result, &refusal), refusal,
-        REFUSAL_MALFORMED);
+    assert_refused(endorsement_request_check(bytes_view(&bare), request->manifest,
+                                             request->demanded, &result, &refusal),
+                   refusal, REFUSAL_MALFORMED);
     message->evidence = evidence;
     tccp__endorsement_request__free_unpacked(message, NULL);
     assert_refused(endorsement_request_check((struct view){bytes.data, bytes.size / 2},
-                                             request->manifest, &result, &refusal),
+                                             request->manifest, request->demanded, &result,
+                                             &refusal),
                    refusal, REFUSAL_MALFORMED);
 }
 
