@@ -11,6 +11,7 @@ cli_libcli_a_SOURCES = \
 	%D%/backup_gap.c %D%/backup_gap.h \
 	%D%/backup_source.c %D%/backup_source.h \
 	%D%/certificate_files.c %D%/certificate_files.h \
+	%D%/challenge.c %D%/challenge.h \
 	%D%/cluster.c \
 	%D%/commands.c %D%/commands.h \
 	%D%/completion.c \

@@ -364,12 +364,14 @@ static void on_failure(struct client *client, void *argument, enum status reason
                                "the connection was lost before the answer came: %s", detail));
     } else if (!session->sent && session->failures >= ROUNDS_MAX * session->addresses.count &&
                !session->waiting && !option_is_set(session->cli, "wait")) {
-        finish(session,
-               report(session->cli, EXIT_NOT_READY,
-                      strncmp(client_address(client), "unix:", 5) == 0
-                          ? "where no member runs, give --addr or TCCP_ADDR with their addresses"
-                          : "",
-                      "no member can be reached: %s", detail));
+        finish(
+            session,
+            report(
+                session->cli, EXIT_NOT_READY,
+                strncmp(client_address(client), "unix:", 5) == 0
+                    ? "where no member runs, give --addr or TCCP_ADDR with their addresses"
+                    : "on a member's machine, `tccpctl cluster status` says why it does not answer",
+                "no member can be reached: %s", detail));
     }
 }
 

@@ -16,6 +16,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/bootstrap.c \
 	%D%/chores.c %D%/chores.h \
 	%D%/config.c %D%/config.h \
+	%D%/expiry.c %D%/expiry.h \
 	%D%/joining.c %D%/joining.h \
 	%D%/lifecycle.c %D%/lifecycle.h \
 	%D%/nodes/console_relay.c %D%/nodes/console_relay.h \

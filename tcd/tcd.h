@@ -23,6 +23,7 @@ enum tcd_phase {
     PHASE_AWAITING_ENDORSEMENT, /* made the seed of a new cluster; the ETE has not endorsed it yet
                                  */
     PHASE_JOINING_AGAIN,        /* was a member, and cannot go on from what it has on its disk */
+    PHASE_ENDORSEMENT_EXPIRED,  /* could run, but for its endorsement: see expiry.h */
     PHASE_RUNNING,
     PHASE_STOPPING,
 };
@@ -46,6 +47,14 @@ struct tcd {
     struct bytes founding_endorsement;             /* SignedDocument, once the ETE gave it */
     bool is_sealing; /* the host makes a seed ours, or shows it: it takes no other task */
     struct registrar *registrar; /* while it joins */
+
+    /* The newest documents that it has seen in force: those of its file (member_state.h). NULL
+     * until it belongs to a cluster. */
+    struct in_force *kept;
+    uint64_t expiry_poll_due_ms; /* expiry.c */
+    enum refusal_code expiry_logged;
+    char rejoin_reason[REPLICA_ERROR_SIZE]; /* in PHASE_JOINING_AGAIN */
+    bool is_seed_locked;                    /* that reason is only the boot or the TPM */
 
     struct authority *authority;     /* NULL in PHASE_EMPTY */
     struct credentials *credentials; /* NULL before PHASE_RUNNING */
@@ -99,6 +108,14 @@ static inline bool tcd_leads(const struct tcd *tcd)
 {
     return tcd->replica && replica_is_leader(tcd->replica) && tcd_is_in_its_era(tcd) &&
            !tcd->starts_again;
+}
+/* The documents in force, as far as this member knows; NULL until it belongs to a cluster. Without
+ * a leader, a member that has started has not applied all of its log. */
+static inline const struct in_force *tcd_documents(const struct tcd *tcd)
+{
+    const struct in_force *applied = machine_in_force(tcd->machine);
+
+    return applied && tcd->replica && replica_leader(tcd->replica) != 0 ? applied : tcd->kept;
 }
 /* API address of the member that leads, from the manifest; "" while nobody does. */
 const char *tcd_leader_address(const struct tcd *tcd);

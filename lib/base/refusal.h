@@ -18,6 +18,12 @@ enum refusal_cause {
     REFUSAL_CAUSE_RACE,  /* the state moved meanwhile; a node registers anew */
 };
 
+/* `status` gives the same advice. */
+#define ENDORSEMENT_EXPIRED_REMEDY                                                                 \
+    "on a member's machine run `tccpctl cluster request --addr unix:/run/tccp/tcd.sock`, have it " \
+    "signed (`tccpctl ete endorse`), and copy the result of `tccpctl perimeter bundle "            \
+    "--endorsement` over each member's bundle (EMERGENCIES.md)"
+
 /* code, stable name, what tccpctl ends with (EXIT_...), cause (REFUSAL_CAUSE_...), sentence, what
  * to do next ("" where the sentence says it all). Other processes, which may be of another release,
  * receive the name and never the number. */
@@ -55,13 +61,11 @@ enum refusal_cause {
     X(EPOCH_MISMATCH, "epoch-mismatch", UNTRUSTED, ASKER, "the documents are of different epochs", \
       "apply a manifest and an endorsement of one epoch together")                                 \
     X(MANIFEST_EXPIRED, "manifest-expired", UNTRUSTED, ASKER, "the manifest has expired",          \
-      "sign and apply a new manifest")                                                             \
+      "have its next version signed (`tccpctl ete sign`), and use or apply that one")              \
     X(NOT_YET_VALID, "not-yet-valid", UNTRUSTED, ASKER, "the document is not valid yet",           \
       "check this machine's clock")                                                                \
     X(ENDORSEMENT_EXPIRED, "endorsement-expired", UNTRUSTED, ASKER,                                \
-      "the cluster's endorsement has expired",                                                     \
-      "on a member's machine `tccpctl cluster request --addr unix:/run/tccp/tcd.sock`, then the "  \
-      "key holders (`tccpctl ete endorse`)")                                                       \
+      "the cluster's endorsement has expired", ENDORSEMENT_EXPIRED_REMEDY)                         \
     X(ENDORSEMENT_MISSING, "endorsement-missing", UNTRUSTED, ASKER,                                \
       "the coordinator shows no endorsement", "")                                                  \
     X(VERSION_SIGNED, "version-signed", UNTRUSTED, ASKER,                                          \
@@ -264,7 +268,10 @@ enum refusal_cause {
     X(DISK_MISSING, "disk-missing", FAILED, ASKER, "the disk's files cannot be reached",           \
       "the operator has to bring back the folder; then `tccpctl vm start`")                        \
     X(EXPORT, "export", FAILED, ASKER, "the VM's node cannot hand out the disk's files",           \
-      "the disk is not harmed; ask the operator, then try again")
+      "the disk is not harmed; ask the operator, then try again")                                  \
+    X(REQUEST_NOT_FRESH, "request-not-fresh", UNTRUSTED, ASKER,                                    \
+      "the request does not answer the key holders' challenge",                                    \
+      "ask for a new one with `tccpctl cluster request --challenge CHALLENGE`")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

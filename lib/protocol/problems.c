@@ -1,6 +1,7 @@
 #include "lib/protocol/problems.h"
 
 #include "lib/attest/ek_certificate.h"
+#include "lib/base/refusal.h"
 #include "lib/base/time_text.h"
 
 #include <stdarg.h>
@@ -150,6 +151,54 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
 
 /* --- the perimeter's documents --- */
 
+static bool is_past(const Tccp__StatusReply *status, uint64_t time_s)
+{
+    return time_s != 0 && time_s < status->now_s;
+}
+
+static bool is_waiting(const Tccp__StatusReply *status)
+{
+    return strcmp(status->phase, "endorsement-expired") == 0;
+}
+
+/* Has the endorsement that the member shows expired? Then nobody reaches it over the network. */
+static bool is_cut_off(const Tccp__StatusReply *status)
+{
+    return is_past(status, status->endorsement_not_after_s) &&
+           (!status->own || status->own->endorsement_not_after_s < status->now_s);
+}
+
+static void look_at_endorsement(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+    char end[TIME_TEXT_SIZE];
+
+    time_said_print(status->endorsement_not_after_s, end);
+    if (is_waiting(status) && !is_cut_off(status)) {
+        tell(finder, "clock-wrong", status->member, "set it there: `timedatectl`",
+             "by the clock of member %s, its endorsement is not valid yet", status->member);
+    } else if (is_cut_off(status)) {
+        tell(finder, "endorsement-ended", "",
+             "check the clock, then " ENDORSEMENT_EXPIRED_REMEDY ". If the others were renewed "
+             "already, this member only needs their bundle (`tccpctl perimeter show --out`)",
+             "the endorsement ended at %s", end);
+    } else if (is_past(status, status->endorsement_not_after_s)) {
+        tell(finder, "endorsement-ended", "",
+             "give a majority of the members that bundle, then run "
+             "`tccpctl perimeter apply --endorsement FILE`, with the next manifest if that has "
+             "expired too",
+             "the endorsement ended at %s; the next one is in this member's bundle, but nodes "
+             "cannot register until it is applied",
+             end);
+    } else if (status->endorsement_not_after_s &&
+               status->endorsement_not_after_s < status->now_s + DOCUMENT_ENDS_SOON_S) {
+        tell(finder, "endorsement-ends", "",
+             "`tccpctl cluster request`, then the key holders (`tccpctl ete endorse`), then "
+             "`tccpctl perimeter apply --endorsement`",
+             "the endorsement ends at %s", end);
+    }
+}
+
 static void look_at_documents(const struct finder *finder)
 {
     const Tccp__StatusReply *status = finder->status;
@@ -161,9 +210,12 @@ static void look_at_documents(const struct finder *finder)
             finder, "manifest-behind", "", "`tccpctl perimeter apply` that one, or a newer one",
             "nobody can register: the member that was recovered lacks version %llu of the manifest",
             (unsigned long long)status->manifest_version_min);
-    } else if (status->manifest_expired) {
+    } else if (status->manifest_expired || is_past(status, status->manifest_not_after_s)) {
         tell(finder, "manifest-expired", "",
-             "sign a newer one (`tccpctl ete sign`), then `tccpctl perimeter apply`",
+             is_cut_off(status)
+                 ? "sign a newer one (`tccpctl ete sign`), and use it in each step that renews the "
+                   "endorsement"
+                 : "sign a newer one (`tccpctl ete sign`), then `tccpctl perimeter apply`",
              "the manifest has expired: no new node, launch, restart or migration");
     } else if (status->manifest_not_after_s && status->manifest_not_after_s < soon_s) {
         time_print(status->manifest_not_after_s, end);
@@ -171,14 +223,39 @@ static void look_at_documents(const struct finder *finder)
              "sign a newer one (`tccpctl ete sign`), then `tccpctl perimeter apply`",
              "the manifest ends at %s", end);
     }
-    if (status->endorsement_not_after_s && status->endorsement_not_after_s < soon_s) {
-        bool has_ended = status->endorsement_not_after_s < status->now_s;
+    look_at_endorsement(finder);
+}
 
-        time_print(status->endorsement_not_after_s, end);
-        tell(finder, has_ended ? "endorsement-ended" : "endorsement-ends", "",
-             "`tccpctl cluster request`, then the key holders (`tccpctl ete endorse`), then "
-             "`tccpctl perimeter apply --endorsement`",
-             "the endorsement %s at %s", has_ended ? "ended" : "ends", end);
+/* A recovery loses data, so it is named only where nothing else explains the missing leader. */
+static void look_at_leader(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+    const Tccp__OwnState *own = status->own;
+    const bool is_rejoining = own && *own->rejoin_reason;
+
+    if (is_rejoining && own->seed_locked) {
+        tell(finder, "seed-locked", status->member,
+             "keep its state directory, and reboot it into the approved boot that it last ran in; "
+             "the coordinator resumes when a majority is back (EMERGENCIES.md)",
+             "the state of member %s is intact, but %s", status->member, own->rejoin_reason);
+    } else if (is_rejoining) {
+        tell(finder, "member-rejoining", status->member,
+             "it rejoins by itself while another member leads; `journalctl -u tcd` shows its "
+             "attempts",
+             "member %s cannot continue from its state: %s", status->member, own->rejoin_reason);
+    }
+    if (*status->leader) {
+        return;
+    }
+    if (is_rejoining || is_cut_off(status) || is_waiting(status)) {
+        tell(finder, "no-leader", "",
+             "`tccpctl cluster status` on each other member shows its state",
+             "this member cannot take part in the coordinator, so it knows no leader");
+    } else {
+        tell(finder, "no-leader", "",
+             "a majority has to run and to reach each other: `tccpctl cluster status` on each says "
+             "what it needs; only if a majority is lost for good, `tccpctl cluster recover`",
+             "no member leads");
     }
 }
 
@@ -324,12 +401,7 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
         tell(&finder, "development", "", "for real VMs sign a manifest without `development`",
              "this is a development perimeter: its PCRs protect nothing");
     }
-    if (!*status->leader) {
-        tell(&finder, "no-leader", "",
-             "a majority has to run and to reach each other: `tccpctl cluster status` on each; "
-             "where it is lost for good, `tccpctl cluster recover`",
-             "no member leads");
-    }
+    look_at_leader(&finder);
     if (members) {
         look_at_members(&finder, members);
     }

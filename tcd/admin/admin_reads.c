@@ -111,18 +111,39 @@ static void count_vms(const struct admin_session *session, const struct registry
     }
 }
 
+/* A member without a leader may have applied less than its own file says, or nothing. */
+static void own_state_fill(const struct tcd *tcd, Tccp__OwnState *own, Tccp__StatusReply *reply)
+{
+    const struct in_force *documents = tcd_documents(tcd);
+
+    if (documents && documents != machine_in_force(tcd->machine)) {
+        reply->epoch = documents->bundle->manifest->epoch;
+        reply->manifest_version = documents->bundle->manifest->version;
+        reply->manifest_not_after_s = documents->bundle->manifest->not_after_s;
+        reply->endorsement_not_after_s = documents->bundle->endorsement.not_after_s;
+        reply->development = documents->bundle->manifest->development;
+    }
+    own->endorsement_not_after_s = tcd->credentials ? tcd->credentials->endorsed_until_s : 0;
+    if (tcd->phase == PHASE_JOINING_AGAIN) {
+        own->rejoin_reason = protobuf_string(tcd->rejoin_reason);
+        own->seed_locked = tcd->is_seed_locked;
+    }
+    reply->own = own;
+}
+
 void admin_status(struct admin_call *call)
 {
     const struct tcd *tcd = call->session->tcd;
     const struct registry *registry = tcd_registry(tcd);
     const struct perimeter *perimeter = registry_perimeter(registry);
-    const struct in_force *in_force = machine_in_force(tcd->machine);
+    const struct in_force *in_force = tcd_documents(tcd);
     struct digest digest = registry_digest(registry), root = merkle_root(registry_audit(registry));
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__StatusReply reply = TCCP__STATUS_REPLY__INIT;
     struct replica_statistics statistics = {0};
     Tccp__MembersReply members = TCCP__MEMBERS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};
+    Tccp__OwnState own = TCCP__OWN_STATE__INIT;
     struct network_troubles troubles;
 
     if (!admin_members_fill(call, &list, &members)) {
@@ -143,6 +164,7 @@ void admin_status(struct admin_call *call)
         reply.endorsement_not_after_s = perimeter->endorsed_until_s;
         reply.development = perimeter->development;
     }
+    own_state_fill(tcd, &own, &reply);
     reply.member = protobuf_string(tcd->config.member);
     reply.leader = protobuf_string(leader_name(tcd));
     reply.term = tcd->replica ? replica_term(tcd->replica) : 0;
@@ -180,7 +202,7 @@ static bool leader_knows_better(const struct admin_session *session)
 
 void admin_perimeter_get(struct admin_call *call)
 {
-    const struct in_force *in_force = machine_in_force(call->session->tcd->machine);
+    const struct in_force *in_force = tcd_documents(call->session->tcd);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__PerimeterBundle *bundle;
     struct refusal refusal = {0};

@@ -8,6 +8,10 @@
 # What they start are the programs as they are. Memory cannot be locked everywhere: the perimeter has to be one for
 # development.
 #
+# For emergencies: `reboot` on a machine resets its TPM and starts its units again, with another PCR 0 if the file
+# `unapproved` is in root's home. A machine is unreachable while FOLDER/NAME/off exists. If FOLDER/clock exists at the
+# start, all programs' wall clocks are ahead by as many seconds as it says.
+#
 # FOLDER gets work/, where the commands run, and a folder for each machine with its log. TOP_SRCDIR and TOP_BUILDDIR say
 # where the programs are; root is needed.
 set -euo pipefail
@@ -72,7 +76,8 @@ machine_make()
         nsenter -t $pid -m mount --bind "$own$path" $path
     done
     nsenter -t $pid -n sh -c "ip link set lo up && ip link set eth0 up && ip address add $address/24 dev eth0"
-    swtpm_create "$own/tpm" "$folder/ca" p256 && swtpm_start "$own/tpm"
+    swtpm_create "$own/tpm" "$folder/ca" p256
+    swtpm_start "$own/tpm"
     chown tccp "$own/tpm" "$own"/tpm/sock*
 }
 
@@ -84,7 +89,9 @@ tools_make()
 #!/bin/bash
 name=\${1#root@}
 shift
+[ ! -e "$folder/\$name/off" ] || exit 255
 exec nsenter -t "\$(cat "$folder/\$name/pid")" -m -n env -i HOME=/root MACHINE="$folder/\$name" \\
+    ${clock[*]} \\
     PATH="$folder/machine-bin:/usr/sbin:/usr/bin:/sbin:/bin" sh -c "cd; \$*"
 END
     for program in tcd nodeagent; do
@@ -94,14 +101,26 @@ END
     done
     cat >"$folder/machine-bin/systemctl" <<'END'
 #!/bin/bash
-# systemctl enable --now UNIT
+# systemctl enable --now UNIT, systemctl start UNIT, systemctl stop UNIT
 set -euo pipefail
-[ "$1 $2" = "enable --now" ]
-unit=$UNITS/$3.service.in
+name=${!#}
+unit=$UNITS/$name.service.in
+is_active() { [ -e "$MACHINE/$name.pid" ] && grep -qs '^State:.[^Z]' "/proc/$(cat "$MACHINE/$name.pid")/status"; }
+case $* in
+"enable --now $name" | "start $name")
+    if is_active; then exit; fi
+    ;;
+"stop $name")
+    if is_active; then kill "$(cat "$MACHINE/$name.pid")"; fi
+    while is_active; do sleep 0.02; done
+    exit
+    ;;
+*) exit 64 ;;
+esac
 setting() { sed -n "s/^$1=//p" "$unit" | sed 's|@sbindir@|/usr/sbin|g; s|@sysconfdir@|/etc|g'; }
 user=$(setting User)
 for file in tcd nodeagent; do
-    [ ! -e /etc/tccp/$file.conf ] ||
+    [ ! -e /etc/tccp/$file.conf ] || grep -q ^tcti /etc/tccp/$file.conf ||
         printf 'tcti = "swtpm:path=%s"\ndevelopment = true\n' "$MACHINE/tpm/sock" >>/etc/tccp/$file.conf
 done
 for folder in /var/lib/$(setting StateDirectory) /run/$(setting RuntimeDirectory); do
@@ -113,7 +132,21 @@ done
 read -ra command <<<"$(setting ExecStart)"
 [ -z "$user" ] || command=(setpriv --reuid="$user" --regid="$user" --init-groups "${command[@]}")
 setsid "${command[@]}" </dev/null >>"$MACHINE/log" 2>&1 &
+echo $! >"$MACHINE/$name.pid"
 END
+    cat >"$folder/machine-bin/reboot" <<'END'
+#!/bin/bash
+set -euo pipefail
+export TPM2TOOLS_TCTI=swtpm:path=$MACHINE/tpm/sock TSS2_LOG=all+none
+units=$(basename -s .pid "$MACHINE"/*.pid)
+for unit in $units; do systemctl stop "$unit"; done
+swtpm_ioctl --unix "$MACHINE/tpm/sock.ctrl" -i
+tpm2_startup -c
+[ ! -e ~/unapproved ] || tpm2_pcrextend "0:sha256=$(printf 'f%.0s' {1..64})"
+for unit in $units; do systemctl start "$unit"; done
+END
+    # shellcheck disable=SC2016 # the machine's shell sees to it
+    printf '#!/bin/sh\ntail -n 20 "$MACHINE/log"\n' >"$folder/machine-bin/journalctl"
     sed -i "s|^set -euo pipefail|&; shopt -s extglob; UNITS=$TOP_SRCDIR/packaging/systemd|" "$folder/machine-bin/systemctl"
     chmod +x "$folder"/bin/* "$folder"/machine-bin/*
 }
@@ -121,6 +154,11 @@ END
 mkdir -p "$folder/desk"
 chmod 711 "$folder"
 installation_make
+clock=()
+if [ -e "$folder/clock" ]; then
+    install "$TOP_BUILDDIR/tests/support/wall_clock.so" "$folder"
+    clock=("LD_PRELOAD=$folder/wall_clock.so" "TEST_WALL_CLOCK=$folder/clock")
+fi
 tools_make
 ip link set lo up
 ip link add machines type bridge
@@ -135,7 +173,7 @@ export HOME=$folder/desk PATH=$folder/bin:$PATH
 unset TCCP_ADDR TCCP_PERIMETER TCCP_IDENTITY TCCP_CONTEXT
 # On a terminal, at which somebody answers what is asked.
 mkfifo "$folder/answers"
-script -qec "stty -echo; bash -euo pipefail $commands" /dev/null <>"$folder/answers" |
+script -qec "stty -echo; env ${clock[*]} bash -euo pipefail $commands" /dev/null <>"$folder/answers" |
     while IFS= read -r -d ' ' word || { printf '%s' "$word" && false; }; do
         printf '%s ' "$word"
         case $word in

@@ -9,6 +9,8 @@ TESTS += %D%/members.bats
 TESTS += %D%/rollback_counter.bats
 # Customers against operators and each other.
 TESTS += %D%/owners.bats %D%/certificates.bats
+# An endorsement that expires, and the procedures of docs/EMERGENCIES.md.
+TESTS += %D%/expiry.bats %D%/emergencies.bats
 # TPMs as manufacturers ship them.
 TESTS += %D%/endorsement_keys.bats
 TESTS += %D%/loud_nodes.bats
