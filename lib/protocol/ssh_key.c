@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #define KEY_TYPE "ssh-ed25519"
 #define FILE_BEGIN "-----BEGIN OPENSSH PRIVATE KEY-----\n"
@@ -160,21 +161,131 @@ static bool is_key(struct view type, struct view base64)
     return reader_done(&reader);
 }
 
-/* False where it is neither a key, nor empty, nor a comment. */
-static bool line_add(struct view line, struct writer *lines)
+/* The options of an authorized_keys line end at the first blank outside double quotes (sshd(8)). */
+static struct view read_options(struct reader *reader)
+{
+    struct view options;
+    bool is_quoted = false;
+
+    skip_blanks(reader);
+    options = (struct view){reader->at, 0};
+    while (reader->left > 0 && (is_quoted || !is_blank(*reader->at))) {
+        const uint8_t byte = reader_u8(reader);
+
+        if (byte == '\\' && reader->left > 0 && *reader->at == '"') {
+            (void)reader_u8(reader);
+        } else if (byte == '"') {
+            is_quoted = !is_quoted;
+        }
+    }
+    options.size = (size_t)(reader->at - options.data);
+    return options;
+}
+
+/* sshd ignores a line with an option that it does not know, which would lock the owner out. So a
+ * shell prompt or a file name that was pasted before a key must not pass for one. */
+static bool options_are_known(struct view options)
+{
+    static const char *const names[] = {
+        "agent-forwarding",
+        "cert-authority",
+        "command=",
+        "environment=",
+        "expiry-time=",
+        "from=",
+        "no-agent-forwarding",
+        "no-port-forwarding",
+        "no-pty",
+        "no-touch-required",
+        "no-user-rc",
+        "no-x11-forwarding",
+        "permitlisten=",
+        "permitopen=",
+        "port-forwarding",
+        "principals=",
+        "pty",
+        "restrict",
+        "tunnel=",
+        "user-rc",
+        "verify-required",
+        "x11-forwarding",
+    };
+    bool is_quoted = false, is_known = true;
+
+    for (size_t start = 0, at = 0; is_known && at <= options.size; at++) {
+        const char *option = (const char *)options.data + start;
+
+        if (at < options.size && (is_quoted || options.data[at] != ',')) {
+            is_quoted ^= options.data[at] == '"' && (at == 0 || options.data[at - 1] != '\\');
+            continue;
+        }
+        is_known = false;
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+            const size_t length = strlen(names[i]);
+
+            is_known |=
+                at - start >= length && strncasecmp(option, names[i], length) == 0 &&
+                (names[i][length - 1] == '=' ? at - start >= length + 2 && option[length] == '"' &&
+                                                   options.data[at - 1] == '"'
+                                             : at - start == length);
+        }
+        start = at + 1;
+    }
+    return is_known;
+}
+
+/* `cat` joins the keys of two files on one line if the first lacks its last newline. */
+static bool has_another_key(struct view comment)
+{
+    struct reader reader = reader_of(comment);
+
+    while (reader.left > 0) {
+        const struct view word = read_word(&reader);
+        OWN(bytes) struct bytes blob = {0};
+        struct reader strings;
+
+        if (base64_decode(word, BOOT_SSH_KEYS_SIZE_MAX, &blob) == STATUS_OK) {
+            strings = reader_of(bytes_view(&blob));
+            if (is_key(reader_sized32(&strings, blob.size), word)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Says what is wrong with the line; NULL if it is a key, empty, or a comment. */
+static const char *line_add(struct view line, struct writer *lines)
 {
     struct reader reader = reader_of(line);
-    const struct view type = read_word(&reader), base64 = read_word(&reader);
-    struct view comment = reader_rest(&reader);
+    struct view options = {0}, type = read_word(&reader), base64 = read_word(&reader), comment;
 
     if (type.size == 0 || type.data[0] == '#') {
-        return true;
+        return NULL;
     }
     if (!is_key(type, base64)) {
-        return false;
+        reader = reader_of(line);
+        options = read_options(&reader);
+        type = read_word(&reader);
+        base64 = read_word(&reader);
+        if (!is_key(type, base64)) {
+            return "is no whole public key like `ssh-ed25519 AAAA... comment`";
+        }
+        if (!is_printable(options) || !options_are_known(options)) {
+            return "has something before its key that is not a list of authorized_keys options in "
+                   "ASCII";
+        }
+    }
+    comment = reader_rest(&reader);
+    if (has_another_key(comment)) {
+        return "has two keys: put each on a line of its own";
     }
     while (comment.size > 0 && is_blank(comment.data[comment.size - 1])) {
         comment.size--;
+    }
+    if (options.size > 0) {
+        writer_view(lines, options);
+        writer_u8(lines, ' ');
     }
     writer_view(lines, type);
     writer_u8(lines, ' ');
@@ -184,7 +295,7 @@ static bool line_add(struct view line, struct writer *lines)
         writer_view(lines, comment);
     }
     writer_u8(lines, '\n');
-    return true;
+    return NULL;
 }
 
 enum status ssh_keys_parse(struct view text, struct writer *lines, struct refusal *ret_refusal)
@@ -204,13 +315,11 @@ enum status ssh_keys_parse(struct view text, struct writer *lines, struct refusa
         const uint8_t *end = memchr(reader.at, '\n', reader.left);
         const struct view line =
             reader_view(&reader, end ? (size_t)(end - reader.at) : reader.left);
+        const char *fault = line_add(line, lines);
 
         (void)reader_view(&reader, end ? 1 : 0);
-        if (!line_add(line, lines)) {
-            return refuse(ret_refusal, REFUSAL_MALFORMED,
-                          "line %u is no whole public key like `ssh-ed25519 AAAA... comment`, with "
-                          "nothing before it",
-                          number);
+        if (fault) {
+            return refuse(ret_refusal, REFUSAL_MALFORMED, "line %u %s", number, fault);
         }
     }
     if (lines->status != STATUS_OK) {

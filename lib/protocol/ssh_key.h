@@ -20,9 +20,9 @@ WARN_UNUSED enum status ssh_host_key_private(struct view key, const struct diges
                                              struct secret *ret_file);
 
 /*
- * Adds the keys of a text like id_ed25519.pub or authorized_keys to `lines`, as "TYPE BASE64
- * COMMENT\n". A comment that is not printable ASCII is left out. REFUSAL_MALFORMED, with a sentence
- * for who named the file, which quotes nothing of it.
+ * Adds the keys of a text like id_ed25519.pub or authorized_keys to `lines`, as "[OPTIONS] TYPE
+ * BASE64 COMMENT\n". A comment that is not printable ASCII is left out. REFUSAL_MALFORMED, with a
+ * sentence for who named the file, which quotes nothing of it.
  */
 WARN_UNUSED enum status ssh_keys_parse(struct view text, struct writer *lines,
                                        struct refusal *ret_refusal);

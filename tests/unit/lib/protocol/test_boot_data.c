@@ -47,7 +47,12 @@ TEST(a_file_that_has_no_public_keys_is_refused_with_the_reason)
         {"# nothing\n\n", "no key"},
         {KEY "\nssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAECAwQF\n", "line 2"},
         {"ssh-rsa AAAAC3NzaC1lZDI1NTE5AAAAIAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8g", "line 1"},
-        {"command=\"true\" " KEY, "line 1"},
+        {"command=true " KEY, "line 1 has something before its key"},
+        {"$ " KEY, "line 1 has something before its key"},
+        {"no-pty,form=\"192.0.2.1\" " KEY, "line 1 has something before its key"},
+        {"command=\"true " KEY, "line 1 is no whole"},
+        {"\n" KEY " one" KEY " two", "line 2 has two keys"},
+        {KEY " " KEY, "line 1 has two keys"},
     };
     struct refusal refusal;
 
@@ -58,6 +63,17 @@ TEST(a_file_that_has_no_public_keys_is_refused_with_the_reason)
                        REFUSAL_MALFORMED);
         assert_non_null(strstr(refusal.detail, cases[i][1]));
     }
+}
+
+TEST(the_options_of_an_authorized_keys_line_are_passed_on)
+{
+    static const char text[] = "from=\"192.0.2.0/24,*.example\" " KEY " me\n"
+                               "restrict,Pty,command=\"echo \\\"a, b\\\" 'c'\" " KEY "\n"
+                               "cert-authority " KEY "\n";
+    OWN(writer) struct writer lines = writer_new(BOOT_SSH_KEYS_SIZE_MAX);
+
+    assert_ok(ssh_keys_parse(view_string(text), &lines, NULL));
+    assert_true(view_equal((struct view){lines.data, lines.size}, view_string(text)));
 }
 
 TEST(keys_are_taken_as_people_keep_them)
