@@ -2,8 +2,8 @@
 
 #include "cli/files.h"
 #include "cli/passphrase.h"
+#include "cli/user_data.h"
 
-#include "lib/base/plain_text.h"
 #include "lib/base/text.h"
 #include "lib/protocol/boot_data.h"
 #include "lib/protocol/ssh_key.h"
@@ -142,29 +142,28 @@ static enum exit_code ssh_keys_read(const struct cli *cli, struct writer *lines)
     return EXIT_DONE;
 }
 
-/*
- * What cloud-init knows by a first '#' is text, and is of no use to it with a byte order mark, in
- * UTF-16, or as a script with CRLF. All else stays as it is: gzip, MIME, what other guests read.
- */
-static void user_data_mend(const struct cli *cli, const char *path, struct bytes *data)
+static enum exit_code user_data_check(const struct cli *cli, const char *path, struct bytes *data)
 {
-    struct bytes text = {0};
-    struct text_error error;
+    struct user_data_verdict verdict;
 
-    if (plain_text_decode(bytes_view(data), &text, &error) != STATUS_OK) {
-        return;
+    if (user_data_normalize(data, &verdict) != STATUS_OK) {
+        return report_status(cli, "read the user data", STATUS_NO_MEMORY);
     }
-    if (view_begins_with(bytes_view(&text), "#")) {
-        bytes_wipe(data);
-        *data = text;
-        return;
-    }
-    if (!view_contains(bytes_view(&text), "MIME-Version:")) {
+    switch (verdict.kind) {
+    case USER_DATA_BAD_GZIP:
+        return report_usage(cli, "--user-data %s is a gzip file that is damaged or cut short",
+                            path);
+    case USER_DATA_IGNORED:
         note(cli,
-             "warning: %s begins neither with #cloud-config nor with #!: cloud-init ignores it",
-             path);
+             "warning: cloud-init ignores %s: its first line is \"%s\", and has to begin with "
+             "#cloud-config or #!",
+             path, verdict.first_line);
+        break;
+    case USER_DATA_KNOWN:
+    case USER_DATA_BINARY:
+        break;
     }
-    bytes_wipe(&text);
+    return EXIT_DONE;
 }
 
 static enum exit_code user_data_read(const struct cli *cli, struct bytes *data)
@@ -179,13 +178,13 @@ static enum exit_code user_data_read(const struct cli *cli, struct bytes *data)
         return report_usage(cli, "--user-data takes one file; `cloud-init devel make-mime` joins "
                                  "several");
     }
-    user_data_mend(cli, path, data);
-    if (data->size > BOOT_USER_DATA_SIZE_MAX) {
+    exit_code = user_data_check(cli, path, data);
+    if (exit_code == EXIT_DONE && data->size > BOOT_USER_DATA_SIZE_MAX) {
         return report(cli, EXIT_USAGE, "compress it with gzip, or put what is large into the image",
                       "--user-data %s has %zu bytes, more than %d", path, data->size,
                       BOOT_USER_DATA_SIZE_MAX);
     }
-    return EXIT_DONE;
+    return exit_code;
 }
 
 static enum exit_code boot_data_read(const struct cli *cli, struct bytes *ret_boot_data)

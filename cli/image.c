@@ -3,6 +3,7 @@
 #include "cli/files.h"
 #include "cli/image_disk.h"
 #include "cli/image_folder.h"
+#include "cli/image_kernels.h"
 #include "cli/image_platform.h"
 #include "cli/image_profile.h"
 #include "cli/output.h"
@@ -11,8 +12,12 @@
 
 #include "lib/image/image_copy.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 static const struct column columns[] = {
     {"IMAGE", "image", 0},
@@ -118,14 +123,71 @@ static enum exit_code shape_read(const struct cli *cli, struct image_manifest *m
     return platform_options_read(cli, &manifest->platform);
 }
 
+static enum exit_code architecture_check(const struct cli *cli, const char *file,
+                                         const char *architecture)
+{
+    struct refusal refusal;
+
+    if (!architecture) {
+        return EXIT_DONE;
+    }
+    refusal =
+        refusal_make(REFUSAL_NO_DISK_IMAGE,
+                     "for %s, and VMs are x86-64: use the one for amd64 or x86_64", architecture);
+    return report_about(cli, "seal", file, STATUS_REFUSED, &refusal);
+}
+
+static enum exit_code disk_examine(const struct cli *cli, struct view kernel,
+                                   const struct disk_image *disk, int disk_fd,
+                                   struct image_work *work, struct bytes *ret_profile)
+{
+    enum exit_code exit_code = EXIT_DONE;
+
+    if (kernel.size > 0) {
+        exit_code =
+            architecture_check(cli, option_value(cli, "kernel"), disk_foreign_kernel(kernel));
+    } else if (disk->has_efi_partition && !disk->has_boot_sector) {
+        exit_code = architecture_check(cli, argument_at(cli, 0), disk_foreign_loader(disk_fd));
+    }
+    return exit_code == EXIT_DONE && !option_is_set(cli, "no-kernel-profile")
+               ? image_profile_make(cli, kernel, disk_fd, work, ret_profile)
+               : exit_code;
+}
+
+/* grub-fstest opens nothing that has no name, so a scratch file gets one for as long as it takes.
+ */
+static enum exit_code disk_examine_named(const struct cli *cli, struct view kernel,
+                                         const struct plain_disk *plain, struct image_work *work,
+                                         struct bytes *ret_profile)
+{
+    char nameless[32], path[IMAGE_PATH_SIZE + sizeof "/plain"];
+    struct stat about;
+    enum exit_code exit_code;
+    int named_fd = -1;
+
+    (void)snprintf(nameless, sizeof nameless, "/proc/self/fd/%d", plain->fd);
+    (void)snprintf(path, sizeof path, "%s/plain", work->folder);
+    if (kernel.size == 0 && fstat(plain->fd, &about) == 0 && about.st_nlink == 0 &&
+        linkat(AT_FDCWD, nameless, AT_FDCWD, path, AT_SYMLINK_FOLLOW) == 0) {
+        named_fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
+    exit_code = disk_examine(cli, kernel, &plain->image, named_fd >= 0 ? named_fd : plain->fd, work,
+                             ret_profile);
+    if (named_fd >= 0) {
+        (void)close(named_fd);
+    }
+    /* The directory is going to be published. */
+    return unlink(path) == 0 || errno == ENOENT ? exit_code : report_errno(cli, "remove", path);
+}
+
 static enum exit_code disk_seal(const struct cli *cli, struct view kernel, struct image_work *work,
                                 struct bytes *ret_profile)
 {
     OWN(plain_disk) struct plain_disk plain = {.fd = -1};
     enum exit_code exit_code = plain_disk_open(cli, work, &plain);
 
-    if (exit_code == EXIT_DONE && !option_is_set(cli, "no-kernel-profile")) {
-        exit_code = image_profile_make(cli, kernel, plain.fd, work, ret_profile);
+    if (exit_code == EXIT_DONE) {
+        exit_code = disk_examine_named(cli, kernel, &plain, work, ret_profile);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -318,12 +380,11 @@ OPTIONS(image_verify_options) = {
 
 const struct cli_command image_commands[] = {
     {"image", "seal", "DISK", 1, 1, "encrypt a disk image under a fresh key, and sign it",
-     "DISK is raw, qcow2, VMDK, VHD, VHDX, VDI, QED or Parallels; it may be compressed by gzip, "
-     "xz,\n"
-     "zstd or bzip2, or be the only disk in a tar archive or an OVA. Its bytes say which; where "
-     "its\n"
-     "name says otherwise, --format decides. Say --format raw of a raw disk that a guest has "
-     "written.\n"
+     "DISK is raw, qcow2, VMDK, VHD, VHDX, VDI, QED or Parallels. It may be compressed by gzip,\n"
+     "xz, zstd, bzip2 or lz4, or be the only disk in a tar or zip archive, an OVA or a Vagrant "
+     "box.\n"
+     "Its bytes say which; where its name says otherwise, --format decides. Say --format raw of a\n"
+     "raw disk that a guest has written. A file that is cut short is refused.\n"
      "With --cpu host a VM has all that its node's processor has; a level lets it migrate between\n"
      "different processors.\n"
      "The kernel profile lets nodes check the running guest's kernel (runtime-integrity). It is "

@@ -8,8 +8,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -37,8 +39,26 @@ struct opening {
     struct plain_disk *disk;
     struct disk_claim claim;
     char name[UNPACKED_NAME_SIZE]; /* the claim's */
+    bool was_archive;              /* one archive has been unpacked already */
     struct refusal refusal;
 };
+
+/* An archive may be compressed, and so may the disk in it. Nothing deeper is unpacked, so that a
+ * file which contains itself comes to an end. */
+static enum status nesting_check(struct opening *opening, enum disk_packing outer,
+                                 enum disk_packing inner)
+{
+    if (disk_packing_is_archive(inner) && opening->was_archive) {
+        return refuse(&opening->refusal, REFUSAL_NO_DISK_IMAGE,
+                      "an archive in an archive: unpack it first");
+    }
+    if (inner != DISK_UNPACKED && !disk_packing_is_archive(inner) &&
+        !disk_packing_is_archive(outer)) {
+        return refuse(&opening->refusal, REFUSAL_NO_DISK_IMAGE,
+                      "compressed twice: unpack it first");
+    }
+    return STATUS_OK;
+}
 
 /* Takes the outermost layer off, and looks at what is under it. */
 static enum status layer_remove(struct opening *opening)
@@ -53,26 +73,59 @@ static enum status layer_remove(struct opening *opening)
     TRY(image_work_scratch(opening->work, &opening->disk->fd));
     if (image.packing != DISK_UNPACKED) {
         note(opening->cli, "%s is %s: unpacking it ...", given,
-             image.packing == DISK_TAR ? "an archive" : "compressed");
+             disk_packing_is_archive(image.packing) ? "an archive" : "compressed");
         status = image_unpack(outer.fd, image.packing, opening->disk->fd, progress, opening->name,
                               &opening->refusal);
     } else {
         note(opening->cli, "%s is %s: converting it ...", given, disk_format_name(image.format));
-        status = disk_image_to_raw(outer.fd, image.format, opening->disk->fd, progress,
-                                   &opening->refusal);
+        status =
+            disk_image_to_raw(outer.fd, &image, opening->disk->fd, progress, &opening->refusal);
         /* These are the guest's own bytes, whatever they look like. */
         opening->claim = (struct disk_claim){.name = "", .is_stated = true, .stated = DISK_RAW};
     }
     meter_end(&meter);
     TRY(status);
     opening->claim.is_device = false;
-    TRY(disk_image_inspect(opening->disk->fd, &opening->claim,
-                           image.packing != DISK_UNPACKED && image.packing != DISK_TAR,
+    opening->was_archive |= disk_packing_is_archive(image.packing);
+    TRY(disk_image_inspect(opening->disk->fd, &opening->claim, image.packing != DISK_UNPACKED,
                            &opening->disk->image, &opening->refusal));
-    return opening->disk->image.packing == DISK_UNPACKED || opening->disk->image.packing == DISK_TAR
-               ? STATUS_OK
-               : refuse(&opening->refusal, REFUSAL_NO_DISK_IMAGE,
-                        "compressed twice: unpack it first");
+    return nesting_check(opening, image.packing, opening->disk->image.packing);
+}
+
+static enum status layout_refuse_or_warn(struct opening *opening, bool is_certain, const char *text)
+{
+    const char *format = option_value(opening->cli, "format");
+
+    if (is_certain && !(format && strcasecmp(format, "raw") == 0)) {
+        return refuse(&opening->refusal, REFUSAL_NO_DISK_IMAGE, "%s", text);
+    }
+    note(opening->cli, "warning: %s is %s", argument_at(opening->cli, 0), text);
+    return STATUS_OK;
+}
+
+/* With --format raw the bytes are sealed as they are, so all of this is only a warning then. */
+static enum status layout_check(struct opening *opening)
+{
+    const struct disk_image *image = &opening->disk->image;
+    const struct disk_layout *layout = &image->layout;
+    const bool lacks_data = layout->data_size > image->size;
+    char text[192];
+
+    if (layout->has_large_sectors) {
+        return layout_refuse_or_warn(opening, true,
+                                     "partitioned for sectors of 4,096 bytes, and a VM's disk has "
+                                     "sectors of 512: use an image for those");
+    }
+    if (!lacks_data && layout->table_size <= image->size) {
+        return STATUS_OK;
+    }
+    (void)snprintf(text, sizeof text,
+                   "%scut short: the disk has %" PRIu64 " bytes, and its %s for %" PRIu64
+                   "; download or copy it again",
+                   lacks_data && layout->is_certain ? "" : "perhaps ", image->size,
+                   lacks_data ? "contents are laid out" : "partitions fit, but its GPT was written",
+                   lacks_data ? layout->data_size : layout->table_size);
+    return layout_refuse_or_warn(opening, lacks_data && layout->is_certain, text);
 }
 
 enum exit_code plain_disk_open(const struct cli *cli, const struct image_work *work,
@@ -101,6 +154,9 @@ enum exit_code plain_disk_open(const struct cli *cli, const struct image_work *w
     while (status == STATUS_OK &&
            (ret_disk->image.packing != DISK_UNPACKED || ret_disk->image.format != DISK_RAW)) {
         status = layer_remove(&opening);
+    }
+    if (status == STATUS_OK) {
+        status = layout_check(&opening);
     }
     return status == STATUS_OK ? EXIT_DONE : report_sealing(cli, status, &opening.refusal);
 }

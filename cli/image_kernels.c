@@ -159,6 +159,45 @@ enum status disk_kernels_find(int disk_fd, struct disk_kernels *ret_kernels)
     return STATUS_OK;
 }
 
+/* UEFI 2.10, section 3.5.1.1: the loader that firmware starts from a disk that it does not know. */
+const char *disk_foreign_loader(int disk_fd)
+{
+    static const char *const loaders[][2] = {
+        {"bootaa64.efi", "64-bit Arm"},
+        {"bootarm.efi", "32-bit Arm"},
+        {"bootriscv64.efi", "RISC-V"},
+        {"bootloongarch64.efi", "LoongArch"},
+    };
+    OWN(bytes) struct bytes devices = {0};
+    const char *architecture = NULL;
+    size_t count = 0;
+    char *rest;
+
+    if (grub_ask(disk_fd, "ls", NULL, LISTING_SIZE_MAX, &devices) != STATUS_OK) {
+        return NULL;
+    }
+    for (const char *device = strtok_r((char *)devices.data, " \n", &rest);
+         device && count++ < DEVICE_COUNT_MAX; device = strtok_r(NULL, " \n", &rest)) {
+        OWN(bytes) struct bytes names = {0};
+        char path[DISK_KERNEL_PATH_SIZE];
+
+        (void)snprintf(path, sizeof path, "%s/EFI/BOOT/", device);
+        if (!device_is_in_disk(device) ||
+            grub_ask(disk_fd, "ls", path, LISTING_SIZE_MAX, &names) != STATUS_OK) {
+            continue;
+        }
+        if (strcasestr((const char *)names.data, "bootx64.efi")) {
+            return NULL;
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(loaders); i++) {
+            if (strcasestr((const char *)names.data, loaders[i][0])) {
+                architecture = loaders[i][1];
+            }
+        }
+    }
+    return architecture;
+}
+
 enum status disk_kernel_read(int disk_fd, const struct disk_kernel *kernel,
                              struct bytes *ret_content)
 {

@@ -20,6 +20,9 @@ struct disk_kernels {
 /* disk_fd: of a device, or of a file that has a name. STATUS_NOT_FOUND where there is no
  * grub-fstest, STATUS_CLOSED after an interruption, STATUS_IO where it fails. */
 WARN_UNUSED enum status disk_kernels_find(int disk_fd, struct disk_kernels *ret_kernels);
+/* The architecture whose UEFI boot loader the disk has, as in "64-bit Arm". NULL if it has one for
+ * x86-64, or none, or cannot be read. */
+const char *disk_foreign_loader(int disk_fd);
 /* The content of one of them; fails likewise. */
 WARN_UNUSED enum status disk_kernel_read(int disk_fd, const struct disk_kernel *kernel,
                                          struct bytes *ret_content);

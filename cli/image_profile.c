@@ -176,42 +176,21 @@ static void disk_search(const struct cli *cli, int disk_fd, struct profile_set *
     }
 }
 
-/* grub-fstest opens nothing that has no name, so a scratch file gets one for as long as it takes.
- */
-static enum exit_code disk_kernels_add(const struct cli *cli, int disk_fd,
-                                       const struct image_work *work, struct profile_set *set)
-{
-    char nameless[32], path[IMAGE_PATH_SIZE + sizeof "/plain"];
-    struct stat about;
-    int named_fd = -1;
-
-    (void)snprintf(nameless, sizeof nameless, "/proc/self/fd/%d", disk_fd);
-    (void)snprintf(path, sizeof path, "%s/plain", work->folder);
-    if (fstat(disk_fd, &about) == 0 && about.st_nlink == 0 &&
-        linkat(AT_FDCWD, nameless, AT_FDCWD, path, AT_SYMLINK_FOLLOW) == 0) {
-        named_fd = open(path, O_RDONLY | O_CLOEXEC);
-    }
-    disk_search(cli, named_fd >= 0 ? named_fd : disk_fd, set);
-    if (named_fd >= 0) {
-        (void)close(named_fd);
-    }
-    /* The folder is going to be published. */
-    return unlink(path) == 0 || errno == ENOENT ? EXIT_DONE : report_errno(cli, "remove", path);
-}
-
 enum exit_code image_profile_make(const struct cli *cli, struct view kernel, int disk_fd,
                                   struct image_work *work, struct bytes *ret_file)
 {
     OWN(profile_set) struct profile_set set = {.profiles.count = 0};
     struct image_blob blob;
-    enum exit_code exit_code;
+    enum exit_code exit_code = EXIT_DONE;
 
     if (kernel.size > 0) {
         set_try(cli, &set, option_value(cli, "kernel"), kernel);
     }
-    exit_code = kernel.size > 0 || option_is_set(cli, "guest-kernel")
-                    ? guest_kernels_add(cli, &set)
-                    : disk_kernels_add(cli, disk_fd, work, &set);
+    if (kernel.size > 0 || option_is_set(cli, "guest-kernel")) {
+        exit_code = guest_kernels_add(cli, &set);
+    } else {
+        disk_search(cli, disk_fd, &set);
+    }
     if (exit_code != EXIT_DONE || interruption_waits()) {
         return exit_code != EXIT_DONE ? exit_code : report_interruption(cli);
     }

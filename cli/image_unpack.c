@@ -5,10 +5,10 @@
 #include <archive.h>
 #include <archive_entry.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 enum { READ_SIZE = 256 * 1024, HOLE_SIZE = 16 * 1024 };
@@ -16,8 +16,12 @@ enum { READ_SIZE = 256 * 1024, HOLE_SIZE = 16 * 1024 };
 /* libarchive's own reader of gzip does not compare the checksum: damage would be sealed. */
 #define GUNZIP "sh -c \"exec gzip -d 2>/dev/null\""
 
-/* Of the files that an OVA has beside its disk. */
-static const char *const description_endings[] = {".ovf", ".mf", ".cert", ".nvram"};
+/* The files that OVAs, Vagrant boxes, downloads and macOS's archivers put beside a disk. */
+static const char *const description_patterns[] = {
+    "*.ovf",  "*.mf",  "*.cert",  "*.nvram",  "*.vmx",       "*.vbox",    "*.xml", "*.json",
+    "*.yaml", "*.yml", "*.txt",   "*.md",     "*.asc",       "*.sig",     "*.md5", "*.sha[0-9]*",
+    "*SUMS",  "*sum",  "README*", "LICENSE*", "Vagrantfile", "vagrant_*", "._*",   ".DS_Store",
+};
 
 struct unpacking {
     struct archive *archive;
@@ -96,10 +100,8 @@ static enum status entry_write(const struct unpacking *unpacking, uint64_t size)
 
 static bool entry_may_be_disk(struct archive_entry *entry, const char *name)
 {
-    const char *ending = strrchr(name, '.');
-
-    for (size_t i = 0; ending && i < ARRAY_SIZE(description_endings); i++) {
-        if (strcasecmp(ending, description_endings[i]) == 0) {
+    for (size_t i = 0; i < ARRAY_SIZE(description_patterns); i++) {
+        if (fnmatch(description_patterns[i], name, FNM_CASEFOLD) == 0) {
             return false;
         }
     }
@@ -115,17 +117,18 @@ static enum status entries_read(const struct unpacking *unpacking, char *ret_nam
 
     while ((result = archive_read_next_header(unpacking->archive, &entry)) == ARCHIVE_OK ||
            result == ARCHIVE_WARN) {
-        const char *name = archive_entry_pathname(entry) ?: "";
+        const char *name = basename(archive_entry_pathname(entry) ?: "");
 
         if (!entry_may_be_disk(entry, name)) {
             continue;
         }
         if (++count > 1) {
             return refuse(unpacking->refusal, REFUSAL_NO_DISK_IMAGE,
-                          "an archive of several files: take the disk out of it first (tar -xf)");
+                          "an archive of several files: take the disk out of it first");
         }
         if (ret_name) {
-            (void)snprintf(ret_name, UNPACKED_NAME_SIZE, "%s", strrchr(name, '.') ?: "");
+            /* Only the suffixes count, as in ".vmdk.gz". */
+            (void)snprintf(ret_name, UNPACKED_NAME_SIZE, "%s", strchr(name, '.') ?: "");
         }
         TRY(entry_write(unpacking, (uint64_t)archive_entry_size(entry)));
     }
@@ -149,6 +152,10 @@ static int packing_set(struct archive *archive, enum disk_packing packing)
         return archive_read_append_filter(archive, ARCHIVE_FILTER_BZIP2);
     case DISK_ZSTD:
         return archive_read_append_filter(archive, ARCHIVE_FILTER_ZSTD);
+    case DISK_LZ4:
+        return archive_read_append_filter(archive, ARCHIVE_FILTER_LZ4);
+    case DISK_ZIP:
+        return archive_read_support_format_zip(archive);
     case DISK_TAR:
         return archive_read_support_format_tar(archive);
     case DISK_UNPACKED:
@@ -169,6 +176,7 @@ enum status image_unpack(int source_fd, enum disk_packing packing, int target_fd
         .progress = progress,
         .refusal = ret_refusal,
     };
+    const bool is_archive = disk_packing_is_archive(packing);
     char *ending = strrchr(name, '.');
     enum status status;
 
@@ -180,11 +188,11 @@ enum status image_unpack(int source_fd, enum disk_packing packing, int target_fd
     }
     if (lseek(source_fd, 0, SEEK_SET) != 0 ||
         packing_set(unpacking.archive, packing) < ARCHIVE_WARN ||
-        (packing != DISK_TAR && archive_read_support_format_raw(unpacking.archive) != ARCHIVE_OK) ||
+        (!is_archive && archive_read_support_format_raw(unpacking.archive) != ARCHIVE_OK) ||
         archive_read_open_fd(unpacking.archive, source_fd, READ_SIZE) != ARCHIVE_OK) {
         status = refuse_damaged(&unpacking);
     } else {
-        status = entries_read(&unpacking, packing == DISK_TAR ? name : NULL);
+        status = entries_read(&unpacking, is_archive ? name : NULL);
     }
     (void)archive_read_free(unpacking.archive);
     return status;

@@ -1,4 +1,4 @@
-/* A disk that comes compressed, or as the only one in a tar archive or an OVA. Blocks. */
+/* A disk that comes compressed, or as the only one in a tar or zip archive. Blocks. */
 #ifndef TCCP_CLI_IMAGE_UNPACK_H
 #define TCCP_CLI_IMAGE_UNPACK_H
 

@@ -88,6 +88,7 @@ cli_libcli_a_SOURCES = \
 	%D%/ssh_wait.c %D%/ssh_wait.h \
 	%D%/table.c %D%/table.h \
 	%D%/user.c \
+	%D%/user_data.c %D%/user_data.h \
 	%D%/user_remove.c %D%/user_remove.h \
 	%D%/value.c %D%/value.h \
 	%D%/vm.c %D%/vm.h \

@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     /* Each claim in turn. */
     for (unsigned i = 0; i <= DISK_VHD + 1; i++) {
         const struct disk_claim claim = {"disk.img", false, i <= DISK_VHD,
-                                         (enum disk_format)(i % (DISK_VHD + 1))};
+                                         (enum disk_format)(i % (DISK_VHD + 1)), size};
 
         if (disk_format_detect(&claim, head, tail, &format, &refusal) == STATUS_OK) {
             ASSERT(disk_format_name(format)[0] != 0);
@@ -22,6 +22,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         }
         (void)disk_packing_detect(&claim, head);
     }
+    (void)disk_vhd_has_exact_size(head, tail);
+    (void)disk_foreign_kernel(head);
     (void)disk_has_boot_sector(head);
     (void)disk_has_efi_partition(head);
     return 0;

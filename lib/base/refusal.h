@@ -205,7 +205,7 @@ enum refusal_cause {
     X(TICKET_EXPIRED, "ticket-expired", FAILED, ASKER, "the ticket has expired", "seal it again")  \
     X(NO_DISK_IMAGE, "no-disk-image", FAILED, ASKER,                                               \
       "the file is no disk image that can be sealed",                                              \
-      "seal a disk of the form raw, qcow2, VMDK, VHD, VHDX or VDI")                                \
+      "`tccpctl help image seal` says what can be sealed")                                         \
     X(NO_ROOM, "no-room", FAILED, ASKER, "the disk that is written to is full",                    \
       "make room, then try again")                                                                 \
     X(IMAGE_DIGEST, "image-digest", UNTRUSTED, ASKER,                                              \

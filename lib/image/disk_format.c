@@ -27,11 +27,16 @@ static const struct {
     const char *magic;
     size_t magic_size, offset;
 } packings[] = {
-    [DISK_GZIP] = {"\x1f\x8b\x08", 3, 0}, [DISK_XZ] = {"\3757zXZ", 5, 0},
-    [DISK_BZIP2] = {"BZh", 3, 0},         [DISK_ZSTD] = {"\x28\xb5\x2f\xfd", 4, 0},
+    [DISK_GZIP] = {"\x1f\x8b\x08", 3, 0},
+    [DISK_XZ] = {"\3757zXZ", 5, 0},
+    [DISK_BZIP2] = {"BZh", 3, 0},
+    [DISK_ZSTD] = {"\x28\xb5\x2f\xfd", 4, 0},
+    [DISK_LZ4] = {"\x04\x22\x4d\x18", 4, 0},
+    [DISK_ZIP] = {"PK\x03\x04", 4, 0},
     [DISK_TAR] = {"ustar", 5, 257},
 };
-static const char *const packed_endings[] = {"gz", "xz", "bz2", "zst", "zstd", "tar", "tgz", "ova"};
+static const char *const packed_endings[] = {"gz",  "xz",  "bz2", "zst", "zstd", "lz4",
+                                             "zip", "tar", "tgz", "ova", "box"};
 
 /* What people hand over instead of a disk; what can be unpacked, where it is packed twice. */
 static const struct {
@@ -133,6 +138,27 @@ bool disk_has_efi_partition(struct view head)
 bool disk_is_kernel(struct view head)
 {
     return stands_at(head, DISK_FORMAT_SECTOR_SIZE + 2, "HdrS", 4);
+}
+
+/* Linux's Documentation/arch/{arm64/booting,riscv/boot-image-header}.rst. */
+const char *disk_foreign_kernel(struct view head)
+{
+    enum { MAGIC_OFFSET = 56 };
+
+    return stands_at(head, MAGIC_OFFSET, "ARM\x64", 4)   ? "64-bit Arm"
+           : stands_at(head, MAGIC_OFFSET, "RSC\x05", 4) ? "RISC-V"
+                                                         : NULL;
+}
+
+/* Virtual PC, and QEMU unless it is told otherwise, round a disk to a geometry and mean that. All
+ * others, Azure among them, mean the size. QEMU 7.2 knows only a few of those by name. */
+bool disk_vhd_has_exact_size(struct view head, struct view tail)
+{
+    enum { CREATOR_OFFSET = 28 };
+    const struct view footer = view_begins_with(head, formats[DISK_VHD].magic) ? head : tail;
+
+    return !stands_at(footer, CREATOR_OFFSET, "vpc ", 4) &&
+           !stands_at(footer, CREATOR_OFFSET, "qemu", 4);
 }
 
 static enum status refuse_resting(struct refusal *ret_refusal)
@@ -296,7 +322,10 @@ enum disk_packing disk_packing_detect(const struct disk_claim *claim, struct vie
             return (enum disk_packing)i;
         }
     }
-    return DISK_UNPACKED;
+    /* pzstd begins with a skippable frame (RFC 8878, section 3.1.2). */
+    return may_be_packed && stands_at(head, 1, "\x2a\x4d\x18", 3) && head.data[0] >> 4 == 5
+               ? DISK_ZSTD
+               : DISK_UNPACKED;
 }
 
 static enum disk_format format_of_head(struct view head)
@@ -309,14 +338,25 @@ static enum disk_format format_of_head(struct view head)
     return DISK_RAW;
 }
 
+/* A raw disk ends with a copy of its GPT header, which names its own sector. An image file may end
+ * with the guest's copy too, but then that names a sector of the guest's disk. */
+static bool ends_as_raw_disk(struct view tail, uint64_t size)
+{
+    enum { OWN_SECTOR_OFFSET = 24 };
+    struct reader reader = reader_of(tail);
+
+    (void)reader_view(&reader, OWN_SECTOR_OFFSET);
+    return view_begins_with(tail, "EFI PART") &&
+           reader_u64_le(&reader) + 1 == size / DISK_FORMAT_SECTOR_SIZE;
+}
+
 static enum status format_decide(const struct disk_claim *claim, struct view head, struct view tail,
                                  enum disk_format *ret_format, struct refusal *ret_refusal)
 {
     const bool ends_as_vhd = view_begins_with(tail, formats[DISK_VHD].magic);
     enum disk_format seen = format_of_head(head), claimed;
-    /* A VHD of fixed size is a raw disk with one more sector; a partition table ends with a copy.
-     */
-    const bool could_be_raw = seen == DISK_RAW ? ends_as_vhd : view_begins_with(tail, "EFI PART");
+    /* A VHD of fixed size is a raw disk with one more sector. */
+    const bool could_be_raw = seen == DISK_RAW ? ends_as_vhd : ends_as_raw_disk(tail, claim->size);
     const bool is_claimed = claim_format(claim, &claimed);
 
     if (ends_as_vhd && seen == DISK_RAW) {

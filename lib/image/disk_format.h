@@ -39,9 +39,24 @@ struct disk_claim {
     bool is_device;
     bool is_stated; /* its owner says that it is, or unpacks to, `stated` */
     enum disk_format stated;
+    uint64_t size; /* bytes */
 };
 
-enum disk_packing { DISK_UNPACKED, DISK_GZIP, DISK_XZ, DISK_BZIP2, DISK_ZSTD, DISK_TAR };
+enum disk_packing {
+    DISK_UNPACKED,
+    DISK_GZIP,
+    DISK_XZ,
+    DISK_BZIP2,
+    DISK_ZSTD,
+    DISK_LZ4,
+    DISK_ZIP,
+    DISK_TAR
+};
+static inline bool disk_packing_is_archive(enum disk_packing packing)
+{
+    return packing == DISK_ZIP || packing == DISK_TAR;
+}
+
 /* What has to be taken off first. Nothing, of what is claimed to be a raw disk, unless its name
  * ends as that of a packed file. */
 enum disk_packing disk_packing_detect(const struct disk_claim *claim, struct view head);
@@ -56,6 +71,9 @@ WARN_UNUSED enum status disk_format_detect(const struct disk_claim *claim, struc
                                            struct view tail, enum disk_format *ret_format,
                                            struct refusal *ret_refusal);
 
+/* Whether a VHD's size is the one in its footer, rather than that of the geometry beside it. */
+bool disk_vhd_has_exact_size(struct view head, struct view tail);
+
 /* Would a BIOS start anything from this raw disk? `head` holds its first sector. */
 bool disk_has_boot_sector(struct view head);
 
@@ -64,5 +82,8 @@ bool disk_has_efi_partition(struct view head);
 
 /* Does a kernel of Linux for x86 begin so? It has the mark of a boot sector too. */
 bool disk_is_kernel(struct view head);
+/* The architecture of a Linux kernel that is not for x86, as in "64-bit Arm"; NULL for other files.
+ */
+const char *disk_foreign_kernel(struct view head);
 
 #endif

@@ -1,8 +1,10 @@
 # Disk images: encrypting them, and the digest of exactly the bytes that run. Files and child processes, no network.
 noinst_LIBRARIES += lib/image/libimage.a
 lib_image_libimage_a_SOURCES = \
+	%D%/disk_extent.c %D%/disk_extent.h \
 	%D%/disk_format.c %D%/disk_format.h \
 	%D%/disk_image.c %D%/disk_image.h \
+	%D%/disk_layout.c %D%/disk_layout.h \
 	%D%/image_copy.c %D%/image_copy.h \
 	%D%/image_progress.h \
 	%D%/luks_image.c %D%/luks_image.h \

@@ -88,10 +88,10 @@ enum status qemu_img_convert(int source_fd, int target_fd, struct view passphras
     return status;
 }
 
-enum status qemu_img_to_raw(int source_fd, const char *driver, int target_fd,
+enum status qemu_img_to_raw(int source_fd, const char *driver, const char *options, int target_fd,
                             const struct image_progress *progress, struct refusal *ret_refusal)
 {
-    char source[128];
+    char source[256];
     char *const arguments[] = {
         (char[]){QEMU_IMG},
         (char[]){"convert"},
@@ -105,8 +105,8 @@ enum status qemu_img_to_raw(int source_fd, const char *driver, int target_fd,
 
     /* Headers that name a backing file are refused before; this holds if one was overlooked. */
     (void)snprintf(source, sizeof source,
-                   "json:{\"driver\":\"%s\",\"backing\":null,\"file\":{\"filename\":\"%s\"}}",
-                   driver, TOOL_SOURCE_PATH);
+                   "json:{\"driver\":\"%s\",%s\"backing\":null,\"file\":{\"filename\":\"%s\"}}",
+                   driver, options, TOOL_SOURCE_PATH);
     return run(&(struct tool_call){arguments, -1, source_fd, target_fd, .progress = progress},
                ret_refusal);
 }

@@ -19,9 +19,10 @@ WARN_UNUSED enum status qemu_img_convert(int source_fd, int target_fd, struct vi
                                          const struct image_progress *progress,
                                          struct refusal *ret_refusal);
 /* Writes what the disk image at source_fd (`driver`: its format, as qemu-img calls it) holds as raw
- * bytes into the empty file at target_fd. No file that it rests on is opened. Refused as above. */
-WARN_UNUSED enum status qemu_img_to_raw(int source_fd, const char *driver, int target_fd,
-                                        const struct image_progress *progress,
+ * bytes into the empty file at target_fd. `options`: members of a JSON object for that driver, each
+ * followed by a comma. No file that it rests on is opened. Refused as above. */
+WARN_UNUSED enum status qemu_img_to_raw(int source_fd, const char *driver, const char *options,
+                                        int target_fd, const struct image_progress *progress,
                                         struct refusal *ret_refusal);
 
 #endif

@@ -140,9 +140,6 @@ seal() {
     complains 1 "a kernel, not a disk"
     t image seal raw --out image --vcpu 1 --memory 64M --kernel initrd --initrd vmlinuz
     complains 64 "changed places"
-    lz4 -q raw raw.lz4
-    t image seal raw.lz4 --out image --vcpu 1 --memory 64M
-    complains 1 "unlz4"
     t image seal carol.key.pub --out image --vcpu 1 --memory 64M
     complains 1 "sectors"
     t image seal raw --out image --vcpu 1 --memory 64M --kernel kernel

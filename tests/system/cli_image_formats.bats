@@ -95,7 +95,7 @@ poke() {
 
 @test "a compressed disk that is cut short or damaged is refused" {
     head -c 200000 /dev/urandom | dd of=raw bs=1k seek=1 conv=notrunc status=none
-    for program in gzip xz zstd bzip2; do
+    for program in gzip xz zstd bzip2 lz4; do
         "$program" <raw >whole
         head -c -20 whole >short
         seal short
@@ -107,6 +107,129 @@ poke() {
     gzip <raw | xz >twice
     seal twice
     refuses "compressed twice"
+}
+
+# whole.raw: a disk with a GPT, a boot sector, and one partition that is full of data.
+partitioned() {
+    truncate -s 2M whole.raw
+    echo 'start=128,size=3840' | PATH=$PATH:/usr/sbin sfdisk -q --no-tell-kernel --label "${1:-gpt}" whole.raw
+    head -c $((3840 * 512)) /dev/urandom | dd of=whole.raw bs=512 seek=128 conv=notrunc status=none
+    poke whole.raw 0 '\xeb\x63'
+}
+
+@test "an image that is cut short is refused in every format, and the whole one is sealed" {
+    local kind
+
+    partitioned
+    for kind in qcow2 'qcow2 -o compat=0.10' 'qcow2 -o cluster_size=512' 'qcow2 -o extended_l2=on' 'qcow2 -c' \
+        vmdk 'vmdk -o subformat=streamOptimized' vdi qed parallels 'vpc -o force_size=on' vhdx; do
+        # Ubuntu names its qcow2 images so. This one ends with the copy of the guest's GPT.
+        # shellcheck disable=SC2086 # The kind is several words.
+        qemu-img convert -f raw -O $kind whole.raw whole.img
+        seal whole.img --no-kernel-profile
+        holds whole.raw
+        for size in 100000 $(($(stat -c %s whole.img) / 2)); do
+            head -c "$size" whole.img >cut.img
+            seal cut.img --no-kernel-profile
+            refuses "cut short"
+        done
+    done
+    # One byte of the last cluster is enough.
+    qemu-img convert -f raw -O qcow2 whole.raw whole.img
+    head -c -1 whole.img >cut.img
+    seal cut.img
+    refuses "cut short"
+}
+
+@test "a raw disk that is smaller than its contents is refused or warned about" {
+    partitioned
+    head -c 1M whole.raw >cut.raw
+    qemu-img convert -O qcow2 cut.raw converted.qcow2
+    head -c 1000001 whole.raw >odd.raw
+    for disk in cut.raw converted.qcow2 odd.raw; do
+        seal "$disk"
+        refuses "cut short"
+    done
+    seal cut.raw --format raw --no-kernel-profile
+    holds cut.raw
+    [[ $errors == *"warning: cut.raw is cut short"* ]]
+    # Shrunk on purpose, or cut within the last sectors: all partitions are there.
+    head -c -4096 whole.raw >shrunk.raw
+    rm whole.raw
+    partitioned dos
+    head -c 1M whole.raw >mbr.raw
+    PATH=$PATH:/usr/sbin mkfs.ext4 -q ext4.raw 8M
+    seal ext4.raw --no-kernel-profile
+    [[ $errors != *"cut short"* ]]
+    truncate -s 4M ext4.raw
+    for disk in shrunk.raw mbr.raw ext4.raw; do
+        seal "$disk" --no-kernel-profile
+        holds "$disk"
+        [[ $errors == *"warning: $disk is perhaps cut short"* ]]
+    done
+}
+
+@test "a VHD has the size in its footer, unless its maker meant the geometry" {
+    local footer=$((64 << 20)) sum
+
+    truncate -s 64M raw
+    poke raw $((footer - 4)) last
+    qemu-img convert -O vpc -o subformat=fixed,force_size=on raw azure.vhd
+    # Azure's name and geometry, and the checksum for them.
+    poke azure.vhd $((footer + 28)) 'wa\0\0'
+    poke azure.vhd $((footer + 56)) '\x03\xc3\x08\x11'
+    poke azure.vhd $((footer + 64)) '\0\0\0\0'
+    sum=$(tail -c 512 azure.vhd | od -An -v -tu1 | tr -s ' \n' '+')
+    poke azure.vhd $((footer + 64)) "$(printf '%08x' $((~(${sum}0) & 0xffffffff)) | sed 's/../\\x&/g')"
+    seal azure.vhd --no-kernel-profile
+    holds raw
+}
+
+@test "a disk for another architecture or for sectors of 4,096 bytes is refused" {
+    truncate -s 4M arm.raw large.raw
+    echo 'start=2048,size=4096,type=U' | PATH=$PATH:/usr/sbin sfdisk -q --no-tell-kernel --label gpt arm.raw
+    mformat -i arm.raw@@1M -T 4096 ::
+    mmd -i arm.raw@@1M ::EFI ::EFI/BOOT
+    mcopy -i arm.raw@@1M kernel ::EFI/BOOT/BOOTAA64.EFI
+    qemu-img convert -O qcow2 arm.raw arm.qcow2
+    seal arm.qcow2 --no-kernel-profile
+    refuses "for 64-bit Arm"
+    mcopy -i arm.raw@@1M kernel ::EFI/BOOT/BOOTX64.EFI
+    seal arm.raw --no-kernel-profile
+    holds arm.raw
+    poke kernel 56 'ARM\x64'
+    seal raw --kernel kernel --initrd initrd
+    refuses "for 64-bit Arm"
+    printf 'g\nn\n1\n256\n+2M\nw\n' | PATH=$PATH:/usr/sbin fdisk -b 4096 large.raw >/dev/null
+    seal large.raw
+    refuses "sectors of 4,096 bytes"
+}
+
+@test "what the usual compressors and archivers write gives the same disk" {
+    pzstd -q -p 2 -c raw >parallel.zst
+    zstd -q --long -c raw >long.zst
+    xz -T 2 --block-size=100k -c raw >blocks.xz
+    lz4 -q raw raw.lz4
+    # pbzip2 and bgzip write several streams.
+    { head -c 4096 raw | bzip2 && tail -c +4097 raw | bzip2; } >streams.bz2
+    { head -c 4096 raw | gzip && tail -c +4097 raw | gzip; } >members.gz
+    qemu-img convert -O vmdk -o subformat=streamOptimized raw vm-disk1.vmdk
+    gzip vm-disk1.vmdk
+    qemu-img convert -c -O qcow2 raw box.img
+    touch vm.ovf metadata.json Vagrantfile ._box.img README.txt SHA256SUMS
+    tar -cf gzip-disk.ova vm.ovf vm-disk1.vmdk.gz
+    tar -czf vagrant.box ./metadata.json ./Vagrantfile ./._box.img ./box.img
+    python3 -m zipfile -c download.zip README.txt box.img SHA256SUMS
+    for disk in parallel.zst long.zst blocks.xz raw.lz4 streams.bz2 members.gz gzip-disk.ova vagrant.box download.zip; do
+        seal "$disk" --no-kernel-profile
+        holds raw
+    done
+    head -c 200 download.zip >cut.zip
+    seal cut.zip
+    refuses "cut short"
+    tar -cf nested.tar vagrant.box
+    seal nested.tar
+    refuses "an archive in an archive"
 }
 
 @test "an archive with no disk, with several, or with one beyond all bounds is refused" {

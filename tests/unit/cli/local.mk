@@ -11,6 +11,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_session \
 	tests/unit/cli/test_size_text \
 	tests/unit/cli/test_table \
+	tests/unit/cli/test_user_data \
 	tests/unit/cli/test_value \
 	tests/unit/cli/test_vm \
 	tests/unit/cli/test_vm_console_text \
@@ -39,6 +40,7 @@ tests_unit_cli_test_node_explain_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_ends_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_policy_make_LDADD = tests/support/libsofttpm.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_disk_key_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_user_data_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_answer_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_value_LDADD = $(LINK_CLI) $(LINK_TEST) $(JANSSON_LIBS)
 tests_unit_cli_test_size_text_LDADD = $(LINK_CLI) $(LINK_TEST)

@@ -158,7 +158,11 @@ TEST(bytes_that_something_speaks_against_decide_nothing)
     assert_no_disk(file, "VMDK by --format");
     file->claim.is_stated = false;
     put(file->tail, "EFI PART", 8);
+    file->tail[24] = 199;
+    file->claim.size = (uint64_t)200 * DISK_FORMAT_SECTOR_SIZE;
     assert_no_disk(file, "raw by its other bytes");
+    file->claim.size *= 2; /* The header is then part of the guest's disk, inside the image. */
+    assert_format(file, DISK_QCOW2);
     memset(file, 0, sizeof *file);
     put(file->tail, "conectix", 8);
     assert_no_disk(file, "VHD by its header, but raw");
@@ -169,11 +173,11 @@ TEST(what_is_stated_settles_it)
     struct file *file = *state;
 
     qcow2_make(file);
-    file->claim = (struct disk_claim){"disk.raw", true, true, DISK_QCOW2};
+    file->claim = (struct disk_claim){"disk.raw", true, true, DISK_QCOW2, 0};
     assert_format(file, DISK_QCOW2);
     file->head[15] = 200;
     assert_no_disk(file, "rests on another file");
-    file->claim = (struct disk_claim){"disk.qcow2", false, true, DISK_RAW};
+    file->claim = (struct disk_claim){"disk.qcow2", false, true, DISK_RAW, 0};
     assert_format(file, DISK_RAW);
 }
 
