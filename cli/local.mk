@@ -19,6 +19,7 @@ cli_libcli_a_SOURCES = \
 	%D%/disk_key.c %D%/disk_key.h \
 	%D%/disk_options.c %D%/disk_options.h \
 	%D%/documents.c %D%/documents.h \
+	%D%/effect.c %D%/effect.h \
 	%D%/ete.c \
 	%D%/ete_endorse.c \
 	%D%/ete_sign.c \

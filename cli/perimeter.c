@@ -2,6 +2,7 @@
 #include "cli/perimeter.h"
 
 #include "cli/commands.h"
+#include "cli/effect.h"
 #include "cli/files.h"
 #include "cli/remember.h"
 #include "cli/settings.h"
@@ -225,6 +226,8 @@ OPTIONS(perimeter_apply_options) = {
     {"endorsement", 0, "FILE", "a new endorsement"},
     {"succession", 0, "FILE", "a succession of the root; may be repeated, in order"},
     {"with", 0, "FILE", "upload this reference set before; may be repeated"},
+    {"dry-run", 0, NULL, "show the effect, and change nothing"},
+    {"accept", 0, "CONSEQUENCE", CONSEQUENCE_NAMES "; may be repeated"},
     OPTIONS_END,
 };
 
@@ -253,7 +256,11 @@ const struct cli_command perimeter_commands[] = {
     {"perimeter", "apply", "[MANIFEST]", 0, 1, "bring signed documents into force",
      "A signed manifest, an endorsement, or both; with a succession all that the new keys signed.\n"
      "A manifest takes effect only when the coordinator has all reference sets that it names.\n"
-     "What a running coordinator would not survive is refused, whoever signed it.",
+     "Shows the effect on members, nodes, VMs, disks and users. A manifest that would cost the\n"
+     "quorum, strand disks or remove a customer is refused unless --accept names that "
+     "consequence.\n"
+     "What a running coordinator could never survive is refused, whoever signed it. A dry run\n"
+     "uploads nothing, and exits with the status that the change would.",
      perimeter_apply_options, perimeter_apply_run},
     {0},
 };

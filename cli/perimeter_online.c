@@ -1,6 +1,7 @@
 /* `perimeter show` and `perimeter apply`: what is in force in a running cluster. */
 #include "cli/answer.h"
 #include "cli/commands.h"
+#include "cli/effect.h"
 #include "cli/files.h"
 #include "cli/perimeter.h"
 #include "cli/policy_store.h"
@@ -155,10 +156,14 @@ enum exit_code perimeter_apply_run(struct cli *cli)
     OWN(change) struct change change = {.manifest = NULL};
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__PerimeterApply apply = TCCP__PERIMETER_APPLY__INIT;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = change_load(cli, &change);
+    const bool is_dry_run = option_is_set(cli, "dry-run");
+    struct accepted accepted;
+    enum exit_code exit_code = accepted_read(cli, &accepted);
 
     if (exit_code == EXIT_DONE) {
+        exit_code = change_load(cli, &change);
+    }
+    if (exit_code == EXIT_DONE && !is_dry_run) {
         exit_code = references_upload(cli);
     }
     if (exit_code != EXIT_DONE) {
@@ -168,9 +173,15 @@ enum exit_code perimeter_apply_run(struct cli *cli)
     apply.endorsement = change.endorsement;
     apply.successions = change.successions;
     apply.n_successions = change.succession_count;
+    apply.n_accept = accepted.count;
+    apply.accept = accepted.names;
+    apply.references_follow = is_dry_run && option_is_set(cli, "with");
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_PERIMETER_APPLY;
     request.perimeter_apply = &apply;
-    exit_code = ask_once(cli, SESSION_CHANGE, "apply this", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    return reviewed_change_run(cli, &(struct reviewed_change){
+                                        .what = "apply this",
+                                        .request = &request,
+                                        .preview = TCCP__ADMIN_REQUEST__KIND_PERIMETER_PREVIEW,
+                                        .accepted = &accepted,
+                                    });
 }

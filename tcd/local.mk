@@ -30,6 +30,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_disk_changes.c \
 	%D%/admin/admin_disk_list.c \
 	%D%/admin/admin_disks.c %D%/admin/admin_disks.h \
+	%D%/admin/admin_effect.c %D%/admin/admin_effect.h \
 	%D%/admin/admin_evidence.c \
 	%D%/admin/admin_export.c \
 	%D%/admin/admin_health.c %D%/admin/admin_health.h \
@@ -49,6 +50,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_vms.c %D%/admin/admin_vms.h \
 	%D%/admin/authorize.c %D%/admin/authorize.h \
 	%D%/admin/change_check.c %D%/admin/change_check.h \
+	%D%/admin/change_effect.c %D%/admin/change_effect.h %D%/admin/change_effect_nodes.c \
+	%D%/admin/forecast.c %D%/admin/forecast.h \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
 	%D%/keys/quoter.c %D%/keys/quoter.h \

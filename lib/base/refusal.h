@@ -271,7 +271,16 @@ enum refusal_cause {
       "the disk is not harmed; ask the operator, then try again")                                  \
     X(REQUEST_NOT_FRESH, "request-not-fresh", UNTRUSTED, ASKER,                                    \
       "the request does not answer the key holders' challenge",                                    \
-      "ask for a new one with `tccpctl cluster request --challenge CHALLENGE`")
+      "ask for a new one with `tccpctl cluster request --challenge CHALLENGE`")                    \
+    /* consequences of a change, which an operator can accept by name */                           \
+    X(QUORUM_LOSS, "quorum-loss", FAILED, ASKER, "the members that remain would have no majority", \
+      "bring back the members that do not replicate, or drop those first")                         \
+    X(STRANDED_DISKS, "stranded-disks", FAILED, ASKER,                                             \
+      "persistent disks would become unreachable",                                                 \
+      "first move their VMs with `tccpctl node drain`, or keep a node that can use them")          \
+    X(DISPLACED_CUSTOMERS, "displaced-customers", FAILED, ASKER,                                   \
+      "the manifest would remove customers, and operators could then delete their VMs",            \
+      "give the manifest's operators and auditors names and keys that no customer has")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

@@ -2,7 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/typed.h"
 #include "lib/net/timer.h"
-#include "tcd/admin/admin_call.h"
+#include "tcd/admin/admin_effect.h"
 #include "tcd/admin/change_check.h"
 #include "tcd/members/leadership.h"
 #include "tcd/members/levels.h"
@@ -113,7 +113,7 @@ void admin_node_revoke(struct admin_call *call)
         !TAKE_TEXT(call, "the reason", TYPED_LINE, request->reason, command.node_revoked.reason)) {
         return;
     }
-    admin_propose(call, &command);
+    admin_effect_of_revocation(call, &command);
 }
 
 void admin_node_cordon(struct admin_call *call)

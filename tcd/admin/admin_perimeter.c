@@ -2,7 +2,7 @@
  * on under them. */
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
-#include "tcd/admin/admin_call.h"
+#include "tcd/admin/admin_effect.h"
 #include "tcd/admin/change_check.h"
 
 #include <stdlib.h>
@@ -84,6 +84,7 @@ struct application {
     struct admin_call *call;
     struct documents documents;
     struct in_force *after;
+    uint64_t since_ms; /* a member counts if it has confirmed the log since then */
 };
 
 static void application_free(struct application *application)
@@ -94,7 +95,7 @@ static void application_free(struct application *application)
 }
 DEFINE_OWN_POINTER(application, application_free)
 
-static void application_propose(const struct application *application)
+static void application_conclude(const struct application *application)
 {
     const struct documents *documents = &application->documents;
     struct command command = {
@@ -109,7 +110,8 @@ static void application_propose(const struct application *application)
     }
     command.manifest_applied.manifest = bytes_view(&documents->manifest);
     command.manifest_applied.endorsement = bytes_view(&documents->endorsement);
-    admin_propose(application->call, &command);
+    admin_effect_of_documents(application->call, &command, application->after->bundle->manifest,
+                              application->since_ms);
 }
 
 static void answer(struct admin_call *call, enum status status, const struct refusal *refusal)
@@ -119,6 +121,38 @@ static void answer(struct admin_call *call, enum status status, const struct ref
     } else {
         admin_fail(call, status);
     }
+}
+
+/* --- which members replicate --- */
+
+static void roll_called(void *argument, enum status status)
+{
+    OWN(application) struct application *application = argument;
+
+    if (status == STATUS_OK) {
+        application_conclude(application);
+    } else {
+        admin_fail(application->call, status);
+    }
+}
+
+/* A member that died a moment ago still looks alive. So before one is dropped, the others have to
+ * be heard again. Takes the application. */
+static void application_call_roll(struct application *application)
+{
+    const struct tcd *tcd = application->call->session->tcd;
+    enum status status = tcd_leads(tcd) ? STATUS_OK : STATUS_NOT_LEADER;
+
+    application->since_ms = time_boot_ms() - REPLICA_BEHIND_MS;
+    if (status == STATUS_OK &&
+        change_drops_members(tcd_registry(tcd), application->after->bundle->manifest)) {
+        application->since_ms = time_boot_ms();
+        status = replica_call_roll(tcd->replica, roll_called, application);
+        if (status == STATUS_OK) {
+            return;
+        }
+    }
+    roll_called(application, status);
 }
 
 /* --- what the leader itself has booted --- */
@@ -133,7 +167,7 @@ static void leader_shown(void *argument, enum status status, struct host_evidenc
                                      evidence, &refusal);
     }
     if (status == STATUS_OK) {
-        application_propose(application);
+        application_call_roll(TAKE(application));
     } else {
         answer(application->call, status, &refusal);
     }
@@ -202,7 +236,7 @@ void admin_perimeter_apply(struct admin_call *call)
         }
     }
     if (status == STATUS_OK) {
-        application_propose(application);
+        application_call_roll(TAKE(application));
     } else {
         answer(call, status, &refusal);
     }

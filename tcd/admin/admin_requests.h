@@ -30,6 +30,7 @@ enum admin_when {
     /* The documents carry the ETE's signatures, and name reference sets by their digests;         \
        whoever brings them adds nothing. */                                                        \
     X(PERIMETER_APPLY, OPERATOR, AT_ONCE, admin_perimeter_apply)                                   \
+    X(PERIMETER_PREVIEW, OPERATOR, CONFIRMED, admin_perimeter_preview)                             \
     /* A quote takes the TPM's time. On the socket too: nobody trusts a member whose endorsement   \
        has ended over the network. */                                                              \
     X(ENDORSEMENT_ASK, OPERATOR | LOCAL, AT_ONCE, admin_endorsement_ask)                           \
@@ -41,6 +42,7 @@ enum admin_when {
     X(LEVEL_HOLD, OPERATOR | LOCAL, AT_ONCE, admin_level_hold)                                     \
     X(LEVEL_RAISE, OPERATOR, AT_ONCE, admin_level_raise)                                           \
     X(NODE_REVOKE, OPERATOR, AT_ONCE, admin_node_revoke)                                           \
+    X(NODE_REVOKE_PREVIEW, OPERATOR, CONFIRMED, admin_node_revoke_preview)                         \
     X(NODE_CORDON, OPERATOR, AT_ONCE, admin_node_cordon)                                           \
     X(NETWORK_ADD, OPERATOR, AT_ONCE, admin_network_add)                                           \
     X(NETWORK_REMOVE, OPERATOR, AT_ONCE, admin_network_remove)                                     \

@@ -1,5 +1,6 @@
 #include "tcd/admin/change_check.h"
 
+#include "tcd/core/sponsors.h"
 #include "tcd/members/ek_ends.h"
 
 #include <string.h>
@@ -39,13 +40,25 @@ static enum status check_endorsement(const struct tcd *tcd, const struct bundle 
 
 /* --- members --- */
 
-static bool names_member(const struct manifest *manifest, const struct member *member)
+/* NULL: the manifest drops, renames or replaces the member. */
+static const struct manifest_member *entry_of(const struct manifest *manifest,
+                                              const struct member *member)
 {
-    for (size_t i = 0; i < manifest->member_count; i++) {
-        const struct manifest_member *entry = &manifest->members[i];
+    const struct manifest_member *entry = manifest_member_by_name(manifest, member->name.text);
 
-        if (view_equal(tpm_name_view(&entry->ek_name), tpm_name_view(&member->ek_name)) &&
-            view_equal(tpm_name_view(&entry->ak_name), tpm_name_view(&member->ak_name))) {
+    return entry && view_equal(tpm_name_view(&entry->ek_name), tpm_name_view(&member->ek_name)) &&
+                   view_equal(tpm_name_view(&entry->ak_name), tpm_name_view(&member->ak_name))
+               ? entry
+               : NULL;
+}
+
+bool change_drops_members(const struct registry *registry, const struct manifest *manifest)
+{
+    const struct member *member;
+    size_t cursor = 0;
+
+    while ((member = registry_member_next(registry, &cursor))) {
+        if (registry_member_is_listed(registry, member) && !entry_of(manifest, member)) {
             return true;
         }
     }
@@ -64,13 +77,34 @@ static enum status check_members(const struct registry *registry, const struct m
         /* One that joined again has a former self, which goes anyway. */
         if (registry_member_by_name(registry, member->name.text) == member) {
             count++;
-            dropped += !names_member(manifest, member);
+            dropped += !entry_of(manifest, member);
         }
     }
     return 2 * dropped <= count
                ? STATUS_OK
                : refuse(ret_refusal, REFUSAL_MEMBERS_DROPPED,
                         "it names %u of the %u members that run", count - dropped, count);
+}
+
+static enum status check_renumbering(const struct registry *registry,
+                                     const struct manifest *manifest, struct refusal *ret_refusal)
+{
+    const struct member *member;
+    size_t cursor = 0;
+
+    while (registry_level(registry) < RENUMBERING_LEVEL &&
+           (member = registry_member_next(registry, &cursor))) {
+        const struct member_entry *was = registry_member_entry(registry, member->name.text);
+        const struct manifest_member *is = entry_of(manifest, member);
+
+        if (was && is && strcmp(was->raft_address, is->raft_address) != 0) {
+            return refuse(ret_refusal, REFUSAL_LEVEL,
+                          "a new `raft_address` for %s needs command level %d, and the coordinator "
+                          "is at %u",
+                          is->name, RENUMBERING_LEVEL, registry_level(registry));
+        }
+    }
+    return STATUS_OK;
 }
 
 /* --- who may apply the next one --- */
@@ -103,14 +137,16 @@ static enum status check_operators(const struct registry *registry, const struct
                                    struct refusal *ret_refusal)
 {
     const struct user *user;
+    struct departures departures;
     size_t cursor = 0;
 
     if (manifest_names_operator(manifest)) {
         return STATUS_OK;
     }
+    departures_begin(registry, &departures); /* The new manifest exempts none of them. */
     while ((user = registry_user_next(registry, &cursor))) {
         if (user->role == USER_OPERATOR && !user->from_manifest &&
-            !manifest_takes_place(manifest, user)) {
+            !departures_include(&departures, user) && !manifest_takes_place(manifest, user)) {
             return STATUS_OK;
         }
     }
@@ -173,6 +209,7 @@ enum status change_check(const struct tcd *tcd, const struct bundle *after, bool
     }
     TRY(check_level(registry, manifest, ret_refusal));
     TRY(check_members(registry, manifest, ret_refusal));
+    TRY(check_renumbering(registry, manifest, ret_refusal));
     TRY(check_operators(registry, manifest, ret_refusal));
     /* Whatever runs without locked memory halts where the perimeter is not for development. */
     return manifest_memory_check(manifest, tcd->memory_is_locked, ret_refusal);

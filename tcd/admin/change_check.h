@@ -3,7 +3,8 @@
  * change is wanted; refused here, before anything is proposed, is what nobody can want, since no
  * later document would mend it: another epoch or seed (there is no rotation of seeds yet), members
  * that go faster than the others can take their place, nobody left who may apply the next manifest,
- * members that would have to halt.
+ * members that would have to halt. What an operator may want despite the harm is in
+ * tcd/admin/change_effect.h.
  */
 #ifndef TCCP_TCD_CHANGE_CHECK_H
 #define TCCP_TCD_CHANGE_CHECK_H
@@ -20,6 +21,9 @@ WARN_UNUSED enum status change_check(const struct tcd *tcd, const struct bundle 
 WARN_UNUSED enum status change_check_leader(const struct tcd *tcd, const struct bundle *after,
                                             const struct host_evidence *evidence,
                                             struct refusal *ret_refusal);
+
+/* Whether the manifest drops, renames or replaces a member that has joined. */
+bool change_drops_members(const struct registry *registry, const struct manifest *manifest);
 
 /* May this user be removed? Not the last one who can apply a manifest. */
 WARN_UNUSED enum status change_check_removal(const struct tcd *tcd, const char *user,

@@ -134,6 +134,15 @@ static enum refusal_code check_change(struct registry *registry,
     return verdict;
 }
 
+struct refusal registry_check_documents(const struct registry *registry,
+                                        const struct perimeter_change *change)
+{
+    struct registry scratch = *registry; /* The checks write nothing but the refusal's detail. */
+    const enum refusal_code verdict = check_change(&scratch, change);
+
+    return refusal_make(verdict, "%s", verdict == REFUSAL_NONE ? "" : scratch.refusal_detail);
+}
+
 void perimeter_put_manifest(struct perimeter *perimeter, struct view document,
                             const struct manifest_facts *facts)
 {

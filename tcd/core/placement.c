@@ -168,6 +168,13 @@ static enum objection guest_objection(const struct host_resources *host,
     return lacking_network(host, demand) ? OBJECTION_NETWORK : OBJECTION_NONE;
 }
 
+bool placement_suits(const struct node *node, const struct placement_demand *demand)
+{
+    return placement_allows(node, demand->policy) == REFUSAL_NONE &&
+           strcmp(node->host.accelerator, "none") != 0 &&
+           guest_objection(&node->host, demand) == OBJECTION_NONE;
+}
+
 static uint64_t left_of(uint64_t size, uint64_t taken)
 {
     if (size == 0) {

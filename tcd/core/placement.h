@@ -57,6 +57,8 @@ enum objection {
 };
 enum objection placement_objection(const struct registry *registry, const struct node *node,
                                    const struct placement_demand *demand);
+/* Could the node run the VM if it were live, had room, and had the VM's disks? */
+bool placement_suits(const struct node *node, const struct placement_demand *demand);
 bool placement_has_network(const struct host_resources *host, const char *name);
 /* What is left for VMs there, bytes; UINT64_MAX where the node never said what it has. */
 uint64_t placement_memory_left(const struct node *node);

@@ -96,6 +96,10 @@ void registry_rest(const struct registry *registry, struct rests *rests);
 void registry_rest_on_node(const struct node *node, struct rests *rests);
 void registry_rest_on_peer(const struct node *node, struct rests *rests);
 
+/* The refusal that these documents would get from registry_apply() now, or REFUSAL_NONE. */
+struct refusal registry_check_documents(const struct registry *registry,
+                                        const struct perimeter_change *change);
+
 /* Members that the manifest names, in its order. */
 const struct member_entry *registry_member_entry_next(const struct registry *registry,
                                                       size_t *cursor);

@@ -282,6 +282,7 @@ static void committed(void *argument, enum status status, const struct outcome *
               session->task->facts.name, (unsigned long long)id, node_session_address(session));
     if (session->task->facts.role == ATTESTER_NODE) {
         node_session_bind(session, id);
+        session->quoted = session->task->facts.appraisal.pcrs;
         node_renewal_live(session);
     } else {
         /* A member needs the connection for this answer only. */

@@ -511,6 +511,7 @@ static void renewed(struct node_session *session, uint64_t renewal)
         connection_close(session->connection);
         return;
     }
+    session->quoted = session->task->appraisal.pcrs;
     node_renewal_live(session);
     node_session_send(session, TCCP__NODE_MESSAGE_KIND__RENEW_ACCEPTED, bytes_view(&bytes));
     node = registry_node_by_registration(tcd_registry(tcd), registration_id);

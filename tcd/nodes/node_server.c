@@ -437,6 +437,14 @@ struct node_session *node_session_find(const struct node_server *server, uint64_
     return session && session->connection && session->state != NODE_SESSION_ENDING ? session : NULL;
 }
 
+const struct pcr_bank *node_server_quoted_pcrs(const struct node_server *server,
+                                               uint64_t registration_id)
+{
+    const struct node_session *session = node_session_find(server, registration_id);
+
+    return session ? &session->quoted : NULL;
+}
+
 bool node_server_reaches(const struct node_server *server, uint64_t registration_id)
 {
     return node_session_find(server, registration_id) != NULL;

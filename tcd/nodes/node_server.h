@@ -14,6 +14,7 @@
 #include "proto/node.pb-c.h"
 
 struct node_server;
+struct pcr_bank;
 
 WARN_UNUSED enum status node_server_new(struct tcd *tcd, struct node_server **ret_server);
 /* After the API's connections and the workers were closed. */
@@ -37,6 +38,10 @@ void node_server_tick(struct node_server *server, uint64_t now_ms);
 
 /* Has the node of this registration a connection to this member? */
 bool node_server_reaches(const struct node_server *server, uint64_t registration_id);
+/* The PCRs in the last evidence that was accepted on that connection; NULL if there is no
+ * connection. */
+const struct pcr_bank *node_server_quoted_pcrs(const struct node_server *server,
+                                               uint64_t registration_id);
 /* Sends a message to the node of this registration. STATUS_NOT_FOUND while it has no connection to
  * this member. */
 WARN_UNUSED enum status node_server_send(struct node_server *server, uint64_t registration_id,

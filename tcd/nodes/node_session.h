@@ -96,8 +96,9 @@ struct node_session {
     uint64_t registration_id;
     uint8_t nonce[NONCE_SIZE];
     uint64_t challenge_due_ms;
-    bool is_whole;       /* the next renewal is asked for whole evidence, or was */
-    uint64_t tap_due_ms; /* not before is it asked for more evidence than its lease needs */
+    struct pcr_bank quoted; /* in the last evidence that was accepted */
+    bool is_whole;          /* the next renewal is asked for whole evidence, or was */
+    uint64_t tap_due_ms;    /* not before is it asked for more evidence than its lease needs */
 };
 
 /* Renewals that came in since the last one was proposed: they are committed together. */

@@ -282,6 +282,7 @@ static void leadership_lost(struct replica *replica)
     }
     proposals_finish(&replica->waiting, STATUS_NOT_LEADER);
     reads_finish(&replica->waiting_reads, STATUS_NOT_LEADER);
+    reads_finish(&replica->roll_calls, STATUS_NOT_LEADER);
 }
 
 static void turn(struct replica *replica)
@@ -300,6 +301,7 @@ static void turn(struct replica *replica)
         replica->led_term = raft_current_term(&replica->raft);
         replica->led_ms = time_boot_ms();
     }
+    replica_check_roll_calls(replica);
     round_start_next(replica);
 }
 
@@ -374,7 +376,8 @@ enum status replica_propose(struct replica *replica, struct view command, void *
     return STATUS_OK;
 }
 
-enum status replica_read(struct replica *replica, replica_done done, void *argument)
+static enum status wait_in(struct replica *replica, struct reads *reads, replica_done done,
+                           void *argument)
 {
     struct read_request *read;
 
@@ -384,9 +387,20 @@ enum status replica_read(struct replica *replica, replica_done done, void *argum
         return STATUS_NO_MEMORY;
     }
     *read = (struct read_request){.done = done, .argument = argument};
-    reads_push(&replica->waiting_reads, read);
+    reads_push(reads, read);
     wake(replica);
     return STATUS_OK;
+}
+
+enum status replica_read(struct replica *replica, replica_done done, void *argument)
+{
+    return wait_in(replica, &replica->waiting_reads, done, argument);
+}
+
+enum status replica_call_roll(struct replica *replica, replica_done done, void *argument)
+{
+    replica->roll_call_ms = time_boot_ms();
+    return wait_in(replica, &replica->roll_calls, done, argument);
 }
 
 void replica_set_tls(struct replica *replica, struct tls_context *server_tls,
@@ -541,6 +555,7 @@ enum status replica_open(const struct replica_config *config, struct replica **r
     proposals_init(&replica->waiting);
     proposals_init(&replica->round.proposals);
     reads_init(&replica->waiting_reads);
+    reads_init(&replica->roll_calls);
     reads_init(&replica->round.reads);
     replica->turn_ms = time_boot_ms();
     replica->witness = witness;
@@ -678,4 +693,5 @@ void replica_close(struct replica *replica, void (*on_closed)(void *argument), v
     replica_drop_promises(replica);
     proposals_finish(&replica->waiting, STATUS_CLOSED);
     reads_finish(&replica->waiting_reads, STATUS_CLOSED);
+    reads_finish(&replica->roll_calls, STATUS_CLOSED);
 }

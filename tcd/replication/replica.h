@@ -197,6 +197,14 @@ WARN_UNUSED enum status replica_propose(struct replica *replica, struct view com
  */
 WARN_UNUSED enum status replica_read(struct replica *replica, replica_done done, void *argument);
 
+/*
+ * done(STATUS_OK): every voter has confirmed the log since the call, or REPLICA_ROLL_CALL_MS have
+ * passed; replica_members() says which have. Otherwise as replica_read().
+ */
+enum { REPLICA_ROLL_CALL_MS = 2000 };
+WARN_UNUSED enum status replica_call_roll(struct replica *replica, replica_done done,
+                                          void *argument);
+
 /* Values as in libraft. A standby takes the log but does not vote; a spare is only known. */
 enum replica_role { REPLICA_STANDBY = 0, REPLICA_VOTER = 1, REPLICA_SPARE = 2 };
 

@@ -93,6 +93,8 @@ struct replica {
     struct round round;
     struct proposals waiting;
     struct reads waiting_reads;
+    struct reads roll_calls;
+    uint64_t roll_call_ms; /* of the latest */
     struct change change;
     struct transfer transfer;
     struct follower followers[REPLICA_MEMBER_MAX];
@@ -171,6 +173,8 @@ void replica_connected(struct replica *replica, uint64_t raft_id);
 void replica_forget_deliveries(struct replica *replica);
 /* replica_members.c: ends a change of membership that cannot come to an end. */
 void replica_check_change(struct replica *replica);
+/* Answers the roll calls once they are complete. */
+void replica_check_roll_calls(struct replica *replica);
 /* After libraft has handled a follower's acknowledgement. */
 void replica_note_acknowledgement(struct replica *replica, uint64_t raft_id);
 

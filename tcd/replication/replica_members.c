@@ -205,6 +205,21 @@ size_t replica_members(const struct replica *replica,
     return count;
 }
 
+void replica_check_roll_calls(struct replica *replica)
+{
+    struct replica_member members[REPLICA_MEMBER_MAX];
+    const size_t count = replica->roll_calls.first ? replica_members(replica, members) : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (members[i].role == REPLICA_VOTER && !members[i].is_self &&
+            members[i].confirmed_ms <= replica->roll_call_ms &&
+            time_boot_ms() < replica->roll_call_ms + REPLICA_ROLL_CALL_MS) {
+            return;
+        }
+    }
+    reads_finish(&replica->roll_calls, STATUS_OK);
+}
+
 void replica_statistics(const struct replica *replica, struct replica_statistics *ret_statistics)
 {
     struct raft *raft = (struct raft *)(uintptr_t)&replica->raft;

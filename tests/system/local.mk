@@ -4,8 +4,8 @@ TESTS += %D%/processes.bats %D%/startup.bats %D%/cluster.bats %D%/quickstart.bat
 # VMs of nodes that are found bad.
 TESTS += %D%/quarantine.bats %D%/node_verdicts.bats
 TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats %D%/member_tpm.bats
-# Manifests that change the members.
-TESTS += %D%/members.bats
+# Manifests and revocations, and their effect on members and disks.
+TESTS += %D%/members.bats %D%/change_effect.bats
 TESTS += %D%/rollback_counter.bats
 # Customers against operators and each other.
 TESTS += %D%/owners.bats %D%/certificates.bats

@@ -8,6 +8,7 @@ setup_file() {
     . "$TOP_SRCDIR/tests/system/support.bash"
     perimeter_begin
     perimeter_make 3 0
+    sed -n 's/^member tc1 //p' "$perimeter/hosts" >"$perimeter/first-ports"
     start tc1 tc2 tc3
     perimeter_bootstrap
     perimeter_enroll
@@ -158,4 +159,103 @@ answers_at_its_address() {
     mv "$perimeter/hosts.before" "$perimeter/hosts"
     sign_next
     apply
+}
+
+@test "a new member can take an address that a renumbered one had when it joined" {
+    local name ports
+
+    for name in tc4 tc5; do
+        ports=$(free_ports 2 | xargs)
+        [ $name = tc5 ] || ports=$(cat "$perimeter/first-ports")
+        printf 'member %s %s\n' $name "$ports" >>"$perimeter/hosts"
+        perimeter_host member $name
+        perimeter_configure_member $name
+    done
+    sign_next
+    run -0 apply
+    [[ $output == *"member tc4 is added"* ]]
+    start tc4 tc5
+    eventually 40 tc1 tc4 tc5 -- quorum_is 5 2
+}
+
+# Forces an election unless one of these members leads.
+one_of_them_leads() {
+    local leading
+
+    leading=$(leader) || return
+    [[ " $* " != *" $leading "* ]] || return 0
+    process_signal "$leading" -STOP
+    wait_until 10 others_lead "$leading"
+    process_signal "$leading" -CONT
+    return 1
+}
+
+# Signs a manifest without these members.
+sign_without() {
+    local name
+
+    for name; do
+        sed -i "/^member $name /d" "$perimeter/hosts"
+    done
+    sign_next
+}
+
+@test "five members do not become three while two of those three are dead" {
+    local version
+    version=$(perimeter_json .manifest_version status)
+
+    cp "$perimeter/hosts" "$perimeter/hosts.before"
+    sign_without tc4 tc5
+    stop tc1 tc2
+    run -1 --separate-stderr apply -o json
+    # shellcheck disable=SC2154  # set by run
+    [ "$(jq -r .error.code <<<"$stderr")" = quorum-loss ]
+    [ "$(jq -c '[.applied, .effect.members_after, .effect.replicating_after]' <<<"$output")" = '[false,3,1]' ]
+    mv "$perimeter/hosts.before" "$perimeter/hosts"
+    eventually 20 tc3 -- version_is "$version"
+}
+
+@test "five members become three, with one of the three dead and the leader dropped" {
+    start tc2
+    eventually 20 tc2 -- quorum_is 5 1
+    eventually 60 tc4 tc5 -- one_of_them_leads tc4 tc5
+    sign_without tc4 tc5
+    apply
+    eventually 30 tc2 tc3 tc4 tc5 -- quorum_is 3 0
+    stop tc4 tc5
+    start tc1
+    all_replicate
+}
+
+@test "a healthy member is not dropped right after another has died" {
+    local dead healthy name
+
+    eventually 20 tc1 -- quorum_is 3 1
+    dead=$(follower)
+    for name in tc1 tc2 tc3; do
+        [ $name = "$dead" ] || [ $name = "$(leader)" ] || healthy=$name
+    done
+    printf '%s %s\n' "$dead" "$healthy" >"$perimeter/roles"
+    sign_without "$healthy"
+    run -0 apply --dry-run
+    [[ $output == *"member $healthy is dropped"* ]]
+    process_signal "$dead" -KILL
+    run -1 apply
+    [[ $output == *"not replicating: $dead"* ]]
+    [[ $output == *"--accept quorum-loss"* ]]
+}
+
+@test "if the operator insists, the dropped member votes until the dead one is back" {
+    local dead healthy
+    read -r dead healthy <"$perimeter/roles"
+
+    apply --accept quorum-loss
+    eventually 20 "$healthy" -- has_problem member-leaving "$healthy"
+    eventually 20 "$healthy" -- quorum_is 3 0
+    perimeter_ctl audit note "still deciding"
+    stop "$dead"
+    start "$dead"
+    eventually 30 "$dead" "$healthy" -- quorum_is 2 0
+    stop "$healthy"
+    all_replicate
 }

@@ -18,6 +18,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_vm_disk \
 	tests/unit/cli/test_vm_list \
 	tests/unit/cli/test_vm_migrate \
+	tests/unit/cli/test_effect \
 	tests/unit/cli/test_vm_second_disk \
 	tests/unit/cli/test_vm_snapshot
 check_PROGRAMS += $(UNIT_CLI)
@@ -29,6 +30,8 @@ tests_unit_cli_test_vm_disk_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_vm_disk_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_list_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_vm_list_LDADD = $(LINK_MEMBERTEST)
+tests_unit_cli_test_effect_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_cli_test_effect_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_migrate_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(JANSSON_CFLAGS)
 tests_unit_cli_test_vm_migrate_LDADD = $(LINK_MEMBERTEST) $(JANSSON_LIBS)
 tests_unit_cli_test_vm_second_disk_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)

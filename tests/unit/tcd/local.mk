@@ -8,6 +8,8 @@ UNIT_TCD = \
 	tests/unit/tcd/admin/test_admin_vms \
 	tests/unit/tcd/admin/test_authorize \
 	tests/unit/tcd/admin/test_change_check \
+	tests/unit/tcd/admin/test_change_effect \
+	tests/unit/tcd/admin/test_forecast \
 	tests/unit/tcd/keys/test_authority \
 	tests/unit/tcd/keys/test_custody \
 	tests/unit/tcd/keys/test_quoter \
@@ -72,6 +74,8 @@ tests_unit_tcd_admin_test_admin_guests_LDADD = $(tests_unit_tcd_admin_test_admin
 tests_unit_tcd_admin_test_admin_second_disks_LDFLAGS = $(tests_unit_tcd_admin_test_admin_vms_LDFLAGS)
 tests_unit_tcd_admin_test_admin_second_disks_LDADD = $(tests_unit_tcd_admin_test_admin_vms_LDADD)
 tests_unit_tcd_admin_test_change_check_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_admin_test_change_effect_LDADD = $(LINK_TCD) $(LINK_CORE_TEST)
+tests_unit_tcd_admin_test_forecast_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_members_test_levels_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_test_chores_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 tests_unit_tcd_keys_test_custody_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)

@@ -57,8 +57,10 @@ static int setup(void **state)
         command.member_joined.ak_name = entry->ak_name;
         command.member_joined.key = fixture_digest("certificate", i);
         assert_int_equal(fixture_do(&world.fixture, &command), REFUSAL_NONE);
-        world.members[i] = (struct manifest_member){
-            .name = entry->name.text, .ek_name = entry->ek_name, .ak_name = entry->ak_name};
+        world.members[i] = (struct manifest_member){.name = entry->name.text,
+                                                    .ek_name = entry->ek_name,
+                                                    .ak_name = entry->ak_name,
+                                                    .raft_address = entry->raft_address};
     }
     world.scope.epoch = EPOCH;
     world.people[0] = (struct manifest_operator){.name = "zoe", .role = OPERATOR_ROLE_OPERATOR};
@@ -143,6 +145,36 @@ TEST(members_go_one_by_one)
     assert_int_equal(check(false), REFUSAL_NONE);
     world.members[1].ek_name.bytes[5] ^= 1;
     assert_int_equal(check(false), REFUSAL_MEMBERS_DROPPED);
+}
+
+TEST(a_renamed_member_counts_as_dropped)
+{
+    assert_false(change_drops_members(world.fixture.registry, &world.manifest));
+    world.members[0].name = "renamed";
+    assert_true(change_drops_members(world.fixture.registry, &world.manifest));
+}
+
+TEST(renumbering_waits_until_all_members_can_follow_it)
+{
+    world.members[1].raft_address = "elsewhere:1";
+    assert_int_equal(check(false), REFUSAL_LEVEL);
+    fixture_raise_level(world.fixture.registry);
+    assert_int_equal(check(false), REFUSAL_NONE);
+}
+
+TEST(an_operator_who_is_removed_with_its_sponsor_cannot_apply_the_next_manifest)
+{
+    struct command command = fixture_command(&world.fixture, COMMAND_USER_ADDED);
+    uint8_t key[CORE_KEY_SIZE_MAX];
+
+    fixture_raise_level(world.fixture.registry);
+    command.actor = fixture_key_id(FIXTURE_OPERATOR);
+    command.user_added.name = (struct core_name){"deputy"};
+    command.user_added.role = USER_OPERATOR;
+    command.user_added.key = fixture_key(7, key);
+    assert_int_equal(fixture_do(&world.fixture, &command), REFUSAL_NONE);
+    world.manifest.operator_count = 0;
+    assert_int_equal(check(false), REFUSAL_NO_OPERATOR);
 }
 
 TEST(somebody_has_to_be_left_who_applies_the_next_manifest)
