@@ -163,6 +163,8 @@ void help_man(FILE *file)
         {"TCCP_ADDR", "Addresses of members, separated by commas; unix:/path for a local socket."},
         {"TCCP_PERIMETER", "The pinned perimeter id."},
         {"TCCP_IDENTITY", "The file with the user's private key."},
+        {"TCCP_PASSPHRASE_COMMAND",
+         "A shell command whose first line of output is that key's passphrase."},
         {"TCCP_CONTEXT", "The name of a context: settings in ~/.config/tccp/NAME.conf."},
         {"TCCP_FORMAT", "The form of the output, as with -o."},
         {"NO_COLOR", "No colours."},
@@ -187,7 +189,8 @@ void help_man(FILE *file)
         (void)fprintf(file, "\n");
     }
     (void)fprintf(file, ".SH FILES\n.TP\n.I ~/.config/tccp/config\nSettings: addr (a list), "
-                        "perimeter, identity, format.\n.TP\n.I ~/.local/state/tccp/\nThe newest "
+                        "perimeter, identity, passphrase-command, format.\n.TP\n.I "
+                        "~/.local/state/tccp/\nThe newest "
                         "epoch and manifest version that were seen of each perimeter; nothing "
                         "older is accepted.\n");
     (void)fprintf(file, ".SH EXIT STATUS\n");

@@ -1,6 +1,7 @@
 #include "cli/passphrase.h"
 
 #include "cli/files.h"
+#include "cli/settings.h"
 
 #include "lib/base/pem.h"
 #include "lib/base/text.h"
@@ -104,10 +105,45 @@ static enum exit_code report_no_key(const struct cli *cli, const char *path)
     return report(cli, EXIT_FAILED, PRIVATE_HINT, "%s is no private key of P-256 or Ed25519", path);
 }
 
+/* The setting is for the identity alone: a key holder's or another user's key is asked for. */
+static const char *command_for(const struct cli *cli, const char *key_path)
+{
+    const char *identity = setting_identity(cli);
+
+    return identity && strcmp(identity, key_path) == 0 ? setting_passphrase_command(cli) : NULL;
+}
+
+static enum exit_code command_read(const struct cli *cli, const char *command,
+                                   struct secret *ret_content)
+{
+    OWN(secret) struct secret content = {0};
+    /* NOLINTNEXTLINE(cert-env33-c): it is the user's own command line. */
+    FILE *output = popen(command, "re");
+    size_t size = 0;
+    ssize_t count = 1;
+
+    if (!output) {
+        return report_errno(cli, "run", "the passphrase-command");
+    }
+    /* Not through stdio, whose buffer nobody would wipe. */
+    if (secret_new(SECRET_SIZE_MAX, &content) == STATUS_OK) {
+        while (size < content.size && (count > 0 || (count < 0 && errno == EINTR))) {
+            count = read(fileno(output), content.data + size, content.size - size);
+            size += count > 0 ? (size_t)count : 0;
+        }
+    }
+    if (pclose(output) != 0 || size == 0 ||
+        secret_copy((struct view){content.data, size}, ret_content) != STATUS_OK) {
+        return report(cli, EXIT_DENIED, "run it by hand: its first line has to be the passphrase",
+                      "the passphrase-command failed or printed nothing");
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code key_decrypt(const struct cli *cli, const char *path, struct view pem,
                                   struct private_key **ret_key)
 {
-    const char *file = option_value(cli, "passphrase-file");
+    const char *file = option_value(cli, "passphrase-file"), *command = command_for(cli, path);
     OWN(secret) struct secret content = {0}, passphrase = {0};
     char prompt[PATH_MAX + 32];
     struct view bytes;
@@ -115,7 +151,9 @@ static enum exit_code key_decrypt(const struct cli *cli, const char *path, struc
     enum status status;
 
     (void)snprintf(prompt, sizeof prompt, "Passphrase of %s: ", path);
-    exit_code = file ? file_load_secret(cli, file, &content) : ask(cli, prompt, &content);
+    exit_code = file      ? file_load_secret(cli, file, &content)
+                : command ? command_read(cli, command, &content)
+                          : ask(cli, prompt, &content);
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }

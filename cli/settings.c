@@ -24,6 +24,7 @@ static const struct config_key config_keys[] = {
     {.name = "addr", .type = CONFIG_STRINGS},
     {.name = "perimeter", .type = CONFIG_STRING},
     {.name = "identity", .type = CONFIG_STRING},
+    {.name = "passphrase-command", .type = CONFIG_STRING},
     {.name = "format", .type = CONFIG_STRING},
 };
 
@@ -142,6 +143,11 @@ const char *setting_perimeter(const struct cli *cli)
 const char *setting_identity(const struct cli *cli)
 {
     return setting(cli, "identity", "TCCP_IDENTITY", "identity");
+}
+
+const char *setting_passphrase_command(const struct cli *cli)
+{
+    return environment("TCCP_PASSPHRASE_COMMAND") ?: context_string(cli, "passphrase-command");
 }
 
 /* A value that is wrong: where the context's file has it, and what cannot be seen in it. */

@@ -21,6 +21,8 @@ void settings_free(struct cli *cli);
 /* NULL where nothing says it. */
 const char *setting_perimeter(const struct cli *cli);
 const char *setting_identity(const struct cli *cli);
+/* A shell command that prints the passphrase of the identity. */
+const char *setting_passphrase_command(const struct cli *cli);
 /* Addresses of members. */
 struct address_list {
     char text[4096]; /* in which the items lie */

@@ -89,3 +89,16 @@ as() {
     [ "$status" = 0 ]
     [[ $output == *"cannot save the renewed certificate"* ]]
 }
+
+@test "an identity's passphrase can come from a command" {
+    echo 'open sesame' >passphrase
+    perimeter_tool -q user new carol --passphrase-file passphrase --out carol.key
+    perimeter_ctl user add carol --role customer --public-key carol.key.pub
+    TCCP_PASSPHRASE_COMMAND='cat passphrase; echo url: example' as carol user enroll
+    mkdir -p .config/tccp
+    echo 'passphrase-command = "cat passphrase"' >.config/tccp/config
+    XDG_CONFIG_HOME=$PWD/.config as carol vm list
+    TCCP_PASSPHRASE_COMMAND='cat passphrase; false' run as carol vm list
+    [ "$status" = 5 ]
+    [[ $output == *"passphrase-command failed"* ]]
+}
