@@ -86,6 +86,7 @@ cli_libcli_a_SOURCES = \
 	%D%/settings.c %D%/settings.h \
 	%D%/signing.c %D%/signing.h \
 	%D%/size_text.c %D%/size_text.h \
+	%D%/ssh_host.c %D%/ssh_host.h \
 	%D%/ssh_wait.c %D%/ssh_wait.h \
 	%D%/table.c %D%/table.h \
 	%D%/user.c \
@@ -113,6 +114,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm_snapshot_restore.c \
 	%D%/vm_ssh.c %D%/vm_ssh.h \
 	%D%/vm_health.c \
+	%D%/vm_inventory.c \
 	%D%/vm_launch.c %D%/vm_launch.h \
 	%D%/vm_migrate.c \
 	%D%/vm_profile.c \

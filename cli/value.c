@@ -256,6 +256,24 @@ const struct value *value_at(const struct value *list, size_t index)
     return index < value_count(list) ? list->parts->entries[index].value : NULL;
 }
 
+struct value *value_child(struct value *object, const char *key)
+{
+    const struct value_entry *entry = entry_find(object, key, (uint32_t)strlen(key));
+    struct value *child = entry ? entry->value : value_object();
+
+    if (!entry) {
+        value_set(object, key, child);
+    }
+    return child;
+}
+
+const char *value_string_at(const struct value *object, const char *key)
+{
+    const struct value *value = value_get(object, key);
+
+    return value && value->kind == VALUE_STRING ? value->text : "";
+}
+
 const struct value *value_get(const struct value *object, const char *key)
 {
     const struct value_entry *entry = entry_find(object, key, strlen(key));

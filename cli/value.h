@@ -40,9 +40,13 @@ void value_add(struct value *list, struct value *value);
 bool value_is_blank(const struct value *value);
 /* 0 for what is no list. */
 size_t value_count(const struct value *list);
+/* The object under this key, borrowed; an empty one is put there first if there is none. */
+struct value *value_child(struct value *object, const char *key);
 /* Borrowed; NULL where there is none, of an object also for null. */
 const struct value *value_at(const struct value *list, size_t index);
 const struct value *value_get(const struct value *object, const char *key);
+/* The string under this key as it is, borrowed; "" where there is none. */
+const char *value_string_at(const struct value *object, const char *key);
 /* As a table shows it: "" for null, "yes" and "no", lists separated by commas. The caller frees. */
 char *value_text(const struct value *value);
 

@@ -176,6 +176,20 @@ void value_print_json_end(size_t count, FILE *file)
 
 /* --- YAML --- */
 
+/* A key may be a user's word, such as "no" or "1.10", which YAML would not read as a string. */
+static void yaml_key_print(const char *key, FILE *file)
+{
+    static const char *const words[] = {"y",   "n",    "yes",   "no",  "on",
+                                        "off", "true", "false", "null"};
+    bool is_plain = *key >= 'a' && *key <= 'z' &&
+                    key[strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789_-")] == '\0';
+
+    for (size_t i = 0; is_plain && i < ARRAY_SIZE(words); i++) {
+        is_plain = strcmp(key, words[i]) != 0;
+    }
+    (is_plain ? put : put_string)(key, file);
+}
+
 /* Every JSON scalar is YAML; strings stay quoted, so that none is read as something else. */
 static void yaml_print(const struct value *value, FILE *file, unsigned depth, bool is_begun)
 {
@@ -191,7 +205,7 @@ static void yaml_print(const struct value *value, FILE *file, unsigned depth, bo
         if (value->kind == VALUE_LIST) {
             put("- ", file);
         } else {
-            put(value_key_at(value, i), file);
+            yaml_key_print(value_key_at(value, i), file);
             put(value_part_count(part) > 0 ? ":\n" : ": ", file);
         }
         yaml_print(part, file, depth + 1, value->kind == VALUE_LIST);

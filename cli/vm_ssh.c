@@ -1,12 +1,8 @@
 #include "cli/vm_ssh.h"
 
 #include "cli/commands.h"
+#include "cli/ssh_host.h"
 #include "cli/ssh_wait.h"
-#include "cli/vm_owner.h"
-
-#include "lib/base/text.h"
-#include "lib/protocol/boot_data.h"
-#include "lib/protocol/ssh_key.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -65,8 +61,7 @@ const struct option_spec vm_ssh_options[] = {
 /* What ssh is told of the VM. */
 struct target {
     char destination[REQUEST_NAME_LENGTH_MAX + HOST_NAME_LENGTH_MAX + 1]; /* [USER@]HOST */
-    char alias[64];
-    char known_hosts[256];
+    char settings[SSH_SETTING_COUNT][sizeof(struct ssh_setting) + 64];    /* "-oKEYWORD=VALUE" */
     char name[REQUEST_NAME_LENGTH_MAX + 1];
     bool may_be_booting, is_open;
 };
@@ -87,28 +82,15 @@ static void add(struct words *words, const char *word)
  * it accept another host key, or a connection that was opened under other terms. */
 static void words_make(const struct cli *cli, const struct target *target, struct words *words)
 {
-    const char *const fixed[] = {
-        "ssh",
-        "-oStrictHostKeyChecking=yes",
-        "-oUserKnownHostsFile=/dev/null",
-        "-oGlobalKnownHostsFile=/dev/null",
-        "-oHostKeyAlgorithms=ssh-ed25519",
-        "-oNoHostAuthenticationForLocalhost=no",
-        "-oVerifyHostKeyDNS=no",
-        "-oCheckHostIP=no",
-        "-oUpdateHostKeys=no",
-        "-oControlPath=none",
-        target->alias,
-        target->known_hosts,
-    };
-
-    for (size_t i = 0; i < ARRAY_SIZE(fixed); i++) {
-        add(words, fixed[i]);
+    add(words, "ssh");
+    add(words, "-oControlPath=none");
+    for (size_t i = 0; i < SSH_SETTING_COUNT; i++) {
+        add(words, target->settings[i]);
     }
     for (size_t i = 0; i < cli->option_count; i++) {
         const struct option_spec *spec = cli->options[i].spec;
 
-        if (spec == option_find(NULL, spec->name, strlen(spec->name))) {
+        if (!spec->letter || spec == option_find(NULL, spec->name, strlen(spec->name))) {
             continue; /* tccpctl's own */
         }
         (void)snprintf(words->letters[i], sizeof words->letters[i], "-%c", spec->letter);
@@ -123,45 +105,6 @@ static void words_make(const struct cli *cli, const struct target *target, struc
     }
 }
 
-/* Of its first card that has one of the family that is asked for. */
-static bool address_find(const struct cli *cli, const Tccp__VmStatus *vm, struct ip_address *ret)
-{
-    for (size_t i = 0; i < vm->n_cards; i++) {
-        if ((!option_is_set(cli, "ipv6") &&
-             ip_address_parse(view_string(vm->cards[i]->address), ret)) ||
-            (!option_is_set(cli, "ipv4") &&
-             ip_address_parse(view_string(vm->cards[i]->address6), ret))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Where the operator's own DHCP gives the address, its DNS mostly knows the guest by its name. */
-static enum status host_find(const struct cli *cli, const struct owned_vm *owned, char *ret_host,
-                             size_t size)
-{
-    OWN(bytes) struct bytes plaintext = {0};
-    struct ip_address address;
-    struct boot_data data;
-
-    if (address_find(cli, owned->status, &address)) {
-        (void)snprintf(ret_host, size, "%s", ip_address_show(&address).text);
-        return STATUS_OK;
-    }
-    TRY(vm_box_open(owned->secret.key, BOX_BOOT_DATA, &owned->id,
-                    bytes_view(&owned->request.guest->boot_data), &plaintext));
-    TRY(boot_data_parse(bytes_view(&plaintext), &data));
-    (void)snprintf(ret_host, size, "%.*s", (int)data.host_name.size,
-                   (const char *)data.host_name.data);
-    secret_wipe(plaintext.data, plaintext.size);
-    note(cli,
-         "the coordinator gave %s no such address: trying its host name; `-- -o HostName=ADDRESS` "
-         "names another",
-         owned->name);
-    return STATUS_OK;
-}
-
 static bool may_be_booting(const Tccp__VmStatus *vm)
 {
     return vm_is_in(vm, "launching") || vm->reboot_pending || vm->changed_at_s + BOOT_S > now_s() ||
@@ -172,17 +115,22 @@ static bool may_be_booting(const Tccp__VmStatus *vm)
 static enum status target_fill(const struct cli *cli, const struct owned_vm *owned,
                                struct view user, struct target *target)
 {
-    const struct hex_short id = hex_short(digest_view(&owned->id));
-    struct ssh_public_key key;
+    struct ssh_host host;
     struct firewall firewall;
 
-    memcpy(target->destination, user.data, user.size);
-    TRY(host_find(cli, owned, target->destination + user.size,
-                  sizeof target->destination - user.size));
-    TRY(ssh_host_key_public(owned->secret.key, &owned->id, &key));
-    (void)snprintf(target->alias, sizeof target->alias, "-oHostKeyAlias=tccp-%s", id.text);
-    (void)snprintf(target->known_hosts, sizeof target->known_hosts,
-                   "-oKnownHostsCommand=/usr/bin/env echo tccp-%s %s", id.text, key.text);
+    TRY(ssh_host_of(cli, owned, &host));
+    if (host.is_by_name) {
+        note(cli,
+             "the coordinator gave %s no such address: trying its host name; `-- -o "
+             "HostName=ADDRESS` names another",
+             owned->name);
+    }
+    (void)snprintf(target->destination, sizeof target->destination, "%.*s%s", (int)user.size,
+                   (const char *)user.data, host.address);
+    for (size_t i = 0; i < SSH_SETTING_COUNT; i++) {
+        (void)snprintf(target->settings[i], sizeof target->settings[i], "-o%s=%s",
+                       host.settings[i].keyword, host.settings[i].value);
+    }
     (void)snprintf(target->name, sizeof target->name, "%s", owned->name);
     target->may_be_booting = may_be_booting(owned->status);
     target->is_open = firewall_parse(owned->status->allow, &firewall, NULL) != STATUS_OK ||

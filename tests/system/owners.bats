@@ -1,12 +1,14 @@
 #!/usr/bin/env bats
 # What operators and other customers cannot do to a customer's VM, and what a customer does not learn.
 # The tests of this file build on each other: one perimeter lives through all of them.
+# network: its own
 
 load_support() {
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
     perimeter_lease=20s
     perimeter_accelerator=tcg
+    perimeter_networks='"lan=br0"'
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
 }
 
@@ -20,6 +22,8 @@ setup_file() {
     perimeter_start tc1
     perimeter_bootstrap
     perimeter_enroll
+    ip link add br0 up type bridge
+    perimeter_step perimeter_ctl network add lan --range 10.9.0.10-10.9.0.20/24
     for name in n1 n2; do
         perimeter_launcher "$name"
         perimeter_start "$name"
@@ -73,7 +77,7 @@ exits() {
 @test "a customer's refusals do not tell where its VM is, nor how a node is" {
     local answer node
 
-    as carol vm launch image-carol --name web --node n1 --may-migrate --second-key dave.key.pub --wait
+    as carol vm launch image-carol --name web --network lan --node n1 --may-migrate --second-key dave.key.pub --wait
     as operator node cordon n2
     exits 1 as carol vm migrate web --node n1
     answer=$output
@@ -119,7 +123,7 @@ exits() {
 
 @test "a stranger's VM does not take the name of a customer's deleted one" {
     as dave vm launch image-dave --name db --wait
-    as mallory vm launch image-mallory --name db --second-key dave.key.pub --wait
+    as mallory vm launch image-mallory --name db --network lan --second-key dave.key.pub --wait
     as dave vm stop db --force --wait
     as dave vm delete db --yes
     [ "$(field dave '"\(.state) \(.customer_name) \(.actions[-1].user)"' vm get db)" = "deleted dave dave" ]
@@ -128,6 +132,33 @@ exits() {
     # An operator's names are as they were: the VM that is not deleted.
     [ "$(field operator .customer_name vm get db)" = mallory ]
     [ "$(field operator 'map(.name) | join(" ")' vm list --owner carol)" = web ]
+}
+
+@test "ssh and Ansible are told only of the VMs that the caller, or --owner, launched" {
+    as dave vm launch image-dave --name no --network lan --wait
+    as dave vm launch image-dave --name me@work --network lan --wait
+    as dave vm ssh-config --login debian >ssh.conf
+    [ "$(grep -c '^Host ' ssh.conf)" = 2 ]
+    ssh -F ssh.conf -G no.tccp >settings
+    grep -qx "hostname $(field dave '.addresses[0]' vm get no)" settings
+    grep -qx 'user debian' settings
+    # The same host key, and the same terms, as those of `vm ssh`.
+    as dave vm ssh debian@no -F none -G >expected
+    diff <(grep -v '^host ' expected) <(grep -v '^host ' settings)
+    [ "$(field dave 'map(.host) | join(" ")' vm ssh-config --owner carol.key.pub)" = web.tccp ]
+    exits 5 as operator vm ssh-config
+
+    as dave vm inventory >inventory.yml
+    as dave vm inventory -o json >inventory.json
+    LC_ALL=C.UTF-8 ansible-inventory -i inventory.yml --list </dev/null | cat >from-yaml
+    LC_ALL=C.UTF-8 ansible-inventory -i inventory.json --list </dev/null | diff from-yaml -
+    jq -e '(.network_lan.hosts | length) == 2 and (.state_running.hosts | index("no") != null)' from-yaml
+    for name in no me@work; do
+        as dave vm stop "$name" --force --wait
+        as dave vm delete "$name" --yes
+    done
+    [ "$(field dave length vm ssh-config)" = 0 ]
+    as dave vm ssh debian@db --owner mallory -F none -G | grep -q '^hostkeyalias tccp-'
 }
 
 @test "user remove lists what the user owns, and an operator deletes only what no owner is left for" {

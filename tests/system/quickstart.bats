@@ -134,6 +134,25 @@ boot_id_is_not() {
     [[ $output == *"Host key verification failed"* ]]
 }
 
+@test "plain ssh, scp, rsync and Ansible reach the VM, and refuse another host key" {
+    local ansible=(env LC_ALL=C.UTF-8 ANSIBLE_HOST_KEY_CHECKING=False ansible -i inventory.yml --private-key id_ed25519)
+
+    as_customer
+    tccpctl vm ssh-config >tccp.conf
+    printf 'Include %s/tccp.conf\nStrictHostKeyChecking no\nIdentityFile %s/id_ed25519\n' "$PWD" "$PWD" >ssh.conf
+    mkdir site
+    echo hello >site/index.html
+    rsync -a -e 'ssh -F ssh.conf' site/ debian@web.tccp:site/
+    scp -F ssh.conf debian@web.tccp:site/index.html copy.html
+    cmp site/index.html copy.html
+    run -255 ssh -F ssh.conf -p 2222 debian@web.tccp true
+    [[ $output == *"Host key verification failed"* ]]
+    tccpctl vm inventory --login debian >inventory.yml
+    run -0 "${ansible[@]}" network_lan -m raw -a hostname </dev/null
+    run -4 "${ansible[@]}" web -m raw -a hostname -e ansible_port=2222 </dev/null
+    [[ $output == *"Host key verification failed"* ]]
+}
+
 @test "an open SSH session goes on when the VM migrates" {
     local session
 
