@@ -91,6 +91,18 @@ enum status fence_freeze(struct fence *fence, enum fence_signal *ret_signal)
     return STATUS_OK;
 }
 
+enum status fence_keep_disk(struct fence *fence, const struct lease_mark *lease)
+{
+    if (!fence->record.has_run || (fence->state != GUEST_FROZEN && fence->state != GUEST_STOPPED)) {
+        return STATUS_CONFLICT;
+    }
+    fence->state = GUEST_FROZEN;
+    fence->record.is_used_up = true;
+    fence->record.registration = lease->registration;
+    grant_renew(&fence->record, lease);
+    return STATUS_OK;
+}
+
 enum fence_signal fence_resumed(struct fence *fence)
 {
     switch (fence->state) {

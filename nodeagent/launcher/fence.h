@@ -41,6 +41,12 @@ enum fence_signal fence_renew(struct fence *fence, const struct lease_mark *leas
 WARN_UNUSED enum status fence_settle(struct fence *fence);
 /* QEMU is stopped until a newer grant. STATUS_CONFLICT in GUEST_STOPPED and GUEST_KILLED. */
 WARN_UNUSED enum status fence_freeze(struct fence *fence, enum fence_signal *ret_signal);
+/*
+ * Lets the tccp-disk of a guest that does not run follow the present lease, so that its disks can
+ * be copied after the agent has registered again. The VM is GUEST_FROZEN afterwards, so no renewal
+ * and no grant of its generation continues QEMU. STATUS_CONFLICT unless it was frozen or stopped.
+ */
+WARN_UNUSED enum status fence_keep_disk(struct fence *fence, const struct lease_mark *lease);
 /* QEMU said that its guest runs. Without a grant for that, it is stopped at once. */
 enum fence_signal fence_resumed(struct fence *fence);
 enum fence_signal fence_destroy(struct fence *fence);

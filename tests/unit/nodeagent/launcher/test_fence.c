@@ -280,3 +280,40 @@ TEST(a_store_outlives_its_qemu_until_the_grace_or_its_vms_time_is_over)
         assert_disk(&fence, &disk, cases[i].end_ms, FENCE_KILL, UINT64_MAX);
     }
 }
+
+TEST(keeping_a_disk_never_prolongs_or_continues_a_guest)
+{
+    const struct lease_mark later = {lease.registration + 1, NOW + LEASE};
+    const struct run_grant same_generation = {
+        .vm = vm, .generation = 1, .registration = later.registration, .deadline_ms = LEASE};
+    struct fence fence = fence_new();
+    struct refusal refusal;
+
+    assert_int_equal(fence_keep_disk(&fence, &later), STATUS_CONFLICT);
+    (void)grant(&fence, 1, NOW + LEASE, NOW);
+    assert_int_equal(fence_keep_disk(&fence, &later), STATUS_CONFLICT);
+    assert_int_equal(fence_tick(&fence, NOW + LEASE), FENCE_STOP);
+    assert_ok(fence_keep_disk(&fence, &later));
+    assert_int_equal(fence_renew(&fence, &later, NOW + LEASE), FENCE_NO_SIGNAL);
+    assert_refused(grant_check(&fence.record, &same_generation, &later, NOW + LEASE, &refusal),
+                   refusal, REFUSAL_GENERATION);
+    (void)fence_destroy(&fence);
+    assert_int_equal(fence_keep_disk(&fence, &later), STATUS_CONFLICT);
+}
+
+TEST(the_kept_disk_of_a_frozen_guest_runs_until_the_new_lease_is_over)
+{
+    const struct lease_mark later = {lease.registration + 1, NOW + 2 * LEASE};
+    const uint64_t end_ms = later.renewed_ms + (NOW + LEASE - lease.renewed_ms);
+    struct fence fence = fence_new();
+    struct disk_fence disk = {0};
+    enum fence_signal signal;
+
+    (void)grant(&fence, 1, NOW + LEASE, NOW);
+    assert_ok(fence_freeze(&fence, &signal));
+    (void)fence_renew(&fence, &later, later.renewed_ms);
+    assert_disk(&fence, &disk, later.renewed_ms, FENCE_STOP, UINT64_MAX);
+    assert_ok(fence_keep_disk(&fence, &later));
+    assert_disk(&fence, &disk, later.renewed_ms, FENCE_CONTINUE, end_ms);
+    assert_disk(&fence, &disk, end_ms, FENCE_STOP, UINT64_MAX);
+}
