@@ -29,7 +29,7 @@ archive_entry.h cli/ tests/
 seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/port/ nodeagent/disk/ nodeagent/fetch/ nodeagent/monitor/ tests/
 lz4.h         lib/profile/ tests/
 lzma.h        lib/profile/ tests/
-zlib.h        lib/profile/ tests/
+zlib.h        lib/profile/ cli/user_data.c tests/
 zstd.h        lib/profile/ tests/
 libmnl/       nodeagent/port/
 nftables/     nodeagent/port/
