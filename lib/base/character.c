@@ -37,6 +37,17 @@ static size_t utf8_size(uint32_t character)
     return character < 0x80 ? 1 : character < 0x800 ? 2 : character < 0x10000 ? 3 : 4;
 }
 
+struct view character_read_printable(struct reader *reader, size_t count_max)
+{
+    const size_t limit = reader->left < count_max ? reader->left : count_max;
+    size_t count = 0;
+
+    while (count < limit && reader->at[count] >= ' ' && reader->at[count] <= '~') {
+        count++;
+    }
+    return reader_view(reader, count);
+}
+
 uint32_t character_read(struct reader *reader)
 {
     uint8_t first = reader_u8(reader);

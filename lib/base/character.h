@@ -9,7 +9,10 @@ enum { CHARACTER_SIZE_MAX = 4, CHARACTER_LAST = 0x10ffff, BYTE_ORDER_MARK = 0xfe
 /* The next character of UTF-8. A byte that begins none is one of Windows-1252, which holds Latin-1.
  */
 uint32_t character_read(struct reader *reader);
-/* Its bytes in UTF-8, and how many they are. */
+/* Reads the printable ASCII characters that come next, at most `count_max`, all at once. They are
+ * nearly all of any text, and character_read() is too slow for a policy of many megabytes. */
+struct view character_read_printable(struct reader *reader, size_t count_max);
+/* A character's bytes in UTF-8, and how many they are. */
 size_t character_to_utf8(uint32_t character, uint8_t ret_bytes[CHARACTER_SIZE_MAX]);
 /* Its byte in Windows-1252; '?' where there is none. */
 uint8_t character_to_windows(uint32_t character);

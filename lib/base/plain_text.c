@@ -112,8 +112,14 @@ static enum status convert(struct view saved, uint8_t *text, size_t *ret_size,
 
     TRY(document_check(saved, ret_error));
     while (reader.left || column > 1) {
+        struct view run = character_read_printable(&reader, encoding.width == 1 ? SIZE_MAX : 0);
         uint32_t character = reader.left ? next(&reader, encoding) : '\n';
 
+        if (text && run.size > 0) {
+            memcpy(text + size, run.data, run.size);
+        }
+        size += run.size;
+        column += (unsigned)run.size;
         if (character == '\r') {
             character = return_ends ? '\n' : return_read(&reader, encoding);
         }

@@ -140,8 +140,20 @@ static enum status line_read(struct statement_reader *reader, struct view *ret_l
 
     reader->line++;
     while (reader->bytes.left) {
-        uint32_t character = character_read(&reader->bytes);
+        struct view run = character_read_printable(&reader->bytes, STATEMENT_LINE_MAX - size);
+        uint32_t character;
 
+        if (run.size > 0) {
+            const uint8_t *comment = memchr(run.data, '#', run.size);
+
+            if (!in_comment) {
+                line.size = (size_t)((comment ? comment : reader->bytes.at) - line.data);
+            }
+            in_comment |= comment != NULL;
+            size += run.size;
+            continue;
+        }
+        character = character_read(&reader->bytes);
         if (character == '\n') {
             break;
         }
@@ -150,12 +162,11 @@ static enum status line_read(struct statement_reader *reader, struct view *ret_l
             return statement_fail(reader, (unsigned)size, "a line of more than %d characters",
                                   STATEMENT_LINE_MAX);
         }
-        in_comment |= character == '#';
         /* Comments may be in any language; nothing else may look like what it is not. */
         if (in_comment) {
             continue;
         }
-        if ((character < 0x20 || character > 0x7e) && !character_is_blank(character)) {
+        if (!character_is_blank(character)) {
             return statement_fail(reader, (unsigned)size,
                                   "a character that is not printable ASCII: %s",
                                   character_name(character).text);

@@ -5,7 +5,12 @@
 
 struct policy *policy_new(void)
 {
-    return calloc(1, sizeof(struct policy));
+    struct policy *policy = calloc(1, sizeof *policy);
+
+    if (policy) {
+        table_init(&policy->file_keys, sizeof(struct digest), 0);
+    }
+    return policy;
 }
 
 static void list_free(struct policy_list *list)
@@ -18,6 +23,12 @@ static void list_free(struct policy_list *list)
 
 void policy_free(struct policy *policy)
 {
+    size_t cursor = 0;
+
+    for (void *key; (key = table_next(&policy->file_keys, &cursor));) {
+        free(key);
+    }
+    table_free(&policy->file_keys);
     pcr_policy_free(&policy->pcrs);
     event_sequence_free(&policy->events);
     secure_boot_policy_free(&policy->secure_boot);
@@ -55,13 +66,29 @@ enum status policy_set_name(struct policy *policy, struct view name)
     return STATUS_OK;
 }
 
-/* A file that is there twice costs a place until the set is made, which drops it. */
+static struct digest file_key(struct view path, const struct digest *digest)
+{
+    struct sha256 hash;
+
+    sha256_init(&hash);
+    sha256_update(&hash, digest_view(digest));
+    sha256_update(&hash, path);
+    return sha256_final(&hash);
+}
+
+/* The limit is that of the compiled set, so that the first file too many ends the work. */
 enum status policy_add_file(struct policy *policy, struct view path, const struct digest *digest)
 {
+    const struct digest key = file_key(path, digest);
+    struct digest *kept;
+
     if (path.size == 0 || path.size > IMA_PATH_SIZE_MAX || memchr(path.data, 0, path.size)) {
         return STATUS_MALFORMED;
     }
-    if (policy->file_count >= POLICY_FILE_COUNT_MAX) {
+    if (table_find(&policy->file_keys, &key)) {
+        return STATUS_OK;
+    }
+    if (policy->file_count >= FILE_SET_COUNT_MAX) {
         return STATUS_TOO_LARGE;
     }
     if (policy->file_count == policy->file_capacity) {
@@ -77,17 +104,31 @@ enum status policy_add_file(struct policy *policy, struct view path, const struc
     policy->files[policy->file_count].digest = *digest;
     TRY(bytes_copy(path, &policy->files[policy->file_count].path));
     policy->file_count++;
+    kept = malloc(sizeof *kept);
+    if (!kept) {
+        return STATUS_NO_MEMORY;
+    }
+    *kept = key;
+    table_insert(&policy->file_keys, kept);
     return STATUS_OK;
+}
+
+static bool list_has(const struct policy_list *list, struct view item)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (view_equal(bytes_view(&list->items[i]), item)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static enum status list_add(struct policy_list *list, size_t count_max, struct view item)
 {
     struct bytes *items;
 
-    for (size_t i = 0; i < list->count; i++) {
-        if (view_equal(bytes_view(&list->items[i]), item)) {
-            return STATUS_OK;
-        }
+    if (list_has(list, item)) {
+        return STATUS_OK;
     }
     if (list->count >= count_max) {
         return STATUS_TOO_LARGE;
@@ -118,7 +159,10 @@ enum status policy_add_signer(struct policy *policy, struct view spki)
 {
     OWN(ima_policy) struct ima_policy probe = {0};
 
-    TRY(ima_policy_pin_signer(&probe, spki));
+    /* Decoding a key is slow, and no limit bounds how often a line is repeated. */
+    if (!list_has(&policy->signers, spki)) {
+        TRY(ima_policy_pin_signer(&probe, spki));
+    }
     return list_add(&policy->signers, IMA_SIGNER_COUNT_MAX, spki);
 }
 

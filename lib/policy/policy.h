@@ -27,9 +27,9 @@
 
 #include "lib/attest/reference_set.h"
 #include "lib/base/statement.h"
+#include "lib/base/table.h"
 
-/* Of several boots, most files are there several times: a set has each once. */
-enum { POLICY_TEXT_SIZE_MAX = 256 << 20, POLICY_FILE_COUNT_MAX = 1 << 20 };
+enum { POLICY_TEXT_SIZE_MAX = 256 << 20 };
 
 struct policy_file {
     struct bytes path; /* owned */
@@ -50,7 +50,8 @@ struct policy {
     struct secure_boot_policy secure_boot;
     bool judges_files;
     size_t file_count, file_capacity;
-    struct policy_file *files;
+    struct policy_file *files;  /* all different, and at most FILE_SET_COUNT_MAX */
+    struct table file_keys;     /* a hash of each of them, to recognize one that is repeated */
     struct policy_list signers; /* SubjectPublicKeyInfo, DER */
     struct policy_list exceptions[IMA_EXCEPTION_KIND_COUNT];
     size_t firmware_count;

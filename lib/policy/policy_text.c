@@ -161,11 +161,11 @@ static enum status one_value(const struct parser *parser, const struct word *wor
 /* --- keys --- */
 
 static enum status limit(const struct parser *parser, const struct statement *statement,
-                         enum status status)
+                         unsigned count_max, enum status status)
 {
-    return status == STATUS_TOO_LARGE
-               ? parser_fail(parser, statement->words[0].column, "too many of these")
-               : status;
+    return status == STATUS_TOO_LARGE ? parser_fail(parser, statement->words[0].column,
+                                                    "too many of these: the limit is %u", count_max)
+                                      : status;
 }
 
 static enum status pcr_assign(struct parser *parser, const struct statement *statement)
@@ -178,7 +178,8 @@ static enum status pcr_assign(struct parser *parser, const struct statement *sta
         return pcr_policy_list(&parser->policy->pcrs, pcr);
     }
     TRY(digest_read(parser, &statement->value, &value));
-    return limit(parser, statement, pcr_policy_allow(&parser->policy->pcrs, pcr, &value));
+    return limit(parser, statement, PCR_POLICY_VALUE_COUNT_MAX,
+                 pcr_policy_allow(&parser->policy->pcrs, pcr, &value));
 }
 
 static enum status firmware_assign(struct parser *parser, const struct statement *statement)
@@ -187,7 +188,8 @@ static enum status firmware_assign(struct parser *parser, const struct statement
     struct reader reader = reader_of(VIEW_OF_ARRAY(octets));
 
     TRY(hex_read(parser, &statement->value, octets, sizeof octets));
-    return limit(parser, statement, policy_add_firmware(parser->policy, reader_u64(&reader)));
+    return limit(parser, statement, REFERENCE_SET_FIRMWARE_COUNT_MAX,
+                 policy_add_firmware(parser->policy, reader_u64(&reader)));
 }
 
 static enum status events_assign(struct parser *parser, const struct statement *statement)
@@ -284,7 +286,8 @@ static enum status step_allow(struct parser *parser, const struct statement *sta
         return STATUS_OK;
     }
     TRY(digest_read(parser, &statement->value, &digest));
-    return limit(parser, statement, event_step_allow(parser->step, &digest));
+    return limit(parser, statement, EVENT_STEP_DIGEST_COUNT_MAX,
+                 event_step_allow(parser->step, &digest));
 }
 
 static enum status event_assign(struct parser *parser, const struct statement *statement)
@@ -303,7 +306,7 @@ static enum status event_assign(struct parser *parser, const struct statement *s
         return parser_fail(parser, statement->words[1].column,
                            "PCR %u is not among those of `events =`, which comes first", pcr);
     }
-    TRY(limit(parser, statement,
+    TRY(limit(parser, statement, EVENT_STEP_COUNT_MAX,
               event_sequence_add(events, pcr, type, role, event_type_name(type), &parser->step)));
     parser->step->optional = optional;
     parser->initrd_event_seen |= role == EVENT_ROLE_INITRD;
@@ -345,7 +348,7 @@ static enum status pin_assign(struct parser *parser, const struct statement *sta
                            "`secure_boot = required` comes before it");
     }
     TRY(digest_read(parser, &statement->value, &digest));
-    return limit(parser, statement, digest_set_add(set, &digest));
+    return limit(parser, statement, DIGEST_SET_COUNT_MAX, digest_set_add(set, &digest));
 }
 
 static enum status files_assign(struct parser *parser, const struct statement *statement)
@@ -375,7 +378,8 @@ static enum status file_assign(struct parser *parser, const struct statement *st
                            "`except_file` takes it as it is");
     }
     TRY(path_read(parser, &statement->value, true, &path));
-    return limit(parser, statement, policy_add_file(parser->policy, bytes_view(&path), &digest));
+    return limit(parser, statement, FILE_SET_COUNT_MAX,
+                 policy_add_file(parser->policy, bytes_view(&path), &digest));
 }
 
 static enum status exception_assign(struct parser *parser, const struct statement *statement)
@@ -386,7 +390,8 @@ static enum status exception_assign(struct parser *parser, const struct statemen
 
     TRY(files_are_judged(parser, statement));
     TRY(path_read(parser, &statement->value, false, &path));
-    return limit(parser, statement, policy_add_exception(parser->policy, what, bytes_view(&path)));
+    return limit(parser, statement, IMA_EXCEPTION_COUNT_MAX,
+                 policy_add_exception(parser->policy, what, bytes_view(&path)));
 }
 
 static enum status signer_assign(struct parser *parser, const struct statement *statement)
@@ -407,7 +412,7 @@ static enum status signer_assign(struct parser *parser, const struct statement *
         return parser_fail(parser, statement->value.column,
                            "a key of another kind than RSA of 2048 bits, P-256, P-384");
     }
-    return limit(parser, statement, status);
+    return limit(parser, statement, IMA_SIGNER_COUNT_MAX, status);
 }
 
 static const struct {

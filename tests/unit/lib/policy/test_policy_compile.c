@@ -206,7 +206,6 @@ TEST(as_many_files_as_are_allowed_fit_into_a_set)
 {
     OWN(policy) struct policy *policy = policy_of(view_string("policy p {\nfiles = listed\n}\n"));
     OWN(reference_set) struct reference_set *set = NULL;
-    struct bytes none;
 
     for (unsigned i = 0; i < FILE_SET_COUNT_MAX; i++) {
         file_add(policy, i);
@@ -214,6 +213,5 @@ TEST(as_many_files_as_are_allowed_fit_into_a_set)
     file_add(policy, 0); /* as another boot shows it again */
     set = set_of(policy);
     assert_int_equal(set->files.files.count, FILE_SET_COUNT_MAX);
-    file_add(policy, FILE_SET_COUNT_MAX);
-    assert_status(policy_compile(policy, &none), STATUS_TOO_LARGE);
+    assert_status(policy_add_file(policy, view_string("/more"), &set->digest), STATUS_TOO_LARGE);
 }

@@ -300,9 +300,6 @@ static void assert_limit_kept(const char *head, unsigned head_lines, const char 
 
 TEST(more_of_anything_than_its_limit_is_refused)
 {
-    OWN(policy) struct policy *policy = policy_new();
-    static const struct digest digest;
-
     assert_limit_kept("", 0, "pcr 7 = ", PCR_POLICY_VALUE_COUNT_MAX, C56);
     assert_limit_kept("", 0, "firmware = ", REFERENCE_SET_FIRMWARE_COUNT_MAX, "00000000");
     assert_limit_kept("events = 4\n", 1, "event 4 IPL = ", EVENT_STEP_COUNT_MAX, C56);
@@ -311,10 +308,24 @@ TEST(more_of_anything_than_its_limit_is_refused)
     assert_limit_kept("secure_boot = required\n", 1, "dbx = ", DIGEST_SET_COUNT_MAX, C56);
     assert_limit_kept("files = listed\n", 1, "except_file = /", IMA_EXCEPTION_COUNT_MAX, "");
     assert_limit_kept("files = listed\n", 1, "except_violation = /", IMA_EXCEPTION_COUNT_MAX, "");
-    /* A million files take longer to write down than a test may. */
-    policy->file_count = POLICY_FILE_COUNT_MAX;
-    assert_status(policy_add_file(policy, view_string("/x"), &digest), STATUS_TOO_LARGE);
-    policy->file_count = 0;
+}
+
+/* The line number shows that the rest of the text was not parsed. */
+TEST(a_text_is_refused_at_the_first_file_too_many_and_a_repeated_file_counts_once)
+{
+    OWN(writer) struct writer writer = writer_new(POLICY_TEXT_SIZE_MAX);
+    OWN(policy) struct policy *policy = NULL;
+    struct text_error error;
+
+    writer_format(&writer, "policy p {\nfiles = listed\n");
+    for (unsigned i = 0; i < FILE_SET_COUNT_MAX; i++) {
+        writer_format(&writer, "file 00000000" C56 " = /%u\n", i);
+    }
+    writer_format(&writer, "file 00000000" C56 " = /0\nfile 00000001" C56 " = /0\nnonsense\n}\n");
+    assert_status(policy_text_parse((struct view){writer.data, writer.size}, &policy, &error),
+                  STATUS_MALFORMED);
+    assert_int_equal(error.line, 2 + FILE_SET_COUNT_MAX + 2);
+    assert_string_equal(error.message, "too many of these: the limit is 400000");
 }
 
 TEST(more_signers_than_their_limit_are_refused)
