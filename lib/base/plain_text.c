@@ -1,19 +1,15 @@
 #include "lib/base/plain_text.h"
 
 #include "lib/base/character.h"
+#include "lib/base/plain_text_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { DOS_END_OF_FILE = 0x1a, HIGH_HALF = 0xd800, LOW_HALF = 0xdc00, PLANE_SIZE = 0x10000 };
+enum { DOS_END_OF_FILE = 0x1a };
 
-struct encoding {
-    unsigned width; /* bytes of a unit */
-    bool is_big_endian;
-};
-
-static uint32_t unit_read(struct reader *reader, struct encoding encoding)
+static uint32_t unit_read(struct reader *reader, struct text_encoding encoding)
 {
     if (encoding.width == 2) {
         return encoding.is_big_endian ? reader_u16(reader) : reader_u16_le(reader);
@@ -22,9 +18,9 @@ static uint32_t unit_read(struct reader *reader, struct encoding encoding)
 }
 
 /* A text begins with the mark or with ASCII, which in wide units has a zero byte beside it. */
-static struct encoding encoding_of(struct view saved)
+struct text_encoding text_encoding_of(struct view saved)
 {
-    static const struct encoding wide[] = {{4, false}, {4, true}, {2, false}, {2, true}};
+    static const struct text_encoding wide[] = {{4, false}, {4, true}, {2, false}, {2, true}};
 
     for (size_t i = 0; i < ARRAY_SIZE(wide); i++) {
         struct reader reader = reader_of(saved);
@@ -34,11 +30,10 @@ static struct encoding encoding_of(struct view saved)
             return wide[i];
         }
     }
-    return (struct encoding){1, false};
+    return (struct text_encoding){1, false};
 }
 
-/* Leaves the reader bad where the bytes are no character. */
-static uint32_t next(struct reader *reader, struct encoding encoding)
+uint32_t text_character_read(struct reader *reader, struct text_encoding encoding)
 {
     uint32_t character;
 
@@ -56,15 +51,14 @@ static uint32_t next(struct reader *reader, struct encoding encoding)
     return character;
 }
 
-/* As the first line with an LF ends; CR where there is only that. */
-static const char *line_end_of(struct view saved, struct encoding encoding)
+const char *text_line_end_of(struct view saved, struct text_encoding encoding)
 {
     struct reader reader = reader_of(saved);
     uint32_t character, before = 0;
     bool has_return = false;
 
     for (; reader.left && !reader.bad; before = character) {
-        character = next(&reader, encoding);
+        character = text_character_read(&reader, encoding);
         if (character == '\n') {
             return before == '\r' ? "\r\n" : "\n";
         }
@@ -75,12 +69,12 @@ static const char *line_end_of(struct view saved, struct encoding encoding)
 
 /* After a CR in a text with LFs. One inside a line ends none: some viewers would show a comment
  * where we read a statement. */
-static uint32_t return_read(struct reader *reader, struct encoding encoding)
+static uint32_t return_read(struct reader *reader, struct text_encoding encoding)
 {
     uint32_t character = '\r';
 
     while (character == '\r' && reader->left && !reader->bad) {
-        character = next(reader, encoding);
+        character = text_character_read(reader, encoding);
     }
     return character == '\n' || character == '\r' ? '\n' : '\r';
 }
@@ -103,8 +97,8 @@ static enum status document_check(struct view saved, struct text_error *ret_erro
 static enum status convert(struct view saved, uint8_t *text, size_t *ret_size,
                            struct text_error *ret_error)
 {
-    const struct encoding encoding = encoding_of(saved);
-    const bool return_ends = strcmp(line_end_of(saved, encoding), "\r") == 0;
+    const struct text_encoding encoding = text_encoding_of(saved);
+    const bool return_ends = strcmp(text_line_end_of(saved, encoding), "\r") == 0;
     struct reader reader = reader_of(saved);
     uint8_t unused[CHARACTER_SIZE_MAX];
     unsigned line = 1, column = 1;
@@ -113,7 +107,7 @@ static enum status convert(struct view saved, uint8_t *text, size_t *ret_size,
     TRY(document_check(saved, ret_error));
     while (reader.left || column > 1) {
         struct view run = character_read_printable(&reader, encoding.width == 1 ? SIZE_MAX : 0);
-        uint32_t character = reader.left ? next(&reader, encoding) : '\n';
+        uint32_t character = reader.left ? text_character_read(&reader, encoding) : '\n';
 
         if (text && run.size > 0) {
             memcpy(text + size, run.data, run.size);
@@ -181,82 +175,4 @@ enum status plain_text_decode_secret(struct view saved, struct secret *ret_text,
     TRY(convert(saved, text.data, &size, ret_error));
     *ret_text = TAKE(text);
     return STATUS_OK;
-}
-
-/* --- back again --- */
-
-/* It has characters beyond ASCII, and none of them in UTF-8. */
-static bool is_windows(struct view saved)
-{
-    struct reader reader = reader_of(saved);
-    bool is_beyond = false;
-    size_t count = 0;
-
-    for (; reader.left; count++) {
-        is_beyond |= character_read(&reader) >= 0x80;
-    }
-    return is_beyond && count == saved.size;
-}
-
-static bool last_line_is_open(struct view saved, struct encoding encoding)
-{
-    uint32_t last = '\n';
-
-    for (struct reader reader = reader_of(saved); reader.left && !reader.bad;) {
-        last = next(&reader, encoding);
-    }
-    return last != '\n' && last != '\r';
-}
-
-static void unit_write(struct writer *writer, struct encoding encoding, uint32_t unit)
-{
-    for (unsigned i = 0; i < encoding.width; i++) {
-        writer_u8(writer,
-                  (uint8_t)(unit >> 8 * (encoding.is_big_endian ? encoding.width - 1 - i : i)));
-    }
-}
-
-static void put(struct writer *writer, struct encoding encoding, uint32_t character)
-{
-    uint8_t bytes[CHARACTER_SIZE_MAX];
-
-    if (encoding.width == 1) {
-        writer_view(writer, (struct view){bytes, character_to_utf8(character, bytes)});
-    } else if (encoding.width == 2 && character >= PLANE_SIZE) {
-        unit_write(writer, encoding, HIGH_HALF | (character - PLANE_SIZE) >> 10);
-        unit_write(writer, encoding, LOW_HALF | (character & 0x3ff));
-    } else {
-        unit_write(writer, encoding, character);
-    }
-}
-
-enum status plain_text_encode_like(struct view text, struct view saved, size_t size_max,
-                                   struct bytes *ret_saved)
-{
-    OWN(writer) struct writer writer = writer_new(size_max);
-    const struct encoding encoding = encoding_of(saved);
-    const char *line_end = line_end_of(saved, encoding);
-    const bool windows = encoding.width == 1 && is_windows(saved);
-    struct reader reader = reader_of(saved);
-
-    if (next(&reader, encoding) == BYTE_ORDER_MARK) {
-        put(&writer, encoding, BYTE_ORDER_MARK);
-    }
-    if (text.size && last_line_is_open(saved, encoding)) {
-        text.size--;
-    }
-    for (reader = reader_of(text); reader.left;) {
-        uint32_t character = character_read(&reader);
-
-        if (character == '\n') {
-            for (const char *at = line_end; *at; at++) {
-                put(&writer, encoding, (uint8_t)*at);
-            }
-        } else if (windows) {
-            writer_u8(&writer, character_to_windows(character));
-        } else {
-            put(&writer, encoding, character);
-        }
-    }
-    return writer_take(&writer, ret_saved);
 }
