@@ -3,6 +3,7 @@
 #include "cli/files.h"
 
 #include "lib/attest/tpm_structures.h"
+#include "lib/policy/node_files.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -12,7 +13,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-enum { PART_SIZE_MAX = 64 * 1024 };
+enum { PART_SIZE_MAX = 64 * 1024, SOFTWARE_SIZE_MAX = 4 << 20 };
 
 void evidence_folder_free(struct evidence_folder *folder)
 {
@@ -26,6 +27,7 @@ void evidence_folder_free(struct evidence_folder *folder)
     bytes_free(&folder->ek_public);
     bytes_free(&folder->ek_certificate);
     bytes_free(&folder->ek_issuers);
+    bytes_free(&folder->software);
 }
 
 /* `other`: a second name, or NULL. */
@@ -48,6 +50,7 @@ static const struct part parts[] = {
     {"quote/ek_issuers.crt", NULL, PART_SIZE_MAX, true, PART(ek_issuers)},
     {"eventlog.bin", NULL, EVENT_LOG_SIZE_MAX, true, PART(event_log)},
     {"ima.bin", NULL, IMA_LOG_SIZE_MAX, true, PART(ima_log)},
+    {NODE_SOFTWARE_NAME, NULL, SOFTWARE_SIZE_MAX, true, PART(software)},
 };
 
 static struct bytes *part_of(struct evidence_folder *folder, const struct part *part)

@@ -3,6 +3,7 @@
  *
  *     eventlog.bin             binary_bios_measurements; may be missing
  *     ima.bin                  binary_runtime_measurements; may be missing
+ *     software.policy          the files that a node may use later; optional, and not quoted
  *     quote/quote.attest       TPMS_ATTEST
  *     quote/quote.sig          TPMT_SIGNATURE
  *     quote/ak.tpmt            TPMT_PUBLIC of the attestation key
@@ -24,7 +25,7 @@
 
 struct evidence_folder {
     struct bytes event_log, ima_log, quote, signature, ak_public, qualifying, pcr_values, ek_public,
-        ek_certificate, ek_issuers;
+        ek_certificate, ek_issuers, software;
     uint32_t pcr_mask; /* that the quote says it covers; nothing is believed of it */
     uint64_t firmware;
 };

@@ -11,6 +11,7 @@
 
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
+#include "lib/policy/elf_links.h"
 
 enum {
     MEASURED_FILE_COUNT_MAX = 1 << 20, /* of one root, package or initramfs */
@@ -27,7 +28,18 @@ struct file_visitor {
                          uint64_t size);
     /* After each file that was read: how many there were, and their bytes. May be NULL. */
     void (*progress)(void *context, uint64_t file_count, uint64_t byte_count);
+    /* The content of each file that may be a program or a library (lib/policy/elf_links.h). `name`
+     * is its path in any form. May be NULL. */
+    enum status (*inspect)(void *context, struct view name, struct view content);
 };
+
+/* For sources that read a file in chunks: gathers it in `content`, a writer with the limit
+ * ELF_FILE_SIZE_MAX, if the visitor is to inspect it. `offset` is that of the chunk. */
+void file_visitor_gather(const struct file_visitor *visitor, uint64_t offset, struct view chunk,
+                         struct writer *content);
+/* Hands what was gathered to the visitor. */
+WARN_UNUSED enum status file_visitor_inspect(const struct file_visitor *visitor, struct view name,
+                                             const struct writer *content);
 
 /* Every regular file of the folder, each folder's in the order of their names, as if it were "/".
  * Symbolic links are not followed, special files passed over; of a file with several names each is

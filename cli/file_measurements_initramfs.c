@@ -122,6 +122,9 @@ static enum status entry_put(struct initramfs *initramfs, const struct cpio_entr
                                   S_ISLNK(entry->mode) ? ARCHIVED_LINK : ARCHIVED_OTHER, NULL, 0,
                                   initramfs->refusal);
     }
+    if (initramfs->visitor->inspect && elf_has_magic(entry->content)) {
+        TRY(initramfs->visitor->inspect(initramfs->visitor->context, entry->name, entry->content));
+    }
     if (entry->links > 1) {
         return linked_put(initramfs, entry);
     }

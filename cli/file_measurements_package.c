@@ -50,9 +50,10 @@ static enum status name_of(const struct package *package, const char *bytes, con
     return STATUS_OK;
 }
 
-static enum status content_hash(struct package *package, struct archive *inner,
+static enum status content_hash(struct package *package, struct archive *inner, struct view name,
                                 struct digest *ret_digest, uint64_t *ret_size)
 {
+    OWN(writer) struct writer content = writer_new(ELF_FILE_SIZE_MAX);
     uint8_t chunk[CHUNK_SIZE];
     struct sha256 hash;
     la_ssize_t got;
@@ -61,6 +62,8 @@ static enum status content_hash(struct package *package, struct archive *inner,
     sha256_init(&hash);
     while ((got = archive_read_data(inner, chunk, sizeof chunk)) > 0) {
         sha256_update(&hash, (struct view){chunk, (size_t)got});
+        file_visitor_gather(package->visitor, *ret_size, (struct view){chunk, (size_t)got},
+                            &content);
         *ret_size += (uint64_t)got;
         if (package->files.byte_count + *ret_size > MEASURED_PACKAGE_SIZE_MAX) {
             return refuse(package->refusal, REFUSAL_TOO_LARGE, "%s: its files have too many bytes",
@@ -71,7 +74,7 @@ static enum status content_hash(struct package *package, struct archive *inner,
         return unreadable(package, inner);
     }
     *ret_digest = sha256_final(&hash);
-    return STATUS_OK;
+    return file_visitor_inspect(package->visitor, name, &content);
 }
 
 static enum status put_hard_link(struct package *package, struct view name, struct view target)
@@ -102,7 +105,7 @@ static enum status entry_put(struct package *package, struct archive *inner,
     }
     if (archive_entry_filetype(entry) == AE_IFREG) {
         kind = ARCHIVED_FILE;
-        TRY(content_hash(package, inner, &digest, &size));
+        TRY(content_hash(package, inner, name, &digest, &size));
     } else if (archive_entry_filetype(entry) == AE_IFLNK) {
         kind = ARCHIVED_LINK;
     }

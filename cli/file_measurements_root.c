@@ -26,6 +26,7 @@ static enum status unreadable(struct refusal *refusal, const char *path, int err
 static enum status descriptor_hash(struct walk *walk, int fd, const char *path,
                                    struct digest *ret_digest, uint64_t *ret_size)
 {
+    OWN(writer) struct writer content = writer_new(ELF_FILE_SIZE_MAX);
     struct sha256 hash;
     ssize_t got;
 
@@ -39,10 +40,12 @@ static enum status descriptor_hash(struct walk *walk, int fd, const char *path,
             return unreadable(walk->refusal, path, errno);
         }
         sha256_update(&hash, (struct view){walk->chunk, (size_t)got});
+        file_visitor_gather(walk->visitor, *ret_size, (struct view){walk->chunk, (size_t)got},
+                            &content);
         *ret_size += (uint64_t)got;
     }
     *ret_digest = sha256_final(&hash);
-    return STATUS_OK;
+    return file_visitor_inspect(walk->visitor, view_string(path), &content);
 }
 
 static enum status file_hash(struct walk *walk, const char *path, struct digest *ret_digest,

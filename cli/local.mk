@@ -26,7 +26,7 @@ cli_libcli_a_SOURCES = \
 	%D%/ete_succeed.c \
 	%D%/evidence_folder.c %D%/evidence_folder.h \
 	%D%/export_copy.c %D%/export_copy.h \
-	%D%/file_measurements.h \
+	%D%/file_measurements.c %D%/file_measurements.h \
 	%D%/file_measurements_initramfs.c \
 	%D%/file_measurements_package.c \
 	%D%/file_measurements_root.c \
@@ -49,6 +49,7 @@ cli_libcli_a_SOURCES = \
 	%D%/launch_disks.c %D%/launch_disks.h \
 	%D%/launch_record.c %D%/launch_record.h \
 	%D%/ledger.c %D%/ledger.h \
+	%D%/library_index.c %D%/library_index.h \
 	%D%/listed_disk.c %D%/listed_disk.h \
 	%D%/meter.c %D%/meter.h \
 	%D%/name_list.h \

@@ -78,8 +78,23 @@ static enum exit_code policy_compile_run(struct cli *cli)
     describe(object, set);
     value_set_number(object, "size", bytes.size);
     value_set_string(object, "file", out);
-    value_set(object, "open", reference_set_findings(cli, set));
+    value_set(object, "open", reference_set_findings(cli, set, NULL));
     return output_object(cli, object, columns);
+}
+
+static enum exit_code software_load(const struct cli *cli, const char *path,
+                                    struct policy **ret_software)
+{
+    OWN(evidence_folder) struct evidence_folder evidence = {0};
+    enum exit_code exit_code = evidence_folder_load(cli, path, &evidence);
+
+    if (exit_code == EXIT_DONE && evidence.software.size == 0) {
+        return report(cli, EXIT_FAILED,
+                      "run `nodeagent --save-evidence=DIR` on a node of this release",
+                      "%s has no list of a node's software", path);
+    }
+    return exit_code == EXIT_DONE ? node_software_open(cli, path, &evidence, ret_software)
+                                  : exit_code;
 }
 
 static enum exit_code policy_lint_run(struct cli *cli)
@@ -88,13 +103,17 @@ static enum exit_code policy_lint_run(struct cli *cli)
         {"CODE", "code", 0}, {"OPEN", "text", 0}, {NULL, NULL, 0}};
     OWN(reference_set) struct reference_set *set = NULL;
     OWN(value) struct value *findings = NULL;
+    OWN(policy) struct policy *software = NULL;
     enum exit_code exit_code = reference_file_open(cli, argument_at(cli, 0), &set, NULL);
 
+    if (exit_code == EXIT_DONE && option_value(cli, "evidence")) {
+        exit_code = software_load(cli, option_value(cli, "evidence"), &software);
+    }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
     cli->quiet = true; /* They are what is answered. */
-    findings = reference_set_findings(cli, set);
+    findings = reference_set_findings(cli, set, software);
     return output_list(cli, findings, lint_columns);
 }
 
@@ -152,6 +171,10 @@ OPTIONS(policy_compile_options) = {
     {"out", 0, "FILE", "where the reference set goes (POLICY.set)"},
     OPTIONS_END,
 };
+OPTIONS(policy_lint_options) = {
+    {"evidence", 0, "DIR", "also check all software of the node that saved this evidence"},
+    OPTIONS_END,
+};
 OPTIONS(policy_stage_options) = {MANIFEST_TEXT_OPTION, DRY_RUN_OPTION, OPTIONS_END};
 OPTIONS(policy_enable_options) = {
     MANIFEST_TEXT_OPTION,
@@ -175,18 +198,23 @@ OPTIONS(policy_diff_options) = {
 const struct cli_command policy_commands[] = {
     {"policy", "learn", "", 0, 0, "make a policy of what good boots show",
      "Events and Secure Boot of the first --from, files of all. The quotes and logs are checked.\n"
+     "Evidence that `nodeagent --save-evidence` wrote adds the software that the node may use "
+     "later.\n"
      "What cannot be learned is a comment (`# open:`); the rest is written, and it ends with 3.\n"
      "Look at the text before you trust it: it allows whatever ran there.",
      policy_learn_options, policy_learn_run},
     {"policy", "predict", "", 0, 0, "make a policy for an image that was not booted yet",
      "The firmware's events come from --like, those of kernel, command line and initrd from the\n"
-     "image, and the files from its initrd, from roots and from packages.",
+     "image, and the files from its initrd, from roots and from packages. Warns of a node's\n"
+     "programs, libraries and firmware that none of them holds.",
      policy_predict_options, policy_predict_run},
     {"policy", "compile", "POLICY", 1, 1, "compile a policy's text into a reference set",
      "A manifest names the set by its digest. Says what the policy leaves open.",
      policy_compile_options, policy_compile_run},
-    {"policy", "lint", "POLICY", 1, 1, "say what a policy leaves open", NULL, NULL,
-     policy_lint_run},
+    {"policy", "lint", "POLICY", 1, 1, "say what a policy leaves open",
+     "Also names the programs and firmware of a node that the policy lacks; with --evidence, the\n"
+     "libraries and kernel modules too.",
+     policy_lint_options, policy_lint_run},
     {"policy", "try", "POLICY EVIDENCE", 2, 2, "appraise kept evidence by a policy, offline",
      "POLICY is a text or a reference set, EVIDENCE a folder. Ends with 0 where it is accepted,\n"
      "with 3 where it is refused, with 1 where it cannot be read or does not show what is judged.\n"

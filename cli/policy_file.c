@@ -2,8 +2,10 @@
 
 #include "cli/files.h"
 
+#include "lib/policy/node_files.h"
 #include "lib/policy/policy_lint.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -81,6 +83,19 @@ enum exit_code policy_or_set_open(const struct cli *cli, const char *path,
     return exit_code;
 }
 
+enum exit_code node_software_open(const struct cli *cli, const char *path,
+                                  const struct evidence_folder *evidence,
+                                  struct policy **ret_software)
+{
+    char file[PATH_MAX];
+
+    *ret_software = NULL;
+    (void)snprintf(file, sizeof file, "%s/" NODE_SOFTWARE_NAME, path);
+    return evidence->software.size > 0
+               ? text_parse(cli, file, bytes_view(&evidence->software), ret_software)
+               : EXIT_DONE;
+}
+
 struct findings {
     const struct cli *cli;
     struct value *list;
@@ -97,10 +112,14 @@ static void add_finding(void *context, enum lint_code code, const char *text)
     note(findings->cli, "open (%s): %s", lint_name(code), text);
 }
 
-struct value *reference_set_findings(const struct cli *cli, const struct reference_set *set)
+struct value *reference_set_findings(const struct cli *cli, const struct reference_set *set,
+                                     const struct policy *software)
 {
     struct findings findings = {cli, value_list()};
 
     (void)reference_set_lint(set, add_finding, &findings);
+    if (software) {
+        reference_set_lint_software(set, software, add_finding, &findings);
+    }
     return findings.list;
 }

@@ -3,6 +3,7 @@
 #define TCCP_CLI_POLICY_FILE_H
 
 #include "cli/cli.h"
+#include "cli/evidence_folder.h"
 #include "cli/value.h"
 
 #include "lib/attest/reference_set.h"
@@ -16,7 +17,14 @@ enum exit_code reference_file_open(const struct cli *cli, const char *path,
 enum exit_code policy_or_set_open(const struct cli *cli, const char *path,
                                   struct policy **ret_policy, struct reference_set **ret_set);
 
-/* What the set leaves open, as {"code", "text"} each; and said on standard error. */
-struct value *reference_set_findings(const struct cli *cli, const struct reference_set *set);
+/* The list of a node's software in the evidence from `path`; NULL if the evidence has none. */
+enum exit_code node_software_open(const struct cli *cli, const char *path,
+                                  const struct evidence_folder *evidence,
+                                  struct policy **ret_software);
+
+/* What the set leaves open, as {"code", "text"} each; and said on standard error. `software`, which
+ * may be NULL, is what the set has to allow. */
+struct value *reference_set_findings(const struct cli *cli, const struct reference_set *set,
+                                     const struct policy *software);
 
 #endif

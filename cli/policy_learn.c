@@ -1,5 +1,6 @@
 /* `policy learn`: what good boots showed, as a policy. */
 #include "cli/commands.h"
+#include "cli/policy_file.h"
 #include "cli/policy_make.h"
 
 #include <stdio.h>
@@ -11,6 +12,7 @@ struct lesson {
     struct policy *policy;
     const char *gap_path; /* NULL: there is none */
     struct refusal gap;
+    bool knows_software; /* some evidence had the list of its node's software */
 };
 
 /* Takes a refusal for a gap, and hands any other status on. */
@@ -101,6 +103,45 @@ static enum status files_learn(struct lesson *lesson, const char *path,
     return gap_note(lesson, path, status, &refusal, "no file is learned from a log");
 }
 
+/* IMA's log lacks whatever the node has not needed yet. */
+static enum exit_code software_learn(struct lesson *lesson, const char *path,
+                                     const struct evidence_folder *folder)
+{
+    OWN(policy) struct policy *software = NULL;
+    const size_t count_before = lesson->policy->file_count;
+    enum exit_code exit_code = node_software_open(lesson->cli, path, folder, &software);
+
+    if (exit_code != EXIT_DONE || !software) {
+        return exit_code;
+    }
+    for (size_t i = 0; i < software->file_count; i++) {
+        const struct policy_file *file = &software->files[i];
+        enum status status =
+            policy_add_file(lesson->policy, bytes_view(&file->path), &file->digest);
+
+        if (status != STATUS_OK) {
+            return policy_source_report(lesson->cli, lesson->policy, "learn from", path, status,
+                                        &(struct refusal){0});
+        }
+    }
+    lesson->knows_software = true;
+    note(lesson->cli, "%s: added %zu files that the node has not used yet", path,
+         lesson->policy->file_count - count_before);
+    return EXIT_DONE;
+}
+
+static void software_check(const struct lesson *lesson)
+{
+    struct node_gaps gaps = {.cli = lesson->cli, .policy = lesson->policy};
+
+    node_gaps_find(&gaps);
+    if (gaps.is_for_nodes && !lesson->knows_software) {
+        open_note(lesson->cli, "warning", lesson->policy,
+                  "programs and libraries that the node has not used yet are missing: run "
+                  "`nodeagent --save-evidence=DIR` on a node of this release, and add --from DIR");
+    }
+}
+
 static enum exit_code evidence_learn(struct lesson *lesson, const char *path, bool is_first)
 {
     OWN(evidence_folder) struct evidence_folder folder = {0};
@@ -124,8 +165,10 @@ static enum exit_code evidence_learn(struct lesson *lesson, const char *path, bo
     if (status == STATUS_OK && !says_values) {
         status = files_learn(lesson, path, &folder, &appraisal);
     }
-    return status == STATUS_OK ? EXIT_DONE
-                               : report_about(cli, "learn from", path, status, &refusal);
+    if (status != STATUS_OK) {
+        return policy_source_report(cli, lesson->policy, "learn from", path, status, &refusal);
+    }
+    return lesson->policy->judges_files ? software_learn(lesson, path, &folder) : EXIT_DONE;
 }
 
 /* What no log showed is not judged, and who gets such a policy has to know. */
@@ -171,6 +214,7 @@ enum exit_code policy_learn_run(struct cli *cli)
         exit_code = evidence_learn(&lesson, option_value_at(cli, "from", i), i == 0);
     }
     if (exit_code == EXIT_DONE && !option_is_set(cli, "values")) {
+        software_check(&lesson);
         exit_code = logs_check(cli, policy);
     }
     if (exit_code == EXIT_DONE) {

@@ -4,6 +4,8 @@
 #include "cli/node_evidence.h"
 #include "cli/output.h"
 
+#include "lib/policy/node_files.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -178,6 +180,47 @@ enum status policy_add_values(struct policy *policy, const struct pcr_bank *bank
         }
     }
     return STATUS_OK;
+}
+
+static bool is_listed(void *context, const char *path)
+{
+    const struct policy *policy = ((const struct node_gaps *)context)->policy;
+    const struct view wanted = view_string(path);
+
+    for (size_t i = 0; i < policy->file_count; i++) {
+        if (view_equal(bytes_view(&policy->files[i].path), wanted)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void node_gap_note(void *context, const char *text)
+{
+    struct node_gaps *gaps = context;
+
+    open_note(gaps->cli, "warning", gaps->policy, "%s", text);
+    gaps->count++;
+}
+
+void node_gaps_find(struct node_gaps *gaps)
+{
+    gaps->is_for_nodes =
+        node_files_check(&(struct node_file_check){gaps, is_listed, node_gap_note});
+}
+
+enum exit_code policy_source_report(const struct cli *cli, const struct policy *policy,
+                                    const char *verb, const char *source, enum status status,
+                                    const struct refusal *refusal)
+{
+    if (status == STATUS_TOO_LARGE && policy->file_count == FILE_SET_COUNT_MAX) {
+        return report(cli, EXIT_FAILED,
+                      "leave out files that hosts never use, or sign the files and name the key "
+                      "with `signer`",
+                      "cannot %s %s: a policy lists at most %d files", verb, source,
+                      FILE_SET_COUNT_MAX);
+    }
+    return report_about(cli, verb, source, status, refusal);
 }
 
 enum exit_code policy_write(const struct cli *cli, const struct policy *policy)

@@ -51,6 +51,23 @@ void boot_notes(const struct cli *cli, const char *path, struct policy *policy,
 WARN_UNUSED enum status policy_add_values(struct policy *policy, const struct pcr_bank *bank,
                                           uint32_t mask);
 
+/* Files that a node may use and that a policy in the making lacks. */
+struct node_gaps {
+    const struct cli *cli;
+    struct policy *policy;
+    bool is_for_nodes; /* set by node_gaps_find() */
+    size_t count;
+};
+/* Notes those of lib/policy/node_files.h. */
+void node_gaps_find(struct node_gaps *gaps);
+/* Notes one, as a warning and as a comment in the text. `context` is a struct node_gaps. */
+void node_gap_note(void *context, const char *text);
+
+/* Reports a failure to add what `source` holds to a policy. */
+enum exit_code policy_source_report(const struct cli *cli, const struct policy *policy,
+                                    const char *verb, const char *source, enum status status,
+                                    const struct refusal *refusal);
+
 /* The text, to standard output; or to --out, and then what it is in short. */
 enum exit_code policy_write(const struct cli *cli, const struct policy *policy);
 

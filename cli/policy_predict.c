@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/file_measurements.h"
 #include "cli/files.h"
+#include "cli/library_index.h"
 #include "cli/policy_file.h"
 #include "cli/policy_make.h"
 
@@ -69,6 +70,7 @@ struct gatherer {
     struct policy *policy;
     const char *what;
     bool shows_progress;
+    struct library_index *libraries;
 };
 
 static enum status add_file(void *context, struct view path, const struct digest *digest,
@@ -78,6 +80,13 @@ static enum status add_file(void *context, struct view path, const struct digest
 
     (void)size;
     return policy_add_file(gatherer->policy, path, digest);
+}
+
+static enum status inspect_file(void *context, struct view name, struct view content)
+{
+    const struct gatherer *gatherer = context;
+
+    return library_index_add(gatherer->libraries, name, content);
 }
 
 static void show_progress(void *context, uint64_t file_count, uint64_t byte_count)
@@ -93,7 +102,7 @@ static void show_progress(void *context, uint64_t file_count, uint64_t byte_coun
 static struct file_visitor visitor_of(struct gatherer *gatherer, const char *what)
 {
     gatherer->what = what;
-    return (struct file_visitor){gatherer, add_file, show_progress};
+    return (struct file_visitor){gatherer, add_file, show_progress, inspect_file};
 }
 
 static enum exit_code ended(const struct gatherer *gatherer, size_t count_before,
@@ -103,7 +112,8 @@ static enum exit_code ended(const struct gatherer *gatherer, size_t count_before
         (void)fprintf(stderr, "\r");
     }
     if (status != STATUS_OK) {
-        return report_about(gatherer->cli, "read", gatherer->what, status, refusal);
+        return policy_source_report(gatherer->cli, gatherer->policy, "read", gatherer->what, status,
+                                    refusal);
     }
     note(gatherer->cli, "%s: %zu files", gatherer->what,
          gatherer->policy->file_count - count_before);
@@ -146,7 +156,10 @@ static enum exit_code gather_initrd(struct gatherer *gatherer, struct view image
 
 static enum exit_code files_add(const struct cli *cli, struct view image, struct policy *policy)
 {
-    struct gatherer gatherer = {cli, policy, NULL, !cli->quiet && isatty(STDERR_FILENO)};
+    OWN(library_index) struct library_index libraries = {0};
+    struct gatherer gatherer = {cli, policy, NULL, !cli->quiet && isatty(STDERR_FILENO),
+                                &libraries};
+    struct node_gaps gaps = {.cli = cli, .policy = policy};
     enum exit_code exit_code;
 
     if (option_is_set(cli, "no-files")) {
@@ -157,8 +170,19 @@ static enum exit_code files_add(const struct cli *cli, struct view image, struct
     if (exit_code == EXIT_DONE) {
         exit_code = gather(&gatherer, "root", file_measurements_of_root);
     }
-    return exit_code == EXIT_DONE ? gather(&gatherer, "package", file_measurements_of_package)
-                                  : exit_code;
+    if (exit_code == EXIT_DONE) {
+        exit_code = gather(&gatherer, "package", file_measurements_of_package);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    node_gaps_find(&gaps);
+    library_index_check(&libraries, node_gap_note, &gaps);
+    if (gaps.count > 0) {
+        note(cli, "if nodes have these files, name the packages or roots that hold them with "
+                  "--package or --root");
+    }
+    return EXIT_DONE;
 }
 
 /* --- the command --- */

@@ -208,7 +208,7 @@ LINK_VMS = nodeagent/libvms.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a 
 	$(LINK_REGISTRANT) $(JANSSON_LIBS)
 
 sbin_PROGRAMS += nodeagent/nodeagent
-nodeagent_nodeagent_SOURCES = %D%/main.c
+nodeagent_nodeagent_SOURCES = %D%/main.c %D%/software_list.c %D%/software_list.h
 nodeagent_nodeagent_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-nodeagent_nodeagent_LDADD = $(LINK_VMS)
+nodeagent_nodeagent_LDADD = lib/policy/libpolicy.a $(LINK_VMS)
 dist_man_MANS += docs/man/nodeagent.8 docs/man/nodeagent.conf.5

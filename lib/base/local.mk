@@ -12,7 +12,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/log_limit.c %D%/log_limit.h \
 	%D%/merkle.c %D%/merkle.h \
 	%D%/pem.c %D%/pem.h \
-	%D%/plain_text.c %D%/plain_text.h \
+	%D%/plain_text.c %D%/plain_text.h %D%/plain_text_encode.c %D%/plain_text_internal.h \
 	%D%/protobuf.c %D%/protobuf.h \
 	%D%/refusal.c %D%/refusal.h \
 	%D%/secret.c %D%/secret.h \

@@ -1,6 +1,7 @@
 #include "lib/policy/policy_lint.h"
 
 #include "lib/base/text.h"
+#include "lib/policy/node_files.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@ const char *lint_name(enum lint_code code)
 enum { PATH_SHOWN_SIZE = 164 };
 
 struct linter {
+    const struct reference_set *set;
     lint_visitor visit;
     void *context;
     size_t count;
@@ -171,14 +173,63 @@ static void lint_files(struct linter *linter, const struct reference_set *set)
     }
 }
 
+static bool allows(const struct reference_set *set, struct view path, const struct digest *digest)
+{
+    enum { ENTRY_NUMBER = 2 }; /* any but the first, which is no file */
+    const struct ima_entry entry = {.path = path, .file_digest = digest_view(digest)};
+    struct refusal refusal;
+
+    return ima_policy_check(&set->files, ENTRY_NUMBER, &entry, &refusal) == STATUS_OK;
+}
+
+/* With some content, or with any because the path is excepted. */
+static bool allows_path(void *context, const char *path)
+{
+    const struct reference_set *set = ((const struct linter *)context)->set;
+    const struct digest any = {{0}};
+
+    return file_set_find(&set->files.files, view_string(path), &any, NULL) != FILE_UNKNOWN ||
+           allows(set, view_string(path), &any);
+}
+
+static void node_file_found(void *context, const char *text)
+{
+    struct linter *linter = context;
+
+    found(linter, LINT_NODE_FILE_MISSING, "%s%s", text,
+          linter->set->files.signer_count > 0 ? " Ignore this if it is signed." : "");
+}
+
+void reference_set_lint_software(const struct reference_set *set, const struct policy *software,
+                                 lint_visitor visit, void *context)
+{
+    struct linter linter = {.set = set, .visit = visit, .context = context};
+    char shown[PATH_SHOWN_SIZE], text[LINT_TEXT_SIZE];
+
+    for (size_t i = 0; set->has_files && i < software->file_count; i++) {
+        const struct policy_file *file = &software->files[i];
+
+        if (!allows(set, bytes_view(&file->path), &file->digest)) {
+            path_show(bytes_view(&file->path), shown, sizeof shown);
+            (void)snprintf(text, sizeof text,
+                           "The node's %s is not listed. Its use would quarantine the node.",
+                           shown);
+            node_file_found(&linter, text);
+        }
+    }
+}
+
 size_t reference_set_lint(const struct reference_set *set, lint_visitor visit, void *context)
 {
-    struct linter linter = {.visit = visit, .context = context};
+    struct linter linter = {.set = set, .visit = visit, .context = context};
     struct refusal refusal;
 
     lint_empty(&linter, set);
     if (set->has_events && event_sequence_check_roles(&set->events, &refusal) != STATUS_OK) {
         found(&linter, LINT_ROLE_MISSING, "No boot fits: %s.", refusal.detail);
+    }
+    if (set->has_files) {
+        (void)node_files_check(&(struct node_file_check){&linter, allows_path, node_file_found});
     }
     if (set->events.has_no_initrd) {
         found(&linter, LINT_NO_INITRD,

@@ -3,11 +3,13 @@
 #define TCCP_POLICY_POLICY_LINT_H
 
 #include "lib/attest/reference_set.h"
+#include "lib/policy/policy.h"
 
 /* code, stable name */
 #define LINT_LIST(X)                                                                               \
     X(ACCEPTS_NOTHING, "accepts-nothing")                                                          \
     X(ROLE_MISSING, "role-missing")                                                                \
+    X(NODE_FILE_MISSING, "node-file-missing")                                                      \
     X(NO_INITRD, "no-initrd")                                                                      \
     X(NO_SECURE_BOOT, "no-secure-boot")                                                            \
     X(SECURE_BOOT_UNPINNED, "secure-boot-unpinned")                                                \
@@ -36,5 +38,10 @@ typedef void (*lint_visitor)(void *context, enum lint_code code, const char *tex
 /* Works on the compiled set, so that a signer need not trust whoever compiled it. Returns how much
  * it found. */
 size_t reference_set_lint(const struct reference_set *set, lint_visitor visit, void *context);
+
+/* Reports each file of `software`, the list that a node saves with its evidence, that the set does
+ * not allow with that content. */
+void reference_set_lint_software(const struct reference_set *set, const struct policy *software,
+                                 lint_visitor visit, void *context);
 
 #endif

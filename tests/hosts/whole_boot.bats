@@ -153,6 +153,26 @@ changed_root() {
     perimeter_tool policy try "$perimeter/values" "$perimeter/shown"
 }
 
+@test "predict names the programs and libraries of a node that its sources lack" {
+    local predict=(policy predict --image "$perimeter/good.img.efi" --like "$perimeter/yesterday") library
+
+    grep -q '# open: tccp-fetch is not listed' "$perimeter/predicted"
+    refute grep -E '# open: (tccp-monitor|qemu-system|.*which .* needs)' "$perimeter/predicted"
+    # QEMU from a package, and its libraries from a root that lacks one which only another library needs.
+    cp -al "$perimeter/vm-software" "$perimeter/libraries"
+    mkdir -p "$perimeter"/package/{DEBIAN,usr}
+    mv "$perimeter/libraries/usr/bin" "$perimeter/package/usr/"
+    printf '%s\n' 'Package: qemu' 'Version: 1' 'Architecture: amd64' 'Maintainer: none' 'Description: none' \
+        >"$perimeter/package/DEBIAN/control"
+    dpkg-deb -Znone --build "$perimeter/package" "$perimeter/qemu.deb"
+    library=$(find "$perimeter/libraries" -name 'libtasn1.so*')
+    rm "$library"
+    run -0 perimeter_tool "${predict[@]}" --root "$perimeter/libraries" --package "$perimeter/qemu.deb" \
+        --out "$perimeter/incomplete"
+    [[ $output == *"${library##*/}, which libgnutls"*" needs, is not listed"* ]]
+    [ "$(grep -c '# open: .* needs' "$perimeter/incomplete")" = 1 ]
+}
+
 @test "its root cannot give IMA other rules: the initrd has loaded some" {
     local lines
 
@@ -272,6 +292,14 @@ changed_root() {
     eventually 90 host tc1 tc2 tc3 -- node_is host live
 }
 
+@test "a policy is learned there before any VM has run, and listing its software measures none of it" {
+    host_evidence host "$perimeter/idle"
+    refute grep -E 'qemu-system|bios-256k|tccp-monitor|tccp-disk' "$perimeter/idle/ima.txt"
+    perimeter_tool policy learn --from "$perimeter/idle" --out "$perimeter/learned"
+    perimeter_tool policy lint "$perimeter/predicted.set" --evidence "$perimeter/idle" >"$perimeter/linted"
+    refute grep "The node's" "$perimeter/linted"
+}
+
 @test "a customer's VM runs there under KVM" {
     host_shows host ' accelerator use=kvm '
     # As KVM told the launcher.
@@ -284,6 +312,19 @@ changed_root() {
     # QEMU, its libraries and what it gives a guest as firmware were measured, and are in the policy.
     host_evidence host "$perimeter/guests"
     grep -q ' /usr/share/seabios/bios-256k.bin ' "$perimeter/guests/ima.txt"
+    node_is host live
+}
+
+@test "that policy allows all that the first VM and its first health check have brought" {
+    # The verdict does not matter here, only that tccp-monitor runs.
+    monitor_has_run() {
+        customer vm attest web --property runtime-integrity --wait --timeout 60s || true
+        rm -rf "$perimeter/used"
+        host_evidence host "$perimeter/used" && grep -q ' /usr/sbin/tccp-monitor' "$perimeter/used/ima.txt"
+    }
+    eventually 120 host tc1 -- monitor_has_run
+    grep -q ' /usr/sbin/tccp-disk' "$perimeter/used/ima.txt"
+    perimeter_tool policy try "$perimeter/learned" "$perimeter/used"
     node_is host live
 }
 

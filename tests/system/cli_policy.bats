@@ -621,7 +621,7 @@ BOOTS
     grep -q 'events = 0,2-4,6,9,11$' any.policy
     t policy learn --this-machine --from "$boots/baseline" --out one.policy
     expect 0
-    is "$errors" ""
+    [[ $errors != *"PCRs 1 and 5"* ]]
     grep -q 'events = 0-6,9,11$' one.policy
     t policy try one.policy "$boots/baseline-reboot"
     expect 0

@@ -16,7 +16,7 @@ TESTS += %D%/endorsement_keys.bats
 TESTS += %D%/loud_nodes.bats
 # tccpctl without a coordinator.
 TESTS += %D%/cli_people.bats
-TESTS += %D%/cli_offline.bats %D%/cli_policy.bats
+TESTS += %D%/cli_offline.bats %D%/cli_policy.bats %D%/node_software.bats
 check_PROGRAMS += tests/support/request
 tests_support_request_LDADD = $(LINK_PERIMETERTEST)
 # A real launcher and real QEMU; the test plays agent and coordinator.

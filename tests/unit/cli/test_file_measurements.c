@@ -115,7 +115,7 @@ enum source { ROOT, PACKAGE, INITRAMFS };
 static enum status measure(const struct fixture *fixture, enum source source, const char *name,
                            struct seen *seen, struct refusal *refusal)
 {
-    struct file_visitor visitor = {seen, visit, progress};
+    struct file_visitor visitor = {seen, visit, progress, NULL};
     char path[256];
 
     *refusal = (struct refusal){0};

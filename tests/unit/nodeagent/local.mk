@@ -139,3 +139,8 @@ tests_unit_nodeagent_monitor_test_monitor_LDADD = $(LINK_MONITOR) $(LINK_TEST)
 tests_unit_nodeagent_monitor_test_monitor_client_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_host_threads_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_switch_record_LDADD = $(LINK_VMS) $(LINK_TEST)
+
+check_PROGRAMS += tests/unit/nodeagent/test_software_list
+TESTS += tests/unit/nodeagent/test_software_list
+tests_unit_nodeagent_test_software_list_SOURCES = %D%/test_software_list.c nodeagent/software_list.c
+tests_unit_nodeagent_test_software_list_LDADD = lib/policy/libpolicy.a $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
