@@ -46,6 +46,7 @@ cli_libcli_a_SOURCES = \
 	%D%/image_unpack.c %D%/image_unpack.h \
 	%D%/image_work.c %D%/image_work.h \
 	%D%/last_lines.c %D%/last_lines.h \
+	%D%/launch_checks.c %D%/launch_checks.h \
 	%D%/launch_disks.c %D%/launch_disks.h \
 	%D%/launch_record.c %D%/launch_record.h \
 	%D%/ledger.c %D%/ledger.h \

@@ -7,6 +7,7 @@
 
 #include <signal.h>
 #include <string.h>
+#include <strings.h>
 
 enum { SECRET_HEAP_SIZE = 64 * 1024 };
 
@@ -95,13 +96,47 @@ static enum exit_code report_surplus(const struct cli *cli, const char *word)
                         word);
 }
 
+/* The verb of this noun, or of this group of it, that other tools call `word`; NULL: none. */
+static const struct cli_command *verb_suggest(const struct words *words, const char *word)
+{
+    static const char *const synonyms[][2] = {
+        {"create", "launch"},    {"create", "add"},       {"create", "seal"},
+        {"run", "launch"},       {"new", "launch"},       {"new", "add"},
+        {"boot", "launch"},      {"terminate", "delete"}, {"destroy", "delete"},
+        {"rm", "delete"},        {"rm", "remove"},        {"remove", "delete"},
+        {"delete", "remove"},    {"ls", "list"},          {"ps", "list"},
+        {"logs", "log"},         {"clone", "copy"},       {"describe", "get"},
+        {"show", "get"},         {"info", "get"},         {"status", "get"},
+        {"restart", "reboot"},   {"shutdown", "stop"},    {"poweroff", "stop"},
+        {"move", "migrate"},     {"backup", "export"},    {"revert", "restore"},
+        {"rollback", "restore"}, {"upload", "push"},      {"add", "create"},
+        {"take", "create"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(synonyms); i++) {
+        const struct cli_command *command =
+            words->group ? command_find_in_group(words->noun, words->group, synonyms[i][1])
+                         : command_find(words->noun, synonyms[i][1]);
+
+        if (command && strcasecmp(word, synonyms[i][0]) == 0) {
+            return command;
+        }
+    }
+    return NULL;
+}
+
 /* word: NULL where none was given. */
 static enum exit_code report_verb(const struct cli *cli, const struct words *words,
                                   const char *word)
 {
     const char *noun = words->noun, *group = words->group;
-    char hint[256] = "there are:", subject[64];
+    const struct cli_command *meant = word ? verb_suggest(words, word) : NULL;
+    char hint[512] = "there are:", subject[64];
 
+    if (meant) {
+        (void)snprintf(hint, sizeof hint, "did you mean `tccpctl %s %s`? All verbs:", noun,
+                       meant->verb);
+    }
     for (size_t i = 0; command_at(i); i++) {
         const struct cli_command *command = command_at(i);
         const size_t used = strlen(hint);

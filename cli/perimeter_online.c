@@ -148,6 +148,9 @@ enum exit_code done_show(const struct cli *cli, const Tccp__Done *done)
 {
     OWN(value) struct value *object = answer_value(&done->base, done_rules);
 
+    if (option_is_set(cli, "if-needed")) {
+        value_set_bool(object, "changed", true);
+    }
     return output_object(cli, object, done_columns);
 }
 

@@ -200,7 +200,7 @@ const struct cli_command user_commands[] = {
     {"user", "remove", "NAME", 1, 1, "shut a user out",
      "First lists the VMs and data disks that the user owns, and at a terminal asks if there are\n"
      "any. They stay as they are, but operators may delete those that have no other owner.",
-     user_remove_options, user_remove},
+     user_remove_options, user_remove_run},
     {"audit", "note", "TEXT", 1, 1, "write a note into the audit log", NULL, NULL, audit_note},
     {0},
 };

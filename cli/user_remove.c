@@ -191,7 +191,7 @@ static enum exit_code remove_ask(const struct cli *cli, const char *name, struct
     return exit_code;
 }
 
-enum exit_code user_remove(struct cli *cli)
+enum exit_code user_remove_run(struct cli *cli)
 {
     static const struct column columns[] = {
         {"REVISION", "revision", 0}, {"AUDIT LEAF", "audit_leaf", 0}, {NULL, NULL, 0}};

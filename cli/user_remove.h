@@ -5,6 +5,6 @@
 #include "cli/cli.h"
 
 /* Asks at a terminal if the user owns anything. With --dry-run it only lists. */
-enum exit_code user_remove(struct cli *cli);
+enum exit_code user_remove_run(struct cli *cli);
 
 #endif

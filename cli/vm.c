@@ -304,14 +304,18 @@ OPTIONS(vm_migrate_options) = {
 };
 OPTIONS(vm_start_options) = {
     {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
+    IF_NEEDED_OPTION,
     OPTIONS_END,
 };
-OPTIONS(vm_power_options) = {
-    {"grace", 0, "DURATION",
-     "so long the guest has to shut down, up to 1h (1m, or half of --wait's --timeout if less)"},
-    {"force", 0, NULL, "at once, without asking the guest"},
-    OPTIONS_END,
-};
+/* clang-format off */
+#define POWER_OPTIONS \
+    {"grace", 0, "DURATION", \
+     "so long the guest has to shut down, up to 1h (1m, or half of --wait's --timeout if less)"}, \
+    {"force", 0, NULL, "at once, without asking the guest"}
+/* clang-format on */
+OPTIONS(vm_reboot_options) = {POWER_OPTIONS, OPTIONS_END};
+OPTIONS(vm_stop_options) = {POWER_OPTIONS, IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_delete_options) = {IF_NEEDED_OPTION, OPTIONS_END};
 OPTIONS(vm_resize_options) = {
     {"memory", 0, "SIZE", "its memory, in whole MiB (512M, 4G)"},
     {"vcpu", 0, "NUMBER", "its virtual processors"},
@@ -363,7 +367,7 @@ const struct cli_command vm_commands[] = {
     {"vm", "reboot", "NAME|ID", 1, 1, "reboot a VM; it keeps what it wrote",
      "Presses its power button, and resets it when it has shut down or the grace is over. With\n"
      "--wait until it was reset.",
-     vm_power_options, vm_reboot},
+     vm_reboot_options, vm_reboot},
     {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
      "Its policy must allow it; its owner and operators may ask. Local disks and their snapshots\n"
      "are copied while the guest goes on. With --wait until it runs there; ends with 1 where it\n"
@@ -375,7 +379,7 @@ const struct cli_command vm_commands[] = {
      "(--ephemeral) loses what it wrote since its start: for that one it asks at a terminal, "
      "unless\n"
      "--yes. With --wait until it has ended.",
-     vm_power_options, vm_stop},
+     vm_stop_options, vm_stop},
     {"vm", "start", "NAME|ID", 1, 1, "start a VM that is stopped or lost",
      "From its disk where that lasts, else anew from its image. Its owner may always ask,\n"
      "operators too, but for a VM that was lost only where its policy has may-restart. With\n"
@@ -387,6 +391,6 @@ const struct cli_command vm_commands[] = {
      "unless --yes. Only its owners may delete it. Operators may delete a VM whose owners were "
      "all\n"
      "removed, and one that the coordinator does not know (`unknown`).",
-     NULL, vm_delete_run},
+     vm_delete_options, vm_delete_run},
     {0},
 };

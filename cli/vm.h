@@ -50,6 +50,11 @@ enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, co
                           bool whole, Tccp__AdminResponse **ret_response,
                           const Tccp__VmStatus **ret_vm);
 
+/* The same, but if the word means no VM, that is no failure and *ret_vm is NULL. */
+enum exit_code vm_look_up_if_any(const struct cli *cli, struct cli_session *session,
+                                 const char *word, bool whole, Tccp__AdminResponse **ret_response,
+                                 const Tccp__VmStatus **ret_vm);
+
 /* That of the first argument, on a connection of its own: who is asked a question afterwards may
  * take longer than one lasts. */
 enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
@@ -80,6 +85,13 @@ enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *sessi
                                 const char *what, const Tccp__VmStatus *vm,
                                 Tccp__AdminRequest *request, ProtobufCBinaryData *id,
                                 struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response);
+
+/* clang-format off */
+#define IF_NEEDED_OPTION {"if-needed", 0, NULL, "succeed, and change nothing, if that is so already"}
+/* clang-format on */
+/* The result of a command with --if-needed that found its goal reached: a note, or in JSON and YAML
+ * `changed: false`. */
+PRINTF_LIKE(2, 3) enum exit_code unchanged_show(const struct cli *cli, const char *format, ...);
 
 /* --- waiting --- */
 
@@ -124,8 +136,8 @@ enum exit_code vm_wait_for_rest(struct cli *cli, struct cli_session *session, co
 enum exit_code bundle_ask(const struct cli *cli, struct cli_session *session,
                           struct bytes *ret_bytes);
 
-/* Waits until the VM runs and its proof is there, for as long as --timeout says; asks once without
- * `wait`. */
+/* Waits until the VM runs and its proof is there, for as long as --timeout says; without `wait`,
+ * only if it runs already. */
 enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                          const struct launch_record *record, bool wait, struct bytes *ret_proof);
 /* Verifies the proof by the record in `record_path`; keeps it, and what generation it proved;

@@ -275,7 +275,8 @@ static enum exit_code vm_copy(struct cli *cli)
 
 OPTIONS(vm_export_options) = {EXPORT_OPTIONS, LEAVE_OUT_OPTION, OPTIONS_END};
 OPTIONS(vm_import_options) = {
-    NAME_OPTION, LAUNCH_OPTIONS, NO_NETWORK_OPTION, AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
+    NAME_OPTION,  LAUNCH_OPTIONS,  NO_NETWORK_OPTION, DRY_RUN_OPTION,
+    AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
 };
 OPTIONS(vm_copy_options) = {
     {"out", 0, "DIR", "the folder to make, which nodes have to reach (./NEW-NAME)"},

@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/guest_options.h"
 #include "cli/image_platform.h"
+#include "cli/output.h"
 #include "cli/perimeter.h"
 #include "cli/size_text.h"
 #include "cli/vm.h"
@@ -10,6 +11,7 @@
 
 #include "lib/base/protobuf.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 
 enum { GRACE_DEFAULT_S = 60, GRACE_MAX_S = 3600 };
@@ -56,6 +58,44 @@ enum exit_code vm_change(const struct cli *cli, struct cli_session *session, con
     return exit_code == EXIT_DONE
                ? vm_change_listed(cli, session, what, vm, request, id, ret_subject, ret_response)
                : exit_code;
+}
+
+enum exit_code unchanged_show(const struct cli *cli, const char *format, ...)
+{
+    static const struct column columns[] = {{NULL, NULL, 0}};
+    OWN(value) struct value *object = value_object();
+    char text[256];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    note(cli, "%s: nothing was changed", text);
+    value_set_bool(object, "changed", false);
+    return cli->format == FORMAT_JSON || cli->format == FORMAT_YAML
+               ? output_object(cli, object, columns)
+               : EXIT_DONE;
+}
+
+/* With --if-needed: whether the VM is as `is_reached` wants it. That gets NULL for no such VM. */
+static enum exit_code goal_check(const struct cli *cli, bool (*is_reached)(const Tccp__VmStatus *),
+                                 bool *ret_is_reached)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__VmStatus *vm = NULL;
+    enum exit_code exit_code;
+
+    *ret_is_reached = false;
+    if (!option_is_set(cli, "if-needed")) {
+        return EXIT_DONE;
+    }
+    exit_code = cli_session_open(cli, false, &session);
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up_if_any(cli, session, argument_at(cli, 0), false, &response, &vm);
+    }
+    *ret_is_reached = exit_code == EXIT_DONE && is_reached(vm);
+    return exit_code;
 }
 
 /* wait: what --wait waits for, without its subject; NULL: for nothing but the answer. */
@@ -130,6 +170,12 @@ static enum exit_code look_for_end(void *argument, const Tccp__VmStatus *vm, boo
     return EXIT_DONE;
 }
 
+/* Stopping a lost VM with a persistent disk does change something: it no longer restarts. */
+static bool is_stopped(const Tccp__VmStatus *vm)
+{
+    return vm && (vm_is_in(vm, "stopped") || (vm_is_in(vm, "lost") && !vm->disk_lasts));
+}
+
 enum exit_code vm_stop(struct cli *cli)
 {
     static const struct vm_wait wait = {
@@ -138,8 +184,15 @@ enum exit_code vm_stop(struct cli *cli)
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
     struct vm_subject subject;
     const bool asks = can_ask(cli);
+    bool is_reached = false;
     enum exit_code exit_code = grace_read(cli, &stop.grace_ms);
 
+    if (exit_code == EXIT_DONE) {
+        exit_code = goal_check(cli, is_stopped, &is_reached);
+    }
+    if (is_reached) {
+        return unchanged_show(cli, "%s does not run", argument_at(cli, 0));
+    }
     if (exit_code == EXIT_DONE && asks) {
         exit_code = stop_confirm(cli);
     }
@@ -189,6 +242,19 @@ static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)
          restore, word);
 }
 
+static enum exit_code started_show(struct cli *cli, struct cli_session *session,
+                                   const Tccp__VmStatus *vm)
+{
+    struct vm_subject subject;
+    enum exit_code exit_code = vm_subject_of(cli, "start the VM", vm, &subject);
+
+    if (exit_code == EXIT_DONE && option_is_set(cli, "wait")) {
+        exit_code = vm_wait_for_start(cli, session, &subject, goes_on);
+    }
+    return exit_code == EXIT_DONE ? unchanged_show(cli, "%s was started before", vm->name)
+                                  : exit_code;
+}
+
 enum exit_code vm_start(struct cli *cli)
 {
     static const char what[] = "start the VM";
@@ -207,6 +273,10 @@ enum exit_code vm_start(struct cli *cli)
     request.vm_start = &start;
     if (exit_code == EXIT_DONE) {
         exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "if-needed") && !vm_has_ended(vm) &&
+        !vm_is_in(vm, "paused") && !vm->stop_pending) {
+        return started_show(cli, session, vm);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = start_await_stop(cli, session, what, vm);
@@ -359,6 +429,11 @@ static enum exit_code delete_confirm(const struct cli *cli)
     return confirm(cli, question);
 }
 
+static bool is_deleted(const Tccp__VmStatus *vm)
+{
+    return !vm || vm_is_in(vm, "deleted");
+}
+
 enum exit_code vm_delete_run(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
@@ -368,8 +443,15 @@ enum exit_code vm_delete_run(struct cli *cli)
     Tccp__VmDelete delete_request = TCCP__VM_DELETE__INIT;
     struct vm_subject subject;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = delete_confirm(cli);
+    bool is_reached;
+    enum exit_code exit_code = goal_check(cli, is_deleted, &is_reached);
 
+    if (is_reached) {
+        return unchanged_show(cli, "there is no such VM");
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = delete_confirm(cli);
+    }
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DELETE;
     request.vm_delete = &delete_request;
     if (exit_code == EXIT_DONE) {

@@ -183,6 +183,8 @@ OPTIONS(vm_disk_list_options) = {
     OPTIONS_END,
 };
 
+OPTIONS(vm_attach_options) = {IF_NEEDED_OPTION, OPTIONS_END};
+
 const struct cli_command vm_disk_commands[] = {
     {"vm", "disk list", "[NAME|ID]", 0, 1, "list the disks of a VM, or all second disks",
      "WRITES counts all writes to one, as of the last renewal of its node's lease; it is CLOSED\n"
@@ -198,14 +200,14 @@ const struct cli_command vm_disk_commands[] = {
      "DISK is its name or id. It has to lie where the VM's first disk does: on the same node, or\n"
      "in the same shared folder. Only who owns both may ask, and all owners of the VM can read it\n"
      "then. With --wait until a running guest has it.",
-     NULL, vm_disk_attach},
+     vm_attach_options, vm_disk_attach},
     {"vm", "disk detach", "NAME|ID DISK", 2, 2, "take a second disk from a VM that is stopped",
      "It keeps what it holds, and its snapshots. A stop that is under way is waited for. Only\n"
      "owners may ask.",
-     NULL, vm_disk_detach},
+     vm_attach_options, vm_disk_detach},
     {"vm", "disk remove", "DISK", 1, 1, "erase a second disk that is detached, for good",
      "DISK is its name or id. Its snapshots go with it. Says what is lost and asks, unless --yes.\n"
-     "Its owners may ask, and operators once its customer is no user any more.",
+     "Its owners may ask, and operators once all its owners have been removed.",
      NULL, vm_disk_remove},
     {"vm", "disk resize", "NAME|ID SIZE", 2, 2, "make a VM's lasting disk larger",
      "SIZE is the new size, as in 20G. A running guest sees it at once, a stopped one at its next\n"

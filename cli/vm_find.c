@@ -153,9 +153,9 @@ static void note_second_owner(const struct cli *cli, const struct cli_session *s
     }
 }
 
-enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, const char *word,
-                          bool whole, Tccp__AdminResponse **ret_response,
-                          const Tccp__VmStatus **ret_vm)
+enum exit_code vm_look_up_if_any(const struct cli *cli, struct cli_session *session,
+                                 const char *word, bool whole, Tccp__AdminResponse **ret_response,
+                                 const Tccp__VmStatus **ret_vm)
 {
     struct name_scope scope;
     size_t matches = 0;
@@ -163,7 +163,7 @@ enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, co
 
     *ret_vm = NULL;
     if (!word_may_name(word)) {
-        return report_not_found(cli, NULL, word);
+        return EXIT_DONE;
     }
     exit_code = vms_ask_about(cli, session, word, whole, ret_response);
     if (exit_code == EXIT_DONE) {
@@ -182,7 +182,19 @@ enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, co
                      "%zu VMs are named %s: give the id of one", matches, word);
         return EXIT_USAGE;
     }
-    return report_not_found(cli, (*ret_response)->vms, word);
+    return EXIT_DONE;
+}
+
+enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, const char *word,
+                          bool whole, Tccp__AdminResponse **ret_response,
+                          const Tccp__VmStatus **ret_vm)
+{
+    const enum exit_code exit_code =
+        vm_look_up_if_any(cli, session, word, whole, ret_response, ret_vm);
+
+    return exit_code != EXIT_DONE || *ret_vm
+               ? exit_code
+               : report_not_found(cli, word_may_name(word) ? (*ret_response)->vms : NULL, word);
 }
 
 enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,

@@ -10,6 +10,8 @@
 #include "cli/files.h"
 #include "cli/guest_options.h"
 #include "cli/image_folder.h"
+#include "cli/image_platform.h"
+#include "cli/launch_checks.h"
 #include "cli/launch_disks.h"
 #include "cli/output.h"
 #include "cli/perimeter.h"
@@ -33,7 +35,9 @@ struct vm_launch {
     unsigned guest_version;
     struct disk_options disk;
     struct launch_policy policy;
-    bool names_restart; /* else may_restart follows the disk */
+    bool names_restart;  /* else may_restart follows the disk */
+    uint32_t vcpu_count; /* these two are 0 for the image's */
+    uint64_t memory_size;
     uint64_t validity_s;
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
     char record_path[IMAGE_PATH_SIZE];
@@ -95,7 +99,8 @@ static enum exit_code options_read(const struct cli *cli, const struct backup_se
     }
     launch->validity_s = TICKET_VALIDITY_DEFAULT_S;
     if (typed_check(cli, "--name", TYPED_NAME, name) != EXIT_DONE ||
-        option_duration(cli, "validity", TICKET_VALIDITY_MAX_S, &launch->validity_s) != EXIT_DONE) {
+        option_duration(cli, "validity", TICKET_VALIDITY_MAX_S, &launch->validity_s) != EXIT_DONE ||
+        machine_size_read(cli, &launch->vcpu_count, &launch->memory_size) != EXIT_DONE) {
         return EXIT_USAGE;
     }
     if (!launch_name_good(name)) {
@@ -189,7 +194,10 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
     if (private_key_public(identity->key, &cust_sign) != STATUS_OK) {
         return report_status(cli, "use the identity's key", STATUS_CRYPTO);
     }
-    exit_code = bundle_ask(cli, launch->session, &launch->record.bundle);
+    exit_code = launch_size_check(cli, launch->session);
+    if (exit_code == EXIT_DONE) {
+        exit_code = bundle_ask(cli, launch->session, &launch->record.bundle);
+    }
     if (exit_code == EXIT_DONE) {
         exit_code = bundle_verify(cli, "trust the coordinator with the VM's key",
                                   bytes_view(&launch->record.bundle), &launch->bundle);
@@ -320,28 +328,6 @@ static enum status record_make(const struct cli *cli, struct vm_launch *launch)
         &scope, &signer, &record->request);
 }
 
-/* Names are for people, and name one VM each: this one must be free. */
-static enum exit_code name_check(const struct cli *cli, struct vm_launch *launch)
-{
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const char *name = option_value(cli, "name");
-    const struct digest customer = session_caller(launch->session);
-    struct refusal refusal;
-    enum exit_code exit_code = vms_ask_about(cli, launch->session, name, false, &response);
-
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
-        const Tccp__VmStatus *vm = response->vms->vms[i];
-
-        /* An operator sees everybody's. */
-        if (strcmp(vm->name, name) == 0 && !vm_is_in(vm, "deleted") &&
-            view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
-            refusal = refusal_make(REFUSAL_ALREADY_EXISTS, "a VM %s", name);
-            exit_code = report_refusal(cli, "launch the VM", &refusal);
-        }
-    }
-    return exit_code;
-}
-
 static enum exit_code record_keep(const struct cli *cli, struct vm_launch *launch)
 {
     enum status status = record_make(cli, launch);
@@ -363,14 +349,12 @@ static enum exit_code record_begin(const struct cli *cli, struct vm_launch *laun
                    ? report_status(cli, "derive the VM's key", STATUS_NO_MEMORY)
                    : exit_code;
     }
-    if (file_exists(launch->record_path)) {
-        return report(cli, EXIT_FAILED,
-                      "--again asks for the same launch again; `tccpctl vm proof get` gets its "
-                      "proof; a new VM needs another name, or the file removed",
-                      "%s was launched from here before: %s exists", option_value(cli, "name"),
-                      launch->record_path);
+    exit_code = file_exists(launch->record_path)
+                    ? launch_record_retire(cli, launch->session, launch->record_path)
+                    : EXIT_DONE;
+    if (exit_code == EXIT_DONE) {
+        exit_code = launch_name_check(cli, launch->session);
     }
-    exit_code = name_check(cli, launch);
     return exit_code == EXIT_DONE ? record_keep(cli, launch) : exit_code;
 }
 
@@ -380,6 +364,8 @@ static enum exit_code message_make(const struct cli *cli, const struct vm_launch
 {
     tccp__vm_launch__init(message);
     message->request = protobuf_data(bytes_view(&launch->record.request));
+    message->vcpu_count = launch->vcpu_count;
+    message->memory_size = launch->memory_size;
     message->node = protobuf_string(option_value(cli, "node") ?: "");
     return launch->image.manifest.second_disk_count == 0
                ? EXIT_DONE
@@ -456,8 +442,8 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
     if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
         return report_refusal(cli, "launch the VM", refusal);
     }
-    if (launch->guest.is_asked_for || option_is_set(cli, "disk-size") ||
-        !guest_platform_is_first(&launch->image.manifest.platform)) {
+    if (launch->guest.is_asked_for || option_is_set(cli, "disk-size") || launch->vcpu_count ||
+        launch->memory_size || !guest_platform_is_first(&launch->image.manifest.platform)) {
         return report_refusal_with(
             cli, "launch the VM", refusal,
             "disks that last, networks, boot data, second keys, UEFI and CPU "
@@ -558,7 +544,7 @@ static enum exit_code dry_run(const struct cli *cli, struct vm_launch *launch)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     OWN(launch_disks) struct launch_disks disks = {0};
     Tccp__VmLaunch message;
-    enum exit_code exit_code = name_check(cli, launch);
+    enum exit_code exit_code = launch_name_check(cli, launch->session);
     enum status status;
 
     if (exit_code != EXIT_DONE) {
@@ -634,5 +620,8 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     if (exit_code == EXIT_DONE) {
         exit_code = disk_options_read(cli, disk_size, &launch.disk);
     }
-    return exit_code == EXIT_DONE ? name_check(cli, &launch) : exit_code;
+    if (exit_code == EXIT_DONE) {
+        exit_code = launch_size_check(cli, session);
+    }
+    return exit_code == EXIT_DONE ? launch_name_check(cli, session) : exit_code;
 }

@@ -27,6 +27,8 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"user-data", 0, "FILE", "for cloud-init: #cloud-config or a script, up to 16K; may be gzip"}, \
     {"hostname", 0, "HOST", "what the guest calls itself (its name)"}, \
     {"second-key", 0, "FILE", "the public key of a user who can do with it all that you can"}, \
+    {"memory", 0, "SIZE", "its memory, in whole MiB, as in 4G (the image's)"}, \
+    {"vcpu", 0, "NUMBER", "its virtual processors (the image's)"}, \
     {"disk-size", 0, "SIZE", "of its disk, as in 20G; no less than the image's (the image's)"}, \
     {"ephemeral", 0, NULL, "its disk does not last: each start begins from the image"}, \
     LEAVE_OUT_OPTION, \

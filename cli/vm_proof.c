@@ -195,6 +195,34 @@ static enum exit_code look(void *argument, const Tccp__VmStatus *vm, bool *ret_i
     return session_refusal(question->session) == REFUSAL_NOT_READY ? EXIT_DONE : exit_code;
 }
 
+/* After a migration or a change of leader, the first question makes the node prove the VM again.
+ * That takes only a moment, so it is waited for even without --wait. */
+static enum exit_code fetch_or_await(const struct cli *cli, struct cli_session *session,
+                                     const struct launch_record *record, struct bytes *ret_proof,
+                                     bool *ret_is_coming)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct refusal refusal;
+    enum exit_code exit_code;
+
+    session_keep_refusals(session, true);
+    exit_code = fetch(cli, session, record, ret_proof);
+    session_keep_refusals(session, false);
+    if (session_refusal(session) == REFUSAL_NONE) {
+        return exit_code;
+    }
+    refusal = *session_refusal_said(session);
+    if (refusal.code == REFUSAL_NOT_READY) {
+        exit_code = vms_ask_about(cli, session, hex_digest(&record->vm).text, false, &response);
+        *ret_is_coming = exit_code == EXIT_DONE && response->vms->n_vms == 1 &&
+                         vm_is_in(response->vms->vms[0], "running");
+        if (exit_code != EXIT_DONE || *ret_is_coming) {
+            return exit_code;
+        }
+    }
+    return report_refusal(cli, "get the proof", &refusal);
+}
+
 enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
                          const struct launch_record *record, bool wait, struct bytes *ret_proof)
 {
@@ -202,7 +230,11 @@ enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
     struct vm_subject subject = {.vm = record->vm};
 
     if (!wait) {
-        return fetch(cli, session, record, ret_proof);
+        const enum exit_code exit_code = fetch_or_await(cli, session, record, ret_proof, &wait);
+
+        if (!wait) {
+            return exit_code;
+        }
     }
     (void)snprintf(subject.name, sizeof subject.name, "%s", record->name);
     return vm_wait(cli, session,
@@ -393,8 +425,7 @@ enum exit_code vm_proof(struct cli *cli)
     if (strcmp(verb, "get") == 0 && cli->argument_count == 2) {
         const char *word = argument_at(cli, 1);
 
-        return suffix_length(word) == 0 && typed_is_valid(TYPED_NAME, word, NULL) &&
-                       !file_exists(word)
+        return suffix_length(word) == 0 && typed_is_valid(TYPED_NAME, word, NULL)
                    ? proof_get_by_name(cli)
                    : proof_get(cli);
     }

@@ -106,6 +106,7 @@ static enum exit_code attachment_show(const struct attachment *attachment, const
     value_set_string(object, "device", device);
     value_set_number(object, "audit_leaf", done->leaf_index);
     value_set_number(object, "revision", done->revision);
+    value_set_bool(object, "changed", true);
     if (attachment->has_ended) {
         note(attachment->cli, "%s has it from its next start on", attachment->vm.name);
     } else if (!attachment->is_seen) {
@@ -199,6 +200,10 @@ enum exit_code vm_disk_attach(struct cli *cli)
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
+    if (option_is_set(cli, "if-needed") &&
+        view_equal(protobuf_view(disk->vm), digest_view(&attachment.vm.id))) {
+        return unchanged_show(cli, "%s has the disk %s", attachment.vm.name, disk->name);
+    }
     status = disk_key_open(&attachment.vm, disk, &attachment.key, &refusal);
     if (status != STATUS_OK) {
         return report_either(cli, attachment.what, status, &refusal);
@@ -235,6 +240,10 @@ enum exit_code vm_disk_detach(struct cli *cli)
     request.vm_disk_detach = &detach;
     if (exit_code == EXIT_DONE) {
         exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "if-needed") &&
+        !listed_disk_named(vm, argument_at(cli, 1), &disk)) {
+        return unchanged_show(cli, "%s has no such disk", vm->name);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = vm_disk_named(cli, vm, argument_at(cli, 1), &disk);

@@ -50,24 +50,50 @@ enum exit_code report_no_snapshot(const struct cli *cli, const struct listed_dis
     return EXIT_NOT_FOUND;
 }
 
-enum exit_code snapshot_look_up(const struct cli *cli, const char *what,
-                                Tccp__AdminResponse **ret_response, struct listed_disk *ret_disk,
-                                const Tccp__SnapshotStatus **ret_snapshot)
+static enum exit_code disks_choose(const struct cli *cli, const char *what,
+                                   const Tccp__VmStatus *vm, struct snapshot_set *ret_set)
 {
+    const bool is_all = option_is_set(cli, "all-disks");
+
+    ret_set->count = 1;
+    if (is_all && option_is_set(cli, "disk")) {
+        return report_usage(cli, "--disk and --all-disks exclude each other");
+    }
+    for (size_t i = 0; is_all && i < vm->n_second_disks && i < SECOND_DISK_COUNT_MAX; i++) {
+        ret_set->disks[ret_set->count++] = listed_disk_second(vm, vm->second_disks[i]);
+    }
+    return vm_disk_choose(cli, what, vm, &ret_set->disks[0]);
+}
+
+enum exit_code snapshot_look_up(const struct cli *cli, const char *what, bool needs_all,
+                                Tccp__AdminResponse **ret_response, struct snapshot_set *ret_set)
+{
+    const char *name = argument_at(cli, 1);
     const Tccp__VmStatus *vm;
+    struct snapshot_set chosen;
     enum exit_code exit_code = name_check(cli);
 
     if (exit_code == EXIT_DONE) {
         exit_code = vm_look_up_once(cli, ret_response, &vm);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_disk_choose(cli, what, vm, ret_disk);
+        exit_code = disks_choose(cli, what, vm, &chosen);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    *ret_snapshot = snapshot_find(ret_disk->status, argument_at(cli, 1));
-    return *ret_snapshot ? EXIT_DONE : report_no_snapshot(cli, ret_disk, argument_at(cli, 1));
+    ret_set->count = 0;
+    for (size_t i = 0; i < chosen.count; i++) {
+        const Tccp__SnapshotStatus *snapshot = snapshot_find(chosen.disks[i].status, name);
+
+        if (snapshot) {
+            ret_set->disks[ret_set->count] = chosen.disks[i];
+            ret_set->snapshots[ret_set->count++] = snapshot;
+        } else if (needs_all) {
+            return report_no_snapshot(cli, &chosen.disks[i], name);
+        }
+    }
+    return ret_set->count > 0 ? EXIT_DONE : report_no_snapshot(cli, &chosen.disks[0], name);
 }
 
 /* --- list --- */
@@ -147,6 +173,7 @@ struct taking {
     const struct listed_disk *disk;
     const char *name;
     struct value *taken; /* once it is ready */
+    uint64_t generation; /* of the VM, then */
 };
 
 static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
@@ -174,37 +201,89 @@ static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm
     *ret_is_over = snapshot_is_in(snapshot, "ready");
     if (*ret_is_over) {
         taking->taken = snapshot_value(&disk, snapshot);
+        taking->generation = vm->generation;
     }
     return EXIT_DONE;
 }
 
 static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
-                                   const struct vm_subject *subject, const struct listed_disk *disk)
+                                   const struct vm_subject *subject, struct taking *taking)
 {
-    struct taking taking = {.cli = cli, .disk = disk, .name = argument_at(cli, 1)};
     char until[NAME_LENGTH_MAX + 32],
         hint[HEX_SIZE(SHA256_SIZE) + sizeof(struct disk_phrase) + 128];
-    enum exit_code exit_code;
 
-    (void)snprintf(until, sizeof until, "has the snapshot %s", taking.name);
+    (void)snprintf(until, sizeof until, "has the snapshot %s", taking->name);
     (void)snprintf(hint, sizeof hint,
                    "the snapshot goes on: `tccpctl vm snapshot list %s%s` shows what becomes of it",
-                   argument_at(cli, 0), listed_disk_option(disk).text);
+                   argument_at(cli, 0), listed_disk_option(taking->disk).text);
     vm_wait_patiently(cli, session);
-    exit_code = vm_wait(cli, session,
-                        &(struct vm_wait){
-                            .subject = subject,
-                            .until = until,
-                            .hint = hint,
-                            .look = look_for_snapshot,
-                            .argument = &taking,
-                            .takes_end = true,
-                        });
-    if (exit_code == EXIT_DONE) {
-        exit_code = output_object(cli, taking.taken, columns);
+    return vm_wait(cli, session,
+                   &(struct vm_wait){
+                       .subject = subject,
+                       .until = until,
+                       .hint = hint,
+                       .look = look_for_snapshot,
+                       .argument = taking,
+                       .takes_end = true,
+                   });
+}
+
+/* The result is that of the first disk; with --all-disks it also names the others. */
+static enum exit_code takings_await(struct cli *cli, struct cli_session *session,
+                                    const struct vm_subject *subject,
+                                    const struct snapshot_set *set)
+{
+    const Tccp__VmStatus *vm = set->disks[0].vm;
+    OWN(value) struct value *result = NULL;
+
+    for (size_t i = 0; i < set->count; i++) {
+        struct taking taking = {.cli = cli, .disk = &set->disks[i], .name = argument_at(cli, 1)};
+        const enum exit_code exit_code = taking_await(cli, session, subject, &taking);
+        OWN(value) struct value *taken = taking.taken;
+
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        if (set->count > 1 && taking.generation != vm->generation) {
+            return report(cli, EXIT_FAILED,
+                          "`tccpctl vm snapshot delete --all-disks` removes them; then try again",
+                          "%s was stopped, started or moved meanwhile, so the snapshots may not be "
+                          "of one instant",
+                          vm->name);
+        }
+        result = result ?: TAKE(taken);
     }
-    value_free(taking.taken);
-    return exit_code;
+    if (option_is_set(cli, "all-disks")) {
+        value_set(result, "second_disks", second_disks_value(vm));
+    }
+    return output_object(cli, result, columns);
+}
+
+static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *session,
+                                    const char *what, const struct snapshot_set *set,
+                                    struct vm_subject *ret_subject)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotCreate one = TCCP__VM_SNAPSHOT_CREATE__INIT;
+    Tccp__VmSnapshotsCreate all = TCCP__VM_SNAPSHOTS_CREATE__INIT;
+    ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX];
+
+    one.name = all.name = protobuf_string(argument_at(cli, 1));
+    one.disk = set->disks[0].status->id;
+    all.second_disks = ids;
+    for (size_t i = 1; i < set->count; i++) {
+        ids[all.n_second_disks++] = set->disks[i].status->id;
+    }
+    if (set->count == 1) {
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
+        request.vm_snapshot_create = &one;
+    } else {
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOTS_CREATE;
+        request.vm_snapshots_create = &all;
+    }
+    return vm_change_listed(cli, session, what, set->disks[0].vm, &request,
+                            set->count == 1 ? &one.vm : &all.vm, ret_subject, &response);
 }
 
 static enum exit_code vm_snapshot_create(struct cli *cli)
@@ -212,17 +291,11 @@ static enum exit_code vm_snapshot_create(struct cli *cli)
     static const char what[] = "take the snapshot";
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    Tccp__VmSnapshotCreate create = TCCP__VM_SNAPSHOT_CREATE__INIT;
     struct vm_subject subject;
-    struct listed_disk disk;
+    struct snapshot_set set;
     const Tccp__VmStatus *vm;
     enum exit_code exit_code = name_check(cli);
 
-    create.name = protobuf_string(argument_at(cli, 1));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
-    request.vm_snapshot_create = &create;
     if (exit_code == EXIT_DONE) {
         exit_code = cli_session_open(cli, false, &session);
     }
@@ -230,21 +303,19 @@ static enum exit_code vm_snapshot_create(struct cli *cli)
         exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = vm_disk_choose(cli, what, vm, &disk);
+        exit_code = disks_choose(cli, what, vm, &set);
     }
     if (exit_code == EXIT_DONE) {
-        create.disk = disk.status->id;
-        exit_code =
-            vm_change_listed(cli, session, what, vm, &request, &create.vm, &subject, &response);
+        exit_code = snapshots_ask(cli, session, what, &set, &subject);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    if (!*disk.name && vm->n_second_disks) {
-        note(cli, "it has the first disk only; --disk takes one of: %s",
+    if (set.count == 1 && !*set.disks[0].name && vm->n_second_disks) {
+        note(cli, "it has the first disk only; --all-disks takes all, and --disk one of: %s",
              second_disk_names_of(vm).text);
     }
-    return taking_await(cli, session, &subject, &disk);
+    return takings_await(cli, session, &subject, &set);
 }
 
 /* --- delete --- */
@@ -257,26 +328,27 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
     char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 128];
-    const Tccp__SnapshotStatus *snapshot;
-    struct listed_disk disk;
-    enum exit_code exit_code = snapshot_look_up(cli, what, &vms, &disk, &snapshot);
+    struct snapshot_set set;
+    enum exit_code exit_code = snapshot_look_up(cli, what, false, &vms, &set);
 
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
     (void)snprintf(question, sizeof question,
-                   "Delete the snapshot %s of %s? The disk stays as it is, and can never go back "
+                   "Delete the snapshot %s of %s%s? The disk stays as it is, and can never go back "
                    "to it; go on",
-                   snapshot->name, listed_disk_holder(&disk).text);
-    /* This VM and this snapshot, whatever happens while its owner thinks about it. */
-    message.vm = disk.vm->vm;
-    message.disk = disk.status->id;
-    message.name = snapshot->name;
-    message.number = snapshot_is_in(snapshot, "taking") ? 0 : snapshot->number;
+                   set.snapshots[0]->name, set.count > 1 ? "each disk of " : "",
+                   set.count > 1 ? set.disks[0].vm->name : listed_disk_holder(&set.disks[0]).text);
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_DELETE;
     request.vm_snapshot_delete = &message;
     exit_code = confirm(cli, question);
-    if (exit_code == EXIT_DONE) {
+    for (size_t i = 0; exit_code == EXIT_DONE && i < set.count; i++) {
+        /* This VM and this snapshot, whatever happens while its owner thinks about it. */
+        message.vm = set.disks[i].vm->vm;
+        message.disk = set.disks[i].status->id;
+        message.name = set.snapshots[i]->name;
+        message.number = snapshot_is_in(set.snapshots[i], "taking") ? 0 : set.snapshots[i]->number;
+        tccp__admin_response__free_unpacked(TAKE(response), NULL);
         exit_code = ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE,
                              &response);
     }
@@ -321,6 +393,11 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
 /* --- the commands --- */
 
 OPTIONS(vm_snapshot_options) = {DISK_OPTION, OPTIONS_END};
+OPTIONS(vm_snapshots_options) = {
+    DISK_OPTION,
+    {"all-disks", 0, NULL, "the boot disk and all attached data disks"},
+    OPTIONS_END,
+};
 
 const struct cli_command vm_snapshot_commands[] = {
     {"vm", "snapshot create", "NAME|ID SNAPSHOT", 2, 2, "keep a copy of a VM's disk as it is now",
@@ -328,8 +405,8 @@ const struct cli_command vm_snapshot_commands[] = {
      "Waits until it is ready, for --timeout (10m after the last progress); it goes on without\n"
      "the client. Only its owners may ask. A disk has up to 16; each counts as much as the disk\n"
      "in the quota, and lies beside the disk: it is no backup against the loss of those files.\n"
-     "It is of one disk only.",
-     vm_snapshot_options, vm_snapshot_create},
+     "With --all-disks each disk gets a snapshot of this name, all of the same instant.",
+     vm_snapshots_options, vm_snapshot_create},
     {"vm", "snapshot list", "NAME|ID", 1, 1, "list the snapshots of a VM's disk",
      "Each is taking, ready or failed. SIZE is the disk's at that time, WRITES as in `vm disk\n"
      "list`.",
@@ -339,12 +416,12 @@ const struct cli_command vm_snapshot_commands[] = {
      "A running VM is stopped by force, and started again, and that is waited for. A stopped one\n"
      "stays so, and takes the files at its next start. The snapshot stays. Only its owners may\n"
      "ask.",
-     vm_snapshot_options, vm_snapshot_restore},
+     vm_snapshots_options, vm_snapshot_restore},
     {"vm", "snapshot cancel-restore", "NAME|ID", 1, 1, "take back a restore before the VM starts",
      "The disk is again what it was before. Once a start has begun to copy the snapshot's files,\n"
      "the disk's own are gone. Only its owners may ask.",
      vm_snapshot_options, vm_snapshot_cancel_restore},
     {"vm", "snapshot delete", "NAME|ID SNAPSHOT", 2, 2, "delete a snapshot, or give up taking it",
-     "Asks, unless --yes. Only its owners may ask.", vm_snapshot_options, vm_snapshot_delete},
+     "Asks, unless --yes. Only its owners may ask.", vm_snapshots_options, vm_snapshot_delete},
     {0},
 };

@@ -18,10 +18,17 @@ enum exit_code report_no_snapshot(const struct cli *cli, const struct listed_dis
 /* "before-upgrade, monday"; "" where it has none. Pure. */
 struct name_list snapshot_names_of(const Tccp__LastingDisk *disk);
 
-/* The disk and the snapshot that the two arguments and --disk name, as vm_look_up_once() does it,
- * or why not is reported. */
-enum exit_code snapshot_look_up(const struct cli *cli, const char *what,
-                                Tccp__AdminResponse **ret_response, struct listed_disk *ret_disk,
-                                const Tccp__SnapshotStatus **ret_snapshot);
+/* Disks of one VM, each with its snapshot of one name. */
+struct snapshot_set {
+    size_t count;
+    struct listed_disk disks[1 + SECOND_DISK_COUNT_MAX];
+    const Tccp__SnapshotStatus *snapshots[1 + SECOND_DISK_COUNT_MAX];
+};
+
+/* What the two arguments and --disk or --all-disks name, as vm_look_up_once() finds it. A disk that
+ * lacks the snapshot is left out, or with `needs_all` reported. *ret_set points into *ret_response.
+ */
+enum exit_code snapshot_look_up(const struct cli *cli, const char *what, bool needs_all,
+                                Tccp__AdminResponse **ret_response, struct snapshot_set *ret_set);
 
 #endif

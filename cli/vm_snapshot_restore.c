@@ -17,7 +17,8 @@ static const char what[] = "restore the snapshot";
 
 struct restore {
     struct cli *cli;
-    struct listed_disk disk; /* these two as its owner was shown them */
+    struct snapshot_set set; /* as its owner was shown it */
+    struct listed_disk disk; /* these two are the first of the set */
     const Tccp__SnapshotStatus *snapshot;
     struct vm_subject subject;
     bool stops, starts;
@@ -30,36 +31,57 @@ static void plan(struct restore *restore, const Tccp__VmStatus *vm)
     restore->starts = restore->stops && !vm->stop_pending;
 }
 
+static Tccp__VmSnapshotRestore message_of(const struct restore *restore, size_t index)
+{
+    Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
+
+    message.vm = restore->disk.vm->vm;
+    message.disk = restore->set.disks[index].status->id;
+    message.name = restore->set.snapshots[index]->name;
+    message.number = restore->set.snapshots[index]->number;
+    return message;
+}
+
 static enum exit_code restore_ask(struct restore *restore, struct cli_session *session,
                                   Tccp__AdminResponse **ret_response)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
+    enum exit_code exit_code = EXIT_DONE;
 
-    message.disk = restore->disk.status->id;
-    message.name = restore->snapshot->name;
-    message.number = restore->snapshot->number;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE;
-    request.vm_snapshot_restore = &message;
-    return vm_change_listed(restore->cli, session, what, restore->disk.vm, &request, &message.vm,
-                            &restore->subject, ret_response);
+    for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count; i++) {
+        Tccp__VmSnapshotRestore message = message_of(restore, i);
+
+        request.vm_snapshot_restore = &message;
+        tccp__admin_response__free_unpacked(TAKE(*ret_response), NULL);
+        exit_code = vm_change_listed(restore->cli, session, what, restore->disk.vm, &request,
+                                     &message.vm, &restore->subject, ret_response);
+        if (exit_code != EXIT_DONE && i > 0) {
+            note(restore->cli,
+                 "only %zu of its disks would go back at the next start: repeat this command, or "
+                 "take each back with `tccpctl vm snapshot cancel-restore`",
+                 i);
+        }
+    }
+    return exit_code;
 }
 
 static enum exit_code restore_check(const struct restore *restore)
 {
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
+    enum exit_code exit_code = EXIT_DONE;
 
-    message.vm = restore->disk.vm->vm;
-    message.disk = restore->disk.status->id;
-    message.name = restore->snapshot->name;
-    message.number = restore->snapshot->number;
-    message.only_check = true;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE;
-    request.vm_snapshot_restore = &message;
-    return ask_once(restore->cli, SESSION_READ, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE,
-                    &response);
+    for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count; i++) {
+        OWN(admin_response) Tccp__AdminResponse *response = NULL;
+        Tccp__VmSnapshotRestore message = message_of(restore, i);
+
+        message.only_check = true;
+        request.vm_snapshot_restore = &message;
+        exit_code = ask_once(restore->cli, SESSION_READ, what, &request,
+                             TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    }
+    return exit_code;
 }
 
 static enum exit_code restore_confirm(const struct restore *restore)
@@ -75,9 +97,13 @@ static enum exit_code restore_confirm(const struct restore *restore)
          time_show(restore->snapshot->created_at_s).text);
     if (!telling.assume_yes) {
         note(&telling, "To keep it, first: `tccpctl vm snapshot create %s NAME%s`.",
-             argument_at(&telling, 0), listed_disk_option(&restore->disk).text);
+             argument_at(&telling, 0),
+             restore->set.count > 1 ? " --all-disks" : listed_disk_option(&restore->disk).text);
     }
-    if (restore->disk.vm->n_second_disks) {
+    if (restore->set.count > 1) {
+        note(&telling, "Its data disks go back too: %s.",
+             second_disk_names_of(restore->disk.vm).text);
+    } else if (restore->disk.vm->n_second_disks) {
         note(&telling, "Its other disks stay as they are.");
     }
     if (restore->stops) {
@@ -194,9 +220,11 @@ enum exit_code vm_snapshot_restore(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     struct restore restore = {.cli = cli};
-    enum exit_code exit_code = snapshot_look_up(cli, what, &vms, &restore.disk, &restore.snapshot);
+    enum exit_code exit_code = snapshot_look_up(cli, what, true, &vms, &restore.set);
 
     if (exit_code == EXIT_DONE) {
+        restore.disk = restore.set.disks[0];
+        restore.snapshot = restore.set.snapshots[0];
         exit_code = vm_subject_of(cli, what, restore.disk.vm, &restore.subject);
     }
     if (exit_code == EXIT_DONE) {

@@ -245,10 +245,27 @@ static enum status guest_take(const struct registry *registry, const struct laun
     return STATUS_OK;
 }
 
+/* The image's CPUs and memory, unless the request asks for others. */
+static enum status size_choose(const struct launch *launch, struct command *command,
+                               struct refusal *ret_refusal)
+{
+    const struct guest_machine machine = guest_machine_of(&launch->request.manifest);
+    const Tccp__VmLaunch *asked = launch->call->request->vm_launch;
+    const uint32_t vcpu_count = asked->vcpu_count ?: machine.vcpus;
+    const uint64_t memory_size = asked->memory_size ?: machine.memory_mib * IMAGE_MEMORY_UNIT;
+
+    if ((asked->vcpu_count || asked->memory_size) &&
+        (!launch->request.guest || !guest_size_is_served(vcpu_count, memory_size))) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the VM cannot have these CPUs and memory");
+    }
+    command->launch_authorized.vcpu_count = vcpu_count;
+    command->launch_authorized.memory_size = memory_size;
+    return STATUS_OK;
+}
+
 static enum status authorize_launch(struct launch *launch, const struct ticket *ticket,
                                     struct refusal *ret_refusal)
 {
-    const struct guest_machine machine = guest_machine_of(&launch->request.manifest);
     struct admin_call *call = launch->call;
     const struct tcd *tcd = call->session->tcd;
     const Tccp__RequestId *id = call->request->id;
@@ -286,8 +303,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     command->launch_authorized.policy = ticket->policy;
     entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
-    command->launch_authorized.vcpu_count = machine.vcpus;
-    command->launch_authorized.memory_size = machine.memory_mib * IMAGE_MEMORY_UNIT;
+    TRY(size_choose(launch, command, ret_refusal));
     TRY(admin_launch_disks(call, &launch->request.manifest, command, ret_refusal));
     if (is_check(call)) {
         return launch_show_places(launch, ret_refusal);

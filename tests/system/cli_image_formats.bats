@@ -211,8 +211,8 @@ partitioned() {
     xz -T 2 --block-size=100k -c raw >blocks.xz
     lz4 -q raw raw.lz4
     # pbzip2 and bgzip write several streams.
-    { head -c 4096 raw | bzip2 && tail -c +4097 raw | bzip2; } >streams.bz2
-    { head -c 4096 raw | gzip && tail -c +4097 raw | gzip; } >members.gz
+    { head -c 4096 raw | bzip2; tail -c +4097 raw | bzip2; } >streams.bz2
+    { head -c 4096 raw | gzip; tail -c +4097 raw | gzip; } >members.gz
     qemu-img convert -O vmdk -o subformat=streamOptimized raw vm-disk1.vmdk
     gzip vm-disk1.vmdk
     qemu-img convert -c -O qcow2 raw box.img

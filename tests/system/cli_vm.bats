@@ -483,3 +483,85 @@ at_terminal() {
     expect 0
     [[ $output == *web* && $output != *real* ]]
 }
+
+@test "a deleted VM's name is free again in the same directory, and a launch chooses its size" {
+    needs_launcher
+    old=$(ctl carol vm get real -o json | jq -r .vm)
+    t carol vm launch image-carol --name real --memory 96M --vcpu 2 --wait
+    expect 0
+    t carol vm get real -o json
+    [ "$(json '"\(.state) \(.vcpu_count) \(.memory_size)"')" = "running 2 $((96 << 20))" ]
+    pgrep -af "^[^ ]*qemu-system" -P "$(process_pid n1)" | grep -Eq -- '-smp (cpus=)?2'
+    t carol vm proof verify "image-carol/real.${old:0:16}.proof" image-carol/real.proof -o json
+    expect 0
+    [ "$(json '.[0].vm')" = "$old" ]
+    t carol vm launch image-carol --name other --memory 1.5G
+    expect 64
+}
+
+@test "a proof is got by a VM's name beside a directory of that name, and from a new leader" {
+    needs_launcher
+    mkdir real
+    process_end tc1
+    perimeter_start tc1
+    eventually 20 tc1 -- ctl carol vm list
+    t carol vm proof get real --timeout 2m -o json
+    expect 0
+    [ "$(json .name)" = real ]
+}
+
+@test "all disks of a VM get one snapshot, and go back to it together" {
+    needs_launcher
+    ctl carol vm disk add real data 1M --wait
+    ctl carol vm snapshot create real alone
+    t carol vm snapshot create real both --all-disks -o json
+    expect 0
+    t carol vm snapshot list real --disk data -o json
+    [ "$(json '.[] | "\(.name) \(.state)"')" = "both ready" ]
+    t carol vm snapshot restore real alone --all-disks --yes
+    expect 4
+    ctl carol vm stop real --force --wait
+    t carol vm snapshot restore real both --all-disks --yes
+    expect 0
+    t carol vm disk list real -o json
+    [ "$(json '[.[].restore] | join(" ")')" = "both both" ]
+    ctl carol vm start real --wait
+    t carol vm snapshot delete real both --all-disks --yes
+    expect 0
+    t carol vm disk list real -o json
+    [ "$(json '[.[].snapshot_count] | join(" ")')" = "1 0" ]
+}
+
+@test "with --if-needed a command succeeds when its goal is reached already" {
+    needs_launcher
+    twice() {
+        t carol vm "$@" --if-needed -o json
+        expect 0
+        [ "$(json .changed)" = true ]
+        t carol vm "$@" --if-needed -o json
+        expect 0
+        [ "$(json .changed)" = false ]
+        t carol vm "$@"
+        [ "$code" != 0 ]
+    }
+    twice stop real --force --wait
+    twice disk detach real data
+    twice disk attach real data
+    twice start real --wait
+    ctl carol vm stop real --force --wait
+    twice delete real --yes
+    t carol vm delete never-there --if-needed
+    expect 0
+    t carol vm stop never-there --if-needed
+    expect 4
+}
+
+@test "a verb of another cloud's tool leads to the right one" {
+    for pair in create:launch terminate:delete ls:list logs:log clone:copy; do
+        t carol vm "${pair%:*}"
+        expect 64
+        [[ $errors == *"did you mean \`tccpctl vm ${pair#*:}\`"* ]]
+    done
+    t carol vm disk rm
+    [[ $errors == *"tccpctl vm disk remove"* ]]
+}
