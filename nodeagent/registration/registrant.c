@@ -251,6 +251,20 @@ static void on_open(struct client *client, void *argument, const struct connecti
     }
 }
 
+/* A node's certificate ends with the endorsement under which it registered. */
+static bool certificate_has_expired(const struct own_registration *own)
+{
+    OWN(public_key) struct public_key *tc_sign = NULL;
+    struct certificate certificate;
+    struct refusal refusal = {0};
+
+    return own->id != 0 &&
+           public_key_parse(perimeter_key_view(&own->tc_sign), &tc_sign) == STATUS_OK &&
+           certificate_check(bytes_view(&own->certificate), tc_sign, &own->scope, time_wall_s(),
+                             &certificate, &refusal) == STATUS_REFUSED &&
+           refusal.code == REFUSAL_CERTIFICATE_EXPIRED;
+}
+
 static void on_failure(struct client *client, void *argument, enum status reason,
                        const char *detail, bool is_final)
 {
@@ -260,6 +274,11 @@ static void on_failure(struct client *client, void *argument, enum status reason
     connection_over(registrant);
     log_event(LOG_WARNING, "coordinator-connection-lost", "reason=\"%s\" detail=\"%s\"",
               status_text(reason), detail);
+    /* No member accepts it on a new connection. Waiting for the lease to run out would put the VMs
+     * at risk for nothing. */
+    if (certificate_has_expired(&registrant->own)) {
+        registrant_forget_registration(registrant, "its certificate has expired");
+    }
     if (registrant->config.callbacks.on_failure) {
         registrant->config.callbacks.on_failure(registrant->config.argument, reason, detail,
                                                 is_final);

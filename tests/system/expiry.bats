@@ -76,7 +76,7 @@ endorse() {
     perimeter_local tc1 cluster bootstrap --out planted.request --wait
     process_end tc1
     cp "$state/seed-1.sealed" planted.sealed
-    rm "$state/seed-1.request"
+    rm -f "$state/seed-1.request"
     restart tc1
     run -1 perimeter_local tc1 cluster bootstrap --out request --wait
     [[ $output == *"is not quoted"* ]]
@@ -137,6 +137,22 @@ endorse() {
     later perimeter_ctl user enroll --wait
     later perimeter_ctl perimeter apply --endorsement next.endorsement --wait
     later perimeter_start n1
+    later eventually 20 n1 tc1 tc2 tc3 -- node_is n1 live
+    eventually 10 tc1 tc2 tc3 -- digests_agree
+}
+
+@test "after a renewal in time, a node with an expired certificate registers again before its lease runs out" {
+    time_passes -3600
+    later perimeter_ctl cluster request --out timely
+    endorse timely 1
+    endorse timely 2
+    later perimeter_ctl perimeter apply --endorsement timely.endorsement --wait
+    eventually 10 tc1 tc2 tc3 -- digests_agree
+    printf '%d' $(($(cat clock) + 7200)) >clock.new
+    mv clock.new clock
+    restart "$(leader)"
+    eventually 20 n1 -- perimeter_logged n1 registration-lost
+    perimeter_logged n1 'registration-lost.*its certificate has expired'
     later eventually 20 n1 tc1 tc2 tc3 -- node_is n1 live
     eventually 10 tc1 tc2 tc3 -- digests_agree
 }
