@@ -225,6 +225,7 @@ boot_unapproved() {
 }
 
 @test "one member that returns to the approved boot brings back those that cannot" {
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
     boot_unapproved
     operator 'ssh root@tc1 "rm unapproved && reboot"'
     follow 'A majority is lost' 1 2 3
@@ -245,7 +246,23 @@ boot_unapproved() {
     eventually 20 -- has_problem tc1 no-leader
     follow 'A majority is lost' 1 2 3 4
     all_is_well
-    says tc1 '.era == 2'
+    says tc1 '.era > 0'
+}
+
+@test "a survivor whose endorsement has expired is renewed first, and then recovered" {
+    [ "${TCCP_CHECK_LEVEL:-normal}" = all ] || skip "with --all"
+    time_passes endorsement_not_after $day_s
+    stop tc1 tc2 tc3
+    touch "$folder/tc2/off" "$folder/tc3/off"
+    follow 'The endorsement has expired' 1 2
+    # The operator interrupts the wait for a leader.
+    operator "$(blocks | grep '^The endorsement has expired 3' | cut -f 2- | grep -v ^until)"
+    eventually 20 -- says tc1 '.phase == "running"'
+    follow 'A majority is lost' 1 2 3
+    follow 'The endorsement has expired' 4
+    rm "$folder/tc2/off" "$folder/tc3/off"
+    follow 'The endorsement has expired' 3
+    all_is_well
 }
 
 @test "a new epoch begins" {

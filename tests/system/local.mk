@@ -162,7 +162,8 @@ tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 # Only for ./check --all: 500 kills around a disk, the tests of cards on Debian's kernel, four images that are built
 # and booted, and thousands of scans of honest guests.
 check_PROGRAMS += tests/support/recorder_watch
-LONG_TESTS = %D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
+LONG_TESTS = %D%/expiry_vms.bats \
+	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
 	%D%/test_scan_honest %D%/health_honest.bats
 # Upgrades from the releases before the last.
 LONG_TESTS += %D%/test_upgrade_older.sh
