@@ -63,8 +63,8 @@ static struct disk_text next_after(const struct listed_disk *disk, enum refusal_
     const struct disk_phrase option = listed_disk_option(disk);
 
     if (code == REFUSAL_DISK_OLDER) {
-        return text_make("have its last files brought back and `tccpctl vm start` it, or `tccpctl "
-                         "vm disk accept%s`",
+        return text_make("have its last files brought back and `tccpctl vm start` it; only if "
+                         "they are gone, `tccpctl vm disk accept%s`",
                          option.text);
     }
     if (code == REFUSAL_DISK_NEWER) {
@@ -123,10 +123,9 @@ static struct disk_text restore_remark(const struct listed_disk *disk)
 static const char *next_after_node_gone(const struct listed_disk *disk)
 {
     if (state_is(disk, "deleted") || disk->status->removed) {
-        return "an operator has to wipe it";
+        return "its files are erased if an operator brings that node back or replaces it";
     }
-    return disk->vm || disk->status->vm.len > 0 ? "`tccpctl vm delete` gives it up"
-                                                : "`tccpctl vm disk remove` gives it up";
+    return "it is usable again once an operator brings that node back or replaces it";
 }
 
 /* What the VM's detail would add nothing to. "": the disk is in no such condition. */

@@ -244,7 +244,7 @@ TEST(a_list_says_what_is_going_on_and_what_to_do)
         {{"lost", "disk-older", .detail = OLDER}, OLDER "; have its last files brought back"},
         {{"lost", "waits-for-node", .detail = "so it was"}, "so it was; waits for a node"},
         {{"running", .condition = "waits-for-disk"}, "stands still: its folder is full"},
-        {{"lost", .condition = "node-gone"}, "`tccpctl vm delete` gives it up"},
+        {{"lost", .condition = "node-gone"}, "usable again once an operator brings"},
         {{"running", .condition = "growing"}, "\"its disk is growing to 2G"},
         {{"lost", "of-a-later-release", .detail = "so it was"}, "\"so it was\""},
     };
