@@ -59,8 +59,8 @@ static enum exit_code answer(const struct cli *cli, const char *path, struct vie
     value_set_hex(object, "replaces", tpm_name_view(&node->replaces));
     value_set(object, "next", manifest_steps(path, manifest->version, NULL));
     note(cli,
-         "once it is applied the old host's registration ends; take `replaces` out in the version "
-         "after it");
+         "once it is applied the old host's registration ends, and the new host inherits its local "
+         "disks: give it the same drives. Take `replaces` out in the version after it");
     return output_object(cli, object, columns);
 }
 

@@ -227,8 +227,8 @@ static enum exit_code start_await_stop(struct cli *cli, struct cli_session *sess
     }
     note(cli, "%s is being stopped, and is started after that", vm->name);
     return vm_wait_for_stop(cli, session, &subject,
-                            "the stop goes on, and no start was asked for: `tccpctl vm start` "
-                            "again; `tccpctl vm stop --force` ends it at once");
+                            "the guest is still shutting down, and no start was asked for: run "
+                            "`tccpctl vm start` again");
 }
 
 static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)

@@ -62,8 +62,8 @@ static enum exit_code report_detached(const struct attachment *attachment)
     return exit_code != EXIT_DONE
                ? exit_code
                : report(cli, EXIT_FAILED,
-                        "the disk is not harmed: `tccpctl vm disk attach` tries again, and "
-                        "`tccpctl vm disk remove` gives it up",
+                        "the disk is not harmed: `tccpctl vm disk attach` tries again. If its "
+                        "files were refused, attach it while the VM is stopped, and start that",
                         "%s did not get the disk %s: %s", attachment->vm.name, disk->name,
                         *disk->detail ? disk->detail : "it was detached meanwhile");
 }
@@ -260,9 +260,9 @@ enum exit_code vm_disk_detach(struct cli *cli)
         return exit_code;
     }
     note(cli,
-         "%s keeps what it holds, and counts in the quota: `tccpctl vm disk attach VM %s`, or "
-         "`tccpctl vm disk remove %s`",
-         disk.name, disk.name, disk.name);
+         "%s keeps what it holds, and counts in the quota until it is removed: `tccpctl vm disk "
+         "attach VM %s` gives it to a VM",
+         disk.name, disk.name);
     return done_show(cli, response->done);
 }
 

@@ -195,6 +195,8 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_probe.c %D%/vm/vm_probe.h \
 	%D%/vm/vm_record.c %D%/vm/vm_record.h \
 	%D%/vm/vm_second_disks.c \
+	%D%/vm/label_file.c %D%/vm/label_file.h \
+	%D%/vm/vms_labels.c \
 	%D%/vm/vm_snapshot.c \
 	%D%/vm/vms.c %D%/vm/vms.h \
 	%D%/vm/vms_disk_tasks.c \

@@ -85,6 +85,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/state_keeper.c %D%/state/state_keeper.h \
 	%D%/state/state_number.c %D%/state/state_number.h \
 	%D%/vms/vm_disks.c \
+	%D%/vms/vm_labels.c \
 	%D%/vms/vm_exports.c %D%/vms/vm_exports.h \
 	%D%/vms/vm_guests.c \
 	%D%/vms/vm_health.c \

@@ -242,7 +242,7 @@ enum refusal_cause {
       "data",                                                                                      \
       "ask the operator to upgrade agent and launcher")                                            \
     X(QUOTA, "quota", DENIED, ASKER, "a quota of the customer is reached",                         \
-      "`tccpctl quota list` shows what is used; delete a VM, or ask the operator for more")        \
+      "`tccpctl quota list` shows what is used; ask the operator for more, or use less")           \
     X(NETWORK_UNKNOWN, "network-unknown", NOT_FOUND, ASKER,                                        \
       "there is no such network for this user",                                                    \
       "`tccpctl network list` shows those that there are")                                         \
@@ -257,8 +257,8 @@ enum refusal_cause {
       "the image cannot be fetched from its location", "")                                         \
     X(DISK_OLDER, "disk-older", UNTRUSTED, ASKER,                                                  \
       "the disk is older than the coordinator remembers it",                                       \
-      "have the operator bring back its last files, or go on from this state with `tccpctl vm "    \
-      "disk accept`")                                                                              \
+      "have the operator bring back its last files; only if they are gone, go on from this "       \
+      "state with `tccpctl vm disk accept`")                                                       \
     X(DISK_NEWER, "disk-newer", UNTRUSTED, ASKER,                                                  \
       "the disk has writes that the coordinator does not remember",                                \
       "if the coordinator was recovered, go on from this state with `tccpctl vm disk accept`")     \

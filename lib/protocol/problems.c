@@ -325,7 +325,8 @@ static void look_at_guests(const struct finder *finder)
     }
     if (status->vms_unknown) {
         tell(finder, "vms-unknown", "",
-             "`tccpctl vm list` names them, `tccpctl vm delete NAME` destroys one",
+             "`tccpctl vm list` names them; only the coordinator that launched them can resume "
+             "them. If it is gone for good, ask their owners before `tccpctl vm delete NAME`",
              "nodes hold VMs, frozen, that this coordinator does not know (%u)",
              status->vms_unknown);
     }
@@ -337,8 +338,8 @@ static void look_at_disks(const struct finder *finder)
 
     if (status->vms_disk_refused) {
         tell(finder, "vms-disk-refused", "",
-             "`tccpctl vm list` says why; an operator brings back the last files, or an owner goes "
-             "on with `tccpctl vm disk accept NAME`",
+             "`tccpctl vm list` says why; an operator brings back the last files. Only if there "
+             "are none, an owner goes on with `tccpctl vm disk accept NAME`",
              "the disks of VMs were refused (%u)", status->vms_disk_refused);
     }
     if (status->vms_disk_waiting) {
@@ -386,7 +387,7 @@ static void look_at_networks(const struct finder *finder)
     }
     for (size_t i = 0; i < status->n_networks_nearly_full; i++) {
         tell(finder, "network-nearly-full", status->networks_nearly_full[i],
-             "`tccpctl network list` shows what is left; have VMs deleted, or add another network",
+             "`tccpctl network list` shows what is left; add another network",
              "a tenth or less of the addresses of network %s is free",
              status->networks_nearly_full[i]);
     }

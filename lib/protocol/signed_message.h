@@ -22,6 +22,7 @@
     X(DISK_DEED, "tccp-disk-deed", "deed of a disk")                       /* its maker */         \
     X(LAUNCH_ORDER, "tccp-launch-order", "launch order")                   /* tc_sign */           \
     X(RUN_GRANT, "tccp-run-grant", "run grant")                            /* tc_sign */           \
+    X(DISK_LABEL, "tccp-disk-label", "label of a disk")                    /* tc_sign */           \
     X(LAUNCHED, "tccp-launched", "report of a launch")                     /* tk_sign */           \
     X(LAUNCH_REPORT, "tccp-launch-report", "launch report")                /* tc_sign */           \
     X(MIGRATION_TICKET, "tccp-migration-ticket", "migration ticket")       /* tc_sign */           \

@@ -192,6 +192,7 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_TIDY:
     case TCCP__VM_ACTION__VM_ACTION_EXPORT:
     case TCCP__VM_ACTION__VM_ACTION_UNEXPORT:
+    case TCCP__VM_ACTION__VM_ACTION_LABEL:
         vms_take_disk_command(vms, vm, command);
         break;
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
@@ -574,6 +575,9 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
         status = vms_exports_open(vms);
     }
     if (status == STATUS_OK) {
+        status = vms_labels_open(vms);
+    }
+    if (status == STATUS_OK) {
         status = port_open(vms, ret_error);
     }
     if (status == STATUS_OK) {
@@ -602,6 +606,7 @@ void vms_close(struct vms *vms)
     vms->is_closing = true;
     image_jobs_close(vms->image_jobs);
     vms_exports_close(vms);
+    vms_labels_close(vms);
     (void)vms_cancel_disk_task(vms, NULL);
     if (vms->worker) {
         worker_close(vms->worker);

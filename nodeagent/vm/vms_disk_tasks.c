@@ -1,5 +1,6 @@
 /* What is done with a disk's files without its store, on the worker's threads. */
 #include "lib/base/text.h"
+#include "nodeagent/vm/label_file.h"
 #include "nodeagent/vm/vm_disk.h"
 
 #include <stdlib.h>
@@ -42,6 +43,7 @@ static enum status task_do(struct disk_job *job)
 
     switch (job->kind) {
     case DISK_TASK_ERASE:
+        label_file_remove(&task->place);
         return disk_folder_erase(&task->place, &job->refusal);
     case DISK_TASK_TIDY:
         return disk_folder_tidy(&task->place, task->number, &task->order, &job->refusal);

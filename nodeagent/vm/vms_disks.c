@@ -187,6 +187,8 @@ void vms_take_disk_command(struct vms *vms, const struct digest *vm, const Tccp_
         if (is_here && entry->record.state != RECORD_ENDING) {
             entry_disks_command(entry, command->generation, &task.order, &seconds);
         }
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_LABEL) {
+        vms_store_label(vms, &task, protobuf_view(command->label));
     } else if (command->action == TCCP__VM_ACTION__VM_ACTION_EXPORT) {
         vms_export(vms, &task);
     } else if (command->action == TCCP__VM_ACTION__VM_ACTION_UNEXPORT) {

@@ -31,6 +31,7 @@ struct vms {
     struct table table;               /* struct vm_entry */
     struct table disk_jobs;           /* vms_disk_tasks.c */
     struct vms_exports *exports;      /* NULL: this node has no folder for them */
+    struct vms_labels *labels;
     struct timer *notes_timer;
     bool gathers_notes;
     uint64_t ended_count; /* VMs, since the agent started */
@@ -183,6 +184,8 @@ void vms_tell_no_snapshot(struct vms *vms, const struct disk_task *task, enum st
 /* A GuestStatus, where the VM has one. */
 void vms_tell_guest(struct vm_entry *entry);
 void vms_send_inventory(struct vms *vms);
+/* The same at once, with these labels of disks. */
+void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_t label_count);
 
 /* --- vm_launch.c --- */
 
@@ -324,5 +327,14 @@ void entry_move_stop(struct vm_entry *entry, const char *reason);
  * tickets that come again. */
 void entry_move_drop(struct vm_entry *entry);
 void entry_move_free(struct vm_entry *entry);
+
+/* --- vms_labels.c --- */
+
+WARN_UNUSED enum status vms_labels_open(struct vms *vms);
+void vms_labels_close(struct vms *vms);
+/* VM_ACTION_LABEL. */
+void vms_store_label(struct vms *vms, const struct disk_task *task, struct view label);
+/* True: the coordinator was recovered, and the inventory is sent when the labels have been read. */
+bool vms_search_labels(struct vms *vms);
 
 #endif

@@ -303,6 +303,13 @@ static Tccp__VmHistory history_of(const struct vm_entry *entry)
 
 void vms_send_inventory(struct vms *vms)
 {
+    if (!vms_search_labels(vms)) {
+        vms_send_inventory_with(vms, NULL, 0);
+    }
+}
+
+void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_t label_count)
+{
     Tccp__VmInventory message = TCCP__VM_INVENTORY__INIT;
     Tccp__HostReport host = TCCP__HOST_REPORT__INIT;
     struct resources resources;
@@ -328,6 +335,8 @@ void vms_send_inventory(struct vms *vms)
         }
     }
     message.copies = list;
+    message.labels = labels;
+    message.n_labels = label_count;
     resources_read(&resources);
     host.memory_size = resources.memory_size;
     host.cpu_count = resources.cpu_count;

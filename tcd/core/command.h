@@ -101,6 +101,8 @@
     X(DISK_REMOVED, "disk-removed", 0, BY_USER)                                                    \
     X(SECOND_DISK_ERASED, "second-disk-erased", RESTS_REGISTRATION, 0)                             \
     X(SNAPSHOTS_REQUESTED, "snapshots-requested", RESTS_GENERATION, BY_CUSTOMER)                   \
+    X(DISK_INHERITED, "disk-inherited", RESTS_REGISTRATION, 0)                                     \
+    X(DISK_FOUND, "disk-found", RESTS_REGISTRATION, 0)                                             \
     X(HEALTH_WATCHED, "health-watched", RESTS_GENERATION, BY_CUSTOMER)                             \
     X(HEALTH_JUDGED, "health-judged", RESTS_GENERATION, 0)                                         \
     X(HEALTH_RESUMED, "health-resumed", RESTS_GENERATION, BY_CUSTOMER)                             \
@@ -266,6 +268,43 @@ struct new_disk {
     uint64_t size; /* bytes */
     struct view deed, key_box;
     struct view origin; /* empty: it begins empty */
+};
+
+struct disk_attachment {
+    struct digest id;
+    uint32_t slot;
+    uint64_t writer;
+    uint8_t key_box[CORE_KEY_BOX_SIZE];
+};
+
+/* What a VM consists of at one generation. All zeroes: not known. */
+struct vm_hardware {
+    uint64_t generation;
+    uint32_t vcpu_count;
+    uint64_t memory_size; /* bytes */
+    unsigned disk_count;
+    struct disk_attachment disks[SECOND_DISK_COUNT_MAX]; /* its open data disks */
+};
+
+struct label_snapshot {
+    struct core_name name;
+    uint64_t number;
+    struct disk_state state;
+    uint64_t size, time_s;
+};
+
+/* What the state knew of a disk at one of its generations (disk_labels.h). */
+struct disk_label {
+    struct digest id;
+    uint64_t generation, size;
+    struct disk_state state;
+    char storage[NAME_LENGTH_MAX + 1];
+    unsigned snapshot_count;
+    struct label_snapshot snapshots[DISK_SNAPSHOT_COUNT_MAX];
+    struct vm_hardware hardware; /* A boot disk has this, and a data disk the rest. */
+    struct core_name name;
+    struct digest customer, second_key;
+    struct view deed, origin;
 };
 
 enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };
@@ -443,6 +482,7 @@ struct command {
             struct digest source_nonce, destination_nonce; /* MIGRATION_AUTHORIZED */
             uint64_t lifetime_ms;
             uint64_t node, start_generation; /* VM_LOCATED */
+            struct vm_hardware hardware;     /* VM_LOCATED */
             uint64_t grace_ms;               /* VM_STOP_REQUESTED, VM_REBOOT_REQUESTED */
             uint64_t reboot_number;          /* VM_REBOOTED */
             struct view last_words;          /* VM_STOPPED */
@@ -476,6 +516,7 @@ struct command {
             unsigned count;
             struct disk_note *items;
         } disks_noted;
+        struct disk_label disk_found;
         struct health_subscription health_watched;
         struct health_judgement health_judged;
         struct {

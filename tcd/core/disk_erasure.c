@@ -1,5 +1,6 @@
 #include "tcd/core/disk_erasure.h"
 
+#include "tcd/core/disk_heirs.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/nodes.h"
@@ -54,7 +55,11 @@ const struct node *disk_eraser(const struct registry *registry, const struct dis
 
 bool disk_awaits_erasure(const struct registry *registry, const struct disk *disk)
 {
-    return (disk->is_to_erase && disk_find_node(registry, disk, disk->node, may_ever_reach)) ||
+    const bool has_heir =
+        disk_is_local(disk) && node_heir(registry, node_find(registry, disk->node));
+
+    return (disk->is_to_erase &&
+            (has_heir || disk_find_node(registry, disk, disk->node, may_ever_reach))) ||
            leftovers_await_erasure(registry, disk);
 }
 

@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_heirs.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/nodes.h"
@@ -59,7 +60,8 @@ const struct node *leftover_eraser(const struct registry *registry, const struct
 bool leftovers_await_erasure(const struct registry *registry, const struct disk *disk)
 {
     for (unsigned i = 0; i < disk->leftover_count; i++) {
-        if (!is_out_of_reach(registry, &disk->leftovers[i])) {
+        if (!is_out_of_reach(registry, &disk->leftovers[i]) ||
+            node_heir(registry, node_find(registry, disk->leftovers[i].node))) {
             return true;
         }
     }
@@ -81,6 +83,24 @@ enum refusal_code leftover_erased(struct registry *registry, struct disk *disk,
     disk_note_aside(registry, disk);
     audit_text(registry, "files", "leftover");
     return REFUSAL_NONE;
+}
+
+void leftover_relocate(struct registry *registry, struct disk *disk, struct disk_leftover *leftover,
+                       uint64_t node)
+{
+    if (disk->spare == leftover->node) {
+        disk->spare = node;
+        if (node == 0) {
+            disk->found = (struct disk_state){0};
+        }
+    }
+    disk_uncount(registry, disk);
+    if (node == 0) {
+        leftover_remove(disk, leftover);
+    } else {
+        leftover->node = node;
+    }
+    disk_count(registry, disk);
 }
 
 void leftovers_forget(struct registry *registry, struct disk *disk)

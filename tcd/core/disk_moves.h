@@ -38,6 +38,10 @@ enum refusal_code disk_accept_spare(struct registry *registry, struct vm *vm);
 /* DISK_ERASED from a node that has a leftover. */
 enum refusal_code leftover_erased(struct registry *registry, struct disk *disk,
                                   const struct node *node);
+/* The leftover lies on this node from now on, and stays the spare if it was. node 0: it is
+ * forgotten without being erased. */
+void leftover_relocate(struct registry *registry, struct disk *disk, struct disk_leftover *leftover,
+                       uint64_t node);
 /* A recovery: any of them may have become the disk since. */
 void leftovers_forget(struct registry *registry, struct disk *disk);
 

@@ -58,15 +58,55 @@ bool disk_is_being_attached(const struct disk *disk)
 
 /* --- finding --- */
 
-const struct disk *registry_disk(const struct registry *registry, const struct digest *id)
+struct disk *disk_find(const struct registry *registry, const struct digest *id)
 {
-    const struct vm *vm = registry_vm(registry, id);
-    const struct second_disk *second = vm ? NULL : registry_second_disk(registry, id);
+    struct vm *vm = table_find(&registry->vms, id);
+    struct second_disk *second = vm ? NULL : table_find(&registry->second_disks, id);
 
     if (vm) {
         return &vm->disk;
     }
     return second ? &second->disk : NULL;
+}
+
+const struct disk *registry_disk(const struct registry *registry, const struct digest *id)
+{
+    return disk_find(registry, id);
+}
+
+static void collect_node(const struct registry *registry, uint64_t id, struct table *nodes)
+{
+    struct node *node = node_find(registry, id);
+
+    if (node && !table_find(nodes, &id)) {
+        table_insert(nodes, node);
+    }
+}
+
+static void collect_nodes(const struct registry *registry, const struct disk *disk,
+                          struct table *nodes)
+{
+    if (disk_is_local(disk) && (disk->is_to_erase || !disk_is_deleted(disk))) {
+        collect_node(registry, disk->node, nodes);
+    }
+    for (unsigned i = 0; i < disk->leftover_count; i++) {
+        collect_node(registry, disk->leftovers[i].node, nodes);
+    }
+}
+
+void disks_collect_nodes(const struct registry *registry, struct table *nodes)
+{
+    const struct second_disk *second;
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    while ((vm = registry_vm_next(registry, &cursor))) {
+        collect_nodes(registry, &vm->disk, nodes);
+    }
+    cursor = 0;
+    while ((second = registry_second_disk_next(registry, &cursor))) {
+        collect_nodes(registry, &second->disk, nodes);
+    }
 }
 
 static struct disk *second_at(const struct vm *vm, size_t index)
@@ -141,6 +181,8 @@ void disk_uncount(struct registry *registry, const struct disk *disk)
     } else if (!disk_is_deleted(disk)) {
         disk_count_files(registry, disk, disk->node, REMOVED);
         account_remove_disk(registry, disk->second);
+    } else {
+        account_remove_tombstone(registry, &disk->second->customer, TOMBSTONE_DISK);
     }
 }
 
@@ -151,7 +193,16 @@ void disk_count(struct registry *registry, const struct disk *disk)
     } else if (!disk_is_deleted(disk)) {
         disk_count_files(registry, disk, disk->node, ADDED);
         account_add_disk(registry, disk->second);
+    } else {
+        account_add_tombstone(registry, &disk->second->customer, TOMBSTONE_DISK);
     }
+}
+
+void disk_set_size(struct registry *registry, struct disk *disk, uint64_t size)
+{
+    disk_uncount(registry, disk);
+    *(disk->second ? &disk->second->size : &disk->vm->guest.traits.disk_size) = size;
+    disk_count(registry, disk);
 }
 
 /* --- the audit log --- */

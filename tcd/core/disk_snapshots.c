@@ -646,6 +646,54 @@ void snapshots_doubt(struct registry *registry, struct disk *disk)
     }
 }
 
+bool snapshot_is_forgotten(const struct registry *registry, const struct disk *disk,
+                           const struct label_snapshot *labelled)
+{
+    const struct vm_snapshots *all = &disk->snapshots;
+    const struct vm_snapshot *namesake = find_named(disk, labelled->name.text);
+
+    if (labelled->number < all->tidy_below) {
+        return false;
+    }
+    for (unsigned i = 0; i < all->count; i++) {
+        if (all->items[i].number == labelled->number) {
+            /* The recovery has failed the snapshot that was being taken. */
+            return &all->items[i] == namesake && namesake->status == SNAPSHOT_FAILED;
+        }
+    }
+    /* A name is given again only after its snapshot was deleted, or has failed. */
+    return namesake ? namesake->number < labelled->number
+                    : all->count < DISK_SNAPSHOT_COUNT_MAX &&
+                          registry->disk_snapshot_count < CORE_DISK_SNAPSHOT_COUNT_MAX;
+}
+
+void snapshot_recall(struct registry *registry, struct disk *disk,
+                     const struct label_snapshot *labelled)
+{
+    const struct vm_snapshot recalled = {.name = labelled->name,
+                                         .status = SNAPSHOT_READY,
+                                         .number = labelled->number,
+                                         .state = labelled->state,
+                                         .size = labelled->size,
+                                         .time_s = labelled->time_s};
+    struct vm_snapshots *all = &disk->snapshots;
+    struct vm_snapshot *place = find_named(disk, recalled.name.text);
+
+    disk_uncount(registry, disk);
+    if (place) {
+        list_remove(all, place);
+    }
+    for (place = list_append(all, recalled);
+         place > all->items && place[-1].number > recalled.number; place--) {
+        place[0] = place[-1];
+    }
+    *place = recalled;
+    disk_count(registry, disk);
+    if (all->last_number < recalled.number) {
+        all->last_number = recalled.number;
+    }
+}
+
 /* --- records --- */
 
 static bool item_is_consistent(const struct registry *registry, const struct disk *disk,
@@ -657,7 +705,8 @@ static bool item_is_consistent(const struct registry *registry, const struct dis
            (snapshot == disk->snapshots.items || snapshot[-1].number < snapshot->number) &&
            snapshot->number <= disk->snapshots.last_number && disk_size_is_good(snapshot->size) &&
            snapshot->size <= disk_size(disk) && disk_state_is_possible(&snapshot->state) &&
-           snapshot->state.writer <= disk_generation(disk) &&
+           (snapshot->state.writer <= disk_generation(disk) ||
+            era_of(snapshot->state.writer) < registry->perimeter.era) &&
            is_wanted == (snapshot == find_wanted(disk)) && is_wanted == (snapshot->taker != 0) &&
            snapshot->taker < registry->next_node &&
            (snapshot->status == SNAPSHOT_FAILED || snapshot->detail[0] == '\0');

@@ -72,6 +72,12 @@ void snapshots_litter(struct disk *disk);
 void restore_end(struct disk *disk);
 /* A recovery. */
 void snapshots_doubt(struct registry *registry, struct disk *disk);
+/* The state lacks this snapshot of a label (disk_labels.h), and has not had its files removed. */
+bool snapshot_is_forgotten(const struct registry *registry, const struct disk *disk,
+                           const struct label_snapshot *labelled);
+/* Lists such a snapshot again, in place of an older one of its name. */
+void snapshot_recall(struct registry *registry, struct disk *disk,
+                     const struct label_snapshot *labelled);
 /* Of a disk that is deleted, and counts no more. */
 void snapshots_forget(struct disk *disk);
 

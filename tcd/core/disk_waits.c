@@ -37,8 +37,8 @@ static struct disk_wait of_refused_disk(const struct disk *disk)
     const char *vm = disk->vm->name.text, *name = disk->second ? disk->second->name.text : "";
 
     return say("its disk%s%s was found at write %" PRIu64 ", and write %" PRIu64 " is remembered: "
-               "have the right files put back and use `vm start %s`, or take these as its owner "
-               "with `vm disk accept %s%s%s`",
+               "have the right files put back and use `vm start %s`; only if there are none, take "
+               "these as its owner with `vm disk accept %s%s%s`",
                disk->second ? " " : "", name, disk->found.sequence, disk->state.sequence, vm, vm,
                disk->second ? " --disk " : "", name);
 }
@@ -54,6 +54,21 @@ static struct disk_wait next_step(const struct vm *vm)
                vm->policy.may_restart || !vm_was_cut_off(vm) ? "" : " by its owner");
 }
 
+/* Of a node that is revoked or out of the manifest. */
+static const char *way_back_of(const struct registry *registry, const struct node *node)
+{
+    if (node->in_manifest) {
+        return "was revoked: an operator brings it back with `node replace`, or with one manifest "
+               "without it and then one with it";
+    }
+    if (!registry_node_by_name(registry, node->name.text)) {
+        return "is out of the manifest: an operator adds it again under the same name";
+    }
+    return registry_level(registry) >= LEVEL_DISK_RESCUE
+               ? "was replaced: its new host has to register, with the same drives"
+               : "was replaced: an operator has to upgrade all members and raise the command level";
+}
+
 static struct disk_wait of_local_disk(const struct registry *registry, const struct vm *vm,
                                       const struct placement_demand *demand, bool names_nodes)
 {
@@ -61,9 +76,8 @@ static struct disk_wait of_local_disk(const struct registry *registry, const str
     const struct disk_wait where = names_nodes ? say("node %s", node->name.text) : say("a node");
 
     if (!node->in_manifest || node->standing == NODE_REVOKED) {
-        return say("its disk lies on %s, which was revoked: it cannot start, and `vm delete %s` "
-                   "gives it up",
-                   where.text, vm->name.text);
+        return say("its disk is kept on %s, which %s; then %s", where.text,
+                   way_back_of(registry, node), next_step(vm).text);
     }
     if (!node->registration.live || node->standing == NODE_QUARANTINED) {
         return say("it waits for its disk, which lies on %s that is %s; then %s", where.text,
@@ -78,8 +92,9 @@ static struct disk_wait of_moved_disk(const struct vm *vm)
 {
     return say(
         "it was not heard to run where its disk has moved to: `vm start %s` starts it there "
-        "once that node can; `vm disk accept %s` by its owner goes back to the copy that was "
-        "left behind, and gives up whatever was written since",
+        "once that node is back or replaced; only if its drives are lost, `vm disk accept %s` by "
+        "its owner goes back to the copy that was left behind, and gives up whatever was written "
+        "since",
         vm->name.text, vm->name.text);
 }
 

@@ -504,10 +504,7 @@ enum refusal_code disk_resize(struct registry *registry, const struct command *c
     if (verdict != REFUSAL_NONE) {
         return verdict;
     }
-    disk_uncount(registry, disk);
-    *(disk->second ? &disk->second->size : &disk->vm->guest.traits.disk_size) =
-        command->vm.disk_size;
-    disk_count(registry, disk);
+    disk_set_size(registry, disk, command->vm.disk_size);
     disk_note_aside(registry, disk);
     audit_number(registry, "disk-size", disk_size(disk));
     return REFUSAL_NONE;

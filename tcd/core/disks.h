@@ -9,6 +9,7 @@
 #ifndef TCCP_CORE_DISKS_H
 #define TCCP_CORE_DISKS_H
 
+#include "lib/base/table.h"
 #include "tcd/core/registry.h"
 
 /* A first or a second one, by its id. NULL: none. */
@@ -75,6 +76,10 @@ enum refusal_code disk_check_space(struct registry *registry, const struct vm *v
 
 /* --- disk_records.c --- */
 
+/* As registry_disk(). */
+struct disk *disk_find(const struct registry *registry, const struct digest *id);
+/* Adds each node that has files of any disk, deleted ones included, to a table of nodes by id. */
+void disks_collect_nodes(const struct registry *registry, struct table *nodes);
 /* That the command names, of its VM; NULL: no such one is attached. */
 struct disk *disk_of_command(const struct registry *registry, const struct command *command);
 /* As vm_disk_next(). */
@@ -84,6 +89,7 @@ void disk_decide(const struct registry *registry, struct disk *disk);
 /* Around any change of what nodes and its customer count for it. */
 void disk_uncount(struct registry *registry, const struct disk *disk);
 void disk_count(struct registry *registry, const struct disk *disk);
+void disk_set_size(struct registry *registry, struct disk *disk, uint64_t size);
 enum counting { ADDED, REMOVED };
 /* The nodes' part of that; a local one lies on this node. */
 void disk_count_files(const struct registry *registry, const struct disk *disk, uint64_t node,

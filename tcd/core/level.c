@@ -57,6 +57,8 @@ static const struct later {
           [TCCP__LOG__COMMAND__KIND_HEALTH_JUDGED] = 5,
           [TCCP__LOG__COMMAND__KIND_HEALTH_RESUMED] = 5,
           [TCCP__LOG__COMMAND__KIND_HEALTH_PROFILED] = 5,
+          [TCCP__LOG__COMMAND__KIND_DISK_INHERITED] = 7,
+          [TCCP__LOG__COMMAND__KIND_DISK_FOUND] = 7,
           [TCCP__LOG__COMMAND__KIND_SNAPSHOTS_REQUESTED] = 6),
     LATER(snapshot_header,
           [16 /* level */] = 2,
@@ -120,7 +122,10 @@ static const struct later {
     LATER(snapshot_taken, [4 /* disk_id */] = 5),
     LATER(snapshot_failed, [4 /* disk_id */] = 5),
     LATER(guest_traits, [7 /* image_has_disks */] = 6),
-    LATER(second_disk_record, [16 /* origin */] = 6),
+    LATER(second_disk_record,
+          [16 /* origin */] = 6,
+          [80 /* shares_name */] = 7),
+    LATER(vm_located, [80 /* hardware */] = 7),
     LATER(vm_policy, [10 /* health */] = 5),
     // clang-format on
 };

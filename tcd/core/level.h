@@ -19,6 +19,7 @@ enum {
     LEVEL_OWNER_RIGHTS = 7,  /* limits on operators and on records of deleted VMs; VM actions */
     LEVEL_CRASH_RESTART = 7, /* a VM is restarted when its QEMU or its disk engine dies */
     LEVEL_EXPIRED_READOPTION = 7, /* nodes keep their VMs under an expired manifest */
+    LEVEL_DISK_RESCUE = 7,        /* disks outlive a node's TPM, and what a recovery forgets */
     LEVEL_LATEST = 7,             /* that this version knows */
 };
 

@@ -9,6 +9,8 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/command_wire.c \
 	%D%/digest.c %D%/digest.h \
 	%D%/disk_erasure.c %D%/disk_erasure.h \
+	%D%/disk_heirs.c %D%/disk_heirs.h \
+	%D%/disk_labels.c %D%/disk_labels.h \
 	%D%/disk_moves.c %D%/disk_moves.h \
 	%D%/disk_records.c \
 	%D%/disk_snapshots.c %D%/disk_snapshots.h \

@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disks.h"
 #include "tcd/core/operations.h"
 
 #include <stdlib.h>
@@ -160,12 +161,13 @@ static void node_take_entry(const struct registry *registry, struct node *node,
     node->in_manifest = true;
 }
 
-static void node_leaves(struct registry *registry, struct node *node)
+/* Disks name their node by its id, which the host would not get again if it came back. */
+static void node_leaves(struct registry *registry, struct node *node, bool has_files)
 {
     bool was_in = node->in_manifest;
 
     node->in_manifest = false;
-    if (node->vm_count == 0 && !node->registration.live &&
+    if (node->vm_count == 0 && !has_files && !node->registration.live &&
         (!was_in || node->registration.id == 0)) {
         node_drop(registry, node);
         return;
@@ -182,13 +184,17 @@ static void node_leaves(struct registry *registry, struct node *node)
 
 void nodes_of_manifest(struct registry *registry, const struct manifest_facts *facts)
 {
-    struct table entries;
+    struct table entries, with_files;
     struct node *node;
     size_t cursor = 0;
 
     TABLE_INIT(&entries, struct node_entry, ek_id);
     for (unsigned i = 0; i < facts->node_count; i++) {
         table_insert(&entries, &facts->nodes[i]);
+    }
+    TABLE_INIT(&with_files, struct node, id);
+    if (registry->level >= LEVEL_DISK_RESCUE) {
+        disks_collect_nodes(registry, &with_files);
     }
     table_free(&registry->nodes_by_name);
     while ((node = table_next(&registry->nodes, &cursor))) {
@@ -197,9 +203,10 @@ void nodes_of_manifest(struct registry *registry, const struct manifest_facts *f
         if (entry) {
             node_take_entry(registry, node, entry);
         } else {
-            node_leaves(registry, node);
+            node_leaves(registry, node, table_find(&with_files, &node->id) != NULL);
         }
     }
+    table_free(&with_files);
     table_free(&entries);
     for (unsigned i = 0; i < facts->node_count; i++) {
         node = table_find(&registry->nodes_by_ek, &facts->nodes[i].ek_id);

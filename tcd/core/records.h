@@ -114,7 +114,8 @@ struct registration {
     uint64_t registered_at_s, renewed_at_s;
 };
 
-/* A host, by its EK. One that left the manifest is revoked, and kept while VMs lie on it. */
+/* A host, by its EK. One that left the manifest is revoked, and kept while VMs or disks lie
+ * on it. */
 struct node {
     uint64_t id; /* within the state; never reused */
     struct core_name name;
@@ -246,6 +247,7 @@ struct second_disk {
     uint64_t held_until_s; /* a copy of its last VM that nobody sees may write it so long */
     uint64_t changed_at_s; /* when it was attached, detached or removed */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
+    bool shares_name; /* it was found after a recovery, when another disk had its name */
 };
 bool second_disk_is_owned_by(const struct second_disk *second, const struct digest *key_id);
 bool second_disk_is_removed(const struct second_disk *second);

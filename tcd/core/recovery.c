@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
+#include "tcd/core/disk_labels.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
@@ -49,7 +50,8 @@ static uint64_t rank_of(const struct vm *vm, const struct sighting *sighting)
 {
     const uint64_t claim = claim_of(sighting);
 
-    if (is_bound_elsewhere(vm, sighting->node)) {
+    /* A copy would ruin a shared disk that a later start has written to. */
+    if (is_bound_elsewhere(vm, sighting->node) || sighting->disk_writer > sighting->generation) {
         return 0;
     }
     if (claim > known_generation(vm) && era_of(claim) <= ERA_MAX) {
@@ -224,6 +226,7 @@ static enum vm_state vm_find(struct registry *registry, struct vm *vm,
         era_of(command->vm.start_generation) < registry->perimeter.era) {
         vm->start_generation = command->vm.start_generation;
     }
+    vm_hardware_adopt(registry, vm, &command->vm.hardware, known_generation(vm));
     disk_locate(registry, vm);
     state_text(vm->detail, sizeof vm->detail, "");
     return VM_RESUMING;

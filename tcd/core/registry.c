@@ -5,6 +5,8 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/digest.h"
 #include "tcd/core/disk_erasure.h"
+#include "tcd/core/disk_heirs.h"
+#include "tcd/core/disk_labels.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/guests.h"
@@ -305,6 +307,8 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_DISK_DETACHED] = second_disk_detach,
     [COMMAND_DISK_REMOVED] = second_disk_remove,
     [COMMAND_SECOND_DISK_ERASED] = second_disk_erased,
+    [COMMAND_DISK_INHERITED] = disk_inherit,
+    [COMMAND_DISK_FOUND] = disk_found,
     [COMMAND_HEALTH_WATCHED] = health_watch,
     [COMMAND_HEALTH_JUDGED] = health_judge,
     [COMMAND_HEALTH_RESUMED] = health_resume,

@@ -145,6 +145,11 @@ static bool health_is_empty(const void *part)
            profile_is_empty(&health->profile);
 }
 
+static bool hardware_is_empty(const void *hardware)
+{
+    return ((const struct vm_hardware *)hardware)->generation == 0;
+}
+
 static bool place_is_empty(const void *place)
 {
     return ((const struct vm_place *)place)->node == 0;
@@ -331,6 +336,25 @@ static LAYOUT(new_disk, struct new_disk,
     VIEW(key_box, key_box, CORE_KEY_BOX_SIZE, CORE_KEY_BOX_SIZE),
     VIEW(origin, origin, 1, CORE_ORIGIN_SIZE_MAX));
 
+static LAYOUT(disk_attachment, struct disk_attachment,
+    DIGEST(id, id),
+    VALUE_IN(slot, slot, 1, SECOND_DISK_COUNT_MAX),
+    VALUE(writer, writer),
+    FIXED(key_box, key_box));
+
+static LAYOUT(vm_hardware, struct vm_hardware,
+    VALUE_IN(generation, generation, 1, UINT64_MAX),
+    VALUE(vcpu_count, vcpu_count),
+    VALUE(memory_size, memory_size),
+    PART_LIST(disks, disks, disk_count, disk_attachment, 0, SECOND_DISK_COUNT_MAX));
+
+static LAYOUT(label_snapshot, struct label_snapshot,
+    NAME(name, name),
+    VALUE_IN(number, number, 1, UINT64_MAX),
+    OPTIONAL_PART(state, state, disk_state, disk_state_is_empty),
+    VALUE(size, size),
+    VALUE(time_s, time_s));
+
 /* A kind of COMMAND_LIST, its message, the rows. */
 #define BODY(kind, message, ...)                                                                   \
     static LAYOUT_OF(kind, tccp__log__##message, struct command, __VA_ARGS__)
@@ -468,7 +492,8 @@ BODY(VM_LOCATED, vm_located,
     DIGEST(vm, vm.vm),
     VALUE(node, vm.node),
     FIXED(pseudonym, vm.pseudonym),
-    VALUE(start_generation, vm.start_generation));
+    VALUE(start_generation, vm.start_generation),
+    OPTIONAL_PART(hardware, vm.hardware, vm_hardware, hardware_is_empty));
 BODY(VM_REBOOT_REQUESTED, vm_reboot_requested,
     DIGEST(vm, vm.vm),
     VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS));
@@ -593,6 +618,22 @@ BODY(DISK_REMOVED, disk_removed,
 BODY(SECOND_DISK_ERASED, second_disk_erased,
     DIGEST(disk_id, vm.disk_id),
     VALUE(disk_generation, vm.disk_generation));
+BODY(DISK_INHERITED, disk_inherited,
+    DIGEST(disk_id, vm.disk_id));
+BODY(DISK_FOUND, disk_found,
+    DIGEST(id, disk_found.id),
+    VALUE(generation, disk_found.generation),
+    VALUE(size, disk_found.size),
+    OPTIONAL_PART(state, disk_found.state, disk_state, disk_state_is_empty),
+    TEXT(storage, disk_found.storage),
+    PART_LIST(snapshots, disk_found.snapshots, disk_found.snapshot_count, label_snapshot, 0,
+              DISK_SNAPSHOT_COUNT_MAX),
+    OPTIONAL_PART(hardware, disk_found.hardware, vm_hardware, hardware_is_empty),
+    TEXT(name, disk_found.name.text),
+    OPTIONAL_DIGEST(customer, disk_found.customer),
+    OPTIONAL_DIGEST(second_key, disk_found.second_key),
+    VIEW(deed, disk_found.deed, 0, CORE_DEED_SIZE_MAX),
+    VIEW(origin, disk_found.origin, 0, CORE_ORIGIN_SIZE_MAX));
 
 static LAYOUT(health_item, struct health_item,
     PROPERTY(property, property),
@@ -879,7 +920,8 @@ LAYOUT(second_disk_record, struct second_disk,
     VALUE(held_until_s, held_until_s),
     VALUE(changed_at_s, changed_at_s),
     TEXT(detail, detail),
-    BYTES(origin, origin, 0, CORE_ORIGIN_SIZE_MAX));
+    BYTES(origin, origin, 0, CORE_ORIGIN_SIZE_MAX),
+    VALUE(shares_name, shares_name));
 
 LAYOUT(network_record, struct network,
     PART(settings, settings, network_settings),

@@ -50,7 +50,7 @@ bool second_disk_is_removed(const struct second_disk *second)
 
 bool second_disk_reserves_name(const struct second_disk *second)
 {
-    return !second_disk_is_removed(second) && second->origin.size == 0;
+    return !second_disk_is_removed(second) && second->origin.size == 0 && !second->shares_name;
 }
 
 bool disks_lie_together(const struct disk *one, const struct disk *other)

@@ -9,6 +9,7 @@
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
 #include "tcd/core/nodes.h"
+#include "tcd/core/ownership.h"
 #include "tcd/core/vms.h"
 
 #include <inttypes.h>
@@ -97,13 +98,10 @@ static void give_up_search(struct vm *vm)
     vm->missed_generation = 0;
 }
 
-static void attach(struct registry *registry, struct second_disk *second, struct vm *vm,
-                   struct view key_box)
+static void attach_in_slot(struct registry *registry, struct second_disk *second, struct vm *vm,
+                           uint32_t slot, struct view key_box)
 {
-    second->slot = 1;
-    while (second_disks_have_slot(vm, second->slot)) {
-        second->slot++;
-    }
+    second->slot = slot;
     second_disks_enlist(vm, second);
     give_up_search(vm);
     second->vm = vm->id;
@@ -113,6 +111,17 @@ static void attach(struct registry *registry, struct second_disk *second, struct
     second->disk.vm = vm;
     second->disk.is_opening = vm->state != VM_STOPPED;
     disk_decide(registry, &second->disk);
+}
+
+static void attach(struct registry *registry, struct second_disk *second, struct vm *vm,
+                   struct view key_box)
+{
+    uint32_t slot = 1;
+
+    while (second_disks_have_slot(vm, slot)) {
+        slot++;
+    }
+    attach_in_slot(registry, second, vm, slot, key_box);
 }
 
 /* --- making --- */
@@ -133,7 +142,7 @@ static enum status check_record(const struct registry *registry, const struct di
                       "the coordinator keeps %d second disks for a customer and %d in all",
                       CUSTOMER_SECOND_DISK_COUNT_MAX, CORE_SECOND_DISK_COUNT_MAX);
     }
-    return STATUS_OK;
+    return account_check_tombstones(registry, customer, TOMBSTONE_DISK, ret_refusal);
 }
 
 static struct second_disk *make(struct registry *registry, struct vm *vm,
@@ -253,21 +262,37 @@ void second_disks_launch(struct registry *registry, struct vm *vm, const struct 
 
 /* --- attaching one that was detached --- */
 
+/* An operator may remove what former customers have left, which would take its space for ever. */
+static enum refusal_code check_right(struct registry *registry, const struct second_disk *second,
+                                     const struct command *command)
+{
+    struct refusal refusal;
+
+    if (command->kind != COMMAND_DISK_REMOVED || digest_is_zero(&command->actor) ||
+        registry_user_by_key(registry, &command->actor)->role != USER_OPERATOR) {
+        return second_disk_check_owner(registry, second, command);
+    }
+    if (registry_level(registry) < LEVEL_OWNER_RIGHTS) {
+        return registry_user_by_key(registry, &second->customer)
+                   ? second_disk_check_owner(registry, second, command)
+                   : REFUSAL_NONE;
+    }
+    return ownership_check_deletion(registry, &command->actor, &second->customer,
+                                    &second->second_key, &refusal) == STATUS_OK
+               ? REFUSAL_NONE
+               : state_refuse_as(registry, &refusal);
+}
+
 /* The command names one that is there, is the actor's, and is detached. */
 static enum refusal_code check_detached(struct registry *registry, const struct second_disk *second,
                                         const struct command *command)
 {
-    enum refusal_code verdict = REFUSAL_NONE;
+    enum refusal_code verdict;
 
     if (!second || second_disk_is_removed(second)) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such disk");
     }
-    /* Else what a customer has left behind would take its space for ever. */
-    if (command->kind != COMMAND_DISK_REMOVED ||
-        registry_user_by_key(registry, &second->customer) || digest_is_zero(&command->actor) ||
-        registry_user_by_key(registry, &command->actor)->role != USER_OPERATOR) {
-        verdict = second_disk_check_owner(registry, second, command);
-    }
+    verdict = check_right(registry, second, command);
     if (verdict == REFUSAL_NONE && second->disk.vm) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "the disk %s is attached to %s: detach it first", second->name.text,
@@ -375,7 +400,7 @@ static void detach_and_note(struct registry *registry, struct disk *disk, const 
 }
 
 /* As a consequence of a command that is about something else. */
-static void detach_as_effect(struct registry *registry, struct disk *disk, const char *detail)
+void second_disk_detach_as_effect(struct registry *registry, struct disk *disk, const char *detail)
 {
     const struct vm *vm = disk->vm;
 
@@ -455,7 +480,7 @@ void second_disks_outlive(struct registry *registry, struct vm *vm)
 
     (void)snprintf(detail, sizeof detail, "its VM %s was deleted", vm->name.text);
     while (vm->second_count > 0) {
-        detach_as_effect(registry, &vm->seconds[0]->disk, detail);
+        second_disk_detach_as_effect(registry, &vm->seconds[0]->disk, detail);
     }
 }
 
@@ -463,9 +488,62 @@ void second_disks_give_up_attaching(struct registry *registry, struct vm *vm, co
 {
     for (unsigned i = vm->second_count; i > 0; i--) {
         if (disk_is_being_attached(&vm->seconds[i - 1]->disk)) {
-            detach_as_effect(registry, &vm->seconds[i - 1]->disk, detail);
+            second_disk_detach_as_effect(registry, &vm->seconds[i - 1]->disk, detail);
         }
     }
+}
+
+/* --- after a recovery --- */
+
+bool second_disk_may_reappear(const struct registry *registry, const struct disk_label *label)
+{
+    struct refusal refusal;
+
+    return label->deed.size > 0 && !digest_is_zero(&label->id) &&
+           second_disk_name_is_valid(label->name.text) &&
+           check_record(registry, &label->customer, &(struct new_disk){.id = label->id}, 0,
+                        &refusal) == STATUS_OK;
+}
+
+/* The files exist, so neither the quota nor the node's space is asked. */
+struct disk *second_disk_reappear(struct registry *registry, const struct disk_label *label,
+                                  uint64_t node)
+{
+    struct second_disk *second = state_alloc(1, sizeof *second);
+
+    *second = (struct second_disk){
+        .disk = {.id = label->id,
+                 .second = second,
+                 .node = label->storage[0] ? 0 : node,
+                 .state = label->state},
+        .customer = label->customer,
+        .second_key = label->second_key,
+        .deed = state_copy(label->deed),
+        .origin = state_copy(label->origin),
+        .size = label->size,
+        .changed_at_s = registry->time_s,
+        .shares_name =
+            registry_second_disk_by_name(registry, &label->customer, label->name.text) != NULL,
+    };
+    state_text(second->name.text, sizeof second->name.text, label->name.text);
+    state_text(second->disk.storage, sizeof second->disk.storage, label->storage);
+    state_text(second->detail, sizeof second->detail,
+               "it was found after the coordinator's recovery: `vm disk attach` gives it to a VM");
+    disk_decide(registry, &second->disk);
+    second_disk_insert(registry, second);
+    return &second->disk;
+}
+
+void second_disk_reattach(struct registry *registry, struct second_disk *second, struct vm *vm,
+                          const struct disk_attachment *attachment)
+{
+    if (second->disk.vm) {
+        second_disk_detach_as_effect(registry, &second->disk, "another VM was found with it");
+    }
+    attach_in_slot(registry, second, vm, attachment->slot, VIEW_OF_ARRAY(attachment->key_box));
+    audit_begin_effect(registry, command_kind_name(COMMAND_DISK_ATTACHED));
+    vm_audit(registry, vm);
+    disk_audit_id(registry, &second->disk);
 }
 
 /* --- removing --- */
@@ -483,6 +561,7 @@ enum refusal_code second_disk_remove(struct registry *registry, const struct com
     bytes_free(&second->deed);
     bytes_free(&second->origin);
     snapshots_forget(&second->disk);
+    disk_count(registry, &second->disk);
     second->disk.is_to_erase = true;
     second->changed_at_s = registry->time_s;
     state_text(second->detail, sizeof second->detail, "");
@@ -505,6 +584,7 @@ void second_disks_purge(struct registry *registry, uint64_t horizon_s)
 
     while ((second = table_next(&registry->second_disks, &cursor))) {
         if (registry_second_disk_is_purgeable(registry, second, horizon_s)) {
+            disk_uncount(registry, &second->disk);
             second_disk_free(table_remove(&registry->second_disks, &second->disk.id));
         }
     }

@@ -61,6 +61,16 @@ void second_disks_outlive(struct registry *registry, struct vm *vm);
 /* Those that are being attached are detached again. */
 void second_disks_give_up_attaching(struct registry *registry, struct vm *vm, const char *detail);
 void second_disks_purge(struct registry *registry, uint64_t horizon_s);
+/* Detaches it, with an audit leaf of its own. */
+void second_disk_detach_as_effect(struct registry *registry, struct disk *disk, const char *detail);
+/* The label (disk_labels.h) is of a data disk that the state lacks, and has room for. */
+bool second_disk_may_reappear(const struct registry *registry, const struct disk_label *label);
+/* Makes its record, detached. A local one lies on this node. */
+struct disk *second_disk_reappear(struct registry *registry, const struct disk_label *label,
+                                  uint64_t node);
+/* Repeats an attachment that a recovery has forgotten, taking the disk from any other VM. */
+void second_disk_reattach(struct registry *registry, struct second_disk *second, struct vm *vm,
+                          const struct disk_attachment *attachment);
 
 /* --- second_disk_records.c --- */
 

@@ -6,6 +6,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/protocol/second_disk_message.h"
+#include "tcd/core/disk_heirs.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/core/disks.h"
@@ -96,6 +97,10 @@ static enum status send_command(struct vm_orders *orders, const struct node *nod
 enum status vm_disks_tell_all(struct vm_orders *orders, const struct vm *vm,
                               const struct node *node)
 {
+    /* A migration repeats this command for as long as it copies, and changes no label. */
+    if (vm->state != VM_MIGRATING) {
+        vm_labels_send(orders, vm, node);
+    }
     return send_command(orders, node,
                         &(struct disk_command){.id = &vm->id,
                                                .generation = vm->generation,
@@ -159,6 +164,40 @@ static void erase_detached(struct vm_orders *orders)
         for (size_t i = 0; i < count; i++) {
             vm_disks_erase(orders, &second->disk, pending[i].node);
         }
+    }
+}
+
+/* --- nodes that were replaced --- */
+
+static void inherit(struct vm_orders *orders, const struct disk *disk)
+{
+    const struct node *heir = disk_heir(tcd_registry(orders->tcd), disk);
+
+    if (heir &&
+        vm_orders_is_due(orders, &vm_disks_news(orders, disk)->inherited_ms, PROPOSE_AGAIN_MS)) {
+        struct command command = {.kind = COMMAND_DISK_INHERITED, .vm = {.disk_id = disk->id}};
+
+        registry_rest_on_node(heir, &command.rests);
+        propose(orders->tcd->replica, &command, vm_orders_ignore_outcome, NULL);
+    }
+}
+
+static void inherit_all(struct vm_orders *orders)
+{
+    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct second_disk *second;
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    if (!registry_has_former_nodes(registry)) {
+        return;
+    }
+    while ((vm = registry_vm_next(registry, &cursor))) {
+        inherit(orders, &vm->disk);
+    }
+    cursor = 0;
+    while ((second = registry_second_disk_next(registry, &cursor))) {
+        inherit(orders, &second->disk);
     }
 }
 
@@ -338,6 +377,7 @@ void vm_disks_tick(struct vm_orders *orders)
     size_t cursor = 0;
 
     erase_detached(orders);
+    inherit_all(orders);
     while ((news = table_next(&orders->disks, &cursor))) {
         const struct disk *disk = registry_disk(tcd_registry(orders->tcd), &news->disk);
 

@@ -6,6 +6,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/net/timer.h"
 #include "lib/protocol/run_grant.h"
+#include "tcd/core/disk_snapshots.h"
 #include "tcd/core/health.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/state/proposals.h"
@@ -217,6 +218,8 @@ static void proposal_applied(void *argument, enum status status, const struct ou
     } else if (proposal.kind == COMMAND_MIGRATION_DONE ||
                proposal.kind == COMMAND_MIGRATION_ABORTED) {
         vm_migrations_tell(proposal.orders, vm);
+    } else if (proposal.kind == COMMAND_SNAPSHOT_TAKEN || proposal.kind == COMMAND_DISK_TIDIED) {
+        vm_labels_send(proposal.orders, vm, snapshots_holder(registry, &vm->disk, vm->owner.node));
     }
     vm_orders_look(proposal.orders, &proposal.vm);
 }

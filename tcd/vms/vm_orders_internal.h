@@ -67,6 +67,7 @@ struct disk_news {
         struct told_number told, decided;
     } erasures[DISK_LEFTOVER_COUNT_MAX + 1];
     struct told_number told_snapshot, decided_snapshot, told_tidy, decided_tidy;
+    uint64_t inherited_ms; /* when DISK_INHERITED was proposed last */
     struct copy_news copy;
     struct export_news export;
 };
@@ -175,6 +176,9 @@ void vm_search_sighted(struct vm_orders *orders, const struct vm *vm, const stru
 void vm_search_tick(struct vm_orders *orders);
 void vm_search_look(struct vm_orders *orders, const struct vm *vm);
 void vm_search_clear(struct vm_orders *orders);
+/* The copy of a sought VM that this node has shown, or NULL. */
+struct sighting *vm_search_sighting(const struct vm_orders *orders, const struct digest *vm,
+                                    const struct node *node);
 
 /* --- vm_unknown.c --- */
 
@@ -233,9 +237,17 @@ void vm_disks_not_attached(struct vm_orders *orders, const struct disk *disk,
 void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const struct node *node);
 /* What ENDED or FAILED says of the disks, into its VM_STOPPED. */
 void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command);
-/* Has the files of detached disks erased, and proposes the notes that the state does not have yet.
- */
+/* Has the files of detached disks erased, has heirs inherit disks, and proposes the notes that the
+ * state does not have yet. */
 void vm_disks_tick(struct vm_orders *orders);
+
+/* --- vm_labels.c --- */
+
+/* The node, which may be NULL, gets fresh labels for the VM's persistent disks. */
+void vm_labels_send(struct vm_orders *orders, const struct vm *vm, const struct node *node);
+/* Those of an inventory, after its copies were taken. */
+void vm_labels_take(struct vm_orders *orders, const struct node *node,
+                    const Tccp__VmInventory *inventory);
 
 /* --- vm_snapshots.c --- */
 

@@ -374,6 +374,7 @@ void vm_orders_inventory(struct vm_orders *orders, const struct node *node, stru
             vm_reports_take_copy(orders, &id, node, inventory->copies[i]);
         }
     }
+    vm_labels_take(orders, node, inventory);
     while ((vm = registry_vm_next(registry, &cursor))) {
         struct command command = {
             .kind = COMMAND_VM_STOPPED,

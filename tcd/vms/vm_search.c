@@ -79,6 +79,19 @@ void vm_search_sighted(struct vm_orders *orders, const struct vm *vm, const stru
     state->sightings[state->sighting_count++] = sighting;
 }
 
+struct sighting *vm_search_sighting(const struct vm_orders *orders, const struct digest *vm,
+                                    const struct node *node)
+{
+    const struct order_state *state = table_find(&orders->table, vm);
+
+    for (size_t i = 0; state && i < state->sighting_count; i++) {
+        if (state->sightings[i].node == node->id) {
+            return &state->sightings[i];
+        }
+    }
+    return NULL;
+}
+
 void vm_search_tick(struct vm_orders *orders)
 {
     const struct registry *registry = tcd_registry(orders->tcd);
@@ -97,7 +110,9 @@ void vm_search_tick(struct vm_orders *orders)
     orders->all_have_shown = true;
     orders->longest_lease_s = perimeter->lease_s;
     while ((node = registry_node_next(registry, &cursor))) {
-        orders->all_have_shown &= table_find(&orders->shown, &node->id) != NULL;
+        /* A former node without VMs is remembered only for its disks. */
+        orders->all_have_shown &= (!node->in_manifest && node->vm_count == 0) ||
+                                  table_find(&orders->shown, &node->id) != NULL;
         if (node->registration.lease_s > orders->longest_lease_s) {
             orders->longest_lease_s = node->registration.lease_s;
         }
@@ -124,6 +139,7 @@ static void locate(struct vm_orders *orders, struct order_state *state, const st
         if (chosen) {
             command.vm.node = chosen->node;
             command.vm.start_generation = chosen->start_generation;
+            command.vm.hardware = chosen->hardware;
         }
         entropy_fill(command.vm.pseudonym, sizeof command.vm.pseudonym);
         vm_orders_propose(orders, vm, registry_node(registry, vm->owner.node), &command);

@@ -300,6 +300,8 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_DISKS_NOTED:
     case COMMAND_DISK_REMOVED:
     case COMMAND_SECOND_DISK_ERASED:
+    case COMMAND_DISK_INHERITED:
+    case COMMAND_DISK_FOUND:
     case COMMAND_KIND_COUNT:
         break;
     }

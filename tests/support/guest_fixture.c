@@ -17,6 +17,23 @@ const char *fixture_try_as(struct fixture *fixture, uint64_t actor, struct comma
     return fixture_try(fixture, command);
 }
 
+unsigned fixture_replace(struct fixture *fixture, unsigned node)
+{
+    const unsigned heir = 500 + node;
+    struct command command;
+
+    fixture->manifest.version++;
+    fixture->manifest.nodes |= 1U << node;
+    fixture->manifest.new_nodes |= 1U << node;
+    fixture->manifest.declared_nodes |= 1U << node;
+    fixture_apply_manifest(fixture);
+    command = fixture_registration(fixture, heir);
+    command.node_registered.node = fixture_node_name(node);
+    fixture_must(fixture, command);
+    fixture_must(fixture, fixture_host(fixture, heir));
+    return heir;
+}
+
 void fixture_must(struct fixture *fixture, struct command command)
 {
     if (fixture_do(fixture, &command) != REFUSAL_NONE) {

@@ -48,6 +48,10 @@ struct new_disk *fixture_add_to_launch(struct command *launch, unsigned disk);
 /* Of each of the VM's second disks, the remembered state. */
 struct second_disk_states fixture_second_states(const struct vm *vm, bool closed);
 
+/* A manifest gives the node's name to a new host, which registers. Returns the number that stands
+ * for that host in other calls. */
+unsigned fixture_replace(struct fixture *fixture, unsigned node);
+
 /* The command is accepted. */
 void fixture_must(struct fixture *fixture, struct command command);
 /* The verdict's name. */

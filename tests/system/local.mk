@@ -109,7 +109,7 @@ TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
 TESTS += %D%/guest.bats %D%/console.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
-TESTS += %D%/disks.bats %D%/second_disks.bats
+TESTS += %D%/disks.bats %D%/second_disks.bats %D%/disk_rescue.bats
 # Export, import and copy.
 TESTS += %D%/backups.bats
 # The programs of the last release beside these.

@@ -10,6 +10,8 @@ LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 UNIT_CORE = \
 	tests/unit/tcd/core/test_command \
 	tests/unit/tcd/core/test_disk_backups \
+	tests/unit/tcd/core/test_disk_heirs \
+	tests/unit/tcd/core/test_disk_labels \
 	tests/unit/tcd/core/test_disk_moves \
 	tests/unit/tcd/core/test_disk_snapshots \
 	tests/unit/tcd/core/test_disks \
@@ -36,6 +38,8 @@ TESTS += $(UNIT_CORE)
 
 tests_unit_tcd_core_test_command_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_backups_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_disk_heirs_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_disk_labels_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_moves_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_snapshots_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)

@@ -204,18 +204,20 @@ TEST(a_delete_erases_leftovers_too_and_the_tombstone_waits_for_all)
     assert_true(purge_forgets_it());
 }
 
-TEST(a_leftover_outlives_the_record_of_its_node_and_holds_no_tombstone_then)
+TEST(below_level_7_a_leftover_outlives_the_record_of_its_node_and_holds_no_tombstone_then)
 {
     hand_over();
     resume();
     assert_done(OF_VM_AT(COMMAND_COPY_DESTROYED, SOURCE));
     fixture_expire(&fixture, SOURCE);
+    fixture.registry->level = LEVEL_DISK_RESCUE - 1;
     fixture.manifest.nodes &= ~(1U << SOURCE);
     for (unsigned i = 0; i < 2; i++) {
         fixture.manifest.version++;
         fixture_apply_manifest(&fixture);
     }
     assert_null(registry_node(fixture.registry, vm()->disk.leftovers[0].node));
+    fixture_raise_level(fixture.registry);
     fixture_restore(&fixture);
     fixture_delete(&fixture, VM);
     assert_done(OF_VM_AT(COMMAND_DISK_ERASED, DESTINATION));

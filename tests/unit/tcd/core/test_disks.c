@@ -715,23 +715,25 @@ TEST(a_vm_whose_node_is_revoked_can_be_deleted_and_is_forgotten)
     run_on(ALONE);
     assert_done(OF_NODE(COMMAND_NODE_REVOKED, ALONE));
     fence(ALONE);
-    assert_says(waits_for(false), "revoked: it cannot start, and `vm delete vm-1`");
+    assert_says(waits_for(false), "revoked: an operator brings it back");
     assert_verdict_as(FIXTURE_ALICE, OF_VM(COMMAND_VM_DELETED), "none");
     assert_true(purge_forgets_it());
 }
 
-TEST(a_tombstone_outlives_the_record_of_its_replaced_node)
+TEST(below_level_7_a_tombstone_outlives_the_record_of_its_replaced_node)
 {
     run_on(ALONE);
     fence(ALONE);
+    fixture.registry->level = LEVEL_DISK_RESCUE - 1;
     fixture.manifest.new_nodes = fixture.manifest.declared_nodes = 1U << ALONE;
     fixture.manifest.version++;
     fixture_apply_manifest(&fixture);
-    assert_says(waits_for(false), "revoked");
+    assert_says(waits_for(false), "raise the command level");
     assert_done(OF_VM(COMMAND_VM_DELETED));
     fixture.manifest.version++;
     fixture_apply_manifest(&fixture);
     assert_null(fixture_node(&fixture, ALONE));
+    fixture_raise_level(fixture.registry);
     fixture_restore(&fixture);
     assert_string_equal(pending_names(), "");
     assert_true(purge_forgets_it());

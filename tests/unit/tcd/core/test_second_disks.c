@@ -108,6 +108,40 @@ TEST(an_operator_removes_only_what_a_former_customer_has_left)
     assert_verdict_as(FIXTURE_OPERATOR, OF_DISK(COMMAND_DISK_REMOVED, DATA), "none");
 }
 
+TEST(an_operator_removes_no_disk_whose_second_owner_is_still_a_customer)
+{
+    struct command launch = fixture_lasting_launch(&fixture, VM, SHARING);
+
+    launch.launch_authorized.guest.traits.second_key = fixture_key_id(FIXTURE_BOB);
+    run_by(launch);
+    assert_done(OF_DISK(COMMAND_DISK_ADDED, DATA));
+    assert_done(OF_DISK(COMMAND_DISK_DETACHED, DATA));
+    remove_alice();
+    assert_verdict_as(FIXTURE_OPERATOR, OF_DISK(COMMAND_DISK_REMOVED, DATA), "not-authorized");
+    assert_verdict_as(FIXTURE_BOB, OF_DISK(COMMAND_DISK_REMOVED, DATA), "none");
+}
+
+TEST(a_customer_who_removes_many_disks_blocks_only_its_own_additions)
+{
+    const struct digest alice = fixture_key_id(FIXTURE_ALICE);
+    unsigned count = 0;
+
+    run_on(SHARING);
+    while (strcmp(fixture_try(&fixture, OF_DISK(COMMAND_DISK_ADDED, count + 1)), "none") == 0) {
+        count++;
+        assert_done(OF_DISK(COMMAND_DISK_DETACHED, count));
+        assert_done(OF_DISK(COMMAND_DISK_REMOVED, count));
+        assert_done(OF_DISK(COMMAND_SECOND_DISK_ERASED, count));
+    }
+    assert_int_equal(fixture.outcome.verdict, REFUSAL_LIMIT);
+    assert_int_equal(count, CORE_SECOND_DISK_COUNT_MAX / 5 + 1);
+    fixture_restore(&fixture);
+    assert_verdict(OF_DISK(COMMAND_DISK_ADDED, count + 1), "limit");
+    assert_false(purge_forgets_it());
+    assert_int_equal(registry_account(fixture.registry, &alice).tombstone_counts[TOMBSTONE_DISK],
+                     0);
+}
+
 /* --- adding --- */
 
 TEST(a_name_that_is_no_serial_number_and_a_key_box_of_another_size_are_malformed)

@@ -89,6 +89,8 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_DISK_DETACHED] = "generation",
     [COMMAND_DISK_REMOVED] = "",
     [COMMAND_SECOND_DISK_ERASED] = "registration",
+    [COMMAND_DISK_INHERITED] = "registration",
+    [COMMAND_DISK_FOUND] = "registration",
     [COMMAND_HEALTH_WATCHED] = "generation",
     [COMMAND_HEALTH_JUDGED] = "generation",
     [COMMAND_HEALTH_RESUMED] = "generation",
@@ -174,6 +176,34 @@ static struct command make_of_second_disk(struct fixture *fixture, enum command_
         must(fixture, fixture_disk_command(fixture, steps[i], 1, 0, 1));
     }
     return fixture_disk_command(fixture, kind, 1, 0, 1);
+}
+
+static struct command make_inheritance(struct fixture *fixture)
+{
+    struct command command;
+
+    fixture_add_guests(fixture);
+    must(fixture, fixture_lasting_launch(fixture, 1, 0));
+    must(fixture, fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1));
+    fixture_expire(fixture, 0);
+    command = fixture_node_command(fixture, COMMAND_DISK_INHERITED, fixture_replace(fixture, 0));
+    command.vm.disk_id = fixture_vm(fixture, 1)->id;
+    return command;
+}
+
+static struct command make_finding(struct fixture *fixture)
+{
+    struct command command;
+
+    must(fixture, fixture_recovery(fixture));
+    fixture_register(fixture, 0);
+    command = fixture_node_command(fixture, COMMAND_DISK_FOUND, 0);
+    command.disk_found = (struct disk_label){.id = fixture_disk_id(1),
+                                             .size = FIXTURE_DISK_SIZE,
+                                             .name = {"data"},
+                                             .customer = fixture_key_id(FIXTURE_ALICE),
+                                             .deed = view_string("deed")};
+    return command;
 }
 
 static struct command make_of_health(struct fixture *fixture, enum command_kind kind)
@@ -429,6 +459,12 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_DISK_REMOVED:
     case COMMAND_SECOND_DISK_ERASED:
         command = make_of_second_disk(fixture, kind);
+        break;
+    case COMMAND_DISK_INHERITED:
+        command = make_inheritance(fixture);
+        break;
+    case COMMAND_DISK_FOUND:
+        command = make_finding(fixture);
         break;
     case COMMAND_HEALTH_WATCHED:
     case COMMAND_HEALTH_JUDGED:

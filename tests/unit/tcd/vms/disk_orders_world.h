@@ -35,6 +35,7 @@ static struct {
     bool is_busy;            /* nothing is proposed */
     bool loses_commands;
     unsigned batches, notes;
+    unsigned labels; /* that were sent; they are not in `told` */
 } world;
 
 const struct registry *machine_registry(const struct machine *machine)
@@ -65,6 +66,11 @@ static inline void tell_command(struct view payload, const char *node, char *tex
     struct second_disk_orders seconds;
     struct disk_order order;
 
+    if (command->action == TCCP__VM_ACTION__VM_ACTION_LABEL) {
+        world.labels++;
+        tccp__vm_command__free_unpacked(command, NULL);
+        return;
+    }
     assert_true(
         second_disk_orders_of_message(command->second_disks, command->n_second_disks, &seconds));
     if (command->action == TCCP__VM_ACTION__VM_ACTION_DESTROY) {

@@ -130,6 +130,12 @@ void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const st
     fail();
 }
 
+void vm_labels_take(struct vm_orders *orders, const struct node *node,
+                    const Tccp__VmInventory *inventory)
+{
+    (void)orders, (void)node, (void)inventory;
+}
+
 void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command)
 {
     (void)report, (void)command;

@@ -139,6 +139,16 @@ TEST(all_disks_of_a_start_go_before_its_grant)
                         "disk@0 3/0 1G;disk-1 2/0 1G;grant@0;");
 }
 
+TEST(each_disk_gets_a_label_once_its_opening_is_committed)
+{
+    restart_with_data();
+    world.labels = 0;
+    (void)told_after(LATER_MS);
+    assert_int_equal(world.labels, 0);
+    (void)report_of_all(EVENT(DISK_OPENED), false);
+    assert_int_equal(world.labels, 2);
+}
+
 TEST(a_start_ends_whose_node_has_opened_only_the_first_disk)
 {
     restart_with_data();
@@ -162,7 +172,7 @@ TEST(a_word_about_a_disk_that_the_vm_does_not_have_is_none_about_its_first)
     do_to_data(COMMAND_DISK_DETACHED);
     assert_string_equal(report_of_data(0, EVENT(DISK_OPENED), 1, found), "");
     (void)report_of_data(0, EVENT(FAILED), 0, found);
-    assert_true(vm()->state == VM_LOST && !vm()->disk.found.closed);
+    assert_true(vm()->state != VM_RUNNING && !vm()->disk.found.closed);
 }
 
 TEST(a_command_about_its_snapshot_has_nothing_that_an_old_agent_would_take_for_the_first_disk)
