@@ -179,8 +179,7 @@ void value_print_json_end(size_t count, FILE *file)
 /* A key may be a user's word, such as "no" or "1.10", which YAML would not read as a string. */
 static void yaml_key_print(const char *key, FILE *file)
 {
-    static const char *const words[] = {"y",   "n",    "yes",   "no",  "on",
-                                        "off", "true", "false", "null"};
+    static const char *const words[] = {"yes", "no", "on", "off", "true", "false", "null"};
     bool is_plain = *key >= 'a' && *key <= 'z' &&
                     key[strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789_-")] == '\0';
 

@@ -123,6 +123,13 @@ static enum status accept_anybody(void *argument, const struct view *chain, size
 
 /* --- the perimeter, the user, and the program's settings --- */
 
+static struct digest user_id;
+
+ProtobufCBinaryData world_user_id(void)
+{
+    return (ProtobufCBinaryData){sizeof user_id.bytes, user_id.bytes};
+}
+
 struct world *world_new(void)
 {
     struct world *world = calloc(1, sizeof *world);
@@ -138,6 +145,7 @@ struct world *world_new(void)
     assert_non_null(mkdtemp(world->folder));
     assert_int_equal(setenv("XDG_STATE_HOME", world->folder, 1), 0);
     assert_ok(private_key_generate(KEY_ECDSA_P256, &world->user));
+    user_id = sha256(private_key_spki(world->user));
     assert_ok(private_key_generate(KEY_ECDSA_P256, &world->server));
     bundle = perimeter_test_bundle_at(world->perimeter, 1, 1, (uint64_t)time(NULL));
     message = tccp__perimeter_bundle__unpack(NULL, bundle.size, bundle.data);

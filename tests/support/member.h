@@ -29,6 +29,8 @@ struct world {
 struct world *world_new(void);
 void world_free(struct world *world);
 DEFINE_OWN_POINTER(world, world_free)
+/* The key id of the newest world's user: the `customer` of the VMs that a member lists for it. */
+ProtobufCBinaryData world_user_id(void);
 
 /* --- the member --- */
 

@@ -129,6 +129,10 @@ exits() {
     [ "$(field dave '"\(.state) \(.customer_name) \(.actions[-1].user)"' vm get db)" = "deleted dave dave" ]
     exits 4 as dave vm log db
     exits 4 as dave vm ssh db
+    # A client of the last release would take mallory's VM, so it is not shown that one by name.
+    if [ -x "$programs/releases/14f753e/build/cli/tccpctl" ]; then
+        [ "$(tool=$programs/releases/14f753e/build/cli/tccpctl field dave .state vm get db)" = deleted ]
+    fi
     # An operator's names are as they were: the VM that is not deleted.
     [ "$(field operator .customer_name vm get db)" = mallory ]
     [ "$(field operator 'map(.name) | join(" ")' vm list --owner carol)" = web ]

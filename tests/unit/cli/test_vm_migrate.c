@@ -49,6 +49,7 @@ static void vm_fill(const struct step *step, Tccp__VmStatus *ret_vm)
     tccp__vm_status__init(ret_vm);
     ret_vm->vm = (ProtobufCBinaryData){sizeof id, id};
     ret_vm->name = protobuf_string("web");
+    ret_vm->customer = world_user_id();
     ret_vm->state = protobuf_string(step->state);
     ret_vm->generation = step->generation;
     ret_vm->node = protobuf_string(step->node ? step->node : "");

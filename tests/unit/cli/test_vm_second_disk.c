@@ -53,6 +53,7 @@ static void list_vms(const struct story *story, struct connection *connection,
 
     vm.vm = protobuf_data(digest_view(&web));
     vm.name = protobuf_string("web");
+    vm.customer = world_user_id();
     vm.state = protobuf_string(story->is_refused ? "lost" : "stopped");
     vm.disk_size = 2 * GIB;
     vm.disk_lasts = true;
@@ -222,7 +223,7 @@ TEST(only_a_detached_disk_is_removed_and_the_callers_own_goes_first)
     assert_int_equal(story.changes, 0);
     expect(&story, LINE("disk remove", {"logs"}, NULL), EXIT_DONE, "is erased");
     assert_int_equal(story.asked_disk, logs.bytes[0]);
-    expect(&story, LINE("disk remove", {"d3000000"}, NULL), EXIT_DONE, "is erased");
+    expect(&story, LINE("disk remove", {"d300000000000000"}, NULL), EXIT_DONE, "is erased");
     assert_int_equal(story.asked_disk, foreign.bytes[0]);
 }
 

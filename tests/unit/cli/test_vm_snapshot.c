@@ -48,6 +48,7 @@ static void list(const struct sight *sight, struct connection *connection,
 
     vm.vm = protobuf_data(digest_view(&id));
     vm.name = protobuf_string("web");
+    vm.customer = world_user_id();
     vm.state = protobuf_string(sight->state);
     vm.stop_pending = sight->is_stopping;
     vm.disk_lasts = !sight->is_ephemeral;

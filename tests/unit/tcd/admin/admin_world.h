@@ -135,6 +135,7 @@ static const Tccp__VmsReply *list(uint64_t caller, const char *word, bool whole,
 
     message.word = protobuf_string(word);
     message.whole = whole;
+    message.knows_owners = true;
     message.after = protobuf_data(after);
     (void)ask(fixture_key_id(caller), admin_vms_list, &(Tccp__AdminRequest){.vms_list = &message});
     return world.response ? world.response->vms : NULL;
