@@ -54,9 +54,10 @@ static struct value *effect_lines(const Tccp__ChangeEffect *effect)
     struct value *lines = value_list();
     char line[LINE_SIZE];
 
-    if (effect->members_after != effect->members_before) {
+    if (effect->members_after != effect->members_before ||
+        effect->replicating_after != effect->replicating_before) {
         (void)snprintf(line, sizeof line,
-                       "%u of %u members replicate now, and %u of %u afterwards; failures "
+                       "%u of %u members count now, and %u of %u afterwards; failures "
                        "tolerated then: %u",
                        effect->replicating_before, effect->members_before,
                        effect->replicating_after, effect->members_after,

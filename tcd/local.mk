@@ -12,6 +12,7 @@ include tcd/core/local.mk
 # All of tcd but main(), for its tests as well.
 noinst_LIBRARIES += tcd/libtcd.a
 tcd_libtcd_a_SOURCES = \
+	%D%/addresses.c %D%/addresses.h \
 	%D%/api_server.c %D%/api_server.h \
 	%D%/bootstrap.c \
 	%D%/chores.c %D%/chores.h \
@@ -55,12 +56,12 @@ tcd_libtcd_a_SOURCES = \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
 	%D%/keys/quoter.c %D%/keys/quoter.h \
-	%D%/members/addresses.c %D%/members/addresses.h \
 	%D%/members/conditions.c %D%/members/conditions.h \
 	%D%/members/leadership.c %D%/members/leadership.h \
 	%D%/members/levels.c %D%/members/levels.h \
 	%D%/members/membership.c %D%/members/membership.h \
 	%D%/members/membership_plan.c %D%/members/membership_plan.h \
+	%D%/members/own_pcrs.c %D%/members/own_pcrs.h \
 	%D%/members/peers.c %D%/members/peers.h \
 	%D%/nodes/boot_record.c %D%/nodes/boot_record.h \
 	%D%/nodes/evidence_budget.c %D%/nodes/evidence_budget.h \

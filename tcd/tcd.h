@@ -9,12 +9,13 @@
 #include "lib/daemon/worker.h"
 #include "lib/net/timer.h"
 #include "lib/perimeter/era.h"
+#include "tcd/addresses.h"
 #include "tcd/config.h"
 #include "tcd/keys/authority.h"
 #include "tcd/keys/credentials.h"
 #include "tcd/keys/quoter.h"
-#include "tcd/members/addresses.h"
 #include "tcd/members/conditions.h"
+#include "tcd/members/own_pcrs.h"
 #include "tcd/state/machine.h"
 
 /* Where a member is on its way into the coordinator. */
@@ -68,6 +69,7 @@ struct tcd {
     struct bytes said;                 /* ... and this one */
     uint32_t level_held;               /* levels.h; 0: none */
     struct peer_report own_report;
+    struct own_pcrs own_pcrs;
     uint64_t attentive_ms; /* since when it talks to all the others, see conditions.h; 0: not now */
     enum hindrance hindrance; /* as a leader, and when it may hand over because of that */
     uint64_t hand_over_ms;

@@ -274,7 +274,7 @@ enum refusal_cause {
       "ask for a new one with `tccpctl cluster request --challenge CHALLENGE`")                    \
     /* consequences of a change, which an operator can accept by name */                           \
     X(QUORUM_LOSS, "quorum-loss", FAILED, ASKER, "the members that remain would have no majority", \
-      "bring back the members that do not replicate, or drop those first")                         \
+      "first repair the members that would not count, or drop those instead")                      \
     X(STRANDED_DISKS, "stranded-disks", FAILED, ASKER,                                             \
       "persistent disks would become unreachable",                                                 \
       "first move their VMs with `tccpctl node drain`, or keep a node that can use them")          \

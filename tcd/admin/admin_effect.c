@@ -132,7 +132,7 @@ struct forecaster {
     uint64_t now_s;
 };
 
-static struct forecast forecast_of(void *argument, const struct node *node)
+static struct forecast forecast_of_node(void *argument, const struct node *node)
 {
     const struct forecaster *forecaster = argument;
     const struct tcd *tcd = forecaster->tcd;
@@ -143,6 +143,21 @@ static struct forecast forecast_of(void *argument, const struct node *node)
 
     return forecast_node(forecaster->before, forecaster->after, node, observations,
                          forecaster->now_s);
+}
+
+static struct forecast forecast_of_member(void *argument, const struct member *member)
+{
+    const struct forecaster *forecaster = argument;
+    const struct tcd *tcd = forecaster->tcd;
+    const struct peer_report *report =
+        peer_report(peers_find(&tcd->peers, member->raft_id), time_boot_ms());
+
+    /* change_check_leader() has held a fresh quote of the leader against the new policy. */
+    if (member->raft_id == tcd->raft_id) {
+        return (struct forecast){FORECAST_ADMITTED, ""};
+    }
+    return forecast_member(forecaster->before, forecaster->after, report ? &report->pcrs : NULL,
+                           forecaster->now_s);
 }
 
 /* The command as the state would get it, with the facts of its documents. */
@@ -187,8 +202,8 @@ void admin_effect_of_documents(struct admin_call *call, struct command *command,
     forecaster.before = in_force->bundle->manifest;
     review.change = (struct proposed_change){
         .manifest = facts,
-        .members = forecast_members(forecaster.before, after, forecaster.now_s),
-        .forecast = forecast_of,
+        .member_forecast = forecast_of_member,
+        .node_forecast = forecast_of_node,
         .argument = &forecaster,
     };
     conclude(&review);

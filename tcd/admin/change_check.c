@@ -92,7 +92,7 @@ static enum status check_renumbering(const struct registry *registry,
     const struct member *member;
     size_t cursor = 0;
 
-    while (registry_level(registry) < RENUMBERING_LEVEL &&
+    while (registry_level(registry) < LEVEL_RENUMBERING &&
            (member = registry_member_next(registry, &cursor))) {
         const struct member_entry *was = registry_member_entry(registry, member->name.text);
         const struct manifest_member *is = entry_of(manifest, member);
@@ -101,7 +101,7 @@ static enum status check_renumbering(const struct registry *registry,
             return refuse(ret_refusal, REFUSAL_LEVEL,
                           "a new `raft_address` for %s needs command level %d, and the coordinator "
                           "is at %u",
-                          is->name, RENUMBERING_LEVEL, registry_level(registry));
+                          is->name, LEVEL_RENUMBERING, registry_level(registry));
         }
     }
     return STATUS_OK;

@@ -58,9 +58,11 @@ static bool has_tpm(const struct member_entry *entry, const struct tpm_name *ek_
            view_equal(tpm_name_view(&entry->ak_name), tpm_name_view(ak_name));
 }
 
-static void list_member(const struct member_entry *was, const struct proposed_change *change,
-                        bool leads, struct change_effect *effect)
+/* `member` is NULL if it has not joined. */
+static void list_member(const struct member_entry *was, const struct member *member,
+                        const struct proposed_change *change, struct change_effect *effect)
 {
+    struct forecast forecast = {FORECAST_ADMITTED, ""};
     const char *name = was->name.text;
     const struct member_entry *is = entry_named(change->manifest, name);
 
@@ -85,23 +87,24 @@ static void list_member(const struct member_entry *was, const struct proposed_ch
                           "restarts, and change `listen` if its tcd.conf sets it",
                           is->address);
     }
-    if (change->members.verdict != FORECAST_ADMITTED && !leads) {
-        change_effect_add(effect, EFFECT_MEMBER, name, NULL, "unverified",
-                          "%s; if so, it cannot start or join again", change->members.reason);
+    if (member) {
+        forecast = change->member_forecast(change->argument, member);
+    }
+    if (forecast.verdict != FORECAST_ADMITTED) {
+        change_effect_add(effect, EFFECT_MEMBER, name, NULL,
+                          forecast.verdict == FORECAST_REFUSED ? "excluded" : "unverified", "%s",
+                          forecast.reason);
     }
 }
 
-static void list_members(const struct registry *registry, const struct roster *roster,
-                         const struct proposed_change *change, struct change_effect *effect)
+static void list_members(const struct registry *registry, const struct proposed_change *change,
+                         struct change_effect *effect)
 {
     const struct member_entry *entry;
     size_t cursor = 0;
 
     while ((entry = registry_member_entry_next(registry, &cursor))) {
-        const struct member *member = registry_member_by_name(registry, entry->name.text);
-        const struct replica_member *known = member ? roster_find(roster, member->raft_id) : NULL;
-
-        list_member(entry, change, known && known->is_self, effect);
+        list_member(entry, registry_member_by_name(registry, entry->name.text), change, effect);
     }
     for (unsigned i = 0; i < change->manifest->member_count; i++) {
         const char *name = change->manifest->members[i].name.text;
@@ -123,11 +126,17 @@ static bool stays(const struct registry *registry, const struct manifest_facts *
            has_tpm(entry_named(manifest, member->name.text), &member->ek_name, &member->ak_name);
 }
 
+static bool is_excluded(const struct proposed_change *change, const struct member *member)
+{
+    return change->manifest &&
+           change->member_forecast(change->argument, member).verdict == FORECAST_REFUSED;
+}
+
 static void count_voters(const struct registry *registry, const struct roster *roster,
-                         const struct manifest_facts *manifest, struct change_effect *effect)
+                         const struct proposed_change *change, struct change_effect *effect)
 {
     char missing[REFUSAL_DETAIL_SIZE / 2] = "";
-    bool drops_voter = false;
+    bool loses_voter = false;
 
     for (size_t i = 0; i < roster->count; i++) {
         const struct replica_member *known = &roster->members[i];
@@ -140,20 +149,22 @@ static void count_voters(const struct registry *registry, const struct roster *r
         }
         effect->before.voters++;
         effect->before.replicating += replicates;
-        if (!stays(registry, manifest, member)) {
-            drops_voter |= !membership_is_leaving(registry, member->raft_id);
+        if (!stays(registry, change->manifest, member)) {
+            loses_voter |= !membership_is_leaving(registry, member->raft_id);
             continue;
         }
         effect->after.voters++;
-        effect->after.replicating += replicates;
-        if (!replicates) {
-            (void)snprintf(missing + used, sizeof missing - used, "%s%s",
-                           used ? ", " : "; not replicating: ", member->name.text);
+        if (replicates && !is_excluded(change, member)) {
+            effect->after.replicating++;
+            continue;
         }
+        loses_voter |= replicates;
+        (void)snprintf(missing + used, sizeof missing - used, "; %s %s", member->name.text,
+                       replicates ? "is excluded by the new policy" : "does not replicate");
     }
-    if (drops_voter && 2 * effect->after.replicating <= effect->after.voters) {
+    if (loses_voter && 2 * effect->after.replicating <= effect->after.voters) {
         effect->consequences[effect->consequence_count++] =
-            refusal_make(REFUSAL_QUORUM_LOSS, "%u of the %u remaining members would replicate%s",
+            refusal_make(REFUSAL_QUORUM_LOSS, "only %u of the %u remaining members would count%s",
                          effect->after.replicating, effect->after.voters, missing);
     }
 }
@@ -239,9 +250,9 @@ enum status change_effect_new(const struct registry *registry, const struct rost
     if (!effect) {
         return STATUS_NO_MEMORY;
     }
-    count_voters(registry, roster, change->manifest, effect);
+    count_voters(registry, roster, change, effect);
     if (change->manifest) {
-        list_members(registry, roster, change, effect);
+        list_members(registry, change, effect);
         list_users(registry, change->manifest, effect);
     }
     TRY(change_effect_on_nodes(registry, change, effect));

@@ -4,14 +4,14 @@
  *
  * Three effects are consequences, which the operator has to accept by name:
  *
- * - quorum-loss: the change drops a voter, and fewer than a majority of the remaining voters
- *   replicate.
- * - stranded-disks: a disk becomes harder to reach. A live node has its files and could run its VM,
- *   and afterwards none does; or a node that is down could, and afterwards not even that.
+ * - quorum-loss: the change drops a voter or excludes one by its policy, and fewer than a majority
+ *   of the remaining voters replicate and are admitted.
+ * - stranded-disks: the change takes away a node that has a disk's files or could run its VM, and
+ *   leaves no live node that does.
  * - displaced-customers: an operator or auditor of the manifest has the name or the key of a
  *   customer. That removes the customer, and operators may delete a removed customer's VMs.
  *
- * Only what the change makes worse counts, so earlier damage never blocks a later change.
+ * Only what the change makes worse counts, so earlier damage never blocks an unrelated change.
  *
  * Pure.
  */
@@ -25,9 +25,9 @@
 struct proposed_change {
     const struct manifest_facts *manifest; /* NULL: the manifest stays */
     const struct node *revoked;            /* or NULL */
-    /* These come with a manifest. The function is asked about each node that stays in it. */
-    struct forecast members;
-    struct forecast (*forecast)(void *argument, const struct node *node);
+    /* These come with a manifest. They are asked about the hosts that stay in it. */
+    struct forecast (*member_forecast)(void *argument, const struct member *member);
+    struct forecast (*node_forecast)(void *argument, const struct node *node);
     void *argument;
 };
 
@@ -51,7 +51,8 @@ struct effect_item {
 };
 
 struct effect_quorum {
-    unsigned voters, replicating;
+    unsigned voters,
+        replicating; /* a voter that the policy excludes is not counted as replicating */
 };
 
 struct change_effect {

@@ -2,15 +2,13 @@
 #include "tcd/admin/change_effect.h"
 
 #include "lib/base/table.h"
+#include "tcd/core/disk_heirs.h"
 #include "tcd/core/placement.h"
 #include "tcd/core/second_disks.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* From this level on, the local disks of a node pass to the next one of the same name. */
-enum { INHERITANCE_LEVEL = 7 };
 
 enum fate {
     FATE_KEPT,
@@ -25,8 +23,6 @@ static const char *const fate_names[] = {
     [FATE_KEPT] = "relabeled",    [FATE_UNVERIFIED] = "unverified", [FATE_REPLACED] = "replaced",
     [FATE_EXCLUDED] = "excluded", [FATE_DROPPED] = "dropped",       [FATE_REVOKED] = "revoked",
 };
-
-enum reach { REACH_NONE, REACH_WHEN_BACK, REACH_NOW };
 
 /* A node of the manifest in force, before and after the change. */
 struct outlook {
@@ -64,7 +60,6 @@ static void survey_free(struct survey *survey)
     table_free(&survey->by_id);
     table_free(&survey->storages_by_name);
 }
-DEFINE_OWN_VALUE(survey, survey_free)
 
 /* --- what becomes of each node --- */
 
@@ -116,7 +111,7 @@ static enum status follow_manifest(struct survey *survey, const struct proposed_
             outlook_of(survey, registry_node_by_ek(registry, tpm_name_view(&entry->ek_name)));
 
         if (outlook) {
-            outlook->forecast = change->forecast(change->argument, outlook->node);
+            outlook->forecast = change->node_forecast(change->argument, outlook->node);
             outlook->fate = fates[outlook->forecast.verdict];
             TRY(relabel(outlook, entry));
         } else if (!registry_node_by_name(registry, entry->name.text)) {
@@ -131,7 +126,7 @@ static enum status follow_manifest(struct survey *survey, const struct proposed_
             outlook_of(survey, registry_node_by_name(registry, entry->name.text));
 
         if (outlook && outlook->fate == FATE_DROPPED &&
-            registry_level(registry) >= INHERITANCE_LEVEL) {
+            registry_level(registry) >= LEVEL_DISK_RESCUE) {
             outlook->fate = FATE_REPLACED;
             TRY(relabel(outlook, entry));
         }
@@ -199,9 +194,10 @@ static enum status survey_nodes(struct survey *survey, const struct proposed_cha
 
 /* --- what can be reached --- */
 
-/* The best that any of some nodes offers, before and after the change. */
+/* What the change does to the nodes that can use a disk or run a VM. A node that is down may be
+ * the one that comes back, so losing it counts, and keeping it is not enough. */
 struct access {
-    enum reach before, after;
+    bool loses_a_node, keeps_a_live_node;
 };
 
 /* `demand`: the node also has to be able to run this VM; or NULL. */
@@ -209,47 +205,36 @@ static void access_add(struct access *access, const struct outlook *outlook,
                        const struct placement_demand *demand)
 {
     const struct node *node = outlook->node;
-    enum reach reach = node_state(node) == NODE_LIVE ? REACH_NOW : REACH_WHEN_BACK;
+    const bool serves =
+        node->standing != NODE_REVOKED && (!demand || placement_suits(node, demand));
+    const bool will_serve =
+        outlook->fate < FATE_EXCLUDED &&
+        (demand && outlook->relabeled ? placement_suits(outlook->relabeled, demand) : serves);
 
-    if (node->standing == NODE_REVOKED) {
-        return;
-    }
-    if (reach > access->before && (!demand || placement_suits(node, demand))) {
-        access->before = reach;
-    }
-    if (reach > access->after && outlook->fate < FATE_EXCLUDED &&
-        (!demand || placement_suits(outlook->relabeled ?: node, demand))) {
-        access->after = reach;
-    }
+    access->loses_a_node |= serves && !will_serve;
+    access->keeps_a_live_node |= will_serve && node_state(node) == NODE_LIVE;
 }
 
-static bool is_lost(struct access access)
+static bool is_lost_in_storage(const struct storage *storage, const struct placement_demand *demand)
 {
-    return access.after < access.before;
-}
+    struct access access = {false, false};
 
-/* Nothing can be lost once a live node is found that stays, so the search ends there. */
-static struct access access_of_storage(const struct storage *storage,
-                                       const struct placement_demand *demand)
-{
-    struct access access = {REACH_NONE, REACH_NONE};
-
-    for (const struct outlook *outlook = storage->first; outlook && access.after != REACH_NOW;
+    for (const struct outlook *outlook = storage->first; outlook && !access.keeps_a_live_node;
          outlook = outlook->next_in_storage) {
         access_add(&access, outlook, demand);
     }
-    return access;
+    return access.loses_a_node && !access.keeps_a_live_node;
 }
 
-static struct access access_of_nodes(const struct outlook *outlooks, size_t count,
-                                     const struct placement_demand *demand)
+static bool is_lost_among(const struct outlook *outlooks, size_t count,
+                          const struct placement_demand *demand)
 {
-    struct access access = {REACH_NONE, REACH_NONE};
+    struct access access = {false, false};
 
-    for (size_t i = 0; i < count && access.after != REACH_NOW; i++) {
+    for (size_t i = 0; i < count && !access.keeps_a_live_node; i++) {
         access_add(&access, &outlooks[i], demand);
     }
-    return access;
+    return access.loses_a_node && !access.keeps_a_live_node;
 }
 
 /* --- disks and VMs --- */
@@ -269,15 +254,12 @@ static void strand(const struct survey *survey, const struct disk *disk, const c
                       "stranded", "%s, %s", kind, reason);
 }
 
-/* The disks of a node that was replaced a moment ago are about to pass to its successor. */
+/* The disks of a node that was replaced pass to its heir when that has registered. */
 static struct outlook *holder_of(const struct survey *survey, const struct disk *disk)
 {
     const struct node *node = registry_node(survey->registry, disk->node);
 
-    if (node && !node->in_manifest && registry_level(survey->registry) >= INHERITANCE_LEVEL) {
-        node = registry_node_by_name(survey->registry, node->name.text);
-    }
-    return outlook_of(survey, node);
+    return outlook_of(survey, node_heir(survey->registry, node) ?: node);
 }
 
 static void check_local_disk(const struct survey *survey, const struct disk *disk,
@@ -290,11 +272,11 @@ static void check_local_disk(const struct survey *survey, const struct disk *dis
         return;
     }
     holder->local_disks++;
-    if (is_lost(access_of_nodes(holder, 1, NULL))) {
+    if (is_lost_among(holder, 1, NULL)) {
         (void)snprintf(reason, sizeof reason, "local to node %s, which is %s",
                        holder->node->name.text, fate_names[holder->fate]);
         strand(survey, disk, reason);
-    } else if (demand && is_lost(access_of_nodes(holder, 1, demand))) {
+    } else if (demand && is_lost_among(holder, 1, demand)) {
         (void)snprintf(reason, sizeof reason,
                        "local to node %s, which no longer satisfies the VM's policy",
                        holder->node->name.text);
@@ -312,11 +294,11 @@ static void check_shared_disk(const struct survey *survey, const struct disk *di
     if (!storage || !storage->is_changed) {
         return;
     }
-    if (is_lost(access_of_storage(storage, NULL))) {
+    if (is_lost_in_storage(storage, NULL)) {
         (void)snprintf(reason, sizeof reason, "in storage %s, which is left without a live node",
                        disk->storage);
         strand(survey, disk, reason);
-    } else if (demand && is_lost(access_of_storage(storage, demand))) {
+    } else if (demand && is_lost_in_storage(storage, demand)) {
         (void)snprintf(reason, sizeof reason,
                        "in storage %s, which is left without a live node that can run the VM",
                        disk->storage);
@@ -355,7 +337,7 @@ static void check_vm(const struct survey *survey, const struct vm *vm)
                           host->node->name.text, fate_names[host->fate]);
     }
     if (!vm_disk_lasts(vm) && is_changed(host) &&
-        is_lost(access_of_nodes(survey->outlooks, survey->count, &demand))) {
+        is_lost_among(survey->outlooks, survey->count, &demand)) {
         survey->effect->vms_unplaceable++;
         change_effect_add(survey->effect, EFFECT_VM, vm->name.text, &vm->id, "unplaceable",
                           "no live node is left on which it could start again");
@@ -377,32 +359,42 @@ static void list_node(const struct survey *survey, const struct outlook *outlook
                       outlook->local_disks == 1 ? "" : "s", *remark ? "; " : "", remark);
 }
 
-enum status change_effect_on_nodes(const struct registry *registry,
-                                   const struct proposed_change *change,
-                                   struct change_effect *effect)
+static void check_all(const struct survey *survey)
 {
-    OWN(survey) struct survey survey = {.registry = registry, .effect = effect};
     const struct second_disk *second;
     const struct vm *vm;
     size_t vms = 0, disks = 0;
 
+    while ((vm = registry_vm_next(survey->registry, &vms))) {
+        if (vm->state != VM_DELETED) {
+            check_vm(survey, vm);
+        }
+    }
+    while ((second = registry_second_disk_next(survey->registry, &disks))) {
+        if (!second->disk.vm && !second_disk_is_removed(second)) {
+            check_disk(survey, &second->disk, NULL);
+        }
+    }
+    for (size_t i = 0; i < survey->count; i++) {
+        if (survey->outlooks[i].fate != FATE_KEPT || survey->outlooks[i].relabeled) {
+            list_node(survey, &survey->outlooks[i]);
+        }
+    }
+}
+
+enum status change_effect_on_nodes(const struct registry *registry,
+                                   const struct proposed_change *change,
+                                   struct change_effect *effect)
+{
+    struct survey survey = {.registry = registry, .effect = effect};
+    enum status status;
+
     TABLE_INIT(&survey.by_id, struct outlook, id);
     TABLE_INIT(&survey.storages_by_name, struct storage, name);
-    TRY(survey_nodes(&survey, change));
-    while ((vm = registry_vm_next(registry, &vms))) {
-        if (vm->state != VM_DELETED) {
-            check_vm(&survey, vm);
-        }
+    status = survey_nodes(&survey, change);
+    if (status == STATUS_OK) {
+        check_all(&survey);
     }
-    while ((second = registry_second_disk_next(registry, &disks))) {
-        if (!second->disk.vm && !second_disk_is_removed(second)) {
-            check_disk(&survey, &second->disk, NULL);
-        }
-    }
-    for (size_t i = 0; i < survey.count; i++) {
-        if (survey.outlooks[i].fate != FATE_KEPT || survey.outlooks[i].relabeled) {
-            list_node(&survey, &survey.outlooks[i]);
-        }
-    }
-    return STATUS_OK;
+    survey_free(&survey);
+    return status;
 }

@@ -156,13 +156,17 @@ struct forecast forecast_node(const struct manifest *before, const struct manife
     return forecast;
 }
 
-struct forecast forecast_members(const struct manifest *before, const struct manifest *after,
-                                 uint64_t now_s)
+struct forecast forecast_member(const struct manifest *before, const struct manifest *after,
+                                const struct pcr_bank *pcrs, uint64_t now_s)
 {
-    struct forecast forecast = {FORECAST_ADMITTED, ""};
+    struct forecast forecast = {FORECAST_ADMITTED, ""}, now = forecast;
 
-    check_policy(before->member_policy, after->member_policy, (struct observations){NULL, NULL},
+    check_pcrs(&before->member_policy->pcrs, &before->member_policy->pcrs, pcrs, &now);
+    check_policy(before->member_policy, after->member_policy, (struct observations){pcrs, NULL},
                  now_s, &forecast);
     check_authorities(before, after, &forecast);
+    if (now.verdict == FORECAST_REFUSED && forecast.verdict == FORECAST_REFUSED) {
+        forecast.verdict = FORECAST_UNKNOWN;
+    }
     return forecast;
 }

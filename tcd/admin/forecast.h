@@ -27,8 +27,9 @@ struct observations {
 struct forecast forecast_node(const struct manifest *before, const struct manifest *after,
                               const struct node *node, struct observations observations,
                               uint64_t now_s);
-/* For the members that follow, whose boots the leader does not know. */
-struct forecast forecast_members(const struct manifest *before, const struct manifest *after,
-                                 uint64_t now_s);
+/* For a member with these PCRs, or NULL. One that `before` does not allow either is never
+ * FORECAST_REFUSED, because nothing gets worse for it. */
+struct forecast forecast_member(const struct manifest *before, const struct manifest *after,
+                                const struct pcr_bank *pcrs, uint64_t now_s);
 
 #endif

@@ -29,6 +29,7 @@ static struct peer_report own_report(const struct tcd *tcd)
         .is_tpm_well = host_is_well(tcd->host),
         .ek_not_after_s = tcd->ek_not_after_s,
         .is_level_held = levels_is_held(tcd),
+        .pcrs = tcd->own_pcrs.bank,
         .is_address_unbound = tcd->addresses.is_unbound,
     };
 
@@ -132,6 +133,7 @@ void leadership_tick(struct tcd *tcd, uint64_t now_ms)
 {
     uint64_t leader = replica_leader(tcd->replica);
 
+    own_pcrs_tick(tcd);
     /* Who follows talks to its leader alone. */
     if (leader != 0 && leader != tcd->raft_id) {
         tcd->attentive_ms = 0;

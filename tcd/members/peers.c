@@ -14,7 +14,16 @@ enum { COMMAND_LEVEL_MAX = 1000 };
 enum status peer_report_pack(const struct peer_report *report, struct bytes *ret_bytes)
 {
     Tccp__MemberReport message = TCCP__MEMBER_REPORT__INIT;
+    struct digest pcrs[PCR_COUNT];
+    size_t pcr_count = 0;
 
+    for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
+        if (report->pcrs.mask >> pcr & 1U) {
+            pcrs[pcr_count++] = report->pcrs.values[pcr];
+        }
+    }
+    message.pcr_values =
+        protobuf_data((struct view){(const uint8_t *)pcrs, pcr_count * sizeof *pcrs});
     message.raft_id = report->raft_id;
     message.command_level = report->command_level;
     message.wall_s = report->wall_s;
@@ -67,6 +76,11 @@ static bool take(const Tccp__MemberReport *message, struct peer_report *ret_repo
         .is_level_held = message->level_held,
         .is_address_unbound = message->address_unbound,
     };
+    if (message->pcr_values.len > 0 &&
+        pcr_bank_of_view(protobuf_view(message->pcr_values), PEER_PCR_MASK, &ret_report->pcrs) !=
+            STATUS_OK) {
+        return false;
+    }
     return message->raft_id != 0 && message->command_level >= 1 &&
            message->command_level <= COMMAND_LEVEL_MAX && message->wall_s <= INT64_MAX &&
            take_text(message->phase, ret_report->phase) &&

@@ -12,12 +12,14 @@
 #ifndef TCCP_TCD_PEERS_H
 #define TCCP_TCD_PEERS_H
 
+#include "lib/attest/pcr_bank.h"
 #include "lib/base/bytes.h"
 
 enum {
     PEER_COUNT_MAX = 32, /* with former ones */
     PEER_TEXT_SIZE = 32, /* with NUL */
-    PEER_REPORT_SIZE_MAX = 512,
+    PEER_REPORT_SIZE_MAX = 1536,
+    PEER_PCR_MASK = PCR_MASK_ALL & ~(1 << PCR_IMA),
     PEER_SILENT_MS = 3000, /* who was not heard of for so long does not answer */
 };
 
@@ -31,8 +33,9 @@ struct peer_report {
     uint64_t ek_not_after_s; /* tcd/members/ek_ends.h; 0: not known */
     bool is_disk_low, is_tpm_well;
     bool is_level_held;      /* it was asked to hold the command level (tcd/members/levels.h) */
-    bool is_address_unbound; /* it cannot listen where the manifest says (addresses.h) */
+    bool is_address_unbound; /* it cannot listen where the manifest says (tcd/addresses.h) */
     bool can_lead;           /* as far as it knows itself */
+    struct pcr_bank pcrs;    /* tcd/members/own_pcrs.h; its mask is PEER_PCR_MASK or 0 */
     char phase[PEER_TEXT_SIZE], version[PEER_TEXT_SIZE]; /* printable ASCII */
 };
 

@@ -28,6 +28,10 @@ check_PROGRAMS += tests/property/test_disks_property
 TESTS += tests/property/test_disks_property
 tests_property_test_disks_property_LDADD = $(LINK_CORE_TEST)
 
+check_PROGRAMS += tests/property/test_changes_property
+TESTS += tests/property/test_changes_property
+tests_property_test_changes_property_LDADD = $(LINK_TCD) $(LINK_CORE_TEST)
+
 check_PROGRAMS += tests/property/test_health_property
 TESTS += tests/property/test_health_property
 tests_property_test_health_property_LDADD = $(LINK_CORE_TEST)

@@ -65,7 +65,7 @@ items() {
 
     # With two values allowed, only the node's last quote tells which one it has.
     sign_edited "/^node n1 /,/^}/s/= any/= own/; \$a policy own {\n pcr 7 = $other\n pcr 7 = ${other//1/0}\n}"
-    apply
+    apply --wait
     eventually 20 tc1 -- version_is 4
     sign_edited "/^node n1 /,/^}/s/= any/= own/; \$a policy own {\n pcr 7 = $other\n}"
     run -1 --separate-stderr apply -o json

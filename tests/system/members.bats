@@ -241,7 +241,7 @@ sign_without() {
     [[ $output == *"member $healthy is dropped"* ]]
     process_signal "$dead" -KILL
     run -1 apply
-    [[ $output == *"not replicating: $dead"* ]]
+    [[ $output == *"$dead does not replicate"* ]]
     [[ $output == *"--accept quorum-loss"* ]]
 }
 
@@ -258,4 +258,22 @@ sign_without() {
     eventually 30 "$dead" "$healthy" -- quorum_is 2 0
     stop "$healthy"
     all_replicate
+}
+
+is_refused_with() {
+    [[ $(apply --dry-run 2>&1) == *"$1"* ]]
+}
+
+@test "a policy for members is not narrowed while a member that is needed runs the boot that it takes away" {
+    local old=${perimeter_pcr_zero:?} new name
+    new=$(perimeter_pcr_extended)
+
+    perimeter_boots="$old $new" sign_next
+    apply
+    name=$(leader)
+    perimeter_extend "$name" 0
+    perimeter_boots=$new sign_next
+    eventually 20 "$name" -- is_refused_with "only 1 of the 2 remaining members would count"
+    run -1 apply
+    [[ $output == *"member $(follower) is excluded: the new policy does not allow its PCR 0"* ]]
 }

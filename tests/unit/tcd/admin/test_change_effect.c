@@ -48,7 +48,7 @@ static struct manifest_facts *next_facts(void)
 
 static const char *effect_of_facts(const struct manifest_facts *facts)
 {
-    return effect_of(&(struct proposed_change){.manifest = facts, .forecast = admits});
+    return effect_of(&(struct proposed_change){.manifest = facts, .node_forecast = admits});
 }
 
 static const char *effect_of_manifest(void)

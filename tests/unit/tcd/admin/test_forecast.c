@@ -132,12 +132,26 @@ TEST(members_are_unverified_if_their_policy_narrows_or_a_ca_is_removed)
     struct view cas[] = {view_string("a"), view_string("b")};
     struct manifest both = *wide, second = *wide;
 
-    assert_int_equal(forecast_members(narrow, wide, NOW_S).verdict, FORECAST_ADMITTED);
-    assert_int_equal(forecast_members(wide, narrow, NOW_S).verdict, FORECAST_UNKNOWN);
+    assert_int_equal(forecast_member(narrow, wide, NULL, NOW_S).verdict, FORECAST_ADMITTED);
+    assert_int_equal(forecast_member(wide, narrow, NULL, NOW_S).verdict, FORECAST_UNKNOWN);
     both.cas = cas;
     both.ca_count = 2;
     second.cas = cas + 1;
     second.ca_count = 1;
-    assert_int_equal(forecast_members(&second, &both, NOW_S).verdict, FORECAST_ADMITTED);
-    assert_int_equal(forecast_members(&both, &second, NOW_S).verdict, FORECAST_UNKNOWN);
+    assert_int_equal(forecast_member(&second, &both, NULL, NOW_S).verdict, FORECAST_ADMITTED);
+    assert_int_equal(forecast_member(&both, &second, NULL, NOW_S).verdict, FORECAST_UNKNOWN);
+}
+
+TEST(a_member_is_judged_by_the_pcrs_that_it_reports)
+{
+    OWN(manifest) struct manifest *wide = manifest_with(PCR(0, "1") PCR(0, "2"), "");
+    OWN(manifest) struct manifest *narrow = manifest_with(PCR(0, "1"), "");
+    struct pcr_bank bank = {.mask = 1, .values = {digest_of(0x11)}};
+
+    assert_int_equal(forecast_member(wide, narrow, &bank, NOW_S).verdict, FORECAST_ADMITTED);
+    bank.values[0] = digest_of(0x22);
+    assert_int_equal(forecast_member(wide, narrow, &bank, NOW_S).verdict, FORECAST_REFUSED);
+    /* It was excluded before. */
+    bank.values[0] = digest_of(0x33);
+    assert_int_equal(forecast_member(wide, narrow, &bank, NOW_S).verdict, FORECAST_UNKNOWN);
 }

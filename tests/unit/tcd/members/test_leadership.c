@@ -36,6 +36,11 @@ bool levels_is_held(const struct tcd *tcd)
     return false;
 }
 
+void own_pcrs_tick(struct tcd *tcd)
+{
+    (void)tcd;
+}
+
 bool host_is_well(const struct host *host)
 {
     (void)host;

@@ -104,3 +104,16 @@ TEST(former_members_make_room)
     assert_non_null(peers_find(&peers, 3 * PEER_COUNT_MAX));
     assert_null(peers_find(&peers, 2));
 }
+
+TEST(a_report_has_all_pcrs_but_the_one_of_ima_or_none)
+{
+    struct peer_report report = report_of(3);
+    struct peers peers = {0};
+
+    report.pcrs = (struct pcr_bank){.mask = PEER_PCR_MASK, .values = {[11] = {{11}}}};
+    assert_ok(take(&peers, 3, &report, NOW_MS));
+    assert_memory_equal(&peers_find(&peers, 3)->report.pcrs.values[11], &report.pcrs.values[11],
+                        sizeof(struct digest));
+    report.pcrs.mask = PCR_MASK_BOOT;
+    assert_status(take(&peers, 3, &report, NOW_MS), STATUS_MALFORMED);
+}

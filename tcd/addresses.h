@@ -14,9 +14,6 @@ struct tcd;
 struct manifest;
 struct manifest_member;
 
-/* Members of earlier levels dial each other only where they were when they joined. */
-enum { RENUMBERING_LEVEL = 7 };
-
 struct addresses {
     uint64_t version; /* of the manifest that they come from */
     size_t count;

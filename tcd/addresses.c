@@ -1,4 +1,4 @@
-#include "tcd/members/addresses.h"
+#include "tcd/addresses.h"
 
 #include "lib/base/log.h"
 #include "tcd/api_server.h"

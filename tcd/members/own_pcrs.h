@@ -1,0 +1,19 @@
+/* What this member has booted, for its reports to the others: with these values the leader can tell
+ * whether a new policy for members would exclude it. They are not quoted, and decide nothing about
+ * trust. */
+#ifndef TCCP_TCD_OWN_PCRS_H
+#define TCCP_TCD_OWN_PCRS_H
+
+#include "lib/attest/pcr_bank.h"
+
+struct tcd;
+
+struct own_pcrs {
+    uint64_t manifest_version; /* under which they were last asked for */
+    struct pcr_bank bank;      /* its mask is 0 until they were read, then PEER_PCR_MASK */
+};
+
+/* Every few hundred milliseconds. Reads the PCRs after the start and after each new manifest. */
+void own_pcrs_tick(struct tcd *tcd);
+
+#endif
