@@ -2,6 +2,7 @@
 #include "nodeagent/config.h"
 #include "nodeagent/fetch/fetch_call.h"
 #include "nodeagent/launcher/agent_config.h"
+#include "nodeagent/mark_command.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/registration/registrant.h"
 #include "nodeagent/vm/vms.h"
@@ -9,6 +10,7 @@
 #include "lib/attester/inspection.h"
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
+#include "lib/daemon/file.h"
 #include "lib/net/connection.h"
 #include "lib/net/timer.h"
 #include "lib/tpm/host_evidence.h"
@@ -56,9 +58,10 @@ struct options {
     const char *evidence_folder;     /* NULL: not to be saved */
     const char *tcti;                /* with that and show_identity */
     const char *ek_certificate_path; /* likewise */
+    const char *directory_to_mark;   /* NULL: none */
 };
 
-enum { OPTION_TRY = 0x100 }; /* beyond the short options */
+enum { OPTION_TRY = 0x100, OPTION_MARK_STORAGE }; /* beyond the short options */
 
 static const struct argp_option option_list[] = {
     {"config", 'c', "FILE", 0, "Configuration (default " CONFIG_PATH ")", 0},
@@ -70,6 +73,9 @@ static const struct argp_option option_list[] = {
     {"ek-certificate", 'e', "FILE", 0,
      "Certificates that the TPM lacks, with these two (default: the configuration's)", 0},
     {"try", OPTION_TRY, NULL, 0, "Register once, tell what came of it, and exit", 0},
+    {"mark-storage", OPTION_MARK_STORAGE, "DIRECTORY", 0,
+     "Mark a new, mounted directory for disks or exports that the configuration names, and exit",
+     0},
     {0},
 };
 
@@ -96,7 +102,14 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
     case OPTION_TRY:
         options->try_once = true;
         return 0;
+    case OPTION_MARK_STORAGE:
+        options->directory_to_mark = value;
+        return 0;
     case ARGP_KEY_END:
+        if (options->directory_to_mark &&
+            (options->show_identity || options->evidence_folder || options->try_once)) {
+            argp_error(state, "--mark-storage cannot be combined with -i, -s or --try");
+        }
         if (options->ek_certificate_path && !options->show_identity && !options->evidence_folder) {
             argp_error(state, "--ek-certificate goes with -i or -s; otherwise it is "
                               "`ek-certificate` in the configuration");
@@ -144,6 +157,28 @@ static enum exit_code inspect(const struct options *options, const struct inspec
                                                                                  : complain(error);
 }
 
+/* --- storage --- */
+
+static void directories_init(const struct nodeagent_config *config,
+                             struct storage_directory directories[STORAGE_ROLE_COUNT])
+{
+    const char *const paths[STORAGE_ROLE_COUNT] = {[STORAGE_SHARED] = config->shared_directory,
+                                                   [STORAGE_LOCAL] = config->disk_directory,
+                                                   [STORAGE_EXPORTS] = config->export_directory};
+
+    for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT; role++) {
+        storage_directory_init(&directories[role], role, paths[role], config->storage_name);
+    }
+}
+
+static enum exit_code mark(const struct nodeagent_config *config, const char *path)
+{
+    struct storage_directory directories[STORAGE_ROLE_COUNT];
+
+    directories_init(config, directories);
+    return mark_command_run(directories, path) ? EXIT_DONE : EXIT_FAILED;
+}
+
 /* --- the program --- */
 
 struct program {
@@ -157,6 +192,8 @@ struct program {
     int port_fd;     /* -1: it has no networks */
     struct vms *vms; /* NULL with --try */
     char fetch_program[PATH_MAX], disks[PATH_MAX];
+    struct storage_directory directories[STORAGE_ROLE_COUNT];
+    struct storage_watch *storage;
     struct signals *signals;
     struct timer *watchdog, *stop; /* to end: agents are not stopped from inside their callbacks */
     enum exit_code exit_code;
@@ -173,6 +210,7 @@ static void program_stop(void *argument)
     }
     if (program->host) {
         daemon_end_within(TPM_PATIENCE_S);
+        storage_watch_close(TAKE(program->storage)); /* A mount can hang as a TPM can. */
         host_close(TAKE(program->host));
         daemon_end_within(0);
     }
@@ -365,6 +403,34 @@ static void fetch_program_find(char ret_path[PATH_MAX])
     strcpy(slash ? slash + 1 : ret_path, slash ? FETCH_PROGRAM : "");
 }
 
+static void on_storage_change(void *argument)
+{
+    const struct program *program = argument;
+
+    if (program->vms) {
+        vms_storage_changed(program->vms);
+    }
+}
+
+/* The default directory of disks is a part of the state directory, and needs no mark. */
+static enum status storage_begin(struct program *program)
+{
+    const struct nodeagent_config *config = program->config;
+
+    directories_init(config, program->directories);
+    (void)snprintf(program->disks, sizeof program->disks, "%s/" DISKS_NAME,
+                   config->state_directory);
+    /* VMs that run here go on without it, and a launch that needs it says so. */
+    if (!config->disk_directory && program->launcher_fd >= 0 &&
+        file_make_folder(program->disks) != STATUS_OK) {
+        log_event(LOG_WARNING, "no-disk-directory", "text=\"no VM with a local disk starts\"");
+    }
+    return storage_watch_open(&(struct storage_watch_config){program->loop, program->directories,
+                                                             config->state_directory,
+                                                             on_storage_change, program},
+                              &program->storage);
+}
+
 static enum status vms_begin(struct program *program, char *ret_error)
 {
     const struct nodeagent_config *config = program->config;
@@ -376,9 +442,8 @@ static enum status vms_begin(struct program *program, char *ret_error)
     }
     (void)snprintf(folder, sizeof folder, "%s/" VMS_NAME, config->state_directory);
     (void)snprintf(images, sizeof images, "%s/" IMAGES_NAME, config->state_directory);
-    (void)snprintf(program->disks, sizeof program->disks, "%s/" DISKS_NAME,
-                   config->state_directory);
     fetch_program_find(program->fetch_program);
+    TRY(storage_begin(program));
     return vms_open(
         &(struct vms_config){
             .loop = program->loop,
@@ -389,12 +454,15 @@ static enum status vms_begin(struct program *program, char *ret_error)
                        config->image_cache_size,
                        {program->fetch_program, config->image_networks, config->image_ca_path,
                         config->image_patience_s}},
-            .shared_folder = config->shared_directory,
+            .shared_folder =
+                config->shared_directory ? program->directories[STORAGE_SHARED].marked_path : NULL,
             .migration_address = config->migration_address,
-            .disk_folder = config->disk_directory ? config->disk_directory : program->disks,
+            .disk_folder = config->disk_directory ? program->directories[STORAGE_LOCAL].marked_path
+                                                  : program->disks,
             .disk_space = config->disk_space,
             .storage_name = config->storage_name,
             .export_folder = config->export_directory,
+            .storage = program->storage,
             .must_keep_memory = !config->development,
             .callbacks = {vms_identity, vms_send, on_launcher_lost},
             .argument = program,
@@ -529,6 +597,9 @@ int main(int argc, char **argv)
              : nodeagent_config_read(options.config_path ? options.config_path : CONFIG_PATH,
                                      &config, error)) != STATUS_OK) {
         return complain(error);
+    }
+    if (options.directory_to_mark) {
+        return mark(&config, options.directory_to_mark);
     }
     if (inspects) {
         return inspect(&options, &(struct inspection_source){

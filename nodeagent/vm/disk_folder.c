@@ -2,6 +2,7 @@
 
 #include "lib/base/text.h"
 #include "lib/protocol/disk_export.h"
+#include "nodeagent/vm/storage_mark.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -68,11 +69,12 @@ static enum status all_open(const struct disk_place *place, struct disk_folders 
 {
     (void)snprintf(folders->name, sizeof folders->name, "%s%s", hex_digest(&place->disk).text,
                    folders->is_export ? DISK_EXPORT_SUFFIX : "");
-    folders->all = open(place->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return folders->all >= 0
-               ? STATUS_OK
-               : missing(folders->is_export ? "its export-directory" : "the node's folder of disks",
-                         ret_refusal);
+    if (folders->is_export) {
+        return storage_open(place->folder, "its export-directory", NULL, &folders->all,
+                            ret_refusal);
+    }
+    return storage_open(place->folder, "the node's directory for disks",
+                        &(struct known_file){.id = place->disk}, &folders->all, ret_refusal);
 }
 
 static bool own_open(struct disk_folders *folders)

@@ -3,6 +3,9 @@
  * those of its snapshots under their numbers, in the node's own folder of disks or in the shared
  * one. Others may be able to write there, so nothing is followed and nothing but a regular file is
  * taken; what is in the files is the store's to judge. Blocks: for a worker's thread.
+ *
+ * Besides the refusals that they name, all functions refuse with STORAGE_UNAVAILABLE if the
+ * directory of all disks cannot be opened (storage_mark.h).
  */
 #ifndef TCCP_NODEAGENT_DISK_FOLDER_H
 #define TCCP_NODEAGENT_DISK_FOLDER_H
@@ -13,7 +16,7 @@
 #include <time.h>
 
 struct disk_place {
-    const char *folder;
+    const char *folder; /* its marked path, if it needs a mark */
     struct digest disk; /* its id; that of a VM's first disk is the VM's */
 };
 

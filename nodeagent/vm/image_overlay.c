@@ -1,6 +1,7 @@
 #include "nodeagent/vm/image_overlay.h"
 
 #include "nodeagent/qemu/vm.h"
+#include "nodeagent/vm/storage_mark.h"
 
 #include "lib/base/log.h"
 #include "lib/base/text.h"
@@ -57,20 +58,22 @@ static void folder_close(struct folder *folder)
 }
 DEFINE_OWN_VALUE(folder, folder_close)
 
-static enum status folder_open(const char *path, struct folder *ret_folder,
+static enum status folder_open(const struct overlay_order *order, struct folder *ret_folder,
                                struct refusal *ret_refusal)
 {
-    OWN(folder) struct folder folder = {open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    OWN(folder) struct folder folder = {-1};
     struct stat info;
 
-    if (folder.fd < 0 || fstat(folder.fd, &info) != 0) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "this node's shared directory %.120s: %s",
-                      path, strerror(errno));
+    TRY(storage_open(order->folder, "the node's shared directory",
+                     &(struct known_file){order->vm, order->start_generation}, &folder.fd,
+                     ret_refusal));
+    if (fstat(folder.fd, &info) != 0) {
+        return STATUS_IO;
     }
     /* qemu-img goes by the name: nobody may put another file in its place. */
     if ((info.st_mode & S_IWOTH) && !(info.st_mode & S_ISVTX)) {
         return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "anybody may rename files in this node's shared directory %.120s", path);
+                      "anybody may rename files in this node's shared directory");
     }
     *ret_folder = folder;
     folder.fd = -1;
@@ -245,7 +248,7 @@ static enum status new_open(const struct overlay_order *order, uint64_t disk_siz
     name_print(&order->vm, order->start_generation, "", name);
     name_print(&order->vm, order->start_generation, NEW_SUFFIX, temporary);
     TRY(path_print(order->folder, temporary, path, ret_refusal));
-    TRY(folder_open(order->folder, &folder, ret_refusal));
+    TRY(folder_open(order, &folder, ret_refusal));
     TRY(new_check(order, &folder, ret_refusal));
     regular_remove(&folder, temporary);
     TRY(luks_image_create(path, disk_size, order->key, ret_refusal));
@@ -267,12 +270,11 @@ static enum status existing_find(const struct overlay_order *order, int *ret_fd,
     enum status status;
 
     name_print(&order->vm, order->start_generation, "", name);
-    TRY(folder_open(order->folder, &folder, ret_refusal));
+    TRY(folder_open(order, &folder, ret_refusal));
     status = regular_open(&folder, name, O_RDWR, ret_fd, ret_refusal);
     return status == STATUS_NOT_FOUND
                ? refuse(ret_refusal, REFUSAL_NOT_FOUND,
-                        "the VM's disk is not in this node's shared directory %.120s",
-                        order->folder)
+                        "the VM's disk is not in this node's shared directory")
                : status;
 }
 
@@ -309,7 +311,7 @@ enum status image_overlay_check(const struct overlay_order *order, struct refusa
     case OVERLAY_PRIVATE:
         return STATUS_OK;
     case OVERLAY_SHARED_NEW:
-        TRY(folder_open(order->folder, &folder, ret_refusal));
+        TRY(folder_open(order, &folder, ret_refusal));
         return new_check(order, &folder, ret_refusal);
     case OVERLAY_SHARED_EXISTING:
         TRY(existing_find(order, &fd, ret_refusal));
@@ -339,9 +341,11 @@ void image_overlay_remove(const char *shared_folder, const struct digest *vm,
     static const char *const suffixes[] = {"", NEW_SUFFIX};
     OWN(folder) struct folder folder = {-1};
     char name[NAME_SIZE];
-    struct refusal refusal;
+    const struct overlay_order order = {
+        .folder = shared_folder, .vm = *vm, .start_generation = start_generation};
+    struct refusal refusal = {0};
 
-    if (folder_open(shared_folder, &folder, &refusal) != STATUS_OK) {
+    if (folder_open(&order, &folder, &refusal) != STATUS_OK) {
         log_event(LOG_WARNING, "overlay-left", "detail=\"%s\"", refusal.detail);
         return;
     }

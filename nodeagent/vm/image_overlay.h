@@ -31,9 +31,9 @@ struct overlay_order {
 WARN_UNUSED enum status image_overlay_check(const struct overlay_order *order,
                                             struct refusal *ret_refusal);
 
-/* ret_fd reads and writes. NOT_FOUND: the shared folder, or an existing overlay in it, is not
- * there; MALFORMED: what is there is no overlay for a disk of `disk_size` bytes. On failure nothing
- * that was made is left. */
+/* ret_fd reads and writes. STORAGE_UNAVAILABLE: see storage_mark.h; NOT_FOUND: an existing overlay
+ * is not there; MALFORMED: what is there is no overlay for a disk of `disk_size` bytes. On failure
+ * nothing that was made is left. */
 WARN_UNUSED enum status image_overlay_open(const struct overlay_order *order, uint64_t disk_size,
                                            int *ret_fd, struct refusal *ret_refusal);
 

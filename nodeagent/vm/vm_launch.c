@@ -588,8 +588,9 @@ static void done_fetch(void *argument, struct image_result *result)
     if (entry->record.state == RECORD_ENDING) {
         entry_take_down(entry);
     } else if (result->status != STATUS_OK) {
-        const bool is_disk =
-            result->status == STATUS_REFUSED && result->refusal.code == REFUSAL_DISK_MISSING;
+        const bool is_disk = result->status == STATUS_REFUSED &&
+                             (result->refusal.code == REFUSAL_DISK_MISSING ||
+                              result->refusal.code == REFUSAL_STORAGE_UNAVAILABLE);
 
         entry_fail(entry, is_disk ? "its disk" : "image", result->status, &result->refusal);
     } else {

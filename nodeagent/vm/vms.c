@@ -3,7 +3,6 @@
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/daemon/file.h"
 #include "lib/net/timer.h"
 #include "lib/protocol/run_grant.h"
 #include "nodeagent/vm/host_memory.h"
@@ -186,7 +185,14 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_ALLOW:
         guest_do(vms, vm, command, entry_allow);
         break;
+    case TCCP__VM_ACTION__VM_ACTION_EXPECT:
+        storage_watch_expect(vms->config.storage, &(struct known_file){*vm, command->generation});
+        break;
     case TCCP__VM_ACTION__VM_ACTION_DISK:
+        /* A coordinator of an earlier release sends this, but no VM_ACTION_EXPECT. */
+        storage_watch_expect(vms->config.storage, &(struct known_file){.id = *vm});
+        vms_take_disk_command(vms, vm, command);
+        break;
     case TCCP__VM_ACTION__VM_ACTION_ERASE:
     case TCCP__VM_ACTION__VM_ACTION_SNAPSHOT:
     case TCCP__VM_ACTION__VM_ACTION_TIDY:
@@ -411,6 +417,14 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     forget_old_ends(vms);
 }
 
+void vms_storage_changed(struct vms *vms)
+{
+    /* Without a registration this sends nothing; the next one has an inventory of its own. */
+    if (vms->is_listed) {
+        vms_send_inventory(vms);
+    }
+}
+
 /* --- from the launcher --- */
 
 static void on_notice(void *argument, const struct launcher_notice *notice)
@@ -508,10 +522,6 @@ static enum status launcher_open(struct vms *vms)
         return STATUS_OK;
     }
     TRY(folder_empty(vms->folder));
-    /* VMs that run here go on without it, and a launch that needs it says so. */
-    if (file_make_folder(vms->config.disk_folder) != STATUS_OK) {
-        log_event(LOG_WARNING, "no-disk-directory", "text=\"no VM with a local disk starts\"");
-    }
     TRY(image_jobs_open(vms->config.loop, &vms->config.images, &vms->image_jobs));
     if (vms->config.port_fd >= 0) {
         TRY(port_client_new(vms->config.loop, vms->config.port_fd, &vms->cards));

@@ -12,6 +12,7 @@
 
 #include "nodeagent/registration/registrant.h"
 #include "nodeagent/vm/image_cache.h"
+#include "nodeagent/vm/storage_watch.h"
 
 /* VMs that ended, the last ones, whose end is told again on every new connection. */
 enum { VMS_ENDED_MAX = 1024 };
@@ -35,13 +36,16 @@ struct vms_config {
     /* Where the disks of VMs lie that may migrate, shared with other nodes, and where this node
      * takes migrations (host:port). NULL: none. They outlive the vms. */
     const char *shared_folder, *migration_address;
-    /* Disks that last: the folder of local ones, which is made if it is missing, how many bytes
-     * they may take (0: they are not counted), and the shared folder's name. Likewise. */
+    /* Disks that last: the folder of local ones, how many bytes they may take (0: they are not
+     * counted), and the shared folder's name. Likewise. */
     const char *disk_folder;
     uint64_t disk_space;
     const char *storage_name;
     const char *export_folder; /* for copies of snapshots; NULL: none. Likewise. */
-    bool must_keep_memory;     /* no VM is started where its memory may come to lie on a disk */
+    /* shared_folder and disk_folder are marked paths if they need a mark (storage_mark.h). The
+     * watch outlives the vms, and may be NULL only without an export_folder. */
+    struct storage_watch *storage;
+    bool must_keep_memory; /* no VM is started where its memory may come to lie on a disk */
     struct vms_callbacks callbacks;
     void *argument;
 };
@@ -59,6 +63,8 @@ void vms_registered(struct vms *vms);
 void vms_registration_lost(struct vms *vms);
 /* As registrant_callbacks' on_renewed. */
 void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection);
+/* storage_watch_unmarked() has changed. */
+void vms_storage_changed(struct vms *vms);
 /* As on_vm_message. With vms NULL, what is about VMs is overlooked. */
 bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload);
 /* The VMs go on without this agent. No callback runs afterwards; NULL is fine. */

@@ -33,7 +33,8 @@ struct export_job {
     struct disk_task task; /* key: its place's disk. Number 0: the job is a removal */
     struct export_removal removal, next_removal;
     struct vms *vms;
-    uint64_t generation; /* of the last command about it */
+    const char *directory; /* the path by which the export directory is reached */
+    uint64_t generation;   /* of the last command about it */
     atomic_bool is_cancelled;
     struct disk_copying copying;
     /* The thread's, until it is done. */
@@ -75,7 +76,7 @@ static void tell_end(struct export_job *job)
 static void work_job(void *argument)
 {
     struct export_job *job = argument;
-    const struct disk_place exports = {job->vms->config.export_folder, job->task.place.disk};
+    const struct disk_place exports = {job->directory, job->task.place.disk};
     const struct export_removal *removal = &job->removal;
 
     job->status = job->task.number != 0
@@ -115,6 +116,7 @@ static void job_begin(struct vms *vms, const struct disk_task *task,
     job->task = *task;
     job->removal = *removal;
     job->vms = vms;
+    job->directory = storage_watch_export_path(vms->config.storage);
     job->generation = task->generation;
     job->copying.is_cancelled = &job->is_cancelled;
     job->status = STATUS_CLOSED;

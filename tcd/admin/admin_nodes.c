@@ -83,7 +83,7 @@ static void fill_node(const struct tcd *tcd, Tccp__NodeStatus *item, const struc
 /* In a list of all nodes: so many names of their networks, which leaves room for the rest. */
 enum { LISTED_NETWORK_COUNT_MAX = 20000 };
 
-enum { FIXED_NAME_COUNT = FIRMWARE_COUNT + TRAIT_COUNT };
+enum { FIXED_NAME_COUNT = FIRMWARE_COUNT + TRAIT_COUNT + STORAGE_ROLE_COUNT };
 
 /* names: room for FIXED_NAME_COUNT, and for the node's networks where they are wanted. */
 static void fill_guests(Tccp__NodeStatus *item, const struct node *node, bool with_networks,
@@ -105,7 +105,13 @@ static void fill_guests(Tccp__NodeStatus *item, const struct node *node, bool wi
             item->traits[item->n_traits++] = protobuf_string(host_trait_name(trait));
         }
     }
-    item->networks = item->traits + item->n_traits;
+    item->unmarked = item->traits + item->n_traits;
+    for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT; role++) {
+        if (host->unmarked & 1U << role) {
+            item->unmarked[item->n_unmarked++] = protobuf_string(storage_role_key(role));
+        }
+    }
+    item->networks = item->unmarked + item->n_unmarked;
     for (; with_networks && item->n_networks < host->network_count; item->n_networks++) {
         item->networks[item->n_networks] = protobuf_string(host->networks[item->n_networks].text);
     }

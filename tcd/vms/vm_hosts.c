@@ -1,8 +1,10 @@
 /* What nodes say that they have for VMs, until the state has it. See vm_orders.h. */
 #include "lib/base/log.h"
+#include "lib/protocol/storage_role.h"
 #include "tcd/core/placement.h"
 #include "tcd/state/proposals.h"
 #include "tcd/vms/vm_orders_internal.h"
+#include "tcd/vms/vm_storage.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,13 +84,16 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            known->firmwares == host->firmwares && known->network_count == host->network_count &&
            strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
            known->second_disks == host->second_disks && known->disk_backups == host->disk_backups &&
-           known->health_version == host->health_version &&
+           known->health_version == host->health_version && known->unmarked == host->unmarked &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
                                                host->network_count * sizeof *host->networks) == 0);
 }
 
 static struct host_resources at_level(struct host_resources host, uint32_t level)
 {
+    if (level < LEVEL_STORAGE_MARKS) {
+        host.unmarked = 0;
+    }
     if (level < LEVEL_HEALTH) {
         host.health_version = 0;
     }
@@ -139,6 +144,7 @@ static void take_guests(const Tccp__HostReport *message, struct host_resources *
     host->second_disks = message->second_disks;
     host->disk_backups = message->disk_backups;
     host->health_version = message->health_version;
+    host->unmarked = message->unmarked & STORAGE_ROLES_ALL;
     if (typed_is_valid(TYPED_NAME, message->storage, NULL)) {
         strcpy(host->storage, message->storage);
     }
@@ -170,6 +176,7 @@ void vm_hosts_take(struct vm_orders *orders, const struct node *node,
     take_text(message->cpu_model, report->host.cpu_model, sizeof report->host.cpu_model);
     take_guests(message, &report->host);
     report->proposed_ms = 0;
+    vm_storage_name_files(orders, node, message);
     bring_in(orders, report);
 }
 

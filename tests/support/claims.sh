@@ -15,7 +15,8 @@ refute()
 }
 
 # A folder that is there, and holds nothing.
+# The mark of a storage directory does not count.
 is_empty()
 {
-    [ -d "$1" ] && [ -z "$(ls -A "$1")" ]
+    [ -d "$1" ] && [ -z "$(ls -A -I '.tccp-*' "$1")" ]
 }

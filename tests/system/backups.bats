@@ -23,6 +23,7 @@ setup_file() {
     cd "$perimeter" || return
     # Another file system than the disks', and one that can be filled.
     mount -t tmpfs -o size=1G exports exports
+    perimeter_mark n1 exports
     customer_make
     perimeter_step perimeter_ctl network add lan --range 10.9.0.10-10.9.0.20/24
     printf '#!/bin/sh\n# tccp.quiet\necho %s >/data/greeting && sync && echo it is written\n' $MARK >user-data

@@ -42,6 +42,10 @@ tccp_migration_address: ""
 # tccp, readable for customers, with one path on all nodes (docs/BACKUPS.md); empty: no VM is exported.
 tccp_export_directory: ""
 
+# A node uses these two directories only with their mark (docs/DISKS.md). The role marks one that is a mount point. For
+# any other, run it once with `-e tccp_mark_storage=true`, while the storage is mounted.
+tccp_mark_storage: false
+
 # Its TPM, as tpm2-tss names it.
 tccp_tcti: device:/dev/tpmrm0
 # A file on the host with certificates that its TPM lacks (docs/TPMS.md); empty: none.

@@ -113,6 +113,18 @@
   loop: "{{ tccp_configurations[tccp_kind] }}"
   notify: "{{ 'Replace the agent' if item == 'nodeagent' else 'Restart' }}"
 
+# A directory that is not a mount point may be one whose mount is missing, so it is marked only on request.
+- name: Marks of the storage
+  ansible.builtin.shell: >-
+    {{ 'true' if tccp_mark_storage | bool else 'mountpoint -q ' ~ item | quote }} || exit 0;
+    before=$(ls -d {{ item | quote }}/.tccp-* 2>/dev/null);
+    runuser -u tccp -- /usr/sbin/nodeagent --mark-storage {{ item | quote }} &&
+    { [ "$before" = "$(ls -d {{ item | quote }}/.tccp-*)" ] || echo changed; }
+  loop: "{{ [tccp_shared_directory, tccp_export_directory] | select | list }}"
+  register: tccp_marks
+  changed_when: "'changed' in tccp_marks.stdout_lines"
+  when: tccp_kind == "node"
+
 - name: At every boot
   ansible.builtin.systemd:
     name: "{{ tccp_unit }}.service"

@@ -4,6 +4,7 @@
 
 #include "lib/base/text.h"
 #include "nodeagent/vm/disk_folder.h"
+#include "nodeagent/vm/storage_mark.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -167,8 +168,49 @@ TEST(erasing_leaves_nothing_of_ours_and_is_not_claimed_without_the_folder)
     assert_ok(disk_folder_erase(&fixture->place, &fixture->refusal));
     assert_true(holds(fixture, "test ! -e $vm"));
     assert_ok(disk_folder_erase(&fixture->place, &fixture->refusal));
-    fixture->place.folder = "/nonexistent";
-    assert_missing(fixture, disk_folder_erase(&fixture->place, &fixture->refusal));
+}
+
+static void assert_unavailable(const struct fixture *fixture, enum status status)
+{
+    assert_int_equal(status, STATUS_REFUSED);
+    assert_int_equal(fixture->refusal.code, REFUSAL_STORAGE_UNAVAILABLE);
+    assert_null(strstr(fixture->refusal.detail, fixture->folder));
+}
+
+TEST(nothing_is_made_missed_or_erased_in_a_directory_without_its_own_mark)
+{
+    struct fixture *fixture = *state;
+    struct storage_directory directory, other;
+
+    assert_true(holds(fixture, "rm -r $vm"));
+    storage_directory_init(&directory, STORAGE_SHARED, fixture->folder, "nas");
+    storage_directory_init(&other, STORAGE_SHARED, fixture->folder, "san");
+    assert_ok(storage_mark(other.marked_path));
+    fixture->place.folder = directory.marked_path;
+    assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_ANY));
+    assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_EMPTY));
+    assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_EXISTING));
+    assert_unavailable(fixture, snapshot(fixture, 1));
+    assert_unavailable(fixture, restore(fixture, 1));
+    assert_unavailable(fixture, disk_folder_erase(&fixture->place, &fixture->refusal));
+    assert_unavailable(fixture, disk_folder_tidy(&fixture->place, 2, NULL, &fixture->refusal));
+    assert_true(holds(fixture, "test $(ls -A) = .tccp-shared-san"));
+    assert_ok(storage_mark(directory.marked_path));
+    assert_ok(try_open(fixture, 0, DISK_FILES_ANY));
+}
+
+TEST(a_directory_is_marked_by_the_disk_that_is_asked_for_and_by_no_other)
+{
+    struct fixture *fixture = *state;
+    struct storage_directory directory;
+
+    storage_directory_init(&directory, STORAGE_LOCAL, fixture->folder, "");
+    fixture->place.folder = directory.marked_path;
+    fixture->place.disk.bytes[0] ^= 1;
+    assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_ANY));
+    fixture->place.disk.bytes[0] ^= 1;
+    assert_ok(try_open(fixture, 0, DISK_FILES_EXISTING));
+    assert_true(holds(fixture, "test -d .tccp-disks"));
 }
 
 /* --- exports, here into the folder of the disks --- */

@@ -241,7 +241,7 @@ TEST(a_shared_disk_that_is_missing_is_told_before_anything_is_copied)
 
     order.location = "/nowhere";
     assert_refused(image_fetch(&order, &set, &refusal), refusal, REFUSAL_NOT_FOUND);
-    assert_non_null(strstr(refusal.detail, fixture->shared));
+    assert_non_null(strstr(refusal.detail, "shared directory"));
 }
 
 TEST(a_start_that_fails_leaves_no_shared_overlay_not_even_an_earlier_one)

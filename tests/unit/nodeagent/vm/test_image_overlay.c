@@ -156,10 +156,11 @@ TEST(a_folder_that_is_missing_or_anybodys_is_refused)
     for (unsigned i = 0; i < ARRAY_SIZE(shared_modes); i++) {
         fixture->order.mode = shared_modes[i];
         fixture->order.folder = "/nowhere/shared";
-        expect_refused_at_once(fixture, REFUSAL_NOT_FOUND, "/nowhere/shared");
+        expect_refused_at_once(fixture, REFUSAL_STORAGE_UNAVAILABLE, "not mounted");
         file_write(path_of(fixture, ".file", path), "");
         fixture->order.folder = path;
-        assert_refused(image_overlay_check(&fixture->order, &refusal), refusal, REFUSAL_NOT_FOUND);
+        assert_refused(image_overlay_check(&fixture->order, &refusal), refusal,
+                       REFUSAL_STORAGE_UNAVAILABLE);
         assert_int_equal(unlink(path), 0);
         fixture->order.folder = fixture->folder;
         assert_int_equal(chmod(fixture->folder, 0777), 0);
@@ -179,7 +180,6 @@ TEST(an_overlay_that_is_not_there_is_not_found)
     overlay_make(path_of(fixture, ".7.new", path), DISK_SIZE);
     expect_refused_at_once(fixture, REFUSAL_NOT_FOUND,
                            "the VM's disk is not in this node's shared directory");
-    expect_refused_at_once(fixture, REFUSAL_NOT_FOUND, fixture->folder);
 }
 
 TEST(a_link_is_not_followed)
