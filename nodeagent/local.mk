@@ -181,6 +181,8 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/kernel_probe.c %D%/vm/kernel_probe.h \
 	%D%/vm/profile_copy.c %D%/vm/profile_copy.h \
 	%D%/vm/resources.c %D%/vm/resources.h \
+	%D%/vm/storage_mark.c %D%/vm/storage_mark.h \
+	%D%/vm/storage_watch.c %D%/vm/storage_watch.h \
 	%D%/vm/switch_record.c %D%/vm/switch_record.h \
 	%D%/vm/switch_recorder.c %D%/vm/switch_recorder.h \
 	%D%/vm/vm_disk.c %D%/vm/vm_disk.h \
@@ -210,7 +212,8 @@ LINK_VMS = nodeagent/libvms.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a 
 	$(LINK_REGISTRANT) $(JANSSON_LIBS)
 
 sbin_PROGRAMS += nodeagent/nodeagent
-nodeagent_nodeagent_SOURCES = %D%/main.c %D%/software_list.c %D%/software_list.h
+nodeagent_nodeagent_SOURCES = %D%/main.c %D%/mark_command.c %D%/mark_command.h \
+	%D%/software_list.c %D%/software_list.h
 nodeagent_nodeagent_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 nodeagent_nodeagent_LDADD = lib/policy/libpolicy.a $(LINK_VMS)
 dist_man_MANS += docs/man/nodeagent.8 docs/man/nodeagent.conf.5

@@ -5,6 +5,7 @@
 #include "nodeagent/mark_command.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/registration/registrant.h"
+#include "nodeagent/software_list.h"
 #include "nodeagent/vm/vms.h"
 
 #include "lib/attester/inspection.h"
@@ -153,8 +154,12 @@ static enum exit_code inspect(const struct options *options, const struct inspec
     if (options->show_identity) {
         return identity_show(source);
     }
-    return inspection_save(source, options->evidence_folder, error) == STATUS_OK ? EXIT_DONE
-                                                                                 : complain(error);
+    if (inspection_save(source, options->evidence_folder, error) != STATUS_OK) {
+        return complain(error);
+    }
+    return software_list_save(options->evidence_folder) == STATUS_OK
+               ? EXIT_DONE
+               : complain("the evidence was saved, but without the list of this node's software");
 }
 
 /* --- storage --- */

@@ -99,6 +99,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/vms/vm_reports.c \
 	%D%/vms/vm_search.c \
 	%D%/vms/vm_snapshots.c \
+	%D%/vms/vm_storage.c %D%/vms/vm_storage.h \
 	%D%/vms/vm_unknown.c
 tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 

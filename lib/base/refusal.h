@@ -280,7 +280,10 @@ enum refusal_cause {
       "first move their VMs with `tccpctl node drain`, or keep a node that can use them")          \
     X(DISPLACED_CUSTOMERS, "displaced-customers", FAILED, ASKER,                                   \
       "the manifest would remove customers, and operators could then delete their VMs",            \
-      "give the manifest's operators and auditors names and keys that no customer has")
+      "give the manifest's operators and auditors names and keys that no customer has")            \
+    X(STORAGE_UNAVAILABLE, "storage-unavailable", FAILED, ASKER,                                   \
+      "the node cannot use its storage",                                                           \
+      "the disk is not harmed; the operator has to mount the storage, or mark it if it is new")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

@@ -35,6 +35,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/second_disk.c %D%/second_disk.h \
 	%D%/second_disk_message.c %D%/second_disk_message.h \
 	%D%/second_disk_name.h \
+	%D%/storage_role.h \
 	%D%/second_disk_order.h \
 	%D%/image_manifest.c %D%/image_manifest.h \
 	%D%/launch_order.c %D%/launch_order.h \

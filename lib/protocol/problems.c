@@ -275,6 +275,12 @@ static void look_at_guests(const struct finder *finder)
              "`tccpctl node list` names them; there `systemctl status tccp-launcher nodeagent`",
              "nodes have lost their leases (%u)", status->nodes_expired);
     }
+    if (status->nodes_unmarked) {
+        tell(finder, "nodes-unmarked", "",
+             "`tccpctl node list` names them; mount the directory there, and only if it is new run "
+             "`nodeagent --mark-storage DIRECTORY`",
+             "nodes have storage that is not mounted or not marked (%u)", status->nodes_unmarked);
+    }
     if (status->nodes_revoked) {
         tell(finder, "nodes-revoked", "",
              "take them out of the manifest, or `tccpctl node replace NAME`",

@@ -56,9 +56,9 @@ static const struct registry *registry_of(const struct disk_survey *survey)
     return tcd_registry(survey->session->tcd);
 }
 
-static bool is_good(const struct node *node)
+static bool can_use(const struct node *node, enum storage_role role)
 {
-    return node && node_state(node) == NODE_LIVE;
+    return node && node_state(node) == NODE_LIVE && (node->host.unmarked & 1U << role) == 0;
 }
 
 static bool storage_is_reached(struct disk_survey *survey, const char *name)
@@ -73,7 +73,7 @@ static bool storage_is_reached(struct disk_survey *survey, const char *name)
         }
     }
     while (!is_reached && (node = registry_node_next(registry_of(survey), &cursor))) {
-        is_reached = is_good(node) && strcmp(node->host.storage, name) == 0;
+        is_reached = can_use(node, STORAGE_SHARED) && strcmp(node->host.storage, name) == 0;
     }
     if (survey->count < SURVEY_STORAGE_COUNT_MAX) {
         survey->storages[survey->count].name = name;
@@ -84,8 +84,9 @@ static bool storage_is_reached(struct disk_survey *survey, const char *name)
 
 static bool is_reached(struct disk_survey *survey, const struct disk *disk)
 {
-    return disk_is_local(disk) ? is_good(registry_node(registry_of(survey), disk->node))
-                               : storage_is_reached(survey, disk->storage);
+    return disk_is_local(disk)
+               ? can_use(registry_node(registry_of(survey), disk->node), STORAGE_LOCAL)
+               : storage_is_reached(survey, disk->storage);
 }
 
 static bool is_gone_with_node(const struct registry *registry, const struct disk *disk)

@@ -49,6 +49,7 @@ static void count_nodes(const struct tcd *tcd, Tccp__StatusReply *reply)
         }
         if (node_state(node) == NODE_LIVE) {
             reply->nodes_live++;
+            reply->nodes_unmarked += node->host.unmarked != 0;
         } else if (node_state(node) == NODE_IN_QUARANTINE ||
                    refusals_keeping_out(tcd->refusals, node)) {
             reply->nodes_untrusted++;

@@ -20,6 +20,7 @@
 #include "lib/protocol/guest_platform.h"
 #include "lib/protocol/launch_policy.h"
 #include "lib/protocol/migration_side.h"
+#include "lib/protocol/storage_role.h"
 #include "tcd/core/limits.h"
 
 #include <stdbool.h>
@@ -205,6 +206,7 @@ struct host_resources {
     bool second_disks;                 /* from LEVEL_SECOND_DISKS on: it runs VMs that have some */
     bool disk_backups;                 /* from LEVEL_DISK_BACKUPS on: it imports and exports them */
     uint32_t health_version;           /* from LEVEL_HEALTH on */
+    uint32_t unmarked;                 /* from LEVEL_STORAGE_MARKS on; bit n: enum storage_role n */
 };
 
 enum ip_family { FAMILY_IP4, FAMILY_IP6, FAMILY_COUNT };

@@ -17,8 +17,10 @@ static bool may_ever_reach(const struct disk *disk, const struct node *node)
 
 bool disk_is_in_reach(const struct disk *disk, const struct node *node)
 {
+    const enum storage_role role = disk_is_local(disk) ? STORAGE_LOCAL : STORAGE_SHARED;
+
     return may_ever_reach(disk, node) && node->standing == NODE_GOOD && node->registration.live &&
-           (!disk->second || node->host.second_disks);
+           (node->host.unmarked & 1U << role) == 0 && (!disk->second || node->host.second_disks);
 }
 
 const struct node *disk_find_node(const struct registry *registry, const struct disk *disk,

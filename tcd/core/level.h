@@ -21,8 +21,9 @@ enum {
     LEVEL_EXPIRED_READOPTION = 7, /* nodes keep their VMs under an expired manifest */
     LEVEL_DISK_RESCUE = 7,        /* disks outlive a node's TPM, and what a recovery forgets */
     LEVEL_RENUMBERING = 7,        /* members follow each other to new addresses */
-    LEVEL_MEMBER_PCRS = 7, /* members report their PCRs; older ones refuse a report that long */
-    LEVEL_LATEST = 7,      /* that this version knows */
+    LEVEL_MEMBER_PCRS = 7,   /* members report their PCRs; older ones refuse a report that long */
+    LEVEL_STORAGE_MARKS = 7, /* nodes report directories that lack their mark */
+    LEVEL_LATEST = 7,        /* that this version knows */
 };
 
 /*

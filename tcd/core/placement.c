@@ -207,6 +207,17 @@ static uint64_t space_needed(const struct node *node, const struct placement_dem
     return placement_shares_disk(node, demand->policy) ? 0 : demand->new_disk_size;
 }
 
+/* The overlay of a VM that may migrate is shared too. Such a VM does not fall back on a local disk,
+ * because the place of a disk is decided for good. */
+static bool lacks_directory(const struct node *node, const struct placement_demand *demand)
+{
+    const bool is_local = demand->disk_node_until_s == UINT64_MAX || space_needed(node, demand) > 0;
+
+    return is_local
+               ? (node->host.unmarked & 1U << STORAGE_LOCAL) != 0
+               : demand->policy->may_migrate && (node->host.unmarked & 1U << STORAGE_SHARED) != 0;
+}
+
 static bool has_leftover_on(const struct vm *vm, const struct node *node)
 {
     const struct disk *disk;
@@ -250,6 +261,9 @@ enum objection placement_objection(const struct registry *registry, const struct
     }
     if (demand->storage && strcmp(node->host.storage, demand->storage) != 0) {
         return OBJECTION_STORAGE;
+    }
+    if (lacks_directory(node, demand)) {
+        return OBJECTION_UNMARKED;
     }
     if (demand->moving && has_leftover_on(demand->moving, node)) {
         return OBJECTION_LEFTOVER;
@@ -360,6 +374,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
         [OBJECTION_STORAGE] = "without the shared folder",
+        [OBJECTION_UNMARKED] = "with storage that is not mounted or not marked",
         [OBJECTION_LEFTOVER] = "still to erase an earlier copy of its disk",
         [OBJECTION_DISK_SPACE] = "too little space left for disks",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",

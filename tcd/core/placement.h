@@ -49,6 +49,7 @@ enum objection {
     OBJECTION_CPU_LEVEL,
     OBJECTION_NETWORK,    /* it lacks one of them */
     OBJECTION_STORAGE,    /* it lacks the shared folder */
+    OBJECTION_UNMARKED,   /* the directory for its disk is not mounted, or has no mark */
     OBJECTION_LEFTOVER,   /* it has yet to erase what it has of the disk */
     OBJECTION_DISK_SPACE, /* less is left than a local disk needs */
     OBJECTION_CPU,        /* a guest that saw the one CPU does not survive on the other */

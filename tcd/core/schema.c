@@ -73,7 +73,7 @@ static bool host_is_empty(const void *part)
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
            !host->storage[0] && !host->disk_space && !host->second_disks && !host->disk_backups &&
-           !host->health_version;
+           !host->health_version && !host->unmarked;
 }
 
 static bool subnet_is_empty(const void *part)
@@ -184,7 +184,8 @@ static LAYOUT(host_resources, struct host_resources,
     VALUE(disk_space, disk_space),
     VALUE(second_disks, second_disks),
     VALUE(disk_backups, disk_backups),
-    VALUE(health_version, health_version));
+    VALUE(health_version, health_version),
+    VALUE_IN(unmarked, unmarked, 0, STORAGE_ROLES_ALL));
 
 static LAYOUT(subnet, struct subnet,
     IP_ADDRESS(first, range.first),

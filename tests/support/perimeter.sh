@@ -189,6 +189,15 @@ END
         [ -n "${perimeter_unshared:-}" ] || printf 'shared-directory = "%s/shared"\n' "$perimeter"
         [ -z "${perimeter_exports:-}" ] || printf 'export-directory = "%s/exports"\n' "$perimeter"
     } >>"$perimeter/$name/nodeagent.conf"
+    [ -n "${perimeter_unshared:-}" ] || perimeter_mark "$name" shared || return 1
+    [ -z "${perimeter_exports:-}" ] || perimeter_mark "$name" exports
+}
+
+# perimeter_mark NODE DIRECTORY. In a test, $programs may be a release that has no marks.
+perimeter_mark()
+{
+    perimeter_step "${TOP_BUILDDIR:-$programs}/nodeagent/nodeagent" --config="$perimeter/$1/nodeagent.conf" \
+        --mark-storage "$perimeter/$2"
 }
 
 perimeter_make()

@@ -110,6 +110,8 @@ TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 TESTS += %D%/guest.bats %D%/console.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
 TESTS += %D%/disks.bats %D%/second_disks.bats %D%/disk_rescue.bats
+# Storage that is not mounted, or not marked.
+TESTS += %D%/storage_marks.bats
 # Export, import and copy.
 TESTS += %D%/backups.bats
 # The programs of the last release beside these.
