@@ -88,11 +88,12 @@ enum refusal_code leftover_erased(struct registry *registry, struct disk *disk,
 void leftover_relocate(struct registry *registry, struct disk *disk, struct disk_leftover *leftover,
                        uint64_t node)
 {
-    if (disk->spare == leftover->node) {
+    if (disk->spare == leftover->node && node == 0) {
+        /* All disks of a VM go back together, so none of them can any more. */
+        disk_move_settle(disk->vm);
+        disk->vm->disk.found = (struct disk_state){0};
+    } else if (disk->spare == leftover->node) {
         disk->spare = node;
-        if (node == 0) {
-            disk->found = (struct disk_state){0};
-        }
     }
     disk_uncount(registry, disk);
     if (node == 0) {

@@ -53,6 +53,14 @@ void vm_labels_send(struct vm_orders *orders, const struct vm *vm, const struct 
     }
 }
 
+static void label_decided(void *argument, enum status status, const struct outcome *outcome)
+{
+    struct vm_orders *orders = argument;
+
+    (void)status, (void)outcome;
+    orders->undecided_label_count--;
+}
+
 static enum status label_take(struct vm_orders *orders, const struct node *node, struct view bytes,
                               struct refusal *refusal)
 {
@@ -87,7 +95,8 @@ static enum status label_take(struct vm_orders *orders, const struct node *node,
         log_event(LOG_NOTICE, "disk-found", "disk=%s node=%s",
                   hex_short(digest_view(&command->disk_found.id)).text, node->name.text);
         registry_rest_on_node(node, &command->rests);
-        propose(orders->tcd->replica, command, vm_orders_ignore_outcome, NULL);
+        orders->undecided_label_count++;
+        propose(orders->tcd->replica, command, label_decided, orders);
     }
     return STATUS_OK;
 }
@@ -109,4 +118,10 @@ void vm_labels_take(struct vm_orders *orders, const struct node *node,
         log_event(LOG_WARNING, "labels-refused", "node=%s count=%zu detail=\"%s\"", node->name.text,
                   refused, refusal.detail);
     }
+}
+
+bool vm_labels_are_awaited(const struct vm_orders *orders, const struct node *node)
+{
+    return registry_perimeter(tcd_registry(orders->tcd))->era > 0 &&
+           (!table_find(&orders->shown, &node->id) || orders->undecided_label_count > 0);
 }

@@ -121,6 +121,7 @@ struct vm_orders {
     bool all_have_shown;
     uint64_t search_since_ms; /* since when nodes can register; 0: they cannot */
     uint64_t longest_lease_s;
+    size_t undecided_label_count; /* proposed as DISK_FOUND; vm_labels.c */
 };
 
 /* What is known of this VM; made where there was nothing. */
@@ -248,6 +249,8 @@ void vm_labels_send(struct vm_orders *orders, const struct vm *vm, const struct 
 /* Those of an inventory, after its copies were taken. */
 void vm_labels_take(struct vm_orders *orders, const struct node *node,
                     const Tccp__VmInventory *inventory);
+/* After a recovery the node may have snapshots that the state has yet to learn from its labels. */
+bool vm_labels_are_awaited(const struct vm_orders *orders, const struct node *node);
 
 /* --- vm_snapshots.c --- */
 

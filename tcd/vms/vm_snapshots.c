@@ -49,6 +49,7 @@ void vm_snapshots_tidy(struct vm_orders *orders, const struct disk *disk, const 
     const uint64_t bound = snapshots_bound(disk);
 
     if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+        !vm_labels_are_awaited(orders, node) &&
         vm_orders_is_due_for(orders, disk->vm->generation, &vm_disks_news(orders, disk)->told_tidy,
                              bound, TIDY_AGAIN_MS)) {
         vm_disks_tell(orders, disk, node, TCCP__VM_ACTION__VM_ACTION_TIDY, bound);

@@ -212,7 +212,7 @@ replace() {
     writes web forged
     number=$(count web logs wrote) forged=n1/state/disks/$(disk forged .disk_id)/label
     customer vm stop web --force --wait
-    customer vm launch image --name late --node n2 --user-data user-data --wait --timeout 90s
+    customer vm launch image --name late --node n2 --may-migrate --after 5s --user-data user-data --wait --timeout 90s
     vm_id late >late.id
     customer vm disk add late extra 32M --wait
     writes late extra
@@ -242,6 +242,37 @@ replace() {
     customer vm start late --wait
     customer vm disk attach late extra --wait
     finds late extra "$(cat late.written)"
+}
+
+@test "a stopped VM whose move was forgotten starts once its directories are copied back" {
+    local number id ids
+
+    only_with_all
+    perimeter_start tc1
+    perimeter_start tc2
+    survivor_falls_behind
+    customer vm migrate late --wait
+    writes late extra
+    number=$(count late extra wrote) ids=$(customer vm disk list late -o json | jq -r '.[].disk_id')
+    customer vm stop late --force --wait
+    for id in $ids; do
+        eventually 30 n2 -- test ! -e "n2/state/disks/$id"
+    done
+    crash tc1 tc2
+    recover third
+
+    eventually 60 n1 n2 tc3 -- vm_is late lost
+    run -1 customer vm start late --wait
+    [[ $output == *disk-missing* ]]
+    for id in $ids; do
+        rm -rf "n2/state/disks/$id"
+        cp -a --sparse=always "n1/state/disks/$id" n2/state/disks/
+    done
+    run -3 customer vm start late --wait
+    [[ $output == *disk-newer* ]]
+    customer vm disk accept late --yes
+    customer vm start late --wait
+    finds late extra "$number"
 }
 
 @test "a removed disk leaves no label behind" {

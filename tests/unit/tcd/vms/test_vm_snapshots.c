@@ -97,3 +97,17 @@ TEST(a_restore_has_the_progress_that_its_node_reports_however_long_it_takes)
     (void)report(0, EVENT(DISK_OPENED), vm()->disk.state);
     assert_int_equal(vm_orders_copy_progress(world.orders, &vm()->disk).size, 0);
 }
+
+TEST(after_a_recovery_no_files_are_removed_before_the_node_has_returned_its_labels)
+{
+    const Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+
+    bring_up();
+    (void)told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a");
+    fixture_must(&world.core, fixture_recovery(&world.core));
+    fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_LOCATED, VM));
+    fixture_register(&world.core, 0);
+    assert_string_equal(told_after(LATER_MS), "");
+    (void)say(0, vm_orders_inventory, &inventory.base);
+    assert_non_null(strstr(told_after(LATER_MS), "tidy@0"));
+}
