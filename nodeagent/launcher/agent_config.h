@@ -28,7 +28,7 @@ enum { AGENT_CONFIG_SIZE_MAX = 1 << 20, AGENT_NETWORKS_MAX = 64 };
 #define AGENT_NETWORKS_ENVIRONMENT "TCCP_NETWORKS"
 /* What it has for measuring the health of VMs. An older launcher does not say. */
 #define AGENT_HEALTH_ENVIRONMENT "TCCP_HEALTH_VERSION"
-enum { AGENT_HEALTH_VERSION = 2 };
+enum { AGENT_HEALTH_VERSION = 3 };
 /* Where there are networks: the number of the socket between agent and tccp-port, for both. */
 #define AGENT_PORT_ENVIRONMENT "TCCP_PORT_FD"
 

@@ -83,7 +83,7 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     uint8_t kind = reader_u8(&reader);
 
     reader_require(&reader, message.size <= LAUNCHER_MESSAGE_SIZE_MAX);
-    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_SWITCHES);
+    reader_require(&reader, kind >= LAUNCHER_TRUST && kind <= LAUNCHER_KEEP_DISK);
     request.tag = reader_u32(&reader);
     if (reader.bad) {
         return STATUS_MALFORMED;
@@ -108,6 +108,7 @@ enum status launcher_request_parse(struct view message, struct launcher_request 
     case LAUNCHER_DESTROY:
     case LAUNCHER_INSPECT:
     case LAUNCHER_MONITOR:
+    case LAUNCHER_KEEP_DISK:
         request.vm = read_digest(&reader);
         break;
     case LAUNCHER_PROLONG:

@@ -56,6 +56,9 @@ enum launcher_request_kind {
     LAUNCHER_MONITOR,
     /* Of health version 2. The index-th of `switch_fds` (launcher.h); none past the last. */
     LAUNCHER_SWITCHES,
+    /* Of health version 3. The tccp-disk of a frozen VM follows the present lease; QEMU stays
+     * stopped until a newer grant. */
+    LAUNCHER_KEEP_DISK,
 };
 
 /* A START's flags, in its message. */
@@ -70,7 +73,7 @@ enum {
 struct launcher_request {
     enum launcher_request_kind kind;
     uint32_t tag;          /* returned with the answer */
-    struct digest vm;      /* START, SETTLE, FREEZE, DESTROY, PROLONG, INSPECT, MONITOR */
+    struct digest vm;      /* all but TRUST, LEASE, GRANT, LIST and SWITCHES */
     uint64_t generation;   /* START */
     uint64_t registration; /* LEASE */
     uint64_t renewed_ms;   /* LEASE: CLOCK_BOOTTIME at which the end of the evidence was sent on

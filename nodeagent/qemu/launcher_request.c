@@ -52,6 +52,7 @@ enum status launcher_request_encode(const struct launcher_request *request,
     case LAUNCHER_DESTROY:
     case LAUNCHER_INSPECT:
     case LAUNCHER_MONITOR:
+    case LAUNCHER_KEEP_DISK:
         writer_view(&writer, digest_view(&request->vm));
         break;
     case LAUNCHER_PROLONG:
