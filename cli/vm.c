@@ -63,6 +63,7 @@ static const struct answer_rule vm_rules[] = {
     {"cards", .rules = card_rules},
     {"allow", .show = SHOW_OR_NULL},
     {"network_problem", .show = SHOW_OR_NULL},
+    {"boot_condition", .show = SHOW_OR_NULL},
     {"second_key", .show = SHOW_OR_NULL},
     {"customer_name", .show = SHOW_OR_NULL},
     {"disk_size", .show = SHOW_OR_NULL},
@@ -112,6 +113,12 @@ static const char *remark_on(const Tccp__VmStatus *vm)
     }
     if (vm->panicked_at_s > vm->rebooted_at_s) {
         return "its kernel has panicked: see `tccpctl vm get`";
+    }
+    if (strcmp(vm->boot_condition, "reset-loop") == 0) {
+        return "the guest resets in a loop: see `tccpctl vm log`";
+    }
+    if (strcmp(vm->boot_condition, "silent") == 0 && !*vm->network_problem) {
+        return "the guest has printed nothing: it does not boot, or uses no serial console";
     }
     return *vm->network_problem ? vm->network_problem : NULL;
 }

@@ -366,6 +366,7 @@ static enum exit_code message_make(const struct cli *cli, const struct vm_launch
     message->request = protobuf_data(bytes_view(&launch->record.request));
     message->vcpu_count = launch->vcpu_count;
     message->memory_size = launch->memory_size;
+    message->guest_version_max = GUEST_VERSION_LATEST;
     message->node = protobuf_string(option_value(cli, "node") ?: "");
     return launch->image.manifest.second_disk_count == 0
                ? EXIT_DONE
@@ -591,6 +592,14 @@ static enum exit_code launch_run(struct cli *cli, struct cli_session *session, b
         return exit_code;
     }
     disk_warn(cli, &launch);
+    if (launch.guest_version == GUEST_VERSION_SETUP &&
+        response->done->guest_version < GUEST_VERSION_DISPLAY &&
+        launch.image.manifest.kernel.size == 0) {
+        note(cli,
+             "warning: %s has no display device, because members or nodes are not upgraded yet. "
+             "Some images, such as Debian 13, do not boot without one",
+             launch.record.name);
+    }
     if (!option_is_set(cli, "wait")) {
         return launched_show(cli, &launch, response->done);
     }

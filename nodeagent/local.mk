@@ -134,6 +134,7 @@ nodeagent_libvm_a_SOURCES = \
 	%D%/qemu/launcher_client.c %D%/qemu/launcher_client.h \
 	%D%/qemu/power.c %D%/qemu/power.h \
 	%D%/qemu/power_steps.c %D%/qemu/power_steps.h \
+	%D%/qemu/boot_watch.c %D%/qemu/boot_watch.h \
 	%D%/qemu/registers.c %D%/qemu/registers.h \
 	%D%/qemu/vm.c %D%/qemu/vm.h \
 	%D%/qmp/qmp.c %D%/qmp/qmp.h \

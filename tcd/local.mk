@@ -42,6 +42,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_nodes.c \
 	%D%/admin/admin_perimeter.c \
 	%D%/admin/admin_quotas.c \
+	%D%/admin/launch_version.c %D%/admin/launch_version.h \
 	%D%/admin/admin_reads.c \
 	%D%/admin/admin_references.c \
 	%D%/admin/admin_requests.h \

@@ -21,6 +21,7 @@ const struct node_file node_files[] = {
     {NODE_FILE_FIRMWARE, "bios-256k.bin", FIRST_VM},
     {NODE_FILE_FIRMWARE, "kvmvapic.bin", FIRST_VM},
     {NODE_FILE_FIRMWARE, "linuxboot_dma.bin", FIRST_VM},
+    {NODE_FILE_FIRMWARE, "vgabios-stdvga.bin", "when the first VM with a display device starts"},
     {NODE_FILE_FIRMWARE, "OVMF_CODE_4M.fd", FIRST_UEFI_VM},
     {NODE_FILE_FIRMWARE, "OVMF_VARS_4M.fd", FIRST_UEFI_VM},
     {NODE_FILE_FIRMWARE, "OVMF_CODE_4M.secboot.fd", FIRST_UEFI_VM},

@@ -45,6 +45,11 @@ static const struct guest_device q35_devices[] = {
     {.option = "-global", .value = "driver=cfi.pflash01,property=secure,value=on"},
 };
 
+/* Boot loaders that are set up for a graphical terminal do not boot without one. QEMU has no
+ * display backend, so nobody can attach to it. Slot 0x3 is still free on both boards. */
+#define DISPLAY_ROM "vgabios-stdvga.bin"
+#define DISPLAY "VGA,addr=0x2,vgamem_mb=4,romfile=" DISPLAY_ROM
+
 /* With `enforce` a QEMU that lacks a feature ends, instead of starting another machine. Every real
  * processor of v3 has xsaveopt; without it Linux hangs where QEMU 7.2 emulates one. */
 #define V2 "qemu64,enforce,-svm,+popcnt,+pni,+sse4.1,+sse4.2,+ssse3"
@@ -83,12 +88,13 @@ struct guest_machine guest_machine_of(const struct image_manifest *manifest)
 }
 
 struct guest_machine guest_machine_with_setup(const struct image_manifest *manifest,
-                                              const struct guest_card *cards, unsigned card_count)
+                                              unsigned version, const struct guest_card *cards,
+                                              unsigned card_count)
 {
     struct guest_machine machine = guest_machine_of(manifest);
 
     ASSERT(card_count <= GUEST_CARD_COUNT_MAX);
-    machine.version = GUEST_VERSION_SETUP;
+    machine.version = guest_version_of_field(version);
     machine.card_count = card_count;
     for (unsigned i = 0; i < card_count; i++) {
         memcpy(machine.cards[i].mac, cards[i].mac, MAC_SIZE);
@@ -99,8 +105,9 @@ struct guest_machine guest_machine_with_setup(const struct image_manifest *manif
 
 static bool setup_is_served(const struct guest_machine *machine)
 {
-    bool is_served =
-        guest_platform_is_valid(&machine->platform) && machine->card_count <= GUEST_CARD_COUNT_MAX;
+    bool is_served = machine->version <= GUEST_VERSION_LATEST &&
+                     guest_platform_is_valid(&machine->platform) &&
+                     machine->card_count <= GUEST_CARD_COUNT_MAX;
 
     for (unsigned i = 0; is_served && i < machine->card_count; i++) {
         const struct machine_card *card = &machine->cards[i];
@@ -141,6 +148,12 @@ struct guest_board guest_machine_board(const struct guest_machine *machine)
         board.devices = q35_devices;
         board.device_count = ARRAY_SIZE(q35_devices) - (is_secure ? 0 : 1);
     }
+    if (machine->version >= GUEST_VERSION_DISPLAY) {
+        board.display = DISPLAY;
+        board.display_rom = DISPLAY_ROM;
+        /* Debian 13's kernel panics where QEMU 7.2 emulates cx16. A CPU level promises it. */
+        board.cpu_emulated = "max,-cx16";
+    }
     if (platform->cpu != CPU_HOST) {
         board.cpu_with_kvm = board.cpu_emulated = cpus[platform->cpu];
     }
@@ -164,6 +177,18 @@ struct card_device guest_machine_card(const struct guest_machine *machine, unsig
                    index, mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], card->mtu,
                    CARD_ADDRESS_FIRST + index);
     return device;
+}
+
+struct machine_uuid guest_machine_uuid(const struct digest *vm)
+{
+    const uint8_t *id = vm->bytes;
+    struct machine_uuid uuid;
+
+    (void)snprintf(uuid.text, sizeof uuid.text,
+                   "%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x", id[0],
+                   id[1], id[2], id[3], id[4], id[5], 0x80 | (id[6] & 0x0f), id[7],
+                   0x80 | (id[8] & 0x3f), id[9], id[10], id[11], id[12], id[13], id[14], id[15]);
+    return uuid;
 }
 
 struct disk_address guest_machine_disk_address(const struct guest_machine *machine, unsigned slot)

@@ -42,6 +42,7 @@ struct guest_board {
     const char *const *firmware; /* files: the BIOS, and the ROMs that it runs */
     size_t firmware_count;
     const char *flash_code, *flash_variables; /* files of UEFI; NULL: it starts by the BIOS */
+    const char *display, *display_rom;        /* a -device and its file; NULL: it has none */
 };
 /* Of guest version 1. */
 extern const struct guest_board guest_board;
@@ -56,7 +57,7 @@ struct guest_machine {
     uint16_t vcpus;
     bool has_kernel;          /* and an initrd; otherwise it boots from its disk */
     struct view command_line; /* of the kernel; empty where there is none */
-    unsigned version;         /* GUEST_VERSION_SETUP; less is the first, which has nothing below */
+    unsigned version;         /* less than GUEST_VERSION_SETUP has nothing below */
     struct guest_platform platform;
     unsigned card_count;
     struct machine_card cards[GUEST_CARD_COUNT_MAX];
@@ -64,12 +65,13 @@ struct guest_machine {
 
 /* Of the lowest version that has the manifest's platform. Points into the manifest. */
 struct guest_machine guest_machine_of(const struct image_manifest *manifest);
-/* The same of guest version 2, with up to GUEST_CARD_COUNT_MAX cards. */
+/* The same of a later version (0 means 2), with up to GUEST_CARD_COUNT_MAX cards. */
 struct guest_machine guest_machine_with_setup(const struct image_manifest *manifest,
-                                              const struct guest_card *cards, unsigned card_count);
+                                              unsigned version, const struct guest_card *cards,
+                                              unsigned card_count);
 static inline bool guest_machine_has_setup(const struct guest_machine *machine)
 {
-    return machine->version == GUEST_VERSION_SETUP;
+    return machine->version >= GUEST_VERSION_SETUP;
 }
 /* Within the limits above. */
 bool guest_machine_is_served(const struct guest_machine *machine);
@@ -81,6 +83,13 @@ struct card_device {
     char text[112];
 };
 struct card_device guest_machine_card(const struct guest_machine *machine, unsigned index);
+
+/* What the guest reads from SMBIOS, from version 3 on: a UUID of version 8 (RFC 9562) that is made
+ * of the first bytes of the VM's id. */
+struct machine_uuid {
+    char text[37];
+};
+struct machine_uuid guest_machine_uuid(const struct digest *vm);
 
 /* Where the second disk of a slot lies, on the bus of the first. The slot decides, so that it is
  * the same at both ends of a migration. */
@@ -100,7 +109,7 @@ static inline bool guest_platform_plugs_disks(const struct guest_platform *platf
 struct digest guest_machine_digest(const struct guest_board *board,
                                    const struct image_manifest *manifest,
                                    const struct digest *perimeter_id);
-/* The same of a machine of either version that was made of this manifest: with its own board, and
+/* The same of a machine of any version that was made of this manifest: with its own board, and
  * its cards. */
 struct digest guest_machine_configuration(const struct guest_machine *machine,
                                           const struct image_manifest *manifest,

@@ -72,5 +72,9 @@ struct digest guest_machine_configuration(const struct guest_machine *machine,
 
         canonical_field(&canonical, view_string(card.text));
     }
+    if (machine->version >= GUEST_VERSION_DISPLAY) {
+        canonical_number(&canonical, machine->version);
+        canonical_field(&canonical, view_string(board.display));
+    }
     return canonical_hash(&canonical);
 }

@@ -121,6 +121,7 @@ static enum status guest_message_fill(const struct guest_order *order, struct gu
     guest->message.n_cards = order->card_count;
     guest->message.allow = message_string(order->allow);
     guest->message.allow_number = order->allow_number;
+    guest->message.guest_version = guest_version_to_field(order->version);
     guest->message.vcpu_count = order->vcpu_count;
     guest->message.memory_size = order->memory_size;
     if (order->disk) {
@@ -203,6 +204,11 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
         !second_disk_orders_of_message(message->second_disks, message->n_second_disks,
                                        &guest->second_disks)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch order: the second disks");
+    }
+    guest->version = guest_version_of_field(message->guest_version);
+    if (guest->version > GUEST_VERSION_LATEST ||
+        message->guest_version != guest_version_to_field(guest->version)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the guest version");
     }
     guest->allow_number = message->allow_number;
     return firewall_parse(message->allow, &guest->firewall, refusal);

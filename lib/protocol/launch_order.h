@@ -48,11 +48,13 @@ struct guest_order {
     uint32_t vcpu_count;                    /* 0: the manifest's */
     uint64_t memory_size;                   /* bytes; likewise */
     struct second_disk_orders second_disks; /* only with `disk` */
+    unsigned version;                       /* the guest version; 0 means 2 */
 };
 
 /* The same as a node reads it. The request is believed after launch_order_open(). */
 struct ordered_guest {
     struct launch_request request; /* has a GuestSetup */
+    unsigned version;              /* the guest version, from 2 to GUEST_VERSION_LATEST */
     unsigned card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     struct firewall firewall;

@@ -151,6 +151,12 @@ enum status qemu_command_build(const char *program, enum accelerator accelerator
     if (guest_machine_has_setup(machine)) {
         add_setup(&command, start, &board);
     }
+    if (machine->version >= GUEST_VERSION_DISPLAY) {
+        add(&command, "-device");
+        add(&command, "%s", board.display);
+        add(&command, "-uuid");
+        add(&command, "%s", guest_machine_uuid(&start->vm).text);
+    }
     if (machine->has_kernel) {
         add(&command, "-kernel");
         add(&command, "/proc/self/fd/%d", QEMU_FD_KERNEL);

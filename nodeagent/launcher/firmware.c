@@ -66,6 +66,15 @@ unsigned firmware_installed(const char *qemu)
     return installed;
 }
 
+unsigned firmware_guest_version(const char *qemu)
+{
+    const struct guest_board board =
+        guest_machine_board(&(struct guest_machine){.version = GUEST_VERSION_LATEST});
+    char path[PATH_MAX];
+
+    return locate(qemu, board.display_rom, path) ? GUEST_VERSION_LATEST : GUEST_VERSION_SETUP;
+}
+
 /* By way of a high number: `fd` may be `place` already, and would then be closed on exec. */
 static bool put(int fd, int place)
 {
@@ -109,7 +118,18 @@ static bool hide(const char *qemu, const char *root, const char *folder)
            errno == ENOENT;
 }
 
-const char *firmware_add(const char *qemu, const char *root, int fd_min)
+static bool rom_add(const char *qemu, const char *root, const char *name, int fd_min)
+{
+    int fd;
+    const enum status status = find(qemu, name, &fd);
+
+    /* The duplicate outlives exec(); the first one does not. */
+    return status == STATUS_NOT_FOUND ||
+           (status == STATUS_OK && link_add(root, name, fcntl(fd, F_DUPFD, fd_min)));
+}
+
+const char *firmware_add(const char *qemu, const struct guest_board *board, const char *root,
+                         int fd_min)
 {
     char path[PATH_MAX];
 
@@ -118,17 +138,12 @@ const char *firmware_add(const char *qemu, const char *root, int fd_min)
         return "folder of the firmware";
     }
     for (size_t i = 0; i < guest_board.firmware_count; i++) {
-        const char *name = guest_board.firmware[i];
-        int fd;
-        enum status status = find(qemu, name, &fd);
-
-        if (status == STATUS_NOT_FOUND) {
-            continue;
+        if (!rom_add(qemu, root, guest_board.firmware[i], fd_min)) {
+            return guest_board.firmware[i];
         }
-        /* The duplicate outlives exec(); the first one does not. */
-        if (status != STATUS_OK || !link_add(root, name, fcntl(fd, F_DUPFD, fd_min))) {
-            return name;
-        }
+    }
+    if (board->display_rom && !rom_add(qemu, root, board->display_rom, fd_min)) {
+        return board->display_rom;
     }
     for (unsigned i = 0; i < ARRAY_SIZE(searched); i++) {
         if (!hide(qemu, root, searched[i])) {

@@ -295,6 +295,8 @@ static enum status do_vm(struct launcher *launcher, const struct launcher_reques
         status = fence_settle(&guest->fence);
     } else if (request->kind == LAUNCHER_FREEZE) {
         status = fence_freeze(&guest->fence, &signal);
+    } else if (request->kind == LAUNCHER_KEEP_DISK) {
+        status = fence_keep_disk(&guest->fence, &launcher->lease);
     } else {
         signal = fence_destroy(&guest->fence);
     }
@@ -303,9 +305,10 @@ static enum status do_vm(struct launcher *launcher, const struct launcher_reques
                       guest_state_name(guest->fence.state));
     }
     guest_signal(guest, signal);
-    log_guest(guest, request->kind == LAUNCHER_SETTLE   ? "vm-settled"
-                     : request->kind == LAUNCHER_FREEZE ? "vm-frozen"
-                                                        : "vm-destroyed");
+    log_guest(guest, request->kind == LAUNCHER_SETTLE      ? "vm-settled"
+                     : request->kind == LAUNCHER_FREEZE    ? "vm-frozen"
+                     : request->kind == LAUNCHER_KEEP_DISK ? "vm-disk-kept"
+                                                           : "vm-destroyed");
     return STATUS_OK;
 }
 
@@ -444,6 +447,7 @@ static enum status request_do(struct launcher *launcher, const struct launcher_r
     case LAUNCHER_SETTLE:
     case LAUNCHER_FREEZE:
     case LAUNCHER_DESTROY:
+    case LAUNCHER_KEEP_DISK:
         return do_vm(launcher, request, refusal);
     case LAUNCHER_PROLONG:
         return do_prolong(launcher, request, refusal);

@@ -66,6 +66,11 @@ static void parse_start(struct reader *reader, struct launcher_request *request)
     if (flags & START_FLAG_SETUP) {
         parse_setup(reader, machine);
     }
+    if (flags & START_FLAG_VERSION) {
+        machine->version = reader_u8(reader);
+        reader_require(reader,
+                       (flags & START_FLAG_SETUP) && machine->version > GUEST_VERSION_SETUP);
+    }
     reader_require(reader, !(flags & ~START_FLAGS_ALL));
     reader_require(reader, !request->has_disk || (flags & START_FLAG_SETUP));
     reader_require(reader, request->generation > 0 && request->prepare_ms > 0);

@@ -67,7 +67,8 @@ enum {
     START_FLAG_KERNEL = 2,
     START_FLAG_SETUP = 4,
     START_FLAG_DISK = 8,
-    START_FLAGS_ALL = 15
+    START_FLAG_VERSION = 16, /* a guest version above 2 follows the setup */
+    START_FLAGS_ALL = 31
 };
 
 struct launcher_request {

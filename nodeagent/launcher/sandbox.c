@@ -100,7 +100,7 @@ static const char *enter_root(const struct sandbox *sandbox, const char *program
         (failed = root_add_file("/etc/ld.so.cache")) || (failed = root_add_file("/dev/null")) ||
         (failed = root_add_file("/dev/urandom")) ||
         (sandbox->needs_kvm && (failed = root_add_file("/dev/kvm"))) ||
-        (program && (failed = firmware_add(program, NEW_ROOT, QEMU_FD_END)))) {
+        (program && (failed = firmware_add(program, &sandbox->board, NEW_ROOT, QEMU_FD_END)))) {
         return failed;
     }
     /* The process namespace is new: this shows QEMU to itself, and nothing else. */

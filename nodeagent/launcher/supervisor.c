@@ -86,7 +86,7 @@ static bool say_resources(const struct child_settings *settings)
     return say(AGENT_ACCELERATOR_ENVIRONMENT,
                guests->accelerator == ACCELERATOR_KVM ? "kvm" : "tcg") &&
            say_number(AGENT_MEMORY_ENVIRONMENT, settings->memory_mib_max) &&
-           say_number(AGENT_VERSION_ENVIRONMENT, GUEST_VERSION_SETUP) &&
+           say_number(AGENT_VERSION_ENVIRONMENT, firmware_guest_version(guests->qemu)) &&
            say_number(AGENT_HEALTH_ENVIRONMENT, AGENT_HEALTH_VERSION) &&
            say_number(AGENT_CPU_LEVEL_ENVIRONMENT, guests->cpu_level) &&
            say_number(AGENT_FIRMWARES_ENVIRONMENT, firmware_installed(guests->qemu)) &&

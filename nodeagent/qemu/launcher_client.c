@@ -57,9 +57,12 @@ enum status launcher_client_inherited(int *ret_fd)
 unsigned launcher_client_guest_version(void)
 {
     const char *text = getenv(AGENT_VERSION_ENVIRONMENT);
+    const unsigned long version = text ? strtoul(text, NULL, 10) : 0;
 
-    return text && strtoul(text, NULL, 10) >= GUEST_VERSION_SETUP ? GUEST_VERSION_SETUP
-                                                                  : GUEST_VERSION_FIRST;
+    if (version < GUEST_VERSION_SETUP) {
+        return GUEST_VERSION_FIRST;
+    }
+    return version < GUEST_VERSION_LATEST ? (unsigned)version : GUEST_VERSION_LATEST;
 }
 
 unsigned launcher_client_health_version(void)

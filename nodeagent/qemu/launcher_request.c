@@ -13,6 +13,9 @@ static void encode_setup(struct writer *writer, const struct guest_machine *mach
         writer_view(writer, (struct view){machine->cards[i].mac, MAC_SIZE});
         writer_u16(writer, machine->cards[i].mtu);
     }
+    if (machine->version > GUEST_VERSION_SETUP) {
+        writer_u8(writer, (uint8_t)machine->version);
+    }
 }
 
 enum status launcher_request_encode(const struct launcher_request *request,
@@ -38,10 +41,12 @@ enum status launcher_request_encode(const struct launcher_request *request,
         writer_u32(&writer, request->prepare_ms);
         writer_u32(&writer, machine->memory_mib);
         writer_u16(&writer, machine->vcpus);
-        writer_u8(&writer, (uint8_t)((request->is_incoming ? START_FLAG_INCOMING : 0) |
-                                     (request->has_disk ? START_FLAG_DISK : 0) |
-                                     (machine->has_kernel ? START_FLAG_KERNEL : 0) |
-                                     (guest_machine_has_setup(machine) ? START_FLAG_SETUP : 0)));
+        writer_u8(&writer,
+                  (uint8_t)((request->is_incoming ? START_FLAG_INCOMING : 0) |
+                            (request->has_disk ? START_FLAG_DISK : 0) |
+                            (machine->has_kernel ? START_FLAG_KERNEL : 0) |
+                            (guest_machine_has_setup(machine) ? START_FLAG_SETUP : 0) |
+                            (machine->version > GUEST_VERSION_SETUP ? START_FLAG_VERSION : 0)));
         writer_sized16(&writer, machine->command_line);
         if (guest_machine_has_setup(machine)) {
             encode_setup(&writer, machine);

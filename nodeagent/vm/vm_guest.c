@@ -26,8 +26,9 @@ struct guest_machine entry_machine(const struct vm_entry *entry,
 {
     const struct entry_guest *guest = entry->guest;
 
-    return guest ? guest_machine_with_setup(manifest, guest->cards, guest->card_count)
-                 : guest_machine_of(manifest);
+    return guest
+               ? guest_machine_with_setup(manifest, guest->version, guest->cards, guest->card_count)
+               : guest_machine_of(manifest);
 }
 
 /* --- boot data --- */
@@ -55,8 +56,11 @@ static enum status volume_write(int fd, const struct boot_volume_content *conten
 static enum status volume_make(struct vm_entry *entry, struct view box, struct view key)
 {
     struct entry_guest *guest = entry->guest;
-    struct boot_volume_content content = {
-        .vm = entry->record.vm, .key = key, .cards = guest->cards, .card_count = guest->card_count};
+    struct boot_volume_content content = {.vm = entry->record.vm,
+                                          .key = key,
+                                          .cards = guest->cards,
+                                          .card_count = guest->card_count,
+                                          .version = guest->version};
     OWN(bytes) struct bytes plaintext = {0};
     enum status status;
 
@@ -186,6 +190,7 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
     const struct guest_setup *setup = ordered->request.guest;
     struct entry_guest *guest = entry->guest;
 
+    guest->version = ordered->version;
     guest->card_count = ordered->card_count;
     memcpy(guest->cards, ordered->cards, sizeof guest->cards);
     guest->disk_size = setup->disk_size;

@@ -638,7 +638,7 @@ void entry_begin(struct vm_entry *entry)
         return;
     }
     if (guest_machine_has_setup(&machine) &&
-        (!entry->guest || launcher_client_guest_version() < GUEST_VERSION_SETUP)) {
+        (!entry->guest || launcher_client_guest_version() < machine.version)) {
         entry_end(entry, RECORD_FAILED,
                   "its request or this node's launcher is of too early a release");
         return;

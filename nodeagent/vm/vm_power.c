@@ -1,8 +1,11 @@
-/* Stops and reboots that the coordinator asks for, and panics that it is told of. */
+/* Stops and reboots that the coordinator asks for, and panics and failed boots that it is told of.
+ */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/net/timer.h"
 #include "nodeagent/vm/vms_internal.h"
+
+#include <string.h>
 
 static void log_power(const struct vm_entry *entry, const char *event)
 {
@@ -16,6 +19,50 @@ static bool may_run(void *argument)
     return entry->record.state == RECORD_RUNNING;
 }
 
+Tccp__BootCondition entry_boot_condition(const struct vm_entry *entry)
+{
+    const struct boot_watch *watch = &entry->guest->boot_watch;
+
+    if (boot_watch_is_looping(watch)) {
+        return TCCP__BOOT_CONDITION__BOOT_CONDITION_RESET_LOOP;
+    }
+    return boot_watch_is_silent(watch) ? TCCP__BOOT_CONDITION__BOOT_CONDITION_SILENT
+                                       : TCCP__BOOT_CONDITION__BOOT_CONDITION_NONE;
+}
+
+static void on_boot_tick(void *argument)
+{
+    struct vm_entry *entry = argument;
+    struct entry_guest *guest = entry->guest;
+    const Tccp__BootCondition before = entry_boot_condition(entry);
+    uint8_t byte;
+
+    if (may_run(entry)) {
+        boot_watch_tick(&guest->boot_watch, console_last(guest->console, &byte, 1) > 0);
+    }
+    if (boot_watch_needs_ticks(&guest->boot_watch)) {
+        timer_start(guest->boot_timer, BOOT_WATCH_TICK_MS);
+    }
+    if (entry_boot_condition(entry) != before) {
+        vms_tell_guest(entry);
+    }
+}
+
+static void on_reset(struct entry_guest *guest)
+{
+    /* Starting a running timer again would let a fast loop put the tick off for ever. */
+    if (!boot_watch_needs_ticks(&guest->boot_watch)) {
+        timer_start(guest->boot_timer, BOOT_WATCH_TICK_MS);
+    }
+    boot_watch_reset(&guest->boot_watch);
+}
+
+static void boot_watch_begin(struct entry_guest *guest)
+{
+    guest->boot_watch = (struct boot_watch){0};
+    timer_start(guest->boot_timer, BOOT_WATCH_TICK_MS);
+}
+
 static void on_rebooted(void *argument)
 {
     struct vm_entry *entry = argument;
@@ -23,6 +70,7 @@ static void on_rebooted(void *argument)
 
     log_power(entry, "vm-rebooted");
     entry->record.was_shut_down = false;
+    boot_watch_begin(entry->guest);
     notes->reboot_done = notes->reboot_begun;
     notes->panicked_at_s = notes->panic_words_size = 0;
     vms_tell_guest(entry);
@@ -52,16 +100,22 @@ enum status entry_power_open(struct vm_entry *entry, enum qmp_start start)
 {
     static const struct power_handlers handlers = {may_run, on_rebooted, on_stop_due, on_panicked};
 
-    return entry->guest && entry->guest->notes
-               ? power_new(entry->vms->config.loop, entry->vm, start, &handlers, entry,
-                           &entry->guest->power)
-               : STATUS_OK;
+    if (!entry->guest || !entry->guest->notes) {
+        return STATUS_OK;
+    }
+    TRY(timer_new(entry->vms->config.loop, on_boot_tick, entry, &entry->guest->boot_timer));
+    boot_watch_begin(entry->guest);
+    return power_new(entry->vms->config.loop, entry->vm, start, &handlers, entry,
+                     &entry->guest->power);
 }
 
 void entry_power_event(struct vm_entry *entry, const char *name)
 {
     if (entry->guest && entry->guest->power) {
         power_on_event(entry->guest->power, name);
+        if (strcmp(name, "RESET") == 0) {
+            on_reset(entry->guest);
+        }
     }
 }
 
@@ -69,6 +123,9 @@ void entry_power_close(struct vm_entry *entry)
 {
     if (entry->guest) {
         power_free(TAKE(entry->guest->power));
+    }
+    if (entry->guest && entry->guest->boot_timer) {
+        timer_free(TAKE(entry->guest->boot_timer));
     }
 }
 

@@ -12,6 +12,7 @@
 #include "nodeagent/disk/disk_client.h"
 #include "nodeagent/migration/migration_port.h"
 #include "nodeagent/port/port_client.h"
+#include "nodeagent/qemu/boot_watch.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/qemu/power.h"
 #include "nodeagent/vm/image_jobs.h"
@@ -58,7 +59,7 @@ _Static_assert(sizeof(struct guest_notes) == VM_NOTES_SIZE, "the notes fill thei
 struct entry_guest {
     /* Of its order. */
     bool is_ordered;
-    unsigned card_count;
+    unsigned version, card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     uint64_t disk_size;
     struct secret last_words_key;
@@ -80,7 +81,9 @@ struct entry_guest {
     struct console *console;
     struct bytes last_words; /* a box; once it is over */
 
-    struct power *power; /* while the monitor is ready */
+    struct power *power;      /* while the monitor is ready */
+    struct timer *boot_timer; /* likewise */
+    struct boot_watch boot_watch;
     bool is_stopping;
 };
 
@@ -253,6 +256,7 @@ void entry_guest_free(struct vm_entry *entry);
 WARN_UNUSED enum status entry_power_open(struct vm_entry *entry, enum qmp_start start);
 void entry_power_event(struct vm_entry *entry, const char *name);
 void entry_power_close(struct vm_entry *entry);
+Tccp__BootCondition entry_boot_condition(const struct vm_entry *entry);
 /* VM_ACTION_STOP and VM_ACTION_REBOOT. The first ends a VM of either version. */
 void entry_stop(struct vm_entry *entry, uint64_t grace_ms);
 void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command);

@@ -17,8 +17,8 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
 {
     const struct order_header *header = &order->header;
     const struct guest_machine machine =
-        order->guest ? guest_machine_with_setup(&order->manifest, order->guest->cards,
-                                                order->guest->card_count)
+        order->guest ? guest_machine_with_setup(&order->manifest, order->guest->version,
+                                                order->guest->cards, order->guest->card_count)
                      : guest_machine_of(&order->manifest);
     struct proof_fields fields = {
         .vm = header->vm, .generation = header->generation, .image = header->image};

@@ -238,6 +238,7 @@ void vms_tell_guest(struct vm_entry *entry)
     message.panicked_at_s = notes->panicked_at_s;
     message.last_words = protobuf_data(bytes_view(&last_words));
     message.problem = protobuf_string(guest->problem);
+    message.boot_condition = entry_boot_condition(entry);
     if (entry->disks) {
         disk_statuses_add(entry->disks, &message, &statuses);
     }

@@ -8,6 +8,7 @@
 #include "lib/protocol/launch_request.h"
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_vms.h"
+#include "tcd/admin/launch_version.h"
 #include "tcd/core/vms.h"
 #include "tcd/state/proposals.h"
 #include "tcd/vms/vm_orders.h"
@@ -95,11 +96,21 @@ static bool is_check(const struct admin_call *call)
     return call->request->kind_case == TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH_CHECK;
 }
 
+/* Nodes come and go while a launch waits, so the version is chosen again for each placement. */
+static struct placement_demand launch_demand(struct launch *launch)
+{
+    const Tccp__VmLaunch *asked = launch->call->request->vm_launch;
+
+    launch_version_choose(tcd_registry(launch->call->session->tcd), asked->guest_version_max,
+                          asked->node, &launch->command);
+    return placement_demand_of_launch(&launch->command);
+}
+
 /* In the place of the launch. Ends it where that is STATUS_OK. */
 static enum status launch_show_places(struct launch *launch, struct refusal *ret_refusal)
 {
     const struct registry *registry = tcd_registry(launch->call->session->tcd);
-    const struct placement_demand demand = placement_demand_of_launch(&launch->command);
+    const struct placement_demand demand = launch_demand(launch);
     const char *wanted = launch->call->request->vm_launch->node;
     const struct node *only = registry_node_by_name(registry, wanted);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
@@ -136,7 +147,7 @@ static enum status launch_place(struct launch *launch, struct refusal *ret_refus
     const struct admin_session *session = launch->call->session;
     const struct registry *registry = tcd_registry(session->tcd);
     struct command *command = &launch->command;
-    const struct placement_demand demand = placement_demand_of_launch(command);
+    const struct placement_demand demand = launch_demand(launch);
     const struct node *node =
         admin_place(session, launch->call->request->vm_launch->node, &demand, 0, ret_refusal);
 
@@ -157,6 +168,7 @@ static void launch_committed(void *argument, enum status status, const struct ou
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
     struct refusal refusal = {0};
+    const struct vm *launched;
     char vm[HEX_SIZE(SHA256_SIZE)];
 
     if (status == STATUS_OK && outcome->verdict == REFUSAL_STALE_VERSION &&
@@ -180,6 +192,8 @@ static void launch_committed(void *argument, enum status status, const struct ou
     done.revision = outcome->revision;
     done.leaf_index = outcome->leaf_index;
     done.name = vm;
+    launched = registry_vm(tcd_registry(call->session->tcd), &launch->vm);
+    done.guest_version = launched ? launched->guest_version : 0;
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     launch_free(launch);

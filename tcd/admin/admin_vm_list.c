@@ -50,6 +50,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->rebooted_at_s = guest->rebooted_at_s;
     item->panicked_at_s = condition.panicked_at_s;
     item->network_problem = protobuf_string(condition.problem);
+    item->boot_condition = protobuf_string(condition.boot ?: "");
     admin_disk_fill(survey, vm, item);
     admin_health_fill(vm, item);
     if (!digest_is_zero(&guest->traits.second_key)) {
@@ -209,9 +210,10 @@ static size_t size_of(const Tccp__VmStatus *item)
         SNAPSHOT_PART_SIZE_MAX = CORE_DETAIL_LENGTH_MAX + 160
     };
     size_t size = REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
-                  strlen(item->allow) + strlen(item->network_problem) + item->request.len +
-                  item->last_words.len + strlen(item->disk_problem) +
-                  item->n_second_disks * DISK_NAME_SIZE_MAX + item->n_actions * ACTION_SIZE_MAX;
+                  strlen(item->allow) + strlen(item->network_problem) +
+                  strlen(item->boot_condition) + item->request.len + item->last_words.len +
+                  strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +
+                  item->n_actions * ACTION_SIZE_MAX;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];

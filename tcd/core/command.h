@@ -249,6 +249,7 @@ struct guest_traits {
     uint64_t disk_size;       /* bytes; 0: not known */
     bool disk_lasts;          /* then disk_size_is_good(disk_size) */
     bool image_has_disks;     /* its manifest names second disks, whether or not it has them */
+    uint32_t version;         /* of guest_version_to_field() */
 };
 
 /* Without a firewall's text there is none: the VM is of guest version 1. */
@@ -261,6 +262,11 @@ struct guest_launch {
 static inline bool guest_launch_is_present(const struct guest_launch *guest)
 {
     return guest->allow.text[0] != '\0';
+}
+static inline unsigned guest_launch_version(const struct guest_launch *guest)
+{
+    return guest_launch_is_present(guest) ? guest_version_of_field(guest->traits.version)
+                                          : GUEST_VERSION_FIRST;
 }
 
 /* A second disk that is to be made. */

@@ -27,7 +27,7 @@ static void set_allow(struct vm_guest *guest, const struct firewall_text *allow)
 
 void guest_launch(struct registry *registry, struct vm *vm, const struct guest_launch *launch)
 {
-    vm->guest_version = guest_launch_is_present(launch) ? GUEST_VERSION_SETUP : GUEST_VERSION_FIRST;
+    vm->guest_version = guest_launch_version(launch);
     if (has_guest(vm)) {
         vm->guest.traits = launch->traits;
         set_allow(&vm->guest, &launch->allow);

@@ -122,7 +122,7 @@ static const struct later {
     LATER(snapshot_numbered, [3 /* disk_id */] = 5),
     LATER(snapshot_taken, [4 /* disk_id */] = 5),
     LATER(snapshot_failed, [4 /* disk_id */] = 5),
-    LATER(guest_traits, [7 /* image_has_disks */] = 6),
+    LATER(guest_traits, [7 /* image_has_disks */] = 6, [100 /* guest_version */] = 7),
     LATER(second_disk_record,
           [16 /* origin */] = 6,
           [80 /* shares_name */] = 7),

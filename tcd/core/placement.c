@@ -49,16 +49,16 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
 struct placement_demand placement_demand_of_launch(const struct command *launch)
 {
     const struct guest_launch *guest = &launch->launch_authorized.guest;
-    struct placement_demand demand = {
-        .policy = &launch->launch_authorized.policy,
-        .memory_size = launch->launch_authorized.memory_size,
-        .vcpu_count = launch->launch_authorized.vcpu_count,
-        .guest_version = guest_launch_is_present(guest) ? GUEST_VERSION_SETUP : GUEST_VERSION_FIRST,
-        .platform = guest->traits.platform,
-        .network_count = guest->network_count,
-        .new_disk_size = guest->traits.disk_lasts ? launch_disk_size(launch) : 0,
-        .has_second_disks = launch->launch_authorized.disk_count > 0,
-        .is_of_backup = guest->traits.image_has_disks};
+    struct placement_demand demand = {.policy = &launch->launch_authorized.policy,
+                                      .memory_size = launch->launch_authorized.memory_size,
+                                      .vcpu_count = launch->launch_authorized.vcpu_count,
+                                      .guest_version = guest_launch_version(guest),
+                                      .platform = guest->traits.platform,
+                                      .network_count = guest->network_count,
+                                      .new_disk_size =
+                                          guest->traits.disk_lasts ? launch_disk_size(launch) : 0,
+                                      .has_second_disks = launch->launch_authorized.disk_count > 0,
+                                      .is_of_backup = guest->traits.image_has_disks};
 
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = guest->networks[i].text;

@@ -374,7 +374,7 @@ struct vm {
     uint64_t last_migration;
     bool last_migration_done;
 
-    uint32_t guest_version; /* GUEST_VERSION_FIRST or GUEST_VERSION_SETUP */
+    uint32_t guest_version; /* GUEST_VERSION_FIRST to GUEST_VERSION_LATEST */
     struct vm_guest guest;
     struct disk disk;
     unsigned second_count;

@@ -350,7 +350,8 @@ static enum status restore_vm(struct registry *registry, const Tccp__Log__VmReco
     TRY(layout_read(vm_record_layout(), &message->base, vm));
     vm->reported[SIDE_SOURCE] = (message->reported & 1U) != 0;
     vm->reported[SIDE_DESTINATION] = (message->reported & 2U) != 0;
-    vm->guest_version = message->guest ? GUEST_VERSION_SETUP : GUEST_VERSION_FIRST;
+    vm->guest_version =
+        message->guest ? guest_version_of_field(vm->guest.traits.version) : GUEST_VERSION_FIRST;
     vm->disk.id = vm->id;
     vm->disk.vm = vm;
     /* It lies nowhere until it is put there below, so that the nodes count it. */

@@ -222,7 +222,8 @@ static LAYOUT(guest_traits, struct guest_traits,
     OPTIONAL_DIGEST(second_key, second_key),
     VALUE_IN(disk_size, disk_size, 0, CORE_DISK_SIZE_MAX),
     VALUE(disk_lasts, disk_lasts),
-    VALUE(image_has_disks, image_has_disks));
+    VALUE(image_has_disks, image_has_disks),
+    VALUE_IN(guest_version, version, 0, GUEST_VERSION_LATEST));
 
 static LAYOUT(disk_state, struct disk_state,
     VALUE(writer, writer),

@@ -75,6 +75,7 @@ struct guest_condition vm_orders_guest(const struct vm_orders *orders, const str
         .is_allow_pending = is_allow_pending(vm, news),
         .panicked_at_s = news ? news->panicked_at_s : 0,
         .problem = news && !vm_has_ended(vm) ? news->problem : "",
+        .boot = news && vm->state == VM_RUNNING ? news->boot : NULL,
         .last_words = bytes_view(news && vm->guest.last_words.size == 0 ? &news->last_words
                                                                         : &vm->guest.last_words),
     };
@@ -192,6 +193,15 @@ static void take_disks(const struct vm *vm, const Tccp__GuestStatus *message,
     }
 }
 
+/* A newer node may report a condition that this version does not know. */
+static const char *boot_condition_name(Tccp__BootCondition condition)
+{
+    if (condition == TCCP__BOOT_CONDITION__BOOT_CONDITION_RESET_LOOP) {
+        return "reset-loop";
+    }
+    return condition == TCCP__BOOT_CONDITION__BOOT_CONDITION_SILENT ? "silent" : NULL;
+}
+
 static void take_news(const struct vm *vm, const Tccp__GuestStatus *message,
                       struct guest_news *news)
 {
@@ -202,6 +212,7 @@ static void take_news(const struct vm *vm, const Tccp__GuestStatus *message,
     }
     news->generation = message->generation;
     news->allow_number = message->allow_number;
+    news->boot = boot_condition_name(message->boot_condition);
     take_problem(message->problem, news->problem);
     take_disks(vm, message, news);
     /* A node to which it has moved knows nothing of an earlier panic. */

@@ -69,6 +69,7 @@ struct guest_condition {
         is_allow_pending; /* its node is to have the VM's firewall, and has not said that it does */
     uint64_t panicked_at_s; /* since its last start; 0: it did not */
     const char *problem;    /* with its cards; "": none */
+    const char *boot;       /* VmStatus.boot_condition; NULL: none */
     struct view last_words; /* sealed under K_VM */
 };
 struct guest_condition vm_orders_guest(const struct vm_orders *orders, const struct vm *vm);

@@ -35,6 +35,7 @@ struct disk_sighting {
 struct guest_news {
     uint64_t start_generation, generation; /* that it is about */
     uint64_t allow_number, panicked_at_s;
+    const char *boot; /* as in struct guest_condition */
     struct bytes last_words;
     char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
     unsigned disk_count;

@@ -145,7 +145,7 @@ host_vm_software()
     for module in "${host_kvm_modules[@]}"; do
         cp "$files/modules/$module.ko" "$folder/modules/" || return 1
     done
-    for file in /usr/share/seabios/bios-256k.bin /usr/share/qemu/{kvmvapic,linuxboot_dma}.bin; do
+    for file in /usr/share/seabios/{bios-256k,vgabios-stdvga}.bin /usr/share/qemu/{kvmvapic,linuxboot_dma}.bin; do
         install -m 644 "$file" "$folder$file" || return 1
     done
     install -m 711 "$qemu" "$folder/usr/bin/" && host_install_libraries "$folder" "$qemu"

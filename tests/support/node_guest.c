@@ -42,7 +42,7 @@ struct launcher_request node_guest_request(const struct guest_files *files,
         .generation = 1,
         .prepare_ms = 60000,
         .is_incoming = plan->is_incoming,
-        .machine = guest_machine_with_setup(&nothing, plan->cards, plan->card_count),
+        .machine = guest_machine_with_setup(&nothing, plan->version, plan->cards, plan->card_count),
     };
     struct guest_machine *machine = &request.machine;
 

@@ -9,6 +9,7 @@ enum { GUEST_PATIENCE_MS = 180000 };
 
 /* All zeroes: the demo guest's kernel, on the first platform, without a card. */
 struct guest_plan {
+    unsigned version; /* 0 means 2 */
     struct guest_platform platform;
     bool boots_from_disk;
     bool is_incoming;

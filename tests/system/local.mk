@@ -107,7 +107,11 @@ check_PROGRAMS += tests/support/vm_customer
 tests_support_vm_customer_LDADD = $(LINK_CLI)
 TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
-TESTS += %D%/guest.bats %D%/console.bats
+TESTS += %D%/guest.bats %D%/console.bats %D%/vm_format.bats
+# The boot volume, as cloud-init reads it.
+check_PROGRAMS += tests/support/boot_volume_dump
+tests_support_boot_volume_dump_LDADD = $(LINK_PROTOCOL)
+TESTS += %D%/cloud_init.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
 TESTS += %D%/disks.bats %D%/second_disks.bats %D%/disk_rescue.bats
 # Storage that is not mounted, or not marked.

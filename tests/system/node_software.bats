@@ -69,7 +69,8 @@ missing() {
     awk '$2 ~ /x/ && $6 ~ /^\/(usr|lib)/ { print $6 }' "/proc/$COPROC_PID/maps" >mapped
     kill "$COPROC_PID"
     lists saved/software.policy <mapped
-    printf '%s\n' /usr/share/seabios/bios-256k.bin /usr/share/OVMF/OVMF_{CODE_4M.secboot,VARS_4M.ms}.fd |
+    printf '%s\n' /usr/share/seabios/{bios-256k,vgabios-stdvga}.bin \
+        /usr/share/OVMF/OVMF_{CODE_4M.secboot,VARS_4M.ms}.fd |
         lists saved/software.policy
 }
 

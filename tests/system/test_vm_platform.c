@@ -108,7 +108,8 @@ TEST(a_bios_boots_the_disk_on_either_board)
 
     disk_make(pair, bios_disk);
     for (enum board_type board = 0; board < BOARD_COUNT; board++) {
-        const struct guest_plan plan = {.platform.board = board, .boots_from_disk = true};
+        const struct guest_plan plan = {
+            .version = GUEST_VERSION_LATEST, .platform.board = board, .boots_from_disk = true};
 
         (void)node_guest_expect(source_run(pair, 1 + board, &plan), "#");
         source_end(pair);
@@ -189,7 +190,8 @@ LONG_TEST(a_guest_that_migrated_has_the_right_hardware_clock_and_reboots)
 
 LONG_TEST(a_guest_with_uefi_on_q35_migrates_and_reboots)
 {
-    const struct guest_plan plan = {.platform = {FIRMWARE_UEFI, CPU_V3, BOARD_Q35_7_2},
+    const struct guest_plan plan = {.version = GUEST_VERSION_LATEST,
+                                    .platform = {FIRMWARE_UEFI, CPU_V3, BOARD_Q35_7_2},
                                     .boots_from_disk = true};
 
     disk_make(*state, uefi_disk);

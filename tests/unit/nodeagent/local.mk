@@ -10,6 +10,7 @@ UNIT_VM = \
 	tests/unit/nodeagent/launcher/test_settings \
 	tests/unit/nodeagent/launcher/test_trust \
 	tests/unit/nodeagent/migration/test_migration_steps \
+	tests/unit/nodeagent/qemu/test_boot_watch \
 	tests/unit/nodeagent/qemu/test_power_steps \
 	tests/unit/nodeagent/qmp/test_qmp \
 	tests/unit/nodeagent/qmp/test_qmp_message
@@ -80,6 +81,7 @@ tests_unit_nodeagent_migration_test_migration_link_refusals_LDADD = $(tests_unit
 tests_unit_nodeagent_migration_test_migration_port_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_migration_test_migration_port_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
 tests_unit_nodeagent_launcher_test_settings_LDADD = $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
+tests_unit_nodeagent_qemu_test_boot_watch_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_qemu_test_power_steps_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_resources_LDADD = $(LINK_VMS) $(LINK_TEST)
 

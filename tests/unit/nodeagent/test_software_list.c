@@ -71,11 +71,12 @@ TEST(the_firmware_of_every_kind_of_guest_is_known)
 {
     for (enum guest_firmware firmware = 0; firmware < FIRMWARE_COUNT; firmware++) {
         const struct guest_board board = guest_machine_board(&(struct guest_machine){
-            .version = GUEST_VERSION_SETUP, .platform = {firmware, CPU_HOST, BOARD_Q35_7_2}});
+            .version = GUEST_VERSION_LATEST, .platform = {firmware, CPU_HOST, BOARD_Q35_7_2}});
 
         for (size_t i = 0; i < board.firmware_count; i++) {
             assert_non_null(node_file_of_path(view_string(board.firmware[i])));
         }
+        assert_non_null(node_file_of_path(view_string(board.display_rom)));
         if (board.flash_code) {
             assert_non_null(node_file_of_path(view_string(board.flash_code)));
             assert_non_null(node_file_of_path(view_string(board.flash_variables)));

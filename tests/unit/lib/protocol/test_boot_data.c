@@ -2,6 +2,7 @@
 #include "tests/support/test.h"
 
 #include "lib/protocol/boot_volume.h"
+#include "lib/protocol/guest_platform.h"
 #include "lib/protocol/ssh_key.h"
 
 #include <archive.h>
@@ -168,6 +169,7 @@ TEST(the_largest_boot_data_fits_the_volume)
         .data = {view_string("web"), VIEW_OF_ARRAY(keys), VIEW_OF_ARRAY(user_data)},
         .cards = cards,
         .card_count = GUEST_CARD_COUNT_MAX,
+        .version = GUEST_VERSION_LATEST,
     };
     struct ip_prefix longest;
 
@@ -176,6 +178,7 @@ TEST(the_largest_boot_data_fits_the_volume)
     }
     memset(user_data, 'u', sizeof user_data);
     assert_true(ip_prefix_parse(view_string("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff"), &longest));
+    cards[0].mtu = CARD_MTU_MAX;
     cards[0].ip4 = cards[0].ip6 = (struct card_address){longest, longest.address};
     for (size_t i = 0; i < CARD_DNS_COUNT_MAX; i++) {
         cards[0].dns[i] = longest.address;

@@ -214,7 +214,8 @@ TEST(the_machine_of_the_first_release_keeps_its_configuration)
 /* With another digest no VM migrates to or from the nodes of this release. */
 TEST(the_machines_of_the_second_version_keep_their_configurations)
 {
-    struct guest_machine machine = guest_machine_with_setup(&manifest, cards, 1);
+    struct guest_machine machine =
+        guest_machine_with_setup(&manifest, GUEST_VERSION_SETUP, cards, 1);
     OWN(writer) struct writer all = writer_new(4096);
     char hex[HEX_SIZE(SHA256_SIZE)];
     struct digest digest;
@@ -235,11 +236,11 @@ TEST(the_machines_of_the_second_version_keep_their_configurations)
 
 TEST(every_difference_of_a_setup_shows_in_its_configuration)
 {
-    struct guest_machine machines[11];
+    struct guest_machine machines[12];
     struct digest digests[ARRAY_SIZE(machines)];
 
     for (unsigned i = 0; i < ARRAY_SIZE(machines); i++) {
-        machines[i] = guest_machine_with_setup(&manifest, cards, 2);
+        machines[i] = guest_machine_with_setup(&manifest, GUEST_VERSION_SETUP, cards, 2);
     }
     machines[1] = guest_machine_of(&manifest);
     machines[2].card_count = 0;
@@ -250,6 +251,7 @@ TEST(every_difference_of_a_setup_shows_in_its_configuration)
     machines[7].platform.firmware = FIRMWARE_UEFI;
     machines[8].platform.board = BOARD_Q35_7_2;
     machines[9].platform = (struct guest_platform){FIRMWARE_UEFI, CPU_HOST, BOARD_Q35_7_2};
+    machines[11].version = GUEST_VERSION_DISPLAY;
     machines[10].platform = machines[9].platform;
     machines[10].platform.firmware = FIRMWARE_UEFI_SECURE_BOOT;
     for (unsigned i = 0; i < ARRAY_SIZE(machines); i++) {
@@ -264,7 +266,8 @@ TEST(the_largest_machine_has_a_command_that_confines_it)
 {
     struct launcher_request start = {
         .is_incoming = true,
-        .machine = guest_machine_with_setup(&manifest, cards, ARRAY_SIZE(cards))};
+        .machine =
+            guest_machine_with_setup(&manifest, GUEST_VERSION_LATEST, cards, ARRAY_SIZE(cards))};
     OWN(qemu_command) struct qemu_command command = {0};
 
     start.machine.vcpus = 1;
@@ -280,9 +283,29 @@ TEST(the_largest_machine_has_a_command_that_confines_it)
             "virtio-net-pci,netdev=card0,mac=02:00:01:00:00:ab,host_mtu=9000,addr=0x8,romfile="));
 }
 
+TEST(only_version_3_has_a_display_a_uuid_and_no_emulated_cx16)
+{
+    for (unsigned version = GUEST_VERSION_SETUP; version <= GUEST_VERSION_DISPLAY; version++) {
+        const struct launcher_request start = {
+            .vm = {{0xab, 0xcd, [6] = 0xff, [8] = 0xff, [15] = 1, [16] = 2}},
+            .machine = guest_machine_with_setup(&manifest, version, NULL, 0)};
+        const bool is_new = version == GUEST_VERSION_DISPLAY;
+        OWN(qemu_command) struct qemu_command command = {0};
+
+        assert_ok(qemu_command_build("/usr/bin/qemu", ACCELERATOR_TCG, &start, &command));
+        assert_true(has(&command, "-display", "none"));
+        assert_true(has(&command, "-cpu", is_new ? "max,-cx16" : "max"));
+        assert_int_equal(has(&command, "-uuid", "abcd0000-0000-8f00-bf00-000000000001"), is_new);
+        assert_int_equal(
+            has(&command, "-device", "VGA,addr=0x2,vgamem_mb=4,romfile=vgabios-stdvga.bin"),
+            is_new);
+    }
+}
+
 TEST(uefi_variables_come_from_the_store_only_where_the_disk_lasts)
 {
-    struct launcher_request start = {.machine = guest_machine_with_setup(&manifest, NULL, 0)};
+    struct launcher_request start = {
+        .machine = guest_machine_with_setup(&manifest, GUEST_VERSION_SETUP, NULL, 0)};
 
     start.machine.platform.firmware = FIRMWARE_UEFI;
     for (unsigned has_disk = 0; has_disk <= 1; has_disk++) {

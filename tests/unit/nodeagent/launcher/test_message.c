@@ -41,6 +41,19 @@ static struct launcher_request setup_request(void)
     return request;
 }
 
+TEST(a_start_carries_its_guest_version)
+{
+    struct launcher_request request = setup_request(), parsed;
+    OWN(bytes) struct bytes message = {0};
+
+    request.machine.version = GUEST_VERSION_DISPLAY;
+    assert_ok(launcher_request_encode(&request, &message));
+    assert_ok(launcher_request_parse(bytes_view(&message), &parsed));
+    assert_int_equal(parsed.machine.version, GUEST_VERSION_DISPLAY);
+    request.machine.version = GUEST_VERSION_LATEST + 1;
+    assert_status(parse_again(&request), STATUS_MALFORMED);
+}
+
 TEST(a_setup_that_no_node_serves_is_malformed)
 {
     struct launcher_request wrong[7];

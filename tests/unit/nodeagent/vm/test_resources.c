@@ -53,8 +53,8 @@ TEST(of_a_newer_launcher_only_what_this_agent_knows_is_offered)
     for (size_t i = 0; i < sizeof networks - 1; i++) {
         networks[i] = i % 2 ? ' ' : 'n';
     }
-    read_with("3", "9", "255", networks, &resources);
-    assert_int_equal(resources.guest_version, GUEST_VERSION_SETUP);
+    read_with("99", "9", "255", networks, &resources);
+    assert_int_equal(resources.guest_version, GUEST_VERSION_LATEST);
     assert_int_equal(resources.cpu_level, CPU_V4);
     assert_int_equal(resources.firmwares, (1U << FIRMWARE_COUNT) - 1);
     assert_int_equal(resources.network_count, AGENT_NETWORKS_MAX);

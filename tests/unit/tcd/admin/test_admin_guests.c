@@ -152,8 +152,8 @@ static struct guest_setup *setup_make(const char *network)
     return setup;
 }
 
-/* network NULL: of guest version 1. */
-static const char *launch(const char *network, enum cpu_level cpu)
+/* network NULL: of guest version 1. client_max: the highest version that the client knows. */
+static const char *launch_up_to(const char *network, enum cpu_level cpu, uint32_t client_max)
 {
     const struct vm_fixture *vm = world.vm;
     OWN(guest_setup) struct guest_setup *setup = network ? setup_make(network) : NULL;
@@ -186,7 +186,13 @@ static const char *launch(const char *network, enum cpu_level cpu)
                                          .guest = setup},
         &vm->scope, &vm->by_customer, &request));
     message.request = protobuf_data(bytes_view(&request));
+    message.guest_version_max = client_max;
     return ask(vm->customer, admin_vm_launch, &(Tccp__AdminRequest){.vm_launch = &message});
+}
+
+static const char *launch(const char *network, enum cpu_level cpu)
+{
+    return launch_up_to(network, cpu, 0);
 }
 
 TEST(a_launch_is_told_its_first_obstacle)
@@ -228,6 +234,65 @@ TEST(the_state_learns_what_the_customer_has_signed)
     assert_string_equal(vm->guest.allow, "tcp/443");
     assert_string_equal(vm->guest.cards[0].network.text, "lan");
     assert_false(vm_disk_lasts(vm));
+}
+
+static void node_runs(unsigned node, unsigned version)
+{
+    struct command host = fixture_host(&world.core, node);
+
+    host.host_reported.guest_version = version;
+    fixture_must(&world.core, host);
+}
+
+/* Of a VM that may migrate. */
+static unsigned version_launched(uint32_t client_max)
+{
+    size_t cursor = 0;
+
+    customer_add();
+    assert_string_equal(launch_up_to("lan", CPU_HOST, client_max), "none");
+    fixture_restore(&world.core);
+    return registry_vm_next(world.core.registry, &cursor)->guest_version;
+}
+
+TEST(a_new_vm_gets_the_highest_version_that_all_parties_know)
+{
+    node_runs(0, GUEST_VERSION_LATEST + 1);
+    assert_int_equal(version_launched(GUEST_VERSION_LATEST + 1), GUEST_VERSION_LATEST);
+}
+
+TEST(a_vm_of_an_older_client_gets_version_2)
+{
+    node_runs(0, GUEST_VERSION_DISPLAY);
+    assert_int_equal(version_launched(0), GUEST_VERSION_SETUP);
+}
+
+TEST(a_vm_on_an_older_node_gets_version_2)
+{
+    assert_int_equal(version_launched(GUEST_VERSION_DISPLAY), GUEST_VERSION_SETUP);
+}
+
+TEST(a_vm_that_may_migrate_to_an_older_node_gets_version_2)
+{
+    fixture_stop(&world.core);
+    fixture_start_guests(&world.core, 2);
+    node_runs(0, GUEST_VERSION_DISPLAY);
+    assert_int_equal(version_launched(GUEST_VERSION_DISPLAY), GUEST_VERSION_SETUP);
+}
+
+TEST(a_vm_gets_version_2_while_a_member_is_older)
+{
+    fixture_stop(&world.core);
+    fixture_start(&world.core, 1);
+    while (registry_level(world.core.registry) < LEVEL_DISPLAY - 1) {
+        fixture_must(&world.core,
+                     (struct command){.kind = COMMAND_LEVEL_RAISED,
+                                      .level_raised = {registry_level(world.core.registry) + 1}});
+    }
+    fixture_register(&world.core, 0);
+    node_runs(0, GUEST_VERSION_DISPLAY);
+    fixture_must(&world.core, fixture_network(&world.core, "lan", "", ""));
+    assert_int_equal(version_launched(GUEST_VERSION_DISPLAY), GUEST_VERSION_SETUP);
 }
 
 TEST(a_launch_that_may_migrate_gets_a_local_disk_where_no_folder_is_shared)
