@@ -159,7 +159,8 @@ void admin_nodes_list(struct admin_call *call)
                   (Tccp__Attribute **)attributes.pointers + used);
         used += node->attribute_count;
         fill_guests(&items[i], node, network_count > 0, (char **)names.items + named);
-        named += items[i].n_firmwares + items[i].n_traits + items[i].n_networks;
+        named +=
+            items[i].n_firmwares + items[i].n_traits + items[i].n_unmarked + items[i].n_networks;
     }
     reply.n_nodes = node_count;
     reply.nodes = (Tccp__NodeStatus **)list.pointers;

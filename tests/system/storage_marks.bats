@@ -70,6 +70,7 @@ mount_points_are_untouched() {
     mount_points_are_untouched n1/{shared,disk} n2/shared
     run perimeter_ctl status
     [[ $output == *"not mounted or not marked (2)"*"nodeagent --mark-storage"* ]]
+    [ "$(perimeter_json '.[0].unmarked | join(" ")' node list)" = 'shared-directory disk-directory' ]
     perimeter_logged n1 "storage-unavailable key=disk-directory directory=\"$perimeter/n1/disk\""
 }
 
