@@ -193,11 +193,11 @@ END
     run -4 as_user mallory vm reboot "$(vm_id web)"
     run -5 perimeter_ctl vm ssh web
     user_add second
-    as_user second vm proof get web --wait
-    as_user second vm allow web tcp/80 --wait
-    as_user second vm reboot web --wait
+    as_user second vm proof get web --owner carol --wait
+    as_user second vm allow web --owner carol tcp/80 --wait
+    as_user second vm reboot web --owner carol --wait
     eventually 90 n1 -- has_booted 2
-    as_user second vm log web | grep -q 'guest: shutting down'
+    as_user second vm log web --owner carol | grep -q 'guest: shutting down'
 }
 
 @test "it keeps card and firewall while agent, port helper and leader are frozen and killed" {
@@ -268,7 +268,7 @@ END
 
     agent=$(child_of n2 nodeagent)
     kill -STOP "$agent"
-    as_user second vm stop web --grace 10m
+    as_user second vm stop web --owner carol --grace 10m
     kill -KILL "$agent"
     eventually 90 n2 -- vm_is web stopped
     [ "$(web .detail)" = "stopped as asked" ]
@@ -298,7 +298,10 @@ log_has() {
 }
 
 @test "the second key deletes it when the first user is no more" {
+    local id
+
+    id=$(vm_id web)
     perimeter_ctl user remove carol --yes
-    as_user second vm delete web --yes
+    as_user second vm delete "$id" --yes
     perimeter_ctl network remove back --yes
 }
