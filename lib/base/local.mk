@@ -20,6 +20,6 @@ lib_base_libbase_a_SOURCES = \
 	%D%/statement.c %D%/statement.h \
 	%D%/status.c %D%/status.h \
 	%D%/table.c %D%/table.h \
-	%D%/text.c %D%/text.h \
+	%D%/text.c %D%/text.h %D%/text_base64.c %D%/text_show.c \
 	%D%/time_text.c %D%/time_text.h \
 	%D%/typed.c %D%/typed.h
