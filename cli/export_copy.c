@@ -150,6 +150,10 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *s
     if (exit_code == EXIT_DONE || code == REFUSAL_NONE) {
         return exit_code;
     }
+    /* The snapshots that it has lie beside its disk, so they are out of reach as well. */
+    if (code == REFUSAL_DISK_UNREACHABLE) {
+        return report_refusal(cli, what, session_refusal_said(session));
+    }
     return report_refusal_with(
         cli, "take a snapshot for the export", session_refusal_said(session),
         "--snapshot exports one that the VM has, and takes none: `tccpctl vm snapshot list` shows "
@@ -233,6 +237,7 @@ static enum exit_code snapshots_await(struct cli *cli, struct cli_session *sessi
         .look = look_for_snapshots,
         .argument = awaiting,
         .takes_end = true,
+        .takes_suspension = true,
     };
     const enum exit_code exit_code =
         vm_subject_of(cli, what, awaiting->copies->at[0].disk->vm, &subject);

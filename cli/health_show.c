@@ -1,5 +1,6 @@
 #include "cli/health_show.h"
 
+#include "cli/health_text.h"
 #include "cli/output.h"
 
 #include "lib/base/protobuf.h"
@@ -11,6 +12,7 @@ static const struct column property_columns[] = {
     {"PROPERTY", "property", 0},
     {"VERDICT", "verdict", 0},
     {"AT", "at", 0},
+    {"AGE", "age", 0},
     {"EVERY", "period", COLUMN_SECONDS},
     {"CPU %", "cpu_percent", 0},
     {"FINDINGS", "findings", 0},
@@ -65,6 +67,16 @@ enum health_verdict health_verdict_in(const struct health_reports *reports,
     return worst;
 }
 
+bool health_has_stale(const Tccp__VmHealth *answer)
+{
+    for (size_t i = 0; i < answer->n_properties; i++) {
+        if (answer->properties[i]->stale && !answer->properties[i]->before_start) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const char *or_null(const char *text)
 {
     return *text ? text : NULL;
@@ -110,6 +122,16 @@ static struct value *details_value(const char *findings, const struct health_det
     return list;
 }
 
+static struct value *age_value(const struct health_report *report,
+                               const Tccp__PropertyStatus *status)
+{
+    char text[64];
+
+    (void)snprintf(text, sizeof text, "%.24s%s", health_age_show(report->time_s, now_s()).text,
+                   status && status->stale ? " (stale)" : "");
+    return value_string(text);
+}
+
 /* report: all zeroes where there is none. status: NULL for that of a file. */
 static struct value *property_value(const char *property, const struct health_report *report,
                                     const struct health_details *details,
@@ -130,6 +152,7 @@ static struct value *property_value(const char *property, const struct health_re
     value_set(object, "details", details_value(report->findings.text, details));
     value_set_number(object, "subjects_left_out", details->left_out);
     if (has_report) {
+        value_set(object, "age", age_value(report, status));
         value_set_number(object, "sequence", report->sequence);
         value_set_number(object, "generation", report->generation);
         value_set_hex(object, "pseudonym", VIEW_OF_ARRAY(report->pseudonym));
@@ -140,6 +163,7 @@ static struct value *property_value(const char *property, const struct health_re
     if (status) {
         value_set_number(object, "in_a_row", status->in_a_row);
         value_set_bool(object, "before_start", status->before_start);
+        value_set_bool(object, "stale", status->stale);
     }
     return object;
 }

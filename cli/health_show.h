@@ -8,6 +8,9 @@
 enum health_verdict health_verdict_in(const struct health_reports *reports,
                                       const Tccp__VmHealth *answer);
 
+/* Is any verdict since the VM's last start too old to describe it now? */
+bool health_has_stale(const Tccp__VmHealth *answer);
+
 /* {name, vm, verdict, properties}. name and answer: NULL for the reports of a file. */
 struct value *health_value(const char *name, const struct health_reports *reports,
                            const Tccp__VmHealth *answer);

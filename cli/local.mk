@@ -34,6 +34,7 @@ cli_libcli_a_SOURCES = \
 	%D%/guest_options.c %D%/guest_options.h \
 	%D%/health_options.c %D%/health_options.h \
 	%D%/health_reports.c %D%/health_reports.h \
+	%D%/health_text.c %D%/health_text.h \
 	%D%/health_show.c %D%/health_show.h \
 	%D%/help.c \
 	%D%/identity.c %D%/identity.h \
@@ -116,6 +117,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm_snapshot_restore.c \
 	%D%/vm_ssh.c %D%/vm_ssh.h \
 	%D%/vm_health.c \
+	%D%/vm_hints.c %D%/vm_hints.h \
 	%D%/vm_inventory.c \
 	%D%/vm_launch.c %D%/vm_launch.h \
 	%D%/vm_migrate.c \

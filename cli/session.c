@@ -107,9 +107,12 @@ const struct refusal *session_refusal_said(const struct cli_session *session)
     return &session->said;
 }
 
-void session_keep_refusals(struct cli_session *session, bool keeps)
+bool session_keep_refusals(struct cli_session *session, bool keeps)
 {
+    const bool kept = session->keeps_refusals;
+
     session->keeps_refusals = keeps;
+    return kept;
 }
 
 /* --- who is at the other end --- */

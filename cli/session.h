@@ -47,8 +47,8 @@ static inline void admin_response_cleanup(Tccp__AdminResponse **response)
 void session_set_waiting(struct cli_session *session, const char *message, const char *hint);
 
 /* What is refused from now on is not reported: the caller has session_refusal(), and says it in his
- * own way. */
-void session_keep_refusals(struct cli_session *session, bool keeps);
+ * own way. Returns the previous setting. */
+bool session_keep_refusals(struct cli_session *session, bool keeps);
 
 /* Why the last question was refused; REFUSAL_NONE where it was not, or where nobody knows whether
  * it was carried out. */

@@ -3,6 +3,7 @@
 
 #include "cli/answer.h"
 #include "cli/commands.h"
+#include "cli/health_text.h"
 #include "cli/last_lines.h"
 #include "cli/output.h"
 #include "cli/vm_disk_text.h"
@@ -25,6 +26,7 @@ static const struct column columns[] = {
     {"MEMORY", "memory_size", COLUMN_BYTES},
     {"ADDRESS", "addresses", 0},
     {"HEALTH", "health", 0},
+    {"GRACE ENDS", "health_grace_ends_at", COLUMN_ALONE},
     {"SINCE", "changed_at", 0},
     {"DETAIL", "detail", 0},
     {"NEXT", "next", COLUMN_ALONE},
@@ -123,36 +125,25 @@ static const char *remark_on(const Tccp__VmStatus *vm)
     return *vm->network_problem ? vm->network_problem : NULL;
 }
 
-/* What its policy has done about its health, or else what is not healthy. */
-static void health_remark_set(struct value *object, const Tccp__VmStatus *vm)
-{
-    const bool is_suspended = strcmp(vm->health_response, "suspend") == 0;
-    char text[512];
-
-    if (*vm->health_response) {
-        (void)snprintf(text, sizeof text, "%s by its policy, for its %s: see `tccpctl vm health`%s",
-                       vm->health_response, vm->health_property,
-                       is_suspended && !vm_has_ended(vm) ? ", then `tccpctl vm resume`" : "");
-    } else {
-        (void)snprintf(text, sizeof text, "its %s is %s: see `tccpctl vm health`",
-                       vm->health_property, vm->health);
-    }
-    value_set_string(object, "detail", text);
-}
-
-static struct value *vm_shown(const struct answer_plan *plan, const Tccp__VmStatus *vm)
+static struct value *vm_shown(const struct cli *cli, const struct answer_plan *plan,
+                              const Tccp__VmStatus *vm)
 {
     struct value *object = vm_value(plan, vm);
+    const struct health_text health = health_remark(vm);
     struct disk_text remark;
     /* A failed snapshot may stay for long, and must not hide what happens now. */
     const bool yields = strcmp(vm->disk_condition, "snapshot-failed") == 0 && remark_on(vm);
 
     if (!yields && vm_disk_remark(vm, &remark)) {
         value_set_string(object, "detail", remark.text);
-    } else if (*vm->health_response || (strcmp(vm->health, "unhealthy") == 0 && !remark_on(vm))) {
-        health_remark_set(object, vm);
+    } else if (*vm->health_response ||
+               (*health.text && vm_is_in(vm, "running") && !remark_on(vm))) {
+        value_set_string(object, "detail", health.text);
     } else if (!*vm->detail && remark_on(vm)) {
         value_set_string(object, "detail", remark_on(vm));
+    }
+    if (*vm->health && (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE)) {
+        value_set_string(object, "health", health_verdict_show(vm, now_s()).text);
     }
     return object;
 }
@@ -184,7 +175,7 @@ enum exit_code vm_list(struct cli *cli)
 
         if ((has_deleted || !vm_is_in(vm, "deleted")) &&
             name_scope_lists(&scope, vm_listed_owner(vm))) {
-            OWN(value) struct value *object = vm_shown(&plan, vm);
+            OWN(value) struct value *object = vm_shown(cli, &plan, vm);
 
             output_rows_add(&rows, object);
         }
@@ -280,7 +271,7 @@ enum exit_code vm_get(struct cli *cli)
         return exit_code;
     }
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
-    object = vm_shown(&plan, vm);
+    object = vm_shown(cli, &plan, vm);
     next_set(object, vm);
     value_set_string(object, "restore", vm->disk && *vm->disk->restore ? vm->disk->restore : NULL);
     value_set(object, "last_lines", last_lines_of(session, vm));

@@ -103,7 +103,8 @@ struct vm_wait {
      * whatever is not EXIT_DONE ends the waiting. */
     enum exit_code (*look)(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over);
     void *argument;
-    bool takes_end; /* a VM that has ended is looked at like any other */
+    bool takes_end;        /* a VM that has ended is looked at like any other */
+    bool takes_suspension; /* it can happen while the VM is suspended for its health */
 };
 
 /* For what was begun, and may take minutes: without --timeout there are ten from now on,

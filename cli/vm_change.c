@@ -6,6 +6,7 @@
 #include "cli/perimeter.h"
 #include "cli/size_text.h"
 #include "cli/vm.h"
+#include "cli/vm_hints.h"
 #include "cli/vm_snapshot.h"
 #include "cli/vm_ssh.h"
 
@@ -39,7 +40,7 @@ enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *sessi
         return exit_code;
     }
     *id = protobuf_data(digest_view(&ret_subject->vm));
-    exit_code = session_ask(session, SESSION_CHANGE, what, request, ret_response);
+    exit_code = vm_ask(cli, session, SESSION_CHANGE, what, vm, request, ret_response);
     if (exit_code == EXIT_DONE && (*ret_response)->kind_case != TCCP__ADMIN_RESPONSE__KIND_DONE) {
         exit_code = report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
     }
@@ -382,8 +383,8 @@ enum exit_code vm_resize(struct cli *cli)
     }
     if (exit_code == EXIT_DONE && !vm_is_in(vm, "stopped")) {
         exit_code = report(cli, exit_code_of(REFUSAL_WRONG_STATE),
-                           "stop it first: `tccpctl vm stop --wait`", "cannot %s: it is %s", what,
-                           vm->state);
+                           vm_hint_to_stop(vm, argument_at(cli, 0)).text, "cannot %s: it is %s",
+                           what, vm->state);
     }
     if (exit_code == EXIT_DONE) {
         exit_code =

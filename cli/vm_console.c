@@ -4,6 +4,7 @@
 #include "cli/vm_console_keyboard.h"
 #include "cli/vm_console_screen.h"
 #include "cli/vm_console_terminal.h"
+#include "cli/vm_hints.h"
 #include "cli/vm_owner.h"
 
 #include "lib/base/text.h"
@@ -176,6 +177,10 @@ static enum exit_code watch_run(struct watch *watch)
     if (exit_code == EXIT_DONE) {
         watch->session = session;
         exit_code = vm_owner_open(watch->cli, session, argument_at(watch->cli, 0), &watch->vm);
+    }
+    if (exit_code == EXIT_DONE && watch->follows && vm_is_in(watch->vm.status, "paused")) {
+        note(watch->cli, "%s is paused, and answers nothing; %s", watch->vm.name,
+             vm_hint_to_run(watch->vm.status, argument_at(watch->cli, 0)).text);
     }
     if (exit_code == EXIT_DONE) {
         watch->screen = screen_of(watch->cli, watch->vm.name);

@@ -102,8 +102,9 @@ static enum exit_code report_nothing_found(const struct cli *cli, const char *wh
     refusal = refusal_make(REFUSAL_WRONG_STATE, "no start of %s has found another state%s",
                            disk->vm->name, disk->vm->n_second_disks ? " of this disk" : "");
     if (!other.status->found) {
-        return report_refusal_with(cli, what, &refusal,
-                                   "`tccpctl vm start` has its node look at the files");
+        return report_refusal_with(
+            cli, what, &refusal,
+            vm_has_ended(disk->vm) ? "`tccpctl vm start` has its node look at the files" : "");
     }
     (void)snprintf(hint, sizeof hint, "%s was refused: `tccpctl vm disk accept %s%s`",
                    listed_disk_title(&other).text, disk->vm->name, listed_disk_option(&other).text);

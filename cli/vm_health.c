@@ -2,8 +2,10 @@
 #include "cli/commands.h"
 #include "cli/health_options.h"
 #include "cli/health_show.h"
+#include "cli/health_text.h"
 #include "cli/output.h"
 #include "cli/perimeter.h"
+#include "cli/vm_hints.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -87,14 +89,15 @@ static enum exit_code question_read(const struct cli *cli, struct question *ques
 /* --- asking --- */
 
 static enum exit_code ask(const struct cli *cli, struct cli_session *session, const char *what,
-                          Tccp__AdminRequest *request, Tccp__AdminResponse__KindCase expected,
+                          const struct owned_vm *owned, Tccp__AdminRequest *request,
+                          Tccp__AdminResponse__KindCase expected,
                           Tccp__AdminResponse **ret_response)
 {
     const enum exit_code exit_code =
-        session_ask(session,
-                    request->kind_case == TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_WATCH ? SESSION_CHANGE
-                                                                                    : SESSION_READ,
-                    what, request, ret_response);
+        vm_ask(cli, session,
+               request->kind_case == TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_WATCH ? SESSION_CHANGE
+                                                                               : SESSION_READ,
+               what, owned->status, request, ret_response);
 
     return exit_code == EXIT_DONE && (*ret_response)->kind_case != expected
                ? report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what)
@@ -116,7 +119,7 @@ static enum exit_code subscribe(const struct cli *cli, struct cli_session *sessi
     watch.period_s = (uint32_t)question->period_s;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_WATCH;
     request.vm_health_watch = &watch;
-    exit_code = ask(cli, session, "change how the VM is watched", &request,
+    exit_code = ask(cli, session, "change how the VM is watched", owned, &request,
                     TCCP__ADMIN_RESPONSE__KIND_DONE, ret_response);
     if (exit_code == EXIT_DONE && question->period_s > 0) {
         note(cli,
@@ -154,7 +157,7 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     attest.wait = waits;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_ATTEST;
     request.vm_attest = &attest;
-    return ask(cli, session, "have the VM looked at", &request,
+    return ask(cli, session, "have the VM looked at", owned, &request,
                waits ? TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH : TCCP__ADMIN_RESPONSE__KIND_DONE,
                ret_response);
 }
@@ -179,12 +182,15 @@ static void warn(const struct cli *cli, const struct health_reports *reports)
     }
 }
 
-static enum exit_code keep(const struct cli *cli, const struct health_reports *reports)
+static enum exit_code keep(const struct cli *cli, const Tccp__VmStatus *vm,
+                           const struct health_reports *reports)
 {
     const char *path = option_value(cli, "out");
 
     if (path && reports->file.count == 0) {
-        return report(cli, EXIT_NOT_FOUND, "`tccpctl vm attest --wait` makes some",
+        return report(cli, EXIT_NOT_FOUND,
+                      vm_is_in(vm, "running") ? "`tccpctl vm attest --wait` makes some"
+                                              : vm_hint_to_run(vm, argument_at(cli, 0)).text,
                       "cannot write %s: there are no reports yet", path);
     }
     return path ? health_reports_store(cli, path, reports) : EXIT_DONE;
@@ -218,7 +224,7 @@ static enum exit_code answer_show(const struct cli *cli, struct cli_session *ses
         exit_code = check_whole(cli, question, &reports);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = keep(cli, &reports);
+        exit_code = keep(cli, owned->status, &reports);
     }
     if (exit_code != EXIT_DONE) {
         return exit_code;
@@ -228,6 +234,8 @@ static enum exit_code answer_show(const struct cli *cli, struct cli_session *ses
     value_set_hex(object, "vm", digest_view(&owned->id));
     if (!question) {
         value_set_string(object, "state", owned->status->state);
+        value_set_bool(object, "stale", health_has_stale(answer));
+        value_set_time(object, "grace_ends_at", owned->status->health_grace_ends_at_s);
         health_value_add_past(object, answer);
     }
     exit_code = health_print(cli, object);
@@ -285,8 +293,8 @@ static enum exit_code health_verify(const struct cli *cli, const char *path)
     OWN(health_reports) struct health_reports reports = {0};
     OWN(value) struct value *object = NULL;
     struct digest nonce = {{0}};
-    enum exit_code exit_code = option_is_set(cli, "out")
-                                   ? report_usage(cli, "--out keeps a VM's reports, not a file's")
+    enum exit_code exit_code = option_is_set(cli, "out") || option_is_set(cli, "current")
+                                   ? report_usage(cli, "--out and --current need a VM, not a file")
                                    : nonce_read(cli, &nonce);
     enum exit_code demanded;
 
@@ -304,6 +312,17 @@ static enum exit_code health_verify(const struct cli *cli, const char *path)
     exit_code = health_print(cli, object);
     demanded = verdict_demand(cli, "by them, the VM", health_verdict_in(&reports, NULL));
     return exit_code == EXIT_DONE && option_is_set(cli, "healthy") ? demanded : exit_code;
+}
+
+static enum exit_code stale_tell(const struct cli *cli, const Tccp__VmStatus *vm,
+                                 const Tccp__VmHealth *answer)
+{
+    if (!health_has_stale(answer)) {
+        return EXIT_DONE;
+    }
+    note(cli, "stale verdicts do not describe %s as it is now%s", vm->name,
+         vm_is_in(vm, "running") ? ": `tccpctl vm attest --wait` checks it again" : "");
+    return option_is_set(cli, "current") ? EXIT_NOT_READY : EXIT_DONE;
 }
 
 static enum exit_code vm_health(struct cli *cli)
@@ -330,15 +349,20 @@ static enum exit_code vm_health(struct cli *cli)
         get.vm = protobuf_data(digest_view(&owned.id));
         request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_GET;
         request.vm_health_get = &get;
-        exit_code = ask(cli, session, "get the VM's health", &request,
+        exit_code = ask(cli, session, "get the VM's health", &owned, &request,
                         TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH, &response);
     }
     if (exit_code == EXIT_DONE && !vm_is_in(owned.status, "running")) {
         note(cli, "%s is %s%s%s", owned.name, owned.status->state,
              *owned.status->detail ? ": " : "", owned.status->detail);
     }
-    return exit_code == EXIT_DONE ? answer_show(cli, session, &owned, NULL, response->vm_health)
-                                  : exit_code;
+    if (exit_code == EXIT_DONE && owned.status->health_grace_ends_at_s) {
+        note(cli, "%s is %s", owned.name, health_remark(owned.status).text);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = answer_show(cli, session, &owned, NULL, response->vm_health);
+    }
+    return exit_code == EXIT_DONE ? stale_tell(cli, owned.status, response->vm_health) : exit_code;
 }
 
 /* Its policy may suspend it again before it is seen to run. */
@@ -348,10 +372,32 @@ static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, boo
 
     *ret_is_over = vm_is_in(vm, "running") || vm_is_in(vm, "migrating");
     return strcmp(vm->health_response, health_response_name(HEALTH_SUSPEND)) == 0
-               ? report(cli, EXIT_UNTRUSTED, "`tccpctl vm health` shows what was found",
+               ? report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, argument_at(cli, 0)).text,
                         "%s went on, and was suspended again for its %s", vm->name,
                         vm->health_property)
                : EXIT_DONE;
+}
+
+/* A leader of an earlier release would ignore the grace period, and resume the VM without it. */
+static enum exit_code grace_check_level(const struct cli *cli, struct cli_session *session)
+{
+    enum { GRACE_LEVEL = 7 };
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
+    struct refusal refusal;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_STATUS;
+    request.status = &status;
+    exit_code = session_ask(session, SESSION_READ, "resume the VM", &request, &response);
+    if (exit_code != EXIT_DONE || (response->kind_case == TCCP__ADMIN_RESPONSE__KIND_STATUS &&
+                                   response->status->level >= GRACE_LEVEL)) {
+        return exit_code;
+    }
+    refusal = refusal_make(REFUSAL_LEVEL, "--for needs command level %d", GRACE_LEVEL);
+    return report_refusal_with(cli, "resume the VM", &refusal,
+                               "`tccpctl vm resume` works without it");
 }
 
 static enum exit_code vm_resume(struct cli *cli)
@@ -361,13 +407,27 @@ static enum exit_code vm_resume(struct cli *cli)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmResume resume = TCCP__VM_RESUME__INIT;
     struct vm_subject subject;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
+    uint64_t grace_s = 0;
+    enum exit_code exit_code = option_duration(cli, "for", HEALTH_GRACE_MAX_S, &grace_s);
 
+    resume.grace_s = (uint32_t)grace_s;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_RESUME;
     request.vm_resume = &resume;
     if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE && grace_s > 0) {
+        exit_code = grace_check_level(cli, session);
+    }
+    if (exit_code == EXIT_DONE) {
         exit_code =
             vm_change(cli, session, "resume the VM", &request, &resume.vm, &subject, &response);
+    }
+    if (exit_code == EXIT_DONE && grace_s > 0) {
+        note(cli,
+             "the health policy of %s does not respond for %s; `tccpctl vm resume %s` ends "
+             "that early",
+             subject.name, duration_show(grace_s).text, argument_at(cli, 0));
     }
     if (exit_code == EXIT_DONE && option_is_set(cli, "wait")) {
         vm_wait_patiently(cli, session);
@@ -393,8 +453,13 @@ OPTIONS(vm_attest_options) = {
 };
 OPTIONS(vm_health_options) = {
     {"healthy", 0, NULL, "end with 3 where a verdict is unhealthy, with 2 where it is unknown"},
+    {"current", 0, NULL, "exit with status 2 if a verdict is stale"},
     {"out", 0, "FILE", "keep the signed reports in this file"},
     {"nonce", 0, "HEX", "with verify: the reports have to answer this nonce"},
+    OPTIONS_END,
+};
+OPTIONS(vm_resume_options) = {
+    {"for", 0, "DURATION", "a grace period of up to 24h, in which its policy does not respond"},
     OPTIONS_END,
 };
 
@@ -410,13 +475,14 @@ const struct cli_command vm_health_commands[] = {
     {"vm", "health", "NAME|ID | verify FILE", 1, 2,
      "show what was found about a VM's health, or verify reports offline",
      "The last verdict on each property, the responses of its policy, and the last changes.\n"
+     "A verdict is stale after 5m, or after two periods of its checks if that is longer.\n"
      "`verify` takes a file of --out, asks nobody, and ends with 3 where it is not the\n"
      "coordinator's word.",
      vm_health_options, vm_health},
     {"vm", "resume", "NAME|ID", 1, 1, "let a VM go on that its policy has suspended",
-     "Only its owners may. Its policy stays: what is still unhealthy suspends it again. With "
-     "--wait\n"
-     "until it runs.",
-     NULL, vm_resume},
+     "Only its owners may. Its policy stays: what is still unhealthy suspends it again at once.\n"
+     "--for leaves time to log in and remove the cause. During that time, this command sets\n"
+     "another end, or without --for ends the grace period. With --wait until it runs.",
+     vm_resume_options, vm_resume},
     {0},
 };

@@ -202,7 +202,8 @@ static void inventory_add(const struct cli *cli, const struct listed_host *host,
     groups = value_child(tccp, "children");
     group_join(groups, "state", host->status->state, host->name);
     if (*host->status->health) {
-        group_join(groups, "health", host->status->health, host->name);
+        group_join(groups, "health", host->status->health_stale ? "stale" : host->status->health,
+                   host->name);
     }
     for (unsigned i = 0; i < host->setup->network_count; i++) {
         group_join(groups, "network", host->setup->networks[i], host->name);
@@ -238,9 +239,8 @@ const struct cli_command vm_inventory_commands[] = {
      host_options, vm_ssh_config},
     {"vm", "inventory", "", 0, 0, "print an inventory for Ansible",
      "YAML, or JSON with -o json. Has each of your VMs that has a NIC, with its address and its\n"
-     "host key, in the groups tccp, state_STATE, health_VERDICT and network_NAME. VMs of which "
-     "you\n"
-     "hold the second key need --owner.",
+     "host key, in the groups tccp, state_STATE, network_NAME, and health_VERDICT or, for an old\n"
+     "verdict, health_stale. VMs of which you hold the second key need --owner.",
      host_options, vm_inventory},
     {0},
 };

@@ -6,6 +6,7 @@
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/vm.h"
+#include "cli/vm_hints.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
@@ -25,6 +26,7 @@ struct vm_migrate {
     uint64_t generation;
     char node[NODE_NAME_SIZE]; /* where to; "": the caller may not see it */
     char detail[DETAIL_SIZE];
+    struct vm_hint hint; /* where it cannot be asked to move again */
     uint64_t begun_ms, took_s;
     const Tccp__Done *done; /* of the beginning */
 };
@@ -42,6 +44,9 @@ static bool is_over(struct vm_migrate *migrate, const Tccp__VmStatus *vm)
     migrate->outcome = vm->last_migration_done ? OUTCOME_MOVED : OUTCOME_ABORTED;
     migrate->generation = vm->generation;
     (void)snprintf(migrate->detail, sizeof migrate->detail, "%s", vm->detail);
+    if (vm_is_suspended(vm) || vm_is_in(vm, "paused") || vm->stop_pending) {
+        migrate->hint = vm_hint_to_run(vm, migrate->subject.name);
+    }
     if (*vm->node && migrate->outcome == OUTCOME_MOVED) {
         (void)snprintf(migrate->node, sizeof migrate->node, "%s", vm->node);
     }
@@ -102,8 +107,9 @@ static enum exit_code outcome_report(const struct cli *cli, const struct vm_migr
                        "it stays on its node, see `tccpctl vm get %s`; ask again, or for another "
                        "node with --node",
                        name);
-        return report(cli, EXIT_FAILED, hint, "%s was not moved: migration %" PRIu64 " failed%s%s",
-                      name, migrate->migration, *migrate->detail ? ": " : "", migrate->detail);
+        return report(cli, EXIT_FAILED, *migrate->hint.text ? migrate->hint.text : hint,
+                      "%s was not moved: migration %" PRIu64 " failed%s%s", name,
+                      migrate->migration, *migrate->detail ? ": " : "", migrate->detail);
     case OUTCOME_OPEN:
     case OUTCOME_OVERTAKEN:
         break;

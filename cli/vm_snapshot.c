@@ -225,6 +225,7 @@ static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
                        .look = look_for_snapshot,
                        .argument = taking,
                        .takes_end = true,
+                       .takes_suspension = true,
                    });
 }
 

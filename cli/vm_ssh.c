@@ -3,6 +3,7 @@
 #include "cli/commands.h"
 #include "cli/ssh_host.h"
 #include "cli/ssh_wait.h"
+#include "cli/vm_hints.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -163,7 +164,7 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
                       "%s has no network card", owned.name);
     }
     if (vm_has_ended(owned.status) || vm_is_in(owned.status, "paused")) {
-        return report(cli, EXIT_FAILED, "`tccpctl vm get` says why; `tccpctl vm start` starts it",
+        return report(cli, EXIT_FAILED, vm_hint_to_run(owned.status, word + user.size).text,
                       "%s is %s", owned.name, owned.status->state);
     }
     status = target_fill(cli, &owned, user, target);

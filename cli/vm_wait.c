@@ -3,6 +3,7 @@
 
 #include "cli/progress.h"
 #include "cli/vm_disk_text.h"
+#include "cli/vm_hints.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -99,7 +100,14 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     if (vm_has_ended(vm) && !wait->takes_end) {
         return end_report(cli, name, vm, sight);
     }
-    return wait->look(wait->argument, vm, ret_is_over);
+    exit_code = wait->look(wait->argument, vm, ret_is_over);
+    /* Nothing but its owner ends a suspension, and that is who waits here. */
+    if (exit_code == EXIT_DONE && !*ret_is_over && vm_is_suspended(vm) && !wait->takes_suspension) {
+        progress_hide(&sight->progress);
+        return report(cli, EXIT_FAILED, vm_hint_to_run(vm, name).text,
+                      "cannot wait until %s %s: it is suspended", name, wait->until);
+    }
+    return exit_code;
 }
 
 static uint64_t larger(uint64_t one, uint64_t other)

@@ -283,7 +283,11 @@ enum refusal_cause {
       "give the manifest's operators and auditors names and keys that no customer has")            \
     X(STORAGE_UNAVAILABLE, "storage-unavailable", FAILED, ASKER,                                   \
       "the node cannot use its storage",                                                           \
-      "the disk is not harmed; the operator has to mount the storage, or mark it if it is new")
+      "the disk is not harmed; the operator has to mount the storage, or mark it if it is new")    \
+    /* snapshots */                                                                                \
+    X(DISK_UNREACHABLE, "disk-unreachable", FAILED, ASKER,                                         \
+      "no trusted node can read the disk now",                                                     \
+      "try again when an operator has brought its node back; `tccpctl vm get` shows its state")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

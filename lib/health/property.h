@@ -5,7 +5,11 @@
 #include <stdbool.h>
 
 /* What a node's agent and launcher can measure, as they report it. 0: nothing. */
-enum { HEALTH_VERSION_FIRST = 1, HEALTH_VERSION_SWITCHES = 2 };
+enum {
+    HEALTH_VERSION_FIRST = 1,
+    HEALTH_VERSION_SWITCHES = 2,
+    HEALTH_VERSION_SNAPSHOTS = 3, /* they also take snapshots of a suspended VM */
+};
 
 /* kind, stable name, whether another node can mend it, its health version, the question. The state
  * keeps the place in this list: add at the end, with a command level. */

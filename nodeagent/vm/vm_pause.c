@@ -1,6 +1,8 @@
-/* The coordinator withdrew a VM's grants: its node was found bad (docs/PROTOCOL.md, section 5). */
+/* The coordinator withdrew a VM's grants: its node was found bad, or its health policy has
+ * suspended it (docs/PROTOCOL.md, section 5). */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "lib/health/property.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
@@ -30,9 +32,15 @@ void entry_pause(struct vm_entry *entry, uint64_t generation)
     /* One that waits for a grant, or for a decision, goes on waiting. */
     (void)record_move(&entry->record, RECORD_PAUSED);
     entry->record.generation = generation;
+    entry->paused_generation = generation;
     /* Whatever was granted before is worth nothing. */
     bytes_free(&entry->grant);
     entry->runs_when_ready = false;
     entry->calls++;
     launcher_client_request(entry->vms->launcher, &request, NULL, on_frozen, entry);
+    /* Under a new registration there is no grant that would keep its disk engine running. */
+    if (entry->disks && launcher_client_health_version() >= HEALTH_VERSION_SNAPSHOTS) {
+        request.kind = LAUNCHER_KEEP_DISK;
+        launcher_client_request(entry->vms->launcher, &request, NULL, NULL, NULL);
+    }
 }

@@ -1,6 +1,6 @@
-/* A snapshot of a disk whose VM runs: its store copies the files while the guest writes, and cuts
- * the copy off at a flush, or those of several disks at once (docs/PROTOCOL.md, section 13). And
- * the progress of one that is restored.
+/* A snapshot of a disk whose VM runs or is suspended: its store copies the files while the guest
+ * writes, and cuts the copy off at a flush, or those of several disks at once (docs/PROTOCOL.md,
+ * section 13). And the progress of one that is restored.
  */
 #include "lib/net/timer.h"
 #include "lib/protocol/disk_message.h"
@@ -73,12 +73,18 @@ static void snapshot_fail(struct entry_disk *disk, enum status status)
     snapshot_tell(disk);
 }
 
-static bool runs_under(const struct entry_disk *disk, uint64_t generation)
+/* The guest runs at this generation, or is frozen at it. */
+static bool store_serves(const struct entry_disk *disk, uint64_t generation)
 {
     const struct vm_entry *entry = disk->entry;
 
-    return disk->store && disk->has_run && entry->record.generation == generation &&
-           entry->granted_generation == generation &&
+    if (!disk->store || entry->record.generation != generation) {
+        return false;
+    }
+    if (entry->paused_generation == generation) {
+        return entry->record.state == RECORD_PREPARED || entry->record.state == RECORD_LOADED;
+    }
+    return disk->has_run && entry->granted_generation == generation &&
            (entry->record.state == RECORD_RUNNING || entry->record.state == RECORD_GRANTING);
 }
 
@@ -87,7 +93,7 @@ static bool goes_on(struct entry_disk *disk, enum snapshot_phase phase)
 {
     const struct entry_snapshot *snapshot = disk->snapshot;
 
-    if (snapshot->phase == phase && !runs_under(disk, snapshot->task.generation)) {
+    if (snapshot->phase == phase && !store_serves(disk, snapshot->task.generation)) {
         disk_snapshot_drop(disk, UINT64_MAX);
     }
     return snapshot->phase == phase;
@@ -215,7 +221,8 @@ static struct entry_snapshot *snapshot_of(struct entry_disk *disk)
 
 void disk_snapshot_take(struct entry_disk *disk, const struct disk_task *task)
 {
-    struct entry_snapshot *snapshot = runs_under(disk, task->generation) ? snapshot_of(disk) : NULL;
+    struct entry_snapshot *snapshot =
+        store_serves(disk, task->generation) ? snapshot_of(disk) : NULL;
 
     if (!snapshot || task->number < snapshot->task.number) {
         return;

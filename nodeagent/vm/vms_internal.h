@@ -134,6 +134,7 @@ struct vm_entry {
     uint64_t grant_generation;    /* of it */
     uint64_t applying_generation; /* of the one that the launcher has now, or is about to get */
     uint64_t granted_generation;  /* of the last under which the guest was let run */
+    uint64_t paused_generation;   /* at which the coordinator last had the guest frozen */
     unsigned run_attempts;        /* in a row that failed */
     bool runs_when_ready;         /* the launcher took the grant before the monitor was ready, or
                                      before the keys or the disk's state were there */

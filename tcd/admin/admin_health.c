@@ -3,6 +3,7 @@
 #include "tcd/admin/admin_health.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/net/timer.h"
 #include "lib/protocol/health_report.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/health.h"
@@ -31,19 +32,23 @@ enum status admin_health_check_level(const struct registry *registry, enum healt
 /* --- in lists --- */
 
 /* NULL: there is nothing to say. */
-static const struct health_watch *shown_watch(const struct vm *vm)
+static const struct health_watch *shown_watch(const struct vm *vm, uint64_t now_s)
 {
     if (vm->health.response != HEALTH_IGNORE && (health_holds(vm) || !vm_has_ended(vm))) {
         return health_watch_of(vm, vm->health.cause);
     }
-    return vm_has_ended(vm) ? NULL : health_worst(vm);
+    return vm_has_ended(vm) ? NULL : health_worst(vm, now_s);
 }
 
 void admin_health_fill(const struct vm *vm, Tccp__VmStatus *item)
 {
-    const struct health_watch *watch = shown_watch(vm);
+    const uint64_t now_s = time_wall_s();
+    const struct health_watch *watch = shown_watch(vm, now_s);
     enum health_response response = vm->health.response;
 
+    if (health_has_grace(vm, now_s)) {
+        item->health_grace_ends_at_s = vm->health.grace_until_s;
+    }
     if (!watch) {
         return;
     }
@@ -53,16 +58,20 @@ void admin_health_fill(const struct vm *vm, Tccp__VmStatus *item)
     }
     item->health = protobuf_string(health_verdict_name(watch->last.verdict));
     item->health_at_s = watch->time_s;
+    item->health_stale = health_is_stale(vm, watch, now_s);
     item->health_response = protobuf_string(health_response_name(response));
     item->health_property = protobuf_string(health_property_name(watch->property));
 }
 
 void admin_health_count(const struct vm *vm, Tccp__StatusReply *reply)
 {
-    const struct health_watch *watch = shown_watch(vm);
+    const uint64_t now_s = time_wall_s();
+    const struct health_watch *watch = shown_watch(vm, now_s);
 
     reply->vms_held += health_holds(vm);
-    reply->vms_unhealthy += !health_holds(vm) && watch && watch->last.verdict == VERDICT_UNHEALTHY;
+    reply->vms_unhealthy += !health_holds(vm) && watch &&
+                            watch->last.verdict == VERDICT_UNHEALTHY &&
+                            !health_is_stale(vm, watch, now_s);
 }
 
 /* --- the answer --- */
@@ -127,6 +136,7 @@ static enum status add_property(const struct tcd *tcd, const struct vm *vm,
         item->details = protobuf_data(bytes_view(&watch->details));
         item->in_a_row = watch->in_a_row;
         item->before_start = watch->generation < vm->start_generation;
+        item->stale = health_is_stale(vm, watch, time_wall_s());
     }
     return STATUS_OK;
 }
@@ -348,9 +358,20 @@ void admin_vm_profile_set(struct admin_call *call)
 
 void admin_vm_resume(struct admin_call *call)
 {
-    const struct vm *vm = find_vm(call, call->request->vm_resume->vm);
+    const Tccp__VmResume *request = call->request->vm_resume;
+    const struct vm *vm = find_vm(call, request->vm);
+    struct command command = {.kind = COMMAND_HEALTH_RESUMED,
+                              .vm = {.grace_ms = request->grace_s * UINT64_C(1000)}};
+    struct refusal refusal;
 
-    if (vm) {
-        admin_change_vm(call, vm, &(struct command){.kind = COMMAND_HEALTH_RESUMED});
+    if (!vm ||
+        (request->grace_s > 0 && !admin_has_level(call, LEVEL_EXAMINATION, "grace periods"))) {
+        return;
     }
+    if (request->grace_s > HEALTH_GRACE_MAX_S) {
+        refusal = refusal_make(REFUSAL_MALFORMED, "a grace period is at most 24h");
+        admin_refuse(call, &refusal);
+        return;
+    }
+    admin_change_vm(call, vm, &command);
 }

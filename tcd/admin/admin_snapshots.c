@@ -36,6 +36,52 @@ static enum status name_check(const struct disk *disk, const char *name, uint64_
     return STATUS_OK;
 }
 
+static const char *node_trouble(const struct node *node)
+{
+    if (!node || node->standing == NODE_REVOKED) {
+        return "is out of the perimeter";
+    }
+    return node->standing == NODE_QUARANTINED ? "is in quarantine" : "has lost its lease";
+}
+
+/* The state would accept the request, and the client would wait for a node that cannot answer. */
+static enum status taker_check(const struct registry *registry, const struct vm *vm,
+                               struct refusal *ret_refusal)
+{
+    const struct node *node = registry_node(registry, vm->owner.node);
+
+    if (!vm_disk_lasts(vm) || vm->state == VM_DELETED) {
+        return STATUS_OK;
+    }
+    if (vm_has_ended(vm) && snapshots_holder(registry, &vm->disk, vm->owner.node)) {
+        return STATUS_OK;
+    }
+    if (!node || node->standing != NODE_GOOD || !node->registration.live) {
+        return refuse(ret_refusal, REFUSAL_DISK_UNREACHABLE, "the VM's node %s",
+                      node_trouble(node));
+    }
+    /* A node that has just registered has not reported its version yet. */
+    if (!vm_has_ended(vm) && vm->health.response == HEALTH_SUSPEND &&
+        node->host.health_version > 0 && !snapshots_work_in_suspension(registry, node)) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "until its node and the coordinator are upgraded, a suspended VM has to be "
+                      "resumed or stopped first");
+    }
+    return STATUS_OK;
+}
+
+/* A request that is repeated gets its first answer, whatever has become of the node. */
+static bool is_new_snapshot(const struct admin_call *call, const struct command *command)
+{
+    const Tccp__RequestId *id = call->request->id;
+    struct outcome outcome;
+
+    return (command->kind == COMMAND_SNAPSHOT_REQUESTED ||
+            command->kind == COMMAND_SNAPSHOTS_REQUESTED) &&
+           !(id &&
+             registry_result(tcd_registry(call->session->tcd), id->session, id->number, &outcome));
+}
+
 static void change(struct admin_call *call, struct command *command, ProtobufCBinaryData id,
                    ProtobufCBinaryData disk, const char *name, uint64_t number)
 {
@@ -45,7 +91,9 @@ static void change(struct admin_call *call, struct command *command, ProtobufCBi
     if (!vm) {
         return;
     }
-    if (name_check(vm_disk_by_id(vm, &command->vm.disk_id), name, number, &refusal) != STATUS_OK) {
+    if (name_check(vm_disk_by_id(vm, &command->vm.disk_id), name, number, &refusal) != STATUS_OK ||
+        (is_new_snapshot(call, command) &&
+         taker_check(tcd_registry(call->session->tcd), vm, &refusal) != STATUS_OK)) {
         admin_refuse(call, &refusal);
         return;
     }

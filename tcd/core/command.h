@@ -491,7 +491,7 @@ struct command {
             uint64_t lifetime_ms;
             uint64_t node, start_generation; /* VM_LOCATED */
             struct vm_hardware hardware;     /* VM_LOCATED */
-            uint64_t grace_ms;               /* VM_STOP_REQUESTED, VM_REBOOT_REQUESTED */
+            uint64_t grace_ms;               /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
             uint64_t reboot_number;          /* VM_REBOOTED */
             struct view last_words;          /* VM_STOPPED */
             struct firewall_text allow;      /* VM_ALLOWED */

@@ -6,6 +6,7 @@
 #include "tcd/core/disk_erasure.h"
 #include "tcd/core/disk_moves.h"
 #include "tcd/core/disks.h"
+#include "tcd/core/health.h"
 #include "tcd/core/nodes.h"
 #include "tcd/core/second_disks.h"
 #include "tcd/core/vms.h"
@@ -157,11 +158,30 @@ static bool runs_on(const struct vm *vm, const struct node *node)
            node->registration.id == vm->owner.registration;
 }
 
-/* Of a VM that runs only its node has: its store may be writing them. */
-static bool may_handle(const struct disk *disk, const struct node *node)
+bool snapshots_work_in_suspension(const struct registry *registry, const struct node *node)
 {
+    return registry_level(registry) >= LEVEL_EXAMINATION &&
+           node->host.health_version >= HEALTH_VERSION_SNAPSHOTS;
+}
+
+/* Only QEMU is frozen: the disk engine can copy as it does for a guest that runs. */
+static bool is_suspended_on(const struct registry *registry, const struct vm *vm,
+                            const struct node *node)
+{
+    return vm->state == VM_PAUSED && health_holds(vm) &&
+           node->registration.id == vm->owner.registration &&
+           snapshots_work_in_suspension(registry, node);
+}
+
+/* Of a VM that has not ended only its node has: its store may be writing them. */
+static bool may_handle(const struct registry *registry, const struct disk *disk,
+                       const struct node *node)
+{
+    const struct vm *vm = disk->vm;
+
     return disk_is_in_reach(disk, node) &&
-           (vm_has_ended(disk->vm) || (runs_on(disk->vm, node) && !disk->is_opening));
+           (vm_has_ended(vm) ||
+            ((runs_on(vm, node) || is_suspended_on(registry, vm, node)) && !disk->is_opening));
 }
 
 static const struct node *find_handler(const struct registry *registry, const struct disk *disk,
@@ -169,7 +189,7 @@ static const struct node *find_handler(const struct registry *registry, const st
 {
     const struct node *node = node_find(registry, preferred);
 
-    if (node && may_handle(disk, node)) {
+    if (node && may_handle(registry, disk, node)) {
         return node;
     }
     return vm_has_ended(disk->vm)
@@ -549,7 +569,7 @@ enum refusal_code snapshots_tidied(struct registry *registry, const struct comma
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "nothing was to be removed below %" PRIu64, bound);
     }
-    if (!may_handle(disk, node)) {
+    if (!may_handle(registry, disk, node)) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "that is not for node %s now",
                             node->name.text);
     }

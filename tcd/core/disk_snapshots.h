@@ -25,6 +25,8 @@ uint64_t disk_footprint(const struct disk *disk);
 /* The node that can take the wanted snapshot now; NULL: it has to wait. One that is not its `taker`
  * needs SNAPSHOT_ASSIGNED first. May look at all nodes. */
 const struct node *snapshot_taker(const struct registry *registry, const struct disk *disk);
+/* Does this node take snapshots of a VM that is suspended for its health? */
+bool snapshots_work_in_suspension(const struct registry *registry, const struct node *node);
 /* How many disks of its VM are to be cut off at one instant with this one's wanted snapshot, itself
  * included: all that want one of the name that the first wants. 0: it is alone. */
 unsigned snapshot_joint_count(const struct disk *disk);

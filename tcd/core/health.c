@@ -9,6 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum {
+    CURRENT_S = 300,  /* for which a verdict is current at least */
+    PERIOD_COUNT = 2, /* ... and so many periods, because one check may be late or lost */
+};
+
 /* --- reading --- */
 
 static struct health_watch *watch_find(const struct vm *vm, enum health_property property)
@@ -46,7 +51,22 @@ bool health_is_measurable(const struct vm *vm)
            !health_holds(vm);
 }
 
-const struct health_watch *health_worst(const struct vm *vm)
+bool health_has_grace(const struct vm *vm, uint64_t now_s)
+{
+    return now_s < vm->health.grace_until_s && !vm_has_ended(vm);
+}
+
+bool health_is_stale(const struct vm *vm, const struct health_watch *watch, uint64_t now_s)
+{
+    const uint64_t periods_s = PERIOD_COUNT * (uint64_t)health_period_s(vm, watch->property);
+
+    if (health_holds(vm) && watch->property == vm->health.cause) {
+        return false;
+    }
+    return now_s > watch->time_s + (periods_s > CURRENT_S ? periods_s : CURRENT_S);
+}
+
+const struct health_watch *health_worst(const struct vm *vm, uint64_t now_s)
 {
     const struct health_watch *worst = NULL;
 
@@ -54,7 +74,8 @@ const struct health_watch *health_worst(const struct vm *vm)
         const struct health_watch *watch = &vm->health.watches[i];
 
         if (watch->generation >= vm->start_generation &&
-            (!worst || watch->last.verdict > worst->last.verdict)) {
+            (!worst || watch->last.verdict > worst->last.verdict ||
+             (watch->last.verdict == worst->last.verdict && health_is_stale(vm, worst, now_s)))) {
             worst = watch;
         }
     }
@@ -124,6 +145,7 @@ void health_begin_anew(struct vm *vm)
 {
     vm->health.response = HEALTH_IGNORE;
     vm->health.cause = 0;
+    vm->health.grace_until_s = 0;
     for (unsigned i = 0; i < vm->health.watch_count; i++) {
         vm->health.watches[i].in_a_row = 0;
     }
@@ -260,7 +282,8 @@ static void take(struct registry *registry, struct vm *vm, const struct health_j
     watch->time_s = registry->time_s;
     watch->measurement = judgement->measurement;
     memcpy(watch->pseudonym, vm->pseudonym, PSEUDONYM_SIZE);
-    response = count(&vm->policy.health, watch);
+    response =
+        health_has_grace(vm, registry->time_s) ? HEALTH_IGNORE : count(&vm->policy.health, watch);
     if (response > HEALTH_NOTIFY && response > vm->health.response) {
         vm->health.response = response;
         vm->health.cause = item->property;
@@ -342,23 +365,30 @@ enum refusal_code health_resume(struct registry *registry, const struct command 
 {
     struct vm *vm = vm_of_command(registry, command);
     const struct node *node = node_find(registry, vm->owner.node);
+    const bool is_suspended = vm->health.response == HEALTH_SUSPEND;
+    const uint64_t grace_s = command->vm.grace_ms / 1000;
 
     if (!vm_is_owned_by(vm, &command->actor)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "only an owner lets it go on");
     }
-    if (vm->health.response != HEALTH_SUSPEND) {
+    /* During a grace period, this command gives it another end. */
+    if (!is_suspended && !health_has_grace(vm, registry->time_s)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             health_holds(vm) ? "it is being terminated"
                                              : "it is not suspended for its health");
     }
     health_begin_anew(vm);
     /* On a bad node, or under a registration that has ended, it waits as any paused VM does. */
-    if (vm->state == VM_PAUSED && node->standing == NODE_GOOD &&
+    if (is_suspended && vm->state == VM_PAUSED && node->standing == NODE_GOOD &&
         node->registration.id == vm->owner.registration) {
         state_text(vm->detail, sizeof vm->detail, "");
         vm_decide(registry, vm, VM_RESUMING);
     } else {
         vm_note(registry, vm, vm->state);
+    }
+    if (grace_s > 0) {
+        vm->health.grace_until_s = registry->time_s + grace_s;
+        audit_number(registry, "grace", grace_s);
     }
     digest_touch_vm(registry, vm);
     return REFUSAL_NONE;

@@ -24,6 +24,7 @@ enum {
     LEVEL_MEMBER_PCRS = 7,   /* members report their PCRs; older ones refuse a report that long */
     LEVEL_STORAGE_MARKS = 7, /* nodes report directories that lack their mark */
     LEVEL_DISPLAY = 7,       /* VMs of guest version 3 */
+    LEVEL_EXAMINATION = 7,   /* snapshots of suspended VMs, and grace periods */
     LEVEL_LATEST = 7,        /* that this version knows */
 };
 

@@ -297,6 +297,7 @@ struct vm_health {
     struct kernel_baseline baseline;
     struct added_profile profile;
     uint64_t exposed_generation; /* of the last migration that ended with a bad node; 0: none */
+    uint64_t grace_until_s;      /* no bad verdict is counted before this time; 0: no grace */
 };
 
 enum vm_state {

@@ -657,7 +657,8 @@ BODY(HEALTH_PROFILED, health_profiled,
     DIGEST(vm, health_profiled.vm),
     PART(profile, health_profiled.profile, added_profile));
 BODY(HEALTH_RESUMED, health_resumed,
-    DIGEST(vm, vm.vm));
+    DIGEST(vm, vm.vm),
+    VALUE_IN(grace_ms, vm.grace_ms, 0, HEALTH_GRACE_MAX_S * UINT64_C(1000)));
 
 const struct command_body command_bodies[COMMAND_KIND_COUNT] = {
 #define X(kind, name, rests, roles) {TCCP__LOG__COMMAND__KIND_##kind, kind##_layout},
@@ -853,6 +854,7 @@ static LAYOUT(health_record, struct vm_health,
     PART_LIST(events, events, event_count, health_event, 0, HEALTH_EVENT_COUNT_MAX),
     RESPONSE(response, response),
     PROPERTY(cause, cause),
+    VALUE(grace_until_s, grace_until_s),
     OPTIONAL_PART(baseline, baseline, kernel_baseline, baseline_is_empty),
     OPTIONAL_PART(profile, profile, added_profile, profile_is_empty),
     VALUE(exposed_generation, exposed_generation));

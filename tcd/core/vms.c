@@ -83,6 +83,13 @@ static const unsigned vm_moves_seconds[COMMAND_KIND_COUNT] = {
     [COMMAND_DISKS_OPENED] = IN(VM_RUNNING),
 };
 
+/* ... and from LEVEL_EXAMINATION on. */
+static const unsigned vm_moves_examined[COMMAND_KIND_COUNT] = {
+    [COMMAND_SNAPSHOT_TAKEN] = IN(VM_PAUSED),
+    [COMMAND_SNAPSHOT_FAILED] = IN(VM_PAUSED),
+    [COMMAND_DISK_TIDIED] = IN(VM_PAUSED),
+};
+
 const char *vm_state_name(enum vm_state state)
 {
     static const char *const names[VM_STATE_COUNT] = {
@@ -146,13 +153,15 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
     const unsigned lasting =
         vm_disk_lasts(vm) && !recovery_seeks(registry, vm) ? vm_moves_lasting[kind] : 0;
     const unsigned seconds = vm->second_count > 0 ? vm_moves_seconds[kind] : 0;
+    const unsigned examined =
+        registry_level(registry) >= LEVEL_EXAMINATION ? vm_moves_examined[kind] : 0;
 
     if (recovery_doubts(registry, vm) && kind != COMMAND_VM_LOCATED &&
         kind != COMMAND_VM_STOP_REQUESTED && kind != COMMAND_VM_ALLOWED) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "the coordinator was recovered, and still looks for the VM");
     }
-    if (((vm_moves[kind] | later | lasting | seconds) & IN(vm->state)) == 0) {
+    if (((vm_moves[kind] | later | lasting | seconds | examined) & IN(vm->state)) == 0) {
         return state_refuse(registry,
                             vm->state == VM_DELETED ? REFUSAL_TOMBSTONE : REFUSAL_WRONG_STATE,
                             "the VM is %s", vm_state_name(vm->state));

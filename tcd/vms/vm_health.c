@@ -6,6 +6,7 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
+#include "lib/net/timer.h"
 #include "tcd/core/health.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/state/proposals.h"
@@ -202,13 +203,23 @@ void vm_orders_health_measurement(struct vm_orders *orders, const struct node *n
 
 /* --- its beginning --- */
 
+/* Otherwise a long period would prolong a grace period. */
+static bool awaits_verdict_after_grace(const struct vm *vm, enum health_property property)
+{
+    const struct health_watch *watch = health_watch_of(vm, property);
+
+    return watch && watch->time_s < vm->health.grace_until_s &&
+           !health_has_grace(vm, time_wall_s());
+}
+
 static bool is_due(const struct vm_orders *orders, const struct vm *vm,
                    const struct health_news *news, enum health_property property)
 {
     const uint64_t period_ms = health_period_s(vm, property) * UINT64_C(1000);
     const uint64_t looked_ms = news->looked_ms[property];
 
-    return period_ms > 0 && (looked_ms == 0 || orders->now_ms >= looked_ms + period_ms);
+    return period_ms > 0 && (looked_ms == 0 || orders->now_ms >= looked_ms + period_ms ||
+                             awaits_verdict_after_grace(vm, property));
 }
 
 /* The node's nonce is over all that owners have given: their reports rest on what it has signed. */

@@ -8,6 +8,7 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/support.bash"
     perimeter_lease=30s
     perimeter_accelerator=tcg
+    perimeter_exports=yes
 }
 
 setup_file() {
@@ -73,6 +74,14 @@ is_healthy() {
 
 qemu_is_frozen() {
     [ "$(process_field "$(perimeter_qemus "$1")" 1)" = T ]
+}
+
+cpu_time_of_qemu() {
+    awk '{ print $14 + $15 }' "/proc/$(perimeter_qemus "$1")/stat"
+}
+
+engine_is_stopped() {
+    [ "$(process_field "$(pgrep -x tccp-disk -P "$(process_field "$(perimeter_qemus "$1")" 2)")" 1)" = T ]
 }
 
 offline() {
@@ -163,7 +172,9 @@ agent_restart() {
     run -3 offline good.health --nonce "$(openssl rand -hex 32)"
     [[ $output == *"answers another request"* ]]
     run -3 offline policy
-    vm_has web '.health == "healthy"'
+    vm_has web '.health == "healthy" and .health_stale == false'
+    [[ $(customer vm list) =~ healthy\ \([0-9]+[sm]\ ago\) ]]
+    customer vm health web --current
     run -5 perimeter_ctl vm attest web --wait
     run -5 perimeter_ctl vm health web
 }
@@ -232,7 +243,50 @@ agent_restart() {
     [[ $(customer vm list) == *"tccpctl vm resume"* ]]
 }
 
-@test "its owner does, and when the hook is gone it is healthy again" {
+@test "a suspended VM has snapshots taken and is exported, and its guest does not run meanwhile" {
+    local before
+
+    before=$(cpu_time_of_qemu n2)
+    customer vm snapshot create web evidence --timeout 60s
+    customer vm export web examined --timeout 60s
+    customer image verify examined
+    [ "$(cpu_time_of_qemu n2)" = "$before" ]
+    vm_has web '.state == "paused" and .health_response == "suspend"'
+}
+
+@test "what a suspended VM cannot do is refused at once, with the command that helps" {
+    local verb
+
+    for verb in start reboot migrate attest; do
+        run -1 customer vm "$verb" web
+        [[ $output == *"hint: "*"tccpctl vm resume web"* ]]
+    done
+    run -1 customer vm disk resize web 1G --wait --timeout 60s
+    [[ $output == *"it is suspended"*"tccpctl vm resume web"* ]]
+}
+
+@test "in a grace period, which outlasts the leader, bad verdicts do not suspend it" {
+    local leading
+
+    customer vm resume web --for 10m --wait
+    leading=$(leader)
+    process_signal "$leading" -KILL
+    process_end "$leading"
+    eventually 30 tc1 tc2 tc3 -- others_lead "$leading"
+    perimeter_start "$leading"
+    run -3 is_healthy web
+    run -3 is_healthy web
+    vm_has web '.state == "running" and .health_response == null and .health_grace_ends_at != null'
+    [[ $(customer vm get web) == *"in a grace period"* ]]
+    [[ $(customer vm health web 2>&1) == *"in a grace period"* ]]
+    # The policy needs two bad verdicts, and the leader gets the first by itself.
+    customer vm resume web --for 1s
+    eventually 60 n2 -- last_has web runtime-integrity '.in_a_row > 0'
+    run is_healthy web
+    eventually 30 n2 -- vm_has web '.state == "paused" and .health_grace_ends_at == null'
+}
+
+@test "its owner resumes it, and when the hook is gone it is healthy again" {
     customer vm resume web --wait
     in_guest web 'tamper none'
     eventually 60 n2 -- is_healthy web
@@ -320,4 +374,39 @@ agent_restart() {
     launch_sender ended --on-unhealthy cpu-covert-channel=terminate
     eventually 180 n1 -- vm_has ended '.state == "stopped" and .health_response == "terminate"'
     last_has ended cpu-covert-channel '.findings == ["two-peaks"]'
+}
+
+@test "all disks of a suspended VM are exported after its agent was away for longer than its grant" {
+    local agent
+
+    only_with_all
+    launch frozen --after 1s --on-unhealthy runtime-integrity=suspend --attest-every 24h
+    customer vm disk add frozen data 8M --wait
+    eventually 60 n1 -- is_healthy frozen
+    in_guest frozen 'tamper syscall'
+    run -3 is_healthy frozen
+    eventually 30 n1 -- qemu_is_frozen n1
+    agent=$(pgrep -x nodeagent -P "$(process_field "$(perimeter_qemus n1)" 2)")
+    kill -STOP "$agent"
+    run eventually 90 n1 -- engine_is_stopped n1
+    kill -KILL "$agent"
+    [ "$status" = 0 ]
+    eventually 90 n1 -- node_has n1 '.state == "live"'
+    eventually 90 n1 -- customer vm export frozen thawed --timeout 30s
+    customer vm import thawed --name thawed --node n2 --wait
+    vm_has thawed '.second_disks | length == 1'
+    qemu_is_frozen n1
+    customer vm stop thawed --force --wait
+    customer vm stop frozen --force --wait
+}
+
+@test "a snapshot that no trusted node can take is refused at once" {
+    customer vm launch bare --name stranded --node n1 --on-quarantine pause --wait
+    run -1 customer vm migrate stranded
+    [[ $output == *"hint: "*--may-migrate* ]]
+    perimeter_ctl node revoke n1 --reason test --yes --accept stranded-disks
+    run -1 customer vm snapshot create stranded late --timeout 20s
+    [[ $output == *"no trusted node can read the disk"* ]]
+    run -1 customer vm export stranded nowhere --timeout 20s
+    [[ $output == *"no trusted node can read the disk"* && $output != *--snapshot* ]]
 }

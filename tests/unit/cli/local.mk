@@ -16,6 +16,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_vm \
 	tests/unit/cli/test_vm_console_text \
 	tests/unit/cli/test_vm_disk \
+	tests/unit/cli/test_vm_hints \
 	tests/unit/cli/test_vm_list \
 	tests/unit/cli/test_vm_migrate \
 	tests/unit/cli/test_effect \
@@ -50,5 +51,6 @@ tests_unit_cli_test_size_text_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_LDADD = tests/support/libperimetertest.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_file_measurements_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_last_lines_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_vm_hints_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_table_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)

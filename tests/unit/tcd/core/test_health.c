@@ -128,12 +128,12 @@ TEST(a_measurement_counts_only_from_the_good_and_live_owner_at_this_generation)
     assert_string_equal(fixture_try(&core, command), "no-lease");
     fixture_register(&core, 0);
     assert_string_equal(fixture_try(&core, command), "registration");
-    assert_null(health_worst(vm()));
+    assert_null(health_worst(vm(), 0));
 
     command.health_judged.measurement = (struct digest){{0}};
     command.health_judged.items[0].result.verdict = VERDICT_UNKNOWN;
     fixture_must(&core, command);
-    assert_int_equal(health_worst(vm())->last.verdict, VERDICT_UNKNOWN);
+    assert_int_equal(health_worst(vm(), 0)->last.verdict, VERDICT_UNKNOWN);
 }
 
 TEST(a_node_whose_lease_has_ended_is_no_witness)
@@ -251,7 +251,7 @@ TEST(verdicts_from_before_a_start_say_nothing_of_the_vm)
         "wrong-state");
     assert_string_equal(fixture_try_as(&core, FIXTURE_ALICE, about_vm(COMMAND_RESTART_AUTHORIZED)),
                         "none");
-    assert_null(health_worst(vm()));
+    assert_null(health_worst(vm(), 0));
 }
 
 TEST(a_subscription_outlasts_a_migration_and_does_not_end_what_the_policy_asks_for)
@@ -351,6 +351,116 @@ TEST(only_an_owner_resumes_and_only_what_is_suspended)
     fixture_must(&core, about_vm(COMMAND_RESUMED));
     judge(PROPERTY_RUNTIME, VERDICT_UNHEALTHY);
     assert_true(health_holds(vm()));
+}
+
+static const char *resume_for(uint64_t grace_s)
+{
+    struct command command = about_vm(COMMAND_HEALTH_RESUMED);
+
+    command.vm.grace_ms = grace_s * 1000;
+    return fixture_try_as(&core, FIXTURE_ALICE, command);
+}
+
+static void judge_at(uint64_t time_s, enum health_property property, enum health_verdict verdict)
+{
+    struct command command = fixture_verdict(&core, VM, property, verdict);
+
+    command.time_s = time_s;
+    fixture_must(&core, command);
+}
+
+TEST(a_grace_period_outlasts_the_leader_and_ends_by_itself)
+{
+    uint64_t end_s;
+
+    start_suspended();
+    assert_string_equal(resume_for(600), "none");
+    end_s = registry_time_s(core.registry) + 600;
+    fixture_restore(&core);
+    judge_at(end_s - 1, PROPERTY_RUNTIME, VERDICT_UNHEALTHY);
+    assert_false(health_holds(vm()));
+    assert_int_equal(health_watch_of(vm(), PROPERTY_RUNTIME)->time_s, end_s - 1);
+    judge_at(end_s, PROPERTY_RUNTIME, VERDICT_UNHEALTHY);
+    assert_true(health_holds(vm()));
+}
+
+TEST(only_a_suspension_opens_a_grace_period_and_an_owner_or_a_start_ends_it)
+{
+    start_suspended();
+    assert_string_equal(resume_for(600), "none");
+    assert_string_equal(resume_for(1200), "none");
+    assert_true(health_has_grace(vm(), registry_time_s(core.registry) + 1199));
+    assert_string_equal(resume_for(0), "none");
+    assert_string_equal(resume_for(600), "wrong-state");
+    judge(PROPERTY_RUNTIME, VERDICT_UNHEALTHY);
+    assert_string_equal(resume_for(600), "none");
+    fixture_must(&core, about_vm(COMMAND_VM_STOPPED));
+    assert_string_equal(fixture_try_as(&core, FIXTURE_ALICE, about_vm(COMMAND_RESTART_AUTHORIZED)),
+                        "none");
+    assert_false(health_has_grace(vm(), registry_time_s(core.registry)));
+}
+
+TEST(a_verdict_gets_stale_unless_the_vm_is_held_for_it)
+{
+    const struct health_watch *cpu;
+    uint64_t at_s;
+
+    start(1, PROPERTY_RUNTIME, HEALTH_SUSPEND, 1);
+    judge(PROPERTY_CPU, VERDICT_HEALTHY);
+    at_s = registry_time_s(core.registry);
+    judge_at(at_s + 200, PROPERTY_MEMORY, VERDICT_HEALTHY);
+    cpu = health_watch_of(vm(), PROPERTY_CPU);
+    assert_false(health_is_stale(vm(), cpu, at_s + 300));
+    assert_true(health_is_stale(vm(), cpu, at_s + 301));
+    assert_int_equal(health_worst(vm(), at_s + 301)->property, PROPERTY_MEMORY);
+    fixture_must(&core, fixture_subscription(&core, VM, PROPERTY_CPU, 3600));
+    assert_false(health_is_stale(vm(), cpu, at_s + 7200));
+    assert_true(health_is_stale(vm(), cpu, at_s + 7201));
+    judge(PROPERTY_RUNTIME, VERDICT_UNHEALTHY);
+    assert_false(health_is_stale(vm(), health_watch_of(vm(), PROPERTY_RUNTIME), at_s + 7201));
+}
+
+static void snapshot_of_suspended(uint32_t health_version)
+{
+    struct command command;
+
+    fixture_start_guests(&core, 1);
+    command = fixture_host(&core, 0);
+    command.host_reported.health_version = health_version;
+    fixture_must(&core, command);
+    command = fixture_lasting_launch(&core, VM, 0);
+    command.launch_authorized.policy.health =
+        (struct health_policy){.rule_count = 1, .rules = {{PROPERTY_RUNTIME, HEALTH_SUSPEND, 1}}};
+    fixture_must(&core, command);
+    fixture_bring_up(&core, VM);
+    judge(PROPERTY_RUNTIME, VERDICT_UNHEALTHY);
+    fixture_must(&core, about_vm(COMMAND_GRANT_WITHDRAWN));
+    fixture_must(&core, fixture_snapshot_command(&core, COMMAND_SNAPSHOT_REQUESTED, VM, 0, "a"));
+}
+
+TEST(a_suspended_vm_has_its_snapshot_taken_and_gets_no_grant_for_it)
+{
+    struct command taken;
+
+    snapshot_of_suspended(HEALTH_VERSION_SNAPSHOTS);
+    assert_string_equal(pending(), "pause@0;snapshot@0;");
+    taken = fixture_snapshot_command(&core, COMMAND_SNAPSHOT_TAKEN, VM, 0, "");
+    taken.vm.disk = fixture_disk_state(vm()->disk.state.writer, 5, true);
+    fixture_must(&core, taken);
+    assert_string_equal(pending(), "pause@0;");
+}
+
+TEST(an_older_node_is_not_asked_for_the_snapshot_of_a_suspended_vm)
+{
+    snapshot_of_suspended(HEALTH_VERSION_SWITCHES);
+    assert_string_equal(pending(), "pause@0;");
+}
+
+TEST(a_quarantined_node_is_not_asked_for_the_snapshot_of_a_suspended_vm)
+{
+    snapshot_of_suspended(HEALTH_VERSION_SNAPSHOTS);
+    quarantine(0);
+    assert_string_equal(pending(), "pause@0;");
 }
 
 TEST(an_owners_word_does_not_let_a_vm_run_on_a_bad_node)

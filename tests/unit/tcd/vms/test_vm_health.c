@@ -359,3 +359,18 @@ TEST(only_so_many_questions_wait)
     }
     assert_int_equal(count, 16);
 }
+
+/* The state's time is years behind the leader's clock, so for the leader the period is over. */
+TEST(the_end_of_a_grace_period_makes_a_check_due_however_long_the_period)
+{
+    struct command resume;
+
+    settle();
+    fixture_must(&world.core,
+                 fixture_verdict(&world.core, VM, PROPERTY_RUNTIME, VERDICT_UNHEALTHY));
+    assert_true(health_holds(vm()));
+    resume = fixture_vm_command(&world.core, COMMAND_HEALTH_RESUMED, VM);
+    resume.vm.grace_ms = 600000;
+    assert_string_equal(fixture_try_as(&world.core, FIXTURE_ALICE, resume), "none");
+    assert_int_equal(orders_after(SOON_MS), 1);
+}
