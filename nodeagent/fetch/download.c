@@ -44,10 +44,11 @@ struct download {
 
     /* Of the attempt under way. */
     enum outcome outcome;
-    bool is_answered;  /* the answer's head has been looked at */
-    uint64_t position; /* in the blob, of the next byte that comes */
-    time_t moved_s;    /* when it began, or a byte of the blob came */
-    bool was_turned_away;
+    bool is_answered;                      /* the answer's head has been looked at */
+    uint64_t position;                     /* in the blob, of the next byte that comes */
+    time_t moved_s;                        /* when it began, or a byte of the blob came */
+    bool was_turned_away, was_let_through; /* addresses of the connection that is being made */
+    time_t retry_after_s;                  /* as the server has asked; 0: it has not */
 };
 
 static time_t seconds_now(void)
@@ -115,18 +116,35 @@ static bool address_is_own(const struct ip_address *address)
     return is_own;
 }
 
+bool download_may_connect(const struct reach *reach, const struct sockaddr *socket_address)
+{
+    const struct ip_address address = address_of_socket(socket_address);
+
+    return reach_allows(reach, &address, address_is_own(&address));
+}
+
 /* Every connection begins here, whatever name or redirection has led to its address. */
 static curl_socket_t on_socket(void *argument, UNUSED curlsocktype purpose,
                                struct curl_sockaddr *peer)
 {
     struct download *download = argument;
-    const struct ip_address address = address_of_socket(&peer->addr);
 
-    if (!reach_allows(&download->order->reach, &address, address_is_own(&address))) {
+    if (!download_may_connect(&download->order->reach, &peer->addr)) {
         download->was_turned_away = true;
         return CURL_SOCKET_BAD;
     }
+    download->was_let_through = true;
     return socket(peer->family, peer->socktype, peer->protocol);
+}
+
+/* A redirection may follow, whose server is judged by its own addresses. */
+static int on_connected(void *argument, UNUSED char *peer_address, UNUSED char *own_address,
+                        UNUSED int peer_port, UNUSED int own_port)
+{
+    struct download *download = argument;
+
+    download->was_turned_away = download->was_let_through = false;
+    return CURL_PREREQFUNC_OK;
 }
 
 /* --- what comes --- */
@@ -167,7 +185,15 @@ static void answer_examine(struct download *download)
     } else {
         const bool may_pass = code == HTTP_REQUEST_TIMEOUT || code == HTTP_TOO_MANY_REQUESTS ||
                               code >= HTTP_SERVER_ERROR;
+        curl_off_t retry_after_s = 0;
 
+        (void)curl_easy_getinfo(download->curl, CURLINFO_RETRY_AFTER, &retry_after_s);
+        if (may_pass && retry_after_s > 0) {
+            download->retry_after_s = retry_after_s;
+            attempt_end(download, OUTCOME_AGAIN,
+                        "the server answers with HTTP status %ld, and asks to wait %jd s", code,
+                        (intmax_t)retry_after_s);
+        }
         attempt_end(download, may_pass ? OUTCOME_AGAIN : OUTCOME_FAILED,
                     "the server answers with HTTP status %ld", code);
     }
@@ -233,7 +259,11 @@ static bool error_may_pass(CURLcode error)
 
 static void attempt_fail(struct download *download, CURLcode error)
 {
-    if (error == CURLE_COULDNT_CONNECT && download->was_turned_away) {
+    if (error == CURLE_COULDNT_CONNECT && download->was_turned_away && download->was_let_through) {
+        /* The server may be restarting at the address that is allowed. */
+        attempt_end(download, OUTCOME_AGAIN,
+                    "the server does not answer at the addresses that image-networks allows");
+    } else if (error == CURLE_COULDNT_CONNECT && download->was_turned_away) {
         attempt_end(download, OUTCOME_FAILED,
                     "the server has an address that this node may not fetch from; its operator "
                     "can allow it with image-networks");
@@ -254,7 +284,8 @@ static void attempt_run(struct download *download)
     CURLcode error;
 
     download->outcome = OUTCOME_OPEN;
-    download->is_answered = download->was_turned_away = false;
+    download->is_answered = download->was_turned_away = download->was_let_through = false;
+    download->retry_after_s = 0;
     download->position = 0;
     download->moved_s = seconds_now();
     (void)snprintf(range, sizeof range, "%" PRIu64 "-", download->present);
@@ -285,7 +316,7 @@ static void attempts_run(struct download *download)
     time_t marked_s = seconds_now();
     unsigned pause_ms = PAUSE_MS_FIRST;
 
-    for (unsigned attempts = 1;; attempts++) {
+    for (unsigned bare_attempts = 0;;) {
         attempt_run(download);
         if (download->present - mark >= PROGRESS_SIZE_MIN) {
             mark = download->present;
@@ -293,10 +324,13 @@ static void attempts_run(struct download *download)
             pause_ms = PAUSE_MS_FIRST;
         }
         if (download->outcome != OUTCOME_AGAIN ||
-            seconds_now() - marked_s > (time_t)download->order->patience_s ||
-            (download->present == 0 && attempts == BARE_ATTEMPTS_MAX)) {
+            download->retry_after_s >
+                (time_t)download->order->patience_s - (seconds_now() - marked_s) ||
+            (download->present == 0 && download->retry_after_s == 0 &&
+             ++bare_attempts == BARE_ATTEMPTS_MAX)) {
             return;
         }
+        (void)sleep((unsigned)download->retry_after_s);
         (void)usleep(pause_ms * 1000);
         pause_ms = pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : pause_ms;
     }
@@ -336,6 +370,8 @@ static bool options_set(struct download *download, CURLU *url)
            !curl_easy_setopt(curl, CURLOPT_PROXY, "") &&
            !curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, on_socket) &&
            !curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, download) &&
+           !curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_connected) &&
+           !curl_easy_setopt(curl, CURLOPT_PREREQDATA, download) &&
            /* One file gains nothing by HTTP/2, and its parser stays out of reach. */
            !curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) &&
            !curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) &&

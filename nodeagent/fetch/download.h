@@ -1,5 +1,4 @@
-/* One blob over HTTP or HTTPS, to the end of a file that may hold its beginning. The only door to
- * libcurl. Blocks. */
+/* One blob over HTTP or HTTPS, to the end of a file that may hold its beginning. Blocks. */
 #ifndef TCCP_NODEAGENT_FETCH_DOWNLOAD_H
 #define TCCP_NODEAGENT_FETCH_DOWNLOAD_H
 
@@ -19,6 +18,10 @@ struct download_order {
     const char *ca_path; /* NULL: the system's */
     unsigned patience_s; /* with a download that gets no further */
 };
+
+struct sockaddr;
+/* Whether `reach` allows the address, given the addresses that this host has now. */
+bool download_may_connect(const struct reach *reach, const struct sockaddr *socket_address);
 
 /* ret_why, unless it is FETCH_WHOLE: for the customer, so with no address and no password. */
 enum fetch_exit download_run(const struct download_order *order, char ret_why[DOWNLOAD_WHY_SIZE]);

@@ -11,8 +11,9 @@
  *   stalls        stops after 100,000 bytes of the file until FOLDER/go exists
  *   silent        never answers
  *   busy          503, until FOLDER/go exists
- *   endless       zeroes without end
- *   babbles       a redirection whose body has no end
+ *   later         429 with Retry-After of the seconds in FOLDER/later, until so many have passed
+ * since that file was written restarts      breaks the first connection, and then does not listen
+ * for a moment endless       zeroes without end babbles       a redirection whose body has no end
  *   private       wants the user "a" with the password "b", and the query "?token=c"
  *   moved         redirects to the URL in FOLDER/moved, with NAME behind it
  */
@@ -27,9 +28,10 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
-enum { PIECE_SIZE = 100000, PAUSE_US = 20000 };
+enum { PIECE_SIZE = 100000, PAUSE_US = 20000, RESTART_US = 600000 };
 
 struct request {
     BIO *peer;
@@ -107,10 +109,26 @@ static void file_send(const struct request *request, int fd, long long size)
             (void)usleep(PAUSE_US);
         }
         send_bytes(request, piece, (int)count);
+        if (way_is(request, "restarts") && request->offset == 0) {
+            (void)kill(getppid(), SIGUSR1);
+            (void)usleep(RESTART_US / 4);
+            return;
+        }
         if (way_is(request, "breaks") || way_is(request, "no-length")) {
             return;
         }
     }
+}
+
+/* The seconds that a client is asked to wait; 0 once they have passed. */
+static long delay_read(void)
+{
+    char text[16] = "";
+    struct stat info;
+    const int fd = open("later", O_RDONLY);
+    const long delay_s = read(fd, text, sizeof text - 1) > 0 ? strtol(text, NULL, 10) : 0;
+
+    return fstat(fd, &info) == 0 && time(NULL) < info.st_mtime + delay_s ? delay_s : 0;
 }
 
 static void request_answer(const struct request *request)
@@ -134,6 +152,8 @@ static void request_answer(const struct request *request)
         }
     } else if (way_is(request, "busy") && access("go", F_OK) != 0) {
         send_head(request, "503 Service Unavailable");
+    } else if (way_is(request, "later") && delay_read() > 0) {
+        send_head(request, "429 Too Many Requests\r\nRetry-After: %ld", delay_read());
     } else if (way_is(request, "private") && (!strstr(request->head, "?token=c ") ||
                                               !strstr(request->head, ": Basic YTpi\r\n"))) {
         send_head(request, "403 Forbidden");
@@ -159,27 +179,50 @@ _Noreturn static void connection_serve(int fd, SSL_CTX *tls)
     _exit(0);
 }
 
+static void on_restart(int number)
+{
+    (void)number; /* It only has to interrupt accept(). */
+}
+
+/* At the port of *address, or at a free one. */
+static int listener_open(struct sockaddr_in *address)
+{
+    const int listener = socket(AF_INET, SOCK_STREAM, 0);
+    socklen_t size = sizeof *address;
+
+    return setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
+                   bind(listener, (struct sockaddr *)address, size) == 0 &&
+                   listen(listener, SOMAXCONN) == 0 &&
+                   getsockname(listener, (struct sockaddr *)address, &size) == 0
+               ? listener
+               : -1;
+}
+
 int main(int argc, char **argv)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    socklen_t size = sizeof address;
     SSL_CTX *tls = argc == 4 ? SSL_CTX_new(TLS_server_method()) : NULL;
-    const int listener = socket(AF_INET, SOCK_STREAM, 0);
+    int listener = listener_open(&address);
 
     if ((argc != 2 && argc != 4) ||
         (tls && (SSL_CTX_use_certificate_chain_file(tls, argv[2]) != 1 ||
                  SSL_CTX_use_PrivateKey_file(tls, argv[3], SSL_FILETYPE_PEM) != 1)) ||
-        chdir(argv[1]) != 0 || bind(listener, (struct sockaddr *)&address, size) != 0 ||
-        listen(listener, SOMAXCONN) != 0 ||
-        getsockname(listener, (struct sockaddr *)&address, &size) != 0) {
+        chdir(argv[1]) != 0 || listener < 0) {
         perror("usage: image_server FOLDER [CERTIFICATE KEY]");
         _exit(1);
     }
     (void)signal(SIGCHLD, SIG_IGN);
+    (void)sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_restart}, NULL);
     (void)dprintf(STDOUT_FILENO, "%u\n", ntohs(address.sin_port));
     for (;;) {
         const int fd = accept(listener, NULL, NULL);
 
+        if (fd < 0) {
+            (void)close(listener);
+            (void)usleep(RESTART_US);
+            listener = listener_open(&address);
+            continue;
+        }
         if (fork() == 0) {
             (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
             (void)close(listener);

@@ -118,6 +118,30 @@ TEST(a_server_that_fails_is_given_up_with_the_reason)
     assert_true(place_shell(place, "[ -z \"$(ls cache)\" ]"));
 }
 
+TEST(a_server_that_asks_for_time_gets_it_unless_that_is_longer_than_the_patience)
+{
+    struct place *place = *state;
+
+    assert_true(place_shell(place, "echo 86400 >later"));
+    place_expect_refusal(place, place_url(place, "later").text, REFUSAL_IMAGE_SOURCE, "wait 86400");
+    assert_string_equal(place_requests(place).text, "later 0,");
+    assert_true(place_shell(place, "echo 2 >later"));
+    place_expect_blob(place, place_url(place, "later").text);
+    /* A slow machine may have let the two seconds pass before the first of these requests. */
+    assert_true(place_shell(place, "[ $(wc -l <requests) -le 3 ]"));
+}
+
+/* libcurl takes localhost for both 127.0.0.1 and ::1, and the second is not allowed. */
+TEST(a_download_survives_the_restart_of_a_server_that_also_has_a_forbidden_address)
+{
+    struct place *place = *state;
+    char url[64];
+
+    (void)snprintf(url, sizeof url, "http://localhost:%u/restarts", place->port);
+    place_expect_blob(place, url);
+    assert_string_equal(place_requests(place).text, "restarts 0,restarts 100000,");
+}
+
 TEST(a_node_without_the_program_says_so_and_what_it_says_is_printable)
 {
     struct place *place = *state;
