@@ -70,6 +70,7 @@ include lib/disk/local.mk
 include lib/image/local.mk
 include lib/tpm/local.mk
 include lib/net/local.mk
+include lib/objects/local.mk
 include lib/daemon/local.mk
 include lib/attester/local.mk
 include tcd/local.mk

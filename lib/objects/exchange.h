@@ -1,0 +1,63 @@
+/* Inside lib/objects: one HTTP request, repeated until it has an answer that is final. */
+#ifndef TCCP_OBJECTS_EXCHANGE_H
+#define TCCP_OBJECTS_EXCHANGE_H
+
+#include "lib/objects/objects.h"
+
+enum {
+    EXCHANGE_OK = 200,
+    EXCHANGE_NOT_FOUND = 404,
+    EXCHANGE_ETAG_SIZE = 128,
+    EXCHANGE_PATH_SIZE = sizeof(struct object_path) + OBJECT_NAME_SIZE,
+};
+
+struct objects {
+    struct objects_config config;
+    void *curl;        /* keeps the connection from one request to the next */
+    bool has_answered; /* the server has, at least once */
+};
+
+struct exchange {
+    const char *method, *path;
+    const char *query;  /* NULL: none. Encoded, and sorted as S3's signature needs it */
+    const char *header; /* NULL, or one more */
+    bool is_anonymous;
+    /* The request's body is `size` bytes of the source, from `offset` on. NULL: it has none. */
+    const struct object_source *source;
+    uint64_t offset, size;
+    const struct object_sink *sink; /* takes a successful answer's body; NULL: `body` does */
+
+    /* The answer. */
+    long code;
+    uint64_t length; /* its Content-Length; UINT64_MAX: it has none */
+    char etag[EXCHANGE_ETAG_SIZE];
+    struct writer body;
+};
+void exchange_free(struct exchange *exchange);
+DEFINE_OWN_VALUE(exchange, exchange_free)
+
+/* STATUS_OK with any final answer, successful or not. */
+WARN_UNUSED enum status exchange_run(struct objects *objects, struct exchange *exchange,
+                                     struct refusal *ret_refusal);
+/* Refuses unless the answer is successful. */
+WARN_UNUSED enum status exchange_check(const struct exchange *exchange,
+                                       struct refusal *ret_refusal);
+/* Both in turn. */
+WARN_UNUSED enum status exchange_demand(struct objects *objects, struct exchange *exchange,
+                                        struct refusal *ret_refusal);
+
+static inline struct view exchange_body(const struct exchange *exchange)
+{
+    return (struct view){exchange->body.data, exchange->body.size};
+}
+
+/* Deletes what may not exist. query: as above. */
+WARN_UNUSED enum status exchange_delete(struct objects *objects, const char *path,
+                                        const char *query, struct refusal *ret_refusal);
+
+/* For listings: adds the last component of `path`, which may end with a slash, unless it is no
+ * valid name. */
+WARN_UNUSED enum status object_list_add(struct object_list *list, const char *path, uint64_t size,
+                                        bool is_directory, struct refusal *ret_refusal);
+
+#endif

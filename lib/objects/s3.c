@@ -1,0 +1,335 @@
+#include "lib/objects/s3.h"
+
+#include "lib/objects/exchange.h"
+#include "lib/objects/xml.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    PART_SIZE_STEP = 32 << 20, /* bytes; what an interruption costs, up to 312 GiB */
+    PART_COUNT_MAX = 10000,    /* S3's limit */
+    PAGE_COUNT_MAX = 100,      /* of a listing; each has up to 1,000 entries */
+    TOKEN_SIZE = 1025,         /* of an upload's id, or a listing's continuation */
+    COMPLETION_SIZE_MAX = PART_COUNT_MAX * (EXCHANGE_ETAG_SIZE + 100),
+};
+
+/* A value in a query, as the signature wants it. */
+struct s3_value {
+    char text[3 * TOKEN_SIZE];
+};
+enum { QUERY_SIZE = 2 * sizeof(struct s3_value) + 100 };
+
+static struct s3_value value_of(const char *text)
+{
+    static const char unreserved[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~";
+    struct s3_value value = {""};
+
+    ASSERT(strlen(text) < TOKEN_SIZE);
+    for (char *at = value.text; *text; text++) {
+        at += snprintf(at, sizeof "%00", strchr(unreserved, *text) ? "%c" : "%%%02X", *text);
+    }
+    return value;
+}
+
+static bool is_truncated(const struct exchange *page)
+{
+    char text[sizeof "true"];
+
+    return xml_text(exchange_body(page), "IsTruncated", sizeof text, text) &&
+           strcmp(text, "true") == 0;
+}
+
+static enum status refuse_answer(const char *what, struct refusal *ret_refusal)
+{
+    return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "it does not answer as S3 does: %s", what);
+}
+
+/* --- unfinished uploads --- */
+
+/* *page: zeroes. */
+static enum status uploads_ask(struct objects *objects, const char *path, struct exchange *page,
+                               struct refusal *ret_refusal)
+{
+    char query[QUERY_SIZE];
+    enum status status;
+
+    (void)snprintf(query, sizeof query, "prefix=%s&uploads=", value_of(path).text);
+    *page = (struct exchange){.method = "GET", .path = "", .query = query};
+    status = exchange_run(objects, page, ret_refusal);
+    page->query = NULL;
+    return status;
+}
+
+/* The next one of that object, or in that directory. */
+static bool upload_next(struct view *rest, const char *path, char ret_key[EXCHANGE_PATH_SIZE],
+                        char ret_id[TOKEN_SIZE])
+{
+    const size_t length = strlen(path);
+    struct view upload;
+
+    while (xml_next(rest, "Upload", &upload)) {
+        if (xml_text(upload, "Key", EXCHANGE_PATH_SIZE, ret_key) &&
+            xml_text(upload, "UploadId", TOKEN_SIZE, ret_id) &&
+            strncmp(ret_key, path, length) == 0 &&
+            (!ret_key[length] ||
+             (path[length - 1] == '/' &&
+              strspn(ret_key + length, "0123456789abcdef") == strlen(ret_key + length)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum status s3_abort_uploads(struct objects *objects, const char *path, struct refusal *ret_refusal)
+{
+    OWN(exchange) struct exchange page = {0};
+    char key[EXCHANGE_PATH_SIZE], id[TOKEN_SIZE], query[QUERY_SIZE];
+
+    TRY(uploads_ask(objects, path, &page, ret_refusal));
+    for (struct view rest = exchange_body(&page); upload_next(&rest, path, key, id);) {
+        (void)snprintf(query, sizeof query, "uploadId=%s", value_of(id).text);
+        TRY(exchange_delete(objects, key, query, ret_refusal));
+    }
+    return STATUS_OK;
+}
+
+/* --- multipart uploads --- */
+
+struct multipart {
+    struct objects *objects;
+    const char *path;
+    const struct object_source *source;
+    uint64_t part_size; /* follows from the object's size, so that a resumed upload has the same */
+    size_t part_count;
+    struct s3_value id;
+    char (*etags)[EXCHANGE_ETAG_SIZE]; /* "": the server lacks that part */
+};
+
+static void multipart_free(struct multipart *upload)
+{
+    free((void *)upload->etags);
+}
+DEFINE_OWN_VALUE(multipart, multipart_free)
+
+static uint64_t part_size_at(const struct multipart *upload, size_t index)
+{
+    const uint64_t left = upload->source->size - index * upload->part_size;
+
+    return left < upload->part_size ? left : upload->part_size;
+}
+
+/* It goes back to the server inside XML. */
+static bool etag_take(struct multipart *upload, size_t index, const char *etag)
+{
+    if (!*etag || strpbrk(etag, "<>&")) {
+        return false;
+    }
+    (void)snprintf(upload->etags[index], EXCHANGE_ETAG_SIZE, "%s", etag);
+    return true;
+}
+
+static void parts_note(struct multipart *upload, struct view rest)
+{
+    struct view part;
+
+    while (xml_next(&rest, "Part", &part)) {
+        char etag[EXCHANGE_ETAG_SIZE];
+        uint64_t number, size;
+
+        if (xml_number(part, "PartNumber", &number) && number >= 1 &&
+            number <= upload->part_count && xml_number(part, "Size", &size) &&
+            size == part_size_at(upload, number - 1) && xml_text(part, "ETag", sizeof etag, etag)) {
+            (void)etag_take(upload, number - 1, etag);
+        }
+    }
+}
+
+/* Parts that the server does not list are sent again. */
+static enum status parts_ask(struct multipart *upload, struct refusal *ret_refusal)
+{
+    uint64_t marker = 0;
+
+    for (unsigned pages = 0; pages < PAGE_COUNT_MAX; pages++) {
+        char query[QUERY_SIZE];
+        OWN(exchange)
+        struct exchange page = {.method = "GET", .path = upload->path, .query = query};
+
+        (void)snprintf(query, sizeof query, "part-number-marker=%" PRIu64 "&uploadId=%s", marker,
+                       upload->id.text);
+        TRY(exchange_run(upload->objects, &page, ret_refusal));
+        parts_note(upload, exchange_body(&page));
+        if (!is_truncated(&page) ||
+            !xml_number(exchange_body(&page), "NextPartNumberMarker", &marker)) {
+            break;
+        }
+    }
+    return STATUS_OK;
+}
+
+/* A login that may not list uploads cannot resume them, and begins a new one. */
+static enum status upload_begin(struct multipart *upload, struct refusal *ret_refusal)
+{
+    struct view empty = {0};
+    const struct object_source nothing = object_source_of_view(&empty);
+    OWN(exchange) struct exchange page = {0};
+    OWN(exchange)
+    struct exchange create = {
+        .method = "POST", .path = upload->path, .query = "uploads=", .source = &nothing};
+    char key[EXCHANGE_PATH_SIZE], id[TOKEN_SIZE];
+    struct view rest;
+
+    TRY(uploads_ask(upload->objects, upload->path, &page, ret_refusal));
+    rest = exchange_body(&page);
+    if (upload_next(&rest, upload->path, key, id)) {
+        upload->id = value_of(id);
+        return parts_ask(upload, ret_refusal);
+    }
+    TRY(exchange_demand(upload->objects, &create, ret_refusal));
+    if (!xml_text(exchange_body(&create), "UploadId", sizeof id, id)) {
+        return refuse_answer("an upload has no id", ret_refusal);
+    }
+    upload->id = value_of(id);
+    return STATUS_OK;
+}
+
+static enum status part_send(struct multipart *upload, size_t index, struct refusal *ret_refusal)
+{
+    char query[QUERY_SIZE];
+    OWN(exchange)
+    struct exchange put = {.method = "PUT",
+                           .path = upload->path,
+                           .query = query,
+                           .source = upload->source,
+                           .offset = index * upload->part_size,
+                           .size = part_size_at(upload, index)};
+
+    (void)snprintf(query, sizeof query, "partNumber=%zu&uploadId=%s", index + 1, upload->id.text);
+    TRY(exchange_demand(upload->objects, &put, ret_refusal));
+    return etag_take(upload, index, put.etag) ? STATUS_OK
+                                              : refuse_answer("a part has no ETag", ret_refusal);
+}
+
+static enum status upload_complete(const struct multipart *upload, struct refusal *ret_refusal)
+{
+    OWN(writer) struct writer xml = writer_new(COMPLETION_SIZE_MAX);
+    char query[QUERY_SIZE];
+    struct view text;
+    struct object_source source;
+    OWN(exchange)
+    struct exchange post = {.method = "POST",
+                            .path = upload->path,
+                            .query = query,
+                            .header = "Content-Type: application/xml",
+                            .source = &source};
+
+    writer_format(&xml, "<CompleteMultipartUpload>");
+    for (size_t i = 0; i < upload->part_count; i++) {
+        writer_format(&xml, "<Part><PartNumber>%zu</PartNumber><ETag>%s</ETag></Part>", i + 1,
+                      upload->etags[i]);
+    }
+    writer_format(&xml, "</CompleteMultipartUpload>");
+    TRY(xml.status);
+    text = (struct view){xml.data, xml.size};
+    source = object_source_of_view(&text);
+    post.size = source.size;
+    (void)snprintf(query, sizeof query, "uploadId=%s", upload->id.text);
+    return exchange_demand(upload->objects, &post, ret_refusal);
+}
+
+static uint64_t divide_up(uint64_t dividend, uint64_t divisor)
+{
+    return (dividend + divisor - 1) / divisor;
+}
+
+enum status s3_put(struct objects *objects, const char *path, const struct object_source *source,
+                   struct refusal *ret_refusal)
+{
+    OWN(multipart) struct multipart upload = {.objects = objects, .path = path, .source = source};
+    OWN(exchange)
+    struct exchange put = {.method = "PUT", .path = path, .source = source, .size = source->size};
+
+    if (source->size <= PART_SIZE_STEP) {
+        return exchange_demand(objects, &put, ret_refusal);
+    }
+    upload.part_size =
+        divide_up(source->size, (uint64_t)PART_SIZE_STEP * PART_COUNT_MAX) * PART_SIZE_STEP;
+    upload.part_count = (size_t)divide_up(source->size, upload.part_size);
+    upload.etags = calloc(upload.part_count, sizeof *upload.etags);
+    if (!upload.etags) {
+        return STATUS_NO_MEMORY;
+    }
+    TRY(upload_begin(&upload, ret_refusal));
+    for (size_t i = 0; i < upload.part_count; i++) {
+        if (!upload.etags[i][0]) {
+            TRY(part_send(&upload, i, ret_refusal));
+        }
+    }
+    return upload_complete(&upload, ret_refusal);
+}
+
+/* --- directories --- */
+
+static enum status entries_add(struct view xml, const char *directory, struct object_list *list,
+                               struct refusal *ret_refusal)
+{
+    char key[EXCHANGE_PATH_SIZE];
+    struct view entry;
+    uint64_t size;
+
+    for (struct view rest = xml; xml_next(&rest, "Contents", &entry);) {
+        if (xml_text(entry, "Key", sizeof key, key) && strcmp(key, directory) != 0 &&
+            xml_number(entry, "Size", &size)) {
+            TRY(object_list_add(list, key, size, false, ret_refusal));
+        }
+    }
+    for (struct view rest = xml; xml_next(&rest, "CommonPrefixes", &entry);) {
+        if (xml_text(entry, "Prefix", sizeof key, key)) {
+            TRY(object_list_add(list, key, 0, true, ret_refusal));
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status s3_list(struct objects *objects, const char *directory, struct object_list *list,
+                    struct refusal *ret_refusal)
+{
+    char token[TOKEN_SIZE] = "";
+
+    for (unsigned pages = 0; pages < PAGE_COUNT_MAX; pages++) {
+        char query[QUERY_SIZE];
+        OWN(exchange) struct exchange page = {.method = "GET", .path = "", .query = query};
+
+        (void)snprintf(query, sizeof query, "%s%s%sdelimiter=%%2F&list-type=2&prefix=%s",
+                       *token ? "continuation-token=" : "", value_of(token).text, *token ? "&" : "",
+                       value_of(directory).text);
+        TRY(exchange_demand(objects, &page, ret_refusal));
+        TRY(entries_add(exchange_body(&page), directory, list, ret_refusal));
+        if (!is_truncated(&page)) {
+            return STATUS_OK;
+        }
+        if (!xml_text(exchange_body(&page), "NextContinuationToken", sizeof token, token)) {
+            break;
+        }
+    }
+    return refuse_answer("a listing has no end", ret_refusal);
+}
+
+enum status s3_remove_directory(struct objects *objects, const char *directory,
+                                struct refusal *ret_refusal)
+{
+    OWN(object_list) struct object_list list = {0};
+    char path[EXCHANGE_PATH_SIZE + OBJECT_NAME_SIZE];
+
+    TRY(s3_abort_uploads(objects, directory, ret_refusal));
+    TRY(s3_list(objects, directory, &list, ret_refusal));
+    for (size_t i = 0; i < list.count; i++) {
+        (void)snprintf(path, sizeof path, "%s%s", directory, list.entries[i].name);
+        TRY(exchange_delete(objects, path, NULL, ret_refusal));
+    }
+    /* Servers that keep objects in a file system list a directory until it is deleted too. */
+    return exchange_delete(objects, directory, NULL, ret_refusal);
+}
