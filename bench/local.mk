@@ -69,3 +69,7 @@ check_PROGRAMS += bench/vm_hosts
 bench_vm_hosts_SOURCES = %D%/vm_hosts.c $(FLEET_FILES)
 bench_vm_hosts_CPPFLAGS = $(bench_agents_CPPFLAGS)
 bench_vm_hosts_LDADD = $(bench_agents_LDADD)
+
+# bench/image_store: see its head
+check_PROGRAMS += bench/store_get
+bench_store_get_LDADD = lib/protocol/libprotocol.a $(LINK_PROTO) $(LINK_OBJECTS)

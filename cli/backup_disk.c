@@ -5,7 +5,7 @@
 
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
-#include "lib/disk/store.h"
+#include "lib/disk/store_archive.h"
 #include "lib/image/qcow2_flatten.h"
 #include "lib/image/qemu_img.h"
 #include "lib/protocol/disk_layer_key.h"
@@ -100,12 +100,11 @@ static enum status base_read(void *argument, uint64_t offset, uint8_t ret_data[Q
     return sparse_read(sealing->source->base_fd, offset, ret_data, QCOW2_CLUSTER_SIZE);
 }
 
-static enum status target_write(void *argument, uint64_t offset, struct view data)
+static enum status sealing_write(struct disk_sealing *sealing, int fd, uint64_t offset,
+                                 struct view data)
 {
-    struct disk_sealing *sealing = argument;
-
     while (data.size > 0) {
-        const ssize_t count = pwrite(sealing->target_fd, data.data, data.size, (off_t)offset);
+        const ssize_t count = pwrite(fd, data.data, data.size, (off_t)offset);
 
         if (count <= 0) {
             sealing->write_error = count < 0 ? errno : EIO;
@@ -115,6 +114,62 @@ static enum status target_write(void *argument, uint64_t offset, struct view dat
         offset += (uint64_t)count;
     }
     return STATUS_OK;
+}
+
+static enum status target_write(void *argument, uint64_t offset, struct view data)
+{
+    struct disk_sealing *sealing = argument;
+
+    return sealing_write(sealing, sealing->target_fd, offset, data);
+}
+
+static enum status copy_write(void *argument, enum store_file file, uint64_t offset,
+                              struct view data)
+{
+    struct disk_sealing *sealing = argument;
+
+    return sealing_write(sealing, sealing->store_fds[file], offset, data);
+}
+
+static enum status archive_take(void *argument, struct view data)
+{
+    return store_archive_parse(argument, data);
+}
+
+/* Into files without names, which are verified afterwards like those of an export directory. */
+static enum exit_code copy_download(const struct cli *cli, const struct export_copy *copy,
+                                    const struct image_work *work, struct disk_sealing *sealing)
+{
+    static const char what[] = "download the exported files";
+    const struct backup_source *source = sealing->source;
+    struct store_unpacker unpacker = {.write = copy_write, .argument = sealing};
+    struct refusal refusal;
+    enum status status;
+
+    if (!source->store->objects) {
+        return report(cli, EXIT_FAILED, "the operator has to name the same one on all members",
+                      "cannot %s: the leader has changed, and the last one named no image store",
+                      what);
+    }
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        if (image_work_scratch(work, &sealing->store_fds[i]) != STATUS_OK) {
+            return report_errno(cli, "write", work->out);
+        }
+    }
+    note(cli, "downloading %s ...", listed_disk_title(&source->disk).text);
+    status = store_client_get(
+        source->store, NULL, image_store_export_path(&source->id, copy->number).text,
+        &(struct object_sink){copy->stored_size, archive_take, &unpacker}, &refusal);
+    if (sealing->write_error != 0) {
+        errno = sealing->write_error;
+        return report_errno(cli, "write", work->out);
+    }
+    if (status == STATUS_MALFORMED || status == STATUS_TOO_LARGE ||
+        (status == STATUS_OK && !store_archive_is_whole(&unpacker))) {
+        refusal = refusal_make(REFUSAL_DISK_CHANGED, "the image store has changed the files");
+        return report_refusal_with(cli, what, &refusal, "try again, then ask the operator");
+    }
+    return store_client_report(source->store, what, status, &refusal);
 }
 
 static enum exit_code copy_open(const struct cli *cli, const struct export_copy *copy,
@@ -255,7 +310,9 @@ enum exit_code backup_seal_disk(const struct cli *cli, const struct backup_sourc
     OWN(disk_sealing)
     struct disk_sealing sealing = {
         .source = source, .store_fds = {[0 ... STORE_FILE_COUNT - 1] = -1}, .target_fd = -1};
-    const enum exit_code exit_code = copy_open(cli, copy, &sealing);
+    const enum exit_code exit_code = copy->stored_size > 0
+                                         ? copy_download(cli, copy, work, &sealing)
+                                         : copy_open(cli, copy, &sealing);
     struct meter meter;
     enum status status;
 

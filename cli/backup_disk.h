@@ -9,8 +9,8 @@
 #include "cli/backup_source.h"
 #include "cli/export_copy.h"
 
-/* Seals what the guest saw as the work's disk, or as its next second one, from the files in --from
- * or the copy's folder. */
+/* Seals what the guest saw as the work's disk, or as its next second one, from the files in --from,
+ * the copy's folder or the image store. */
 enum exit_code backup_seal_disk(const struct cli *cli, const struct backup_source *source,
                                 const struct export_copy *copy, struct image_work *work);
 

@@ -12,6 +12,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
+#include "lib/profile/kernel_profile.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +22,7 @@
 
 void backup_sources_free(struct backup_sources *sources)
 {
+    store_client_free(&sources->store);
     for (unsigned i = 0; i < sources->count; i++) {
         secret_free(&sources->at[i].key);
         disk_origin_free(&sources->at[i].origin);
@@ -35,7 +37,8 @@ void backup_sources_free(struct backup_sources *sources)
 static struct backup_source *source_add(struct backup_sources *sources, struct listed_disk disk)
 {
     ASSERT(sources->count < ARRAY_SIZE(sources->at));
-    sources->at[sources->count] = (struct backup_source){.disk = disk, .base_fd = -1};
+    sources->at[sources->count] =
+        (struct backup_source){.disk = disk, .base_fd = -1, .store = &sources->store};
     return &sources->at[sources->count++];
 }
 
@@ -101,8 +104,9 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
     const enum status status = listed->n_second_disks <= SECOND_DISK_COUNT_MAX
                                    ? first_open(vm, source_add(sources, listed_disk_first(listed)))
                                    : STATUS_MALFORMED;
-    enum exit_code exit_code =
-        status == STATUS_OK ? EXIT_DONE : report_status(cli, "open the VM's disk", status);
+    enum exit_code exit_code = status == STATUS_OK
+                                   ? store_client_open(cli, session, &sources->store)
+                                   : report_status(cli, "open the VM's disk", status);
     struct listed_disk disk;
     const char *name, *snapshot = option_value(cli, "snapshot");
 
@@ -133,9 +137,58 @@ enum { WHOSE_SIZE = sizeof "the backup that the disk  began as" + SECOND_DISK_NA
 static const char image_words[] = "the VM's image";
 static const char image_hint[] = "--image names a folder that has the files of the VM's image";
 
+/* Where blobs lie: in a directory of this machine, or else in one of the image store. */
+struct blob_place {
+    const char *folder;
+    struct store_client *store;
+    const char *directory;
+};
+
+static enum status file_append(void *argument, struct view data)
+{
+    const int *fd = argument;
+
+    while (data.size > 0) {
+        const ssize_t count = write(*fd, data.data, data.size);
+
+        if (count <= 0) {
+            return errno == ENOSPC || errno == EDQUOT ? STATUS_FULL : STATUS_IO;
+        }
+        data = (struct view){data.data + count, data.size - (size_t)count};
+    }
+    return STATUS_OK;
+}
+
+static enum exit_code blob_download(const struct cli *cli, const char *whose,
+                                    const struct blob_place *place, const struct image_blob *blob,
+                                    int target_fd)
+{
+    char what[WHOSE_SIZE + sizeof "download "];
+    struct digest digest = {{0}};
+    struct refusal refusal;
+    uint64_t size;
+    enum status status =
+        store_client_get(place->store, place->directory, hex_digest(&blob->digest).text,
+                         &(struct object_sink){blob->size, file_append, &target_fd}, &refusal);
+
+    (void)snprintf(what, sizeof what, "download %s", whose);
+    if (status == STATUS_OK) {
+        status = image_digest_showing(target_fd, NULL, &digest, &size);
+    }
+    if (status == STATUS_TOO_LARGE ||
+        (status == STATUS_OK && !digest_equal(&digest, &blob->digest))) {
+        refusal = refusal_make(REFUSAL_IMAGE_DIGEST, "the image store has changed the file");
+        return report_refusal_with(cli, what, &refusal, image_hint);
+    }
+    return status == STATUS_NOT_FOUND ? report(cli, EXIT_NOT_FOUND, image_hint,
+                                               "cannot %s: the image store lacks it", what)
+                                      : store_client_report(place->store, what, status, &refusal);
+}
+
 /* To the empty file at target_fd. `whose`: "the VM's image". */
-static enum exit_code blob_fetch(const struct cli *cli, const char *whose, const char *folder,
-                                 const struct image_blob *blob, int target_fd)
+static enum exit_code blob_fetch(const struct cli *cli, const char *whose,
+                                 const struct blob_place *place, const struct image_blob *blob,
+                                 int target_fd)
 {
     char path[IMAGE_PATH_SIZE], what[WHOSE_SIZE + sizeof "trust "];
     struct refusal refusal;
@@ -143,7 +196,10 @@ static enum exit_code blob_fetch(const struct cli *cli, const char *whose, const
     enum status status;
     int fd;
 
-    if (path_in(cli, folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
+    if (!place->folder) {
+        return blob_download(cli, whose, place, blob, target_fd);
+    }
+    if (path_in(cli, place->folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
         return EXIT_USAGE;
     }
     fd = file_open_regular(path);
@@ -170,7 +226,7 @@ static enum exit_code blob_fetch(const struct cli *cli, const char *whose, const
 }
 
 /* A kernel or initrd, under the name that it has. */
-static enum exit_code blob_keep(const struct cli *cli, const char *folder,
+static enum exit_code blob_keep(const struct cli *cli, const struct blob_place *place,
                                 const struct image_blob *blob, const struct image_work *work)
 {
     char path[IMAGE_PATH_SIZE];
@@ -180,11 +236,11 @@ static enum exit_code blob_keep(const struct cli *cli, const char *folder,
     if (exit_code != EXIT_DONE || blob->size == 0) {
         return exit_code;
     }
-    fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0) {
         return report_errno(cli, "write", path);
     }
-    exit_code = blob_fetch(cli, image_words, folder, blob, fd);
+    exit_code = blob_fetch(cli, image_words, place, blob, fd);
     if (exit_code == EXIT_DONE && (fchmod(fd, IMAGE_BLOB_MODE) != 0 || fsync(fd) != 0)) {
         exit_code = report_errno(cli, "write", path);
     }
@@ -192,34 +248,53 @@ static enum exit_code blob_keep(const struct cli *cli, const char *folder,
     return exit_code;
 }
 
-static enum exit_code base_fetch(const struct cli *cli, const char *whose, const char *folder,
-                                 const struct image_work *work, struct backup_source *source)
+static enum exit_code base_fetch(const struct cli *cli, const char *whose,
+                                 const struct blob_place *place, const struct image_work *work,
+                                 struct backup_source *source)
 {
     return image_work_scratch(work, &source->base_fd) == STATUS_OK
-               ? blob_fetch(cli, whose, folder, &source->origin.blob, source->base_fd)
+               ? blob_fetch(cli, whose, place, &source->origin.blob, source->base_fd)
                : report_errno(cli, "write", work->folder);
+}
+
+/* The work's own directory lacks the profile, so image_profile_keep() warns and leaves it out. */
+static enum exit_code profile_keep(const struct cli *cli, const struct blob_place *place,
+                                   struct image_work *work)
+{
+    const struct digest *digest = &work->manifest.kernel_profile;
+    OWN(bytes) struct bytes file = {0};
+    struct refusal refusal;
+
+    if (!place->folder && !digest_is_zero(digest) &&
+        store_client_load(place->store, place->directory, hex_digest(digest).text, digest,
+                          KERNEL_PROFILES_SIZE_MAX, &file, &refusal) == STATUS_OK) {
+        return image_work_store(cli, work, hex_digest(digest).text, bytes_view(&file));
+    }
+    return image_profile_keep(cli, place->folder ?: work->folder, work);
 }
 
 static enum exit_code vm_image_fetch(const struct cli *cli, const struct owned_vm *vm,
                                      struct backup_source *first, struct image_work *work)
 {
     const struct image_manifest *manifest = &vm->request.manifest;
-    const char *folder = image_folder_of_vm(cli, vm);
+    const struct blob_place place = {
+        image_folder_of_vm(cli, vm), first->store,
+        store_client_directory(first->store, vm->request.image_location)};
     enum exit_code exit_code;
 
-    if (!folder) {
+    if (!place.folder && !place.directory) {
         return report(cli, EXIT_NOT_FOUND, image_hint, "the VM's image lies on a server: %s",
                       vm->request.image_location);
     }
     note(cli, "verifying the image of %s ...", vm->name);
-    exit_code = blob_keep(cli, folder, &manifest->kernel, work);
+    exit_code = blob_keep(cli, &place, &manifest->kernel, work);
     if (exit_code == EXIT_DONE) {
-        exit_code = blob_keep(cli, folder, &manifest->initrd, work);
+        exit_code = blob_keep(cli, &place, &manifest->initrd, work);
     }
     if (exit_code == EXIT_DONE) {
-        exit_code = image_profile_keep(cli, folder, work);
+        exit_code = profile_keep(cli, &place, work);
     }
-    return exit_code == EXIT_DONE ? base_fetch(cli, image_words, folder, work, first) : exit_code;
+    return exit_code == EXIT_DONE ? base_fetch(cli, image_words, &place, work, first) : exit_code;
 }
 
 /* It may be of another backup than the VM's image: --image counts where that has its file. */
@@ -228,6 +303,7 @@ static enum exit_code origin_fetch(const struct cli *cli, const struct image_wor
 {
     const char *named = option_value(cli, "image");
     const char *folder = location_folder(source->origin.location);
+    const char *directory = store_client_directory(source->store, source->origin.location);
     char whose[WHOSE_SIZE], path[IMAGE_PATH_SIZE];
 
     (void)snprintf(whose, sizeof whose, "the backup that the disk %s began as", source->disk.name);
@@ -235,14 +311,15 @@ static enum exit_code origin_fetch(const struct cli *cli, const struct image_wor
         if (path_in(cli, named, hex_digest(&source->origin.blob.digest).text, path) != EXIT_DONE) {
             return EXIT_USAGE;
         }
-        folder = !folder || file_exists(path) ? named : folder;
+        folder = (!folder && !directory) || file_exists(path) ? named : folder;
     }
-    if (!folder) {
+    if (!folder && !directory) {
         return report(cli, EXIT_NOT_FOUND, image_hint, "%s lies on a server: %s", whose,
                       source->origin.location);
     }
     note(cli, "verifying %s ...", whose);
-    return base_fetch(cli, whose, folder, work, source);
+    return base_fetch(cli, whose, &(struct blob_place){folder, source->store, directory}, work,
+                      source);
 }
 
 enum exit_code backup_sources_fetch(const struct cli *cli, const struct owned_vm *vm,

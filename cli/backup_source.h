@@ -7,6 +7,7 @@
 
 #include "cli/image_work.h"
 #include "cli/listed_disk.h"
+#include "cli/store_client.h"
 #include "cli/vm_owner.h"
 
 #include "lib/protocol/disk_origin.h"
@@ -17,9 +18,11 @@ struct backup_source {
     struct secret key;
     struct disk_origin origin; /* of the first disk: that of the VM's image */
     int base_fd;               /* a copy of it that nobody else reaches; -1: none */
+    struct store_client *store;
 };
 
 struct backup_sources {
+    struct store_client store;
     unsigned count;
     struct backup_source at[DISK_SLOT_COUNT]; /* the first disk first */
 };

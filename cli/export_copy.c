@@ -314,6 +314,7 @@ static enum exit_code files_ask(struct cli_session *session, const struct export
     message.number = copy->number;
     message.release = releases;
     message.knows_second_disks = true;
+    message.through_store = copy->through_store;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_EXPORT;
     request.vm_export = &message;
     return session_ask(session, SESSION_READ, releases ? "have the exported files removed" : what,
@@ -325,6 +326,7 @@ static bool status_take(const Tccp__VmExportStatus *status, struct export_copy *
     struct refusal refusal;
 
     (void)snprintf(copy->folder, sizeof copy->folder, "%s", status->folder);
+    copy->stored_size = status->stored_size;
     return (!*status->folder || disk_export_path_is_good(status->folder)) &&
            disk_state_of_message(status->state, &copy->state) &&
            launch_policy_parse(protobuf_view(status->policy), &copy->policy, &refusal) == STATUS_OK;
@@ -382,8 +384,9 @@ enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
                         "try again, with a longer --timeout");
     session_keep_refusals(session, true);
     copy->is_asked_for = true;
+    copy->through_store = !option_is_set(cli, "from");
     while ((exit_code = look_for_files(cli, session, copies, copy, &sight)) == EXIT_DONE &&
-           !copy->folder[0]) {
+           !copy->folder[0] && copy->stored_size == 0) {
         (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000L * 1000}, NULL);
     }
     progress_hide(&sight.progress);

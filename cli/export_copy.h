@@ -1,5 +1,5 @@
-/* Has a node put the files of snapshots of a VM's disks into its folder for exports, and takes that
- * back. Failures are reported. */
+/* Has a node put the files of snapshots of a VM's disks into its export directory or the image
+ * store, and takes that back. Failures are reported. */
 #ifndef TCCP_CLI_EXPORT_COPY_H
 #define TCCP_CLI_EXPORT_COPY_H
 
@@ -13,7 +13,8 @@
 
 struct export_copy {
     const struct listed_disk *disk;
-    bool is_asked_for; /* the files */
+    bool is_asked_for;  /* the files */
+    bool through_store; /* they may come through the image store */
 
     /* Once the snapshot is ready. */
     uint64_t number, taken_at_s;
@@ -21,6 +22,7 @@ struct export_copy {
 
     /* Once the files are there. */
     char folder[DISK_EXPORT_PATH_LENGTH_MAX + 1]; /* as the node sees it */
+    uint64_t stored_size; /* instead: the bytes of their archive in the image store */
     struct disk_state state;
     struct launch_policy policy;
 };

@@ -1,7 +1,7 @@
 # tccpctl: a table of commands a noun; what asks a member goes through lib/net.
 bin_PROGRAMS += cli/tccpctl
 LINK_CLI = cli/libcli.a lib/disk/libdisk.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a \
-	lib/net/libnet.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
+	$(LINK_OBJECTS) lib/net/libnet.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/answer.c %D%/answer.h \
@@ -39,12 +39,15 @@ cli_libcli_a_SOURCES = \
 	%D%/help.c \
 	%D%/identity.c %D%/identity.h \
 	%D%/image.c \
+	%D%/image_delivery.c %D%/image_delivery.h \
 	%D%/image_disk.c %D%/image_disk.h \
 	%D%/image_folder.c %D%/image_folder.h \
 	%D%/image_kernels.c %D%/image_kernels.h \
 	%D%/image_platform.c %D%/image_platform.h \
 	%D%/image_profile.c %D%/image_profile.h \
+	%D%/image_store.c \
 	%D%/image_unpack.c %D%/image_unpack.h \
+	%D%/image_users.c %D%/image_users.h \
 	%D%/image_work.c %D%/image_work.h \
 	%D%/last_lines.c %D%/last_lines.h \
 	%D%/launch_checks.c %D%/launch_checks.h \
@@ -91,6 +94,7 @@ cli_libcli_a_SOURCES = \
 	%D%/size_text.c %D%/size_text.h \
 	%D%/ssh_host.c %D%/ssh_host.h \
 	%D%/ssh_wait.c %D%/ssh_wait.h \
+	%D%/store_client.c %D%/store_client.h \
 	%D%/table.c %D%/table.h \
 	%D%/user.c \
 	%D%/user_data.c %D%/user_data.h \

@@ -328,7 +328,8 @@ const struct cli_command vm_commands[] = {
      "writes DIR/NAME.launch and DIR/NAME.proof. Each VM has a key of its own; only its node and\n"
      "its owners can read its host name, SSH keys and user data. Its disk lasts until `vm "
      "delete`,\n"
-     "unless --ephemeral; where it cannot, a warning says so.",
+     "unless --ephemeral; where it cannot, a warning says so. The image is uploaded to the image\n"
+     "store, if the operator has named one; otherwise nodes have to reach DIR or --location.",
      vm_launch_options, vm_launch_run},
     {"vm", "proof", "get|verify FILE...", 2, ARGUMENT_COUNT_MAX,
      "get the proof of the node where a VM runs, or verify offline",

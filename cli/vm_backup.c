@@ -290,8 +290,8 @@ const struct cli_command vm_backup_commands[] = {
     {"vm", "export", "NAME|ID DIR", 2, 2, "make a backup of a VM: all its disks, as a sealed image",
      "The guest goes on; the backup has what a power cut would leave, of all disks at one "
      "instant.\n"
-     "Its node puts the files of snapshots into its export-directory, which this machine has to\n"
-     "reach, as it has to reach the VM's image. They are verified, and sealed into the new folder\n"
+     "The files of snapshots and the VM's image come through the image store, or else through\n"
+     "directories that this machine shares. They are verified, and sealed into the new folder\n"
      "DIR under a fresh key; nothing is written in the clear. DIR needs neither the VM nor its\n"
      "image afterwards. A second disk that cannot come along is left out, with a warning also\n"
      "under -q. Only owners may ask. Ends with 3 where the files are older, newer or changed, and\n"
@@ -302,7 +302,8 @@ const struct cli_command vm_backup_commands[] = {
      "--network and --allow take their places; the other options of a policy change it. The new\n"
      "VM has its own key, addresses and SSH host key, and neither the user data nor the second\n"
      "key of the old one. It gets new second disks with the names and contents of the backup's.\n"
-     "DIR is its image, and has to stay where nodes reach it for as long as any of its disks does.",
+     "DIR is its image, and is uploaded to the image store. Without one, DIR has to stay where\n"
+     "nodes reach it for as long as any of its disks does.",
      vm_import_options, vm_import},
     {"vm", "copy", "NAME|ID NEW-NAME", 2, 2, "launch a copy of a VM, with what its disks hold",
      "`vm export` into the folder NEW-NAME, then `vm import` of it, with the options of both. The\n"

@@ -9,7 +9,7 @@
 #include "cli/commands.h"
 #include "cli/files.h"
 #include "cli/guest_options.h"
-#include "cli/image_folder.h"
+#include "cli/image_delivery.h"
 #include "cli/image_platform.h"
 #include "cli/launch_checks.h"
 #include "cli/launch_disks.h"
@@ -71,9 +71,9 @@ static enum exit_code location_read(const struct cli *cli, struct vm_launch *lau
     int length;
 
     if (!given) {
-        length =
-            snprintf(launch->location, sizeof launch->location, "file://%s", launch->image.path);
-    } else if (given[0] == '/' || strstr(given, "://")) {
+        return EXIT_DONE;
+    }
+    if (given[0] == '/' || strstr(given, "://")) {
         length = snprintf(launch->location, sizeof launch->location, "%s%s",
                           given[0] == '/' ? "file://" : "", given);
     } else {
@@ -328,6 +328,16 @@ static enum status record_make(const struct cli *cli, struct vm_launch *launch)
         &scope, &signer, &record->request);
 }
 
+/* The name comes first, so that nobody waits for an upload in vain. */
+static enum exit_code place_prepare(const struct cli *cli, struct vm_launch *launch)
+{
+    const enum exit_code exit_code = launch_name_check(cli, launch->session);
+
+    return exit_code == EXIT_DONE
+               ? image_delivery_arrange(cli, launch->session, &launch->image, launch->location)
+               : exit_code;
+}
+
 static enum exit_code record_keep(const struct cli *cli, struct vm_launch *launch)
 {
     enum status status = record_make(cli, launch);
@@ -353,7 +363,7 @@ static enum exit_code record_begin(const struct cli *cli, struct vm_launch *laun
                     ? launch_record_retire(cli, launch->session, launch->record_path)
                     : EXIT_DONE;
     if (exit_code == EXIT_DONE) {
-        exit_code = launch_name_check(cli, launch->session);
+        exit_code = place_prepare(cli, launch);
     }
     return exit_code == EXIT_DONE ? record_keep(cli, launch) : exit_code;
 }
@@ -545,7 +555,7 @@ static enum exit_code dry_run(const struct cli *cli, struct vm_launch *launch)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     OWN(launch_disks) struct launch_disks disks = {0};
     Tccp__VmLaunch message;
-    enum exit_code exit_code = launch_name_check(cli, launch->session);
+    enum exit_code exit_code = place_prepare(cli, launch);
     enum status status;
 
     if (exit_code != EXIT_DONE) {

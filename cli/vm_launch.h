@@ -56,7 +56,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
     {"forbid-tracing", 0, NULL, "tracers in the guest's kernel make runtime-integrity unhealthy"}, \
     {"unknown-is-bad", 0, NULL, "--on-unhealthy counts the verdict unknown as a bad one"}, \
     {"location", 0, "URL", \
-     "where the node finds the image's files: a folder, or HTTP(S) (file://DIR)"}, \
+     "where nodes find the image: a directory, or HTTP(S) (the image store, else file://DIR)"}, \
     {"validity", 0, "DURATION", "how long the ticket can be used (1d)"}
 /* clang-format on */
 

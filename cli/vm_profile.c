@@ -3,6 +3,7 @@
 #include "cli/files.h"
 #include "cli/image_profile.h"
 #include "cli/output.h"
+#include "cli/store_client.h"
 #include "cli/vm_owner.h"
 
 #include "lib/base/protobuf.h"
@@ -81,18 +82,56 @@ static enum exit_code join(const struct cli *cli, struct view added, struct view
     return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
 }
 
-static enum exit_code file_make(const struct cli *cli, const char *folder,
+/* The files of a VM's image: in a directory of this machine, in one of the image store, or both. */
+struct profile_place {
+    const char *folder, *directory;
+    struct store_client *store;
+};
+
+static bool present_read(const struct profile_place *place, const struct digest *digest,
+                         struct bytes *ret_file)
+{
+    struct refusal refusal;
+
+    return (place->folder && image_profile_read(place->folder, digest, ret_file) == STATUS_OK) ||
+           (place->directory &&
+            store_client_load(place->store, place->directory, hex_digest(digest).text, digest,
+                              KERNEL_PROFILES_SIZE_MAX, ret_file, &refusal) == STATUS_OK);
+}
+
+static enum exit_code file_make(const struct cli *cli, const struct profile_place *place,
                                 const struct digest *present_digest, struct view added,
                                 struct bytes *ret_file)
 {
     OWN(bytes) struct bytes present = {0};
 
-    if (!digest_is_zero(present_digest) &&
-        image_profile_read(folder, present_digest, &present) != STATUS_OK) {
+    if (!digest_is_zero(present_digest) && !present_read(place, present_digest, &present)) {
         note(cli, "warning: %s lacks the VM's present profile, so only the new kernel is known",
-             folder);
+             place->folder ?: "the image store");
     }
     return join(cli, added, bytes_view(&present), ret_file);
+}
+
+/* ret_path: the file on this machine, or else its URL. */
+static enum exit_code file_keep(const struct cli *cli, const struct profile_place *place,
+                                const struct owned_vm *owned, struct view file,
+                                char ret_path[IMAGE_PATH_SIZE])
+{
+    const struct digest digest = sha256(file);
+    const struct hex_digest name = hex_digest(&digest);
+    struct refusal refusal;
+    enum exit_code exit_code =
+        path_in(cli, place->folder ?: owned->request.image_location, name.text, ret_path);
+
+    if (exit_code == EXIT_DONE && place->folder) {
+        exit_code = file_store(cli, ret_path, 0644, file);
+    }
+    if (exit_code != EXIT_DONE || !place->directory) {
+        return exit_code;
+    }
+    return store_client_report(
+        place->store, "upload the profile",
+        store_client_save(place->store, place->directory, name.text, file, &refusal), &refusal);
 }
 
 static enum exit_code commit(const struct cli *cli, struct cli_session *session,
@@ -121,28 +160,30 @@ static enum exit_code commit(const struct cli *cli, struct cli_session *session,
 static enum exit_code add_to(const struct cli *cli, struct cli_session *session,
                              const struct owned_vm *owned, struct view added)
 {
-    const char *folder = image_folder_of_vm(cli, owned);
+    OWN(store_client) struct store_client store = {0};
+    struct profile_place place = {.folder = image_folder_of_vm(cli, owned), .store = &store};
     OWN(bytes) struct bytes file = {0};
     OWN(value) struct value *object = value_object();
     char path[IMAGE_PATH_SIZE];
     struct digest digest;
-    enum exit_code exit_code;
+    enum exit_code exit_code = store_client_open(cli, session, &store);
 
-    if (!folder) {
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    place.directory = store_client_directory(&store, owned->request.image_location);
+    if (!place.folder && !place.directory) {
         return report_usage(cli,
                             "the image of %s lies at %s: name a copy of its folder with --image",
                             owned->name, owned->request.image_location);
     }
     exit_code = present_ask(cli, session, owned, &digest);
     if (exit_code == EXIT_DONE) {
-        exit_code = file_make(cli, folder, &digest, added, &file);
+        exit_code = file_make(cli, &place, &digest, added, &file);
     }
     if (exit_code == EXIT_DONE) {
         digest = sha256(bytes_view(&file));
-        exit_code = path_in(cli, folder, hex_digest(&digest).text, path);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_store(cli, path, 0644, bytes_view(&file));
+        exit_code = file_keep(cli, &place, owned, bytes_view(&file), path);
     }
     if (exit_code == EXIT_DONE) {
         exit_code = commit(cli, session, owned, &digest);
@@ -150,7 +191,7 @@ static enum exit_code add_to(const struct cli *cli, struct cli_session *session,
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }
-    if (option_is_set(cli, "image")) {
+    if (option_is_set(cli, "image") && !place.directory) {
         note(cli,
              "its node looks for that file at %s: until it is there, runtime-integrity is unknown",
              owned->request.image_location);

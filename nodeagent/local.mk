@@ -120,9 +120,11 @@ nodeagent_tccp_fetch_SOURCES = \
 	%D%/fetch/fetch_call.h \
 	%D%/fetch/fetch_filter.c %D%/fetch/fetch_filter.h \
 	%D%/fetch/main.c \
-	%D%/fetch/reach.c %D%/fetch/reach.h
+	%D%/fetch/reach.c %D%/fetch/reach.h \
+	%D%/fetch/upload.c %D%/fetch/upload.h
 nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
-nodeagent_tccp_fetch_LDADD = lib/daemon/libdaemon.a $(LINK_BASE) $(CURL_LIBS) $(SECCOMP_LIBS)
+nodeagent_tccp_fetch_LDADD = lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a $(LINK_PROTO) \
+	$(LINK_OBJECTS) $(SECCOMP_LIBS)
 dist_man_MANS += docs/man/tccp-fetch.8
 
 # The VM side of a node, without any protocol of the coordinator's: QMP, QEMU, images, migration.
@@ -205,7 +207,10 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vms_disk_tasks.c \
 	%D%/vm/vms_disks.c \
 	%D%/vm/vms_internal.h \
+	%D%/vm/export_upload.c %D%/vm/export_upload.h \
 	%D%/vm/vms_exports.c \
+	%D%/vm/vms_file_search.c \
+	%D%/vm/vms_store_exports.c \
 	%D%/vm/vms_orders.c \
 	%D%/vm/vms_reports.c
 LINK_VMS = nodeagent/libvms.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a \

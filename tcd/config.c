@@ -1,6 +1,7 @@
 #include "tcd/config.h"
 
 #include "lib/daemon/daemon.h"
+#include "lib/daemon/file.h"
 #include "lib/perimeter/root.h"
 #include "lib/tpm/host_evidence.h"
 #include "lib/tpm/tcti.h"
@@ -17,6 +18,12 @@ static const struct config_key keys[] = {
     {.name = "ek-certificate", .type = CONFIG_STRING},
     {.name = "event-log", .type = CONFIG_STRING, .default_string = EVENT_LOG_PATH},
     {.name = "ima-log", .type = CONFIG_STRING, .default_string = IMA_LOG_PATH},
+    {.name = "image-store", .type = CONFIG_STRING},
+    {.name = "image-store-region", .type = CONFIG_STRING},
+    {.name = "image-store-logins",
+     .type = CONFIG_STRING,
+     .default_string = "/etc/tccp/store-logins"},
+    {.name = "image-store-ca", .type = CONFIG_STRING},
     {.name = "development", .type = CONFIG_FLAG},
     {.name = "verifier-threads",
      .type = CONFIG_NUMBER,
@@ -25,6 +32,38 @@ static const struct config_key keys[] = {
      .number_max = 64},
     {.name = "log-level", .type = CONFIG_STRING, .default_string = "notice"},
 };
+
+static enum status image_store_read(struct config *config, char *ret_error)
+{
+    const struct config_file *file = config->file;
+    const struct view url = view_string(config_string(file, "image-store"));
+    const char *ca_path = config_string(file, "image-store-ca");
+
+    config->image_store_logins = config_string(file, "image-store-logins");
+    if (url.size > 0 && !image_store_set_url(&config->image_store, url)) {
+        return config_error(file, "image-store", ret_error,
+                            "not a URL like https://HOST/PATH, without a user or a query");
+    }
+    if (view_begins_with(url, "http://") && !config->development) {
+        return config_error(file, "image-store", ret_error,
+                            "logins would travel unencrypted: use https://");
+    }
+    if (!image_store_set_region(&config->image_store,
+                                view_string(config_string(file, "image-store-region")))) {
+        return config_error(file, "image-store-region", ret_error, "not a region like us-east-1");
+    }
+    /* Every customer gets this file, and a server's certificate often shares one with its key. */
+    if (*ca_path &&
+        (file_read(ca_path, IMAGE_STORE_CA_SIZE_MAX, &config->image_store_ca) != STATUS_OK ||
+         !view_contains(bytes_view(&config->image_store_ca), "BEGIN CERTIFICATE") ||
+         view_contains(bytes_view(&config->image_store_ca), "PRIVATE KEY"))) {
+        return config_error(
+            file, "image-store-ca", ret_error,
+            "not a regular file of up to %d KiB with certificates in PEM, and no key",
+            IMAGE_STORE_CA_SIZE_MAX / 1024);
+    }
+    return STATUS_OK;
+}
 
 enum status config_read(const char *path, struct config *ret_config, char *ret_error)
 {
@@ -56,6 +95,7 @@ enum status config_read(const char *path, struct config *ret_config, char *ret_e
         return config_error(file, "log-level", ret_error,
                             "one of error, warning, notice, info, debug");
     }
+    TRY(image_store_read(&config, ret_error));
     *ret_config = TAKE(config);
     return STATUS_OK;
 }
@@ -65,5 +105,6 @@ void config_free(struct config *config)
     if (config->file) {
         config_file_free(config->file);
     }
+    bytes_free(&config->image_store_ca);
     *config = (struct config){0};
 }

@@ -5,6 +5,7 @@
 #include "lib/base/log.h"
 #include "lib/base/sha256.h"
 #include "lib/daemon/config_file.h"
+#include "lib/protocol/image_store.h"
 
 struct config {
     struct config_file *file; /* owns the strings */
@@ -20,6 +21,9 @@ struct config {
     const char *ek_certificate_path; /* "": none */
     const char *event_log_path, *ima_log_path;
     bool development; /* starts without locked memory; serves so only where the manifest agrees */
+    struct image_store image_store; /* without a login */
+    const char *image_store_logins; /* a directory (tcd/vms/store_logins.h) */
+    struct bytes image_store_ca;    /* PEM; empty: customers trust their system's CAs */
     unsigned verifier_threads;
     enum log_level log_level;
 };

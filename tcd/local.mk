@@ -34,6 +34,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_effect.c %D%/admin/admin_effect.h \
 	%D%/admin/admin_evidence.c \
 	%D%/admin/admin_export.c \
+	%D%/admin/admin_images.c \
 	%D%/admin/admin_health.c %D%/admin/admin_health.h \
 	%D%/admin/admin_launch.c \
 	%D%/admin/admin_list.c %D%/admin/admin_list.h \
@@ -88,6 +89,8 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/state_number.c %D%/state/state_number.h \
 	%D%/vms/vm_disks.c \
 	%D%/vms/vm_labels.c \
+	%D%/vms/image_search.c %D%/vms/image_search.h \
+	%D%/vms/store_logins.c %D%/vms/store_logins.h \
 	%D%/vms/vm_exports.c %D%/vms/vm_exports.h \
 	%D%/vms/vm_guests.c \
 	%D%/vms/vm_health.c \

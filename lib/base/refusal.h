@@ -287,7 +287,11 @@ enum refusal_cause {
     /* snapshots */                                                                                \
     X(DISK_UNREACHABLE, "disk-unreachable", FAILED, ASKER,                                         \
       "no trusted node can read the disk now",                                                     \
-      "try again when an operator has brought its node back; `tccpctl vm get` shows its state")
+      "try again when an operator has brought its node back; `tccpctl vm get` shows its state")    \
+    /* images */                                                                                   \
+    X(IMAGE_STORE, "image-store", FAILED, ASKER, "the image store cannot be used",                 \
+      "run the command again, which keeps what was uploaded; if it fails again, tell the "         \
+      "operator")
 
 enum refusal_code {
 #define X(code, ...) REFUSAL_##code,

@@ -38,6 +38,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/storage_role.h \
 	%D%/second_disk_order.h \
 	%D%/image_manifest.c %D%/image_manifest.h \
+	%D%/image_store.c %D%/image_store.h \
 	%D%/launch_order.c %D%/launch_order.h \
 	%D%/launch_policy.c %D%/launch_policy.h \
 	%D%/launch_proof.c %D%/launch_proof.h \

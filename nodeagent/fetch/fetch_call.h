@@ -2,9 +2,19 @@
 #ifndef TCCP_NODEAGENT_FETCH_FETCH_CALL_H
 #define TCCP_NODEAGENT_FETCH_FETCH_CALL_H
 
+#include <stdint.h>
+
 #define FETCH_PROGRAM "tccp-fetch"
 /* Not an argument, which everybody on the host could read: a location may hold a password. */
 #define FETCH_LOCATION_ENVIRONMENT "TCCP_FETCH_LOCATION"
+
+/* With --export and --unexport, the first input has three lines: the store's URL, region and login.
+ * With --export the four files of the snapshot follow. */
+enum { FETCH_INPUT_FD = 3, FETCH_INPUT_COUNT = 5 };
+/* What --export keeps at the beginning of its output, in bytes. */
+struct fetch_progress {
+    uint64_t done, total;
+};
 
 enum fetch_exit {
     FETCH_WHOLE = 0,

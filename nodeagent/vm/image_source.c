@@ -97,10 +97,31 @@ static enum status folder_read(const char *folder, const struct image_blob *blob
 
 /* --- a server --- */
 
-/* It gets these two descriptors and this environment, and nothing else of the agent's. An errno. */
-static int fetcher_start(const char *const *arguments, char *const *environment, int output_fd,
+/* Each input goes first to a number above all that are involved, so that none overwrites another.
+ * An errno. */
+static int inputs_place(const struct fetcher_call *call, posix_spawn_file_actions_t *actions)
+{
+    const int count = (int)call->input_count;
+    int spare = FETCH_INPUT_FD + count, error = 0;
+
+    for (int i = 0; i < count; i++) {
+        spare = call->input_fds[i] >= spare ? call->input_fds[i] + 1 : spare;
+    }
+    for (int i = 0; i < count; i++) {
+        error = error ?: posix_spawn_file_actions_adddup2(actions, call->input_fds[i], spare + i);
+    }
+    for (int i = 0; i < count; i++) {
+        error = error ?: posix_spawn_file_actions_adddup2(actions, spare + i, FETCH_INPUT_FD + i);
+    }
+    return error ?: posix_spawn_file_actions_addclosefrom_np(actions, FETCH_INPUT_FD + count);
+}
+
+/* It gets the call's descriptors and environment, and nothing else of the agent's. An errno. */
+static int fetcher_start(const char *const *arguments, const struct fetcher_call *call,
                          int words_fd, pid_t *ret_pid)
 {
+    const int output_fd = call->output_fd >= 0 ? call->output_fd : words_fd;
+    char *const environment[] = {call->variable, NULL};
     posix_spawn_file_actions_t actions;
     int error = posix_spawn_file_actions_init(&actions);
 
@@ -111,7 +132,7 @@ static int fetcher_start(const char *const *arguments, char *const *environment,
     error = error ?: posix_spawn_file_actions_adddup2(&actions, words_fd, STDERR_FILENO);
     error =
         error ?: posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    error = error ?: posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
+    error = error ?: inputs_place(call, &actions);
     error = error
                 ?: posix_spawn(ret_pid, arguments[0], &actions, NULL,
                                (char *const *)(uintptr_t)arguments, environment);
@@ -148,9 +169,8 @@ static bool fetcher_listen(int fd, const struct image_interest *interest,
     return false;
 }
 
-/* interest: NULL where it lasts. output_fd: -1 where that goes with its words. */
-static enum status fetcher_run(const char *const *arguments, char *const *environment,
-                               int output_fd, const struct image_interest *interest,
+/* With an output_fd of -1, the output goes with its words. */
+static enum status fetcher_run(const char *const *arguments, const struct fetcher_call *call,
                                struct refusal *ret_refusal)
 {
     char words[WORDS_SIZE] = FETCH_PROGRAM " has ended without a word";
@@ -161,15 +181,14 @@ static enum status fetcher_run(const char *const *arguments, char *const *enviro
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return STATUS_IO;
     }
-    error =
-        fetcher_start(arguments, environment, output_fd >= 0 ? output_fd : ends[1], ends[1], &pid);
+    error = fetcher_start(arguments, call, ends[1], &pid);
     (void)close(ends[1]);
     if (error != 0) {
         (void)close(ends[0]);
         return refuse(ret_refusal, REFUSAL_IMAGE_SOURCE, "this node cannot run %.120s: %s",
                       arguments[0], strerror(error));
     }
-    has_ended = fetcher_listen(ends[0], interest, words);
+    has_ended = fetcher_listen(ends[0], call->interest, words);
     (void)close(ends[0]);
     /* One that is on its way out has its status already; one that has only closed the pipe must
      * not keep us waiting, nor write when the file has been hashed. */
@@ -186,17 +205,14 @@ static enum status fetcher_run(const char *const *arguments, char *const *enviro
                   "%s", words);
 }
 
-static enum status server_read(const struct download_settings *settings, const char *location,
-                               const struct image_blob *blob, int fd,
-                               const struct image_interest *interest, struct refusal *ret_refusal)
+enum status image_source_call(const struct download_settings *settings,
+                              const struct fetcher_call *call, struct refusal *ret_refusal)
 {
-    const struct hex_digest name = hex_digest(&blob->digest);
-    char size[40], patience[32];
-    char variable[sizeof FETCH_LOCATION_ENVIRONMENT "=" + REQUEST_LOCATION_LENGTH_MAX];
+    char patience[32];
     const char *const arguments[] = {
         settings->program,
-        name.text,
-        size,
+        call->name,
+        call->mode,
         patience,
         "--networks",
         settings->networks,
@@ -209,14 +225,26 @@ static enum status server_read(const struct download_settings *settings, const c
         return refuse(ret_refusal, REFUSAL_IMAGE_SOURCE,
                       "this node fetches from no server: its image-networks is empty");
     }
+    (void)snprintf(patience, sizeof patience, "--patience=%u", settings->patience_s);
+    return fetcher_run(arguments, call, ret_refusal);
+}
+
+static enum status server_read(const struct download_settings *settings, const char *location,
+                               const struct image_blob *blob, int fd,
+                               const struct image_interest *interest, struct refusal *ret_refusal)
+{
+    const struct hex_digest name = hex_digest(&blob->digest);
+    char size[40];
+    char variable[sizeof FETCH_LOCATION_ENVIRONMENT "=" + REQUEST_LOCATION_LENGTH_MAX];
+    const struct fetcher_call call = {name.text, size, variable, fd, .interest = interest};
+
     if (lseek(fd, 0, SEEK_END) < 0) {
         return STATUS_IO;
     }
     (void)snprintf(size, sizeof size, "--%s=%" PRIu64, blob->size != 0 ? "size" : "size-max",
                    image_blob_size_max(blob));
-    (void)snprintf(patience, sizeof patience, "--patience=%u", settings->patience_s);
     (void)snprintf(variable, sizeof variable, FETCH_LOCATION_ENVIRONMENT "=%s", location);
-    return fetcher_run(arguments, (char *const[]){variable, NULL}, fd, interest, ret_refusal);
+    return image_source_call(settings, &call, ret_refusal);
 }
 
 enum status image_source_read(const struct download_settings *settings, const char *location,
@@ -235,7 +263,7 @@ void image_source_rehearse(const struct download_settings *settings)
 
     if (settings->networks[0] != '\0' &&
         fetcher_run((const char *const[]){settings->program, "--version", NULL},
-                    (char *const[]){NULL}, -1, NULL, &refusal) != STATUS_OK) {
+                    &(struct fetcher_call){.output_fd = -1}, &refusal) != STATUS_OK) {
         log_event(LOG_WARNING, "no-downloads", "detail=\"%s\"", refusal.detail);
     }
 }

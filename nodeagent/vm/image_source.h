@@ -42,6 +42,20 @@ WARN_UNUSED enum status image_source_read(const struct download_settings *settin
                                           int fd, const struct image_interest *interest,
                                           struct refusal *ret_refusal);
 
+/* One run of tccp-fetch (nodeagent/fetch/fetch_call.h). */
+struct fetcher_call {
+    const char *name, *mode; /* its argument, and the option that says what to do */
+    char *variable;          /* all of its environment; may be NULL */
+    int output_fd;
+    const int *input_fds;
+    size_t input_count;
+    const struct image_interest *interest; /* NULL: it lasts */
+};
+/* Results as of image_source_read(). */
+WARN_UNUSED enum status image_source_call(const struct download_settings *settings,
+                                          const struct fetcher_call *call,
+                                          struct refusal *ret_refusal);
+
 /* Runs tccp-fetch to no purpose, and logs it if that fails. The program and its libraries are then
  * measured before the node registers, and not at the moment that a customer chooses. */
 void image_source_rehearse(const struct download_settings *settings);

@@ -201,6 +201,9 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_LABEL:
         vms_take_disk_command(vms, vm, command);
         break;
+    case TCCP__VM_ACTION__VM_ACTION_FIND_FILE:
+        vms_find_file(vms, vm, command->path);
+        break;
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
     case _TCCP__VM_ACTION_IS_INT_SIZE:
         break;
@@ -616,6 +619,10 @@ void vms_close(struct vms *vms)
     vms->is_closing = true;
     image_jobs_close(vms->image_jobs);
     vms_exports_close(vms);
+    vms_store_exports_close(vms);
+    if (vms->search_worker) {
+        worker_close(vms->search_worker);
+    }
     vms_labels_close(vms);
     (void)vms_cancel_disk_task(vms, NULL);
     if (vms->worker) {

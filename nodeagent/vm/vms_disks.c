@@ -189,6 +189,8 @@ void vms_take_disk_command(struct vms *vms, const struct digest *vm, const Tccp_
         }
     } else if (command->action == TCCP__VM_ACTION__VM_ACTION_LABEL) {
         vms_store_label(vms, &task, protobuf_view(command->label));
+    } else if (command->store) {
+        vms_store_export(vms, &task, command);
     } else if (command->action == TCCP__VM_ACTION__VM_ACTION_EXPORT) {
         vms_export(vms, &task);
     } else if (command->action == TCCP__VM_ACTION__VM_ACTION_UNEXPORT) {

@@ -33,6 +33,8 @@ struct vms {
     struct table disk_jobs;           /* vms_disk_tasks.c */
     struct vms_exports *exports;      /* NULL: this node has no folder for them */
     struct vms_labels *labels;
+    struct store_exports *store_exports; /* from the first one on */
+    struct worker *search_worker;        /* likewise */
     struct timer *notes_timer;
     bool gathers_notes;
     uint64_t ended_count; /* VMs, since the agent started */
@@ -277,6 +279,18 @@ void vms_disk_tasks_init(struct vms *vms);
 bool vms_do_disk_task(struct vms *vms, enum disk_task_kind kind, const struct disk_task *task);
 /* Has the disk's task, or with NULL every one, end soon. False: there is none. */
 bool vms_cancel_disk_task(struct vms *vms, const struct digest *disk);
+
+/* --- vms_file_search.c --- */
+
+/* Answers the leader's search with that id, unless too many are under way. */
+void vms_find_file(struct vms *vms, const struct digest *id, const char *path);
+
+/* --- vms_store_exports.c --- */
+
+/* Carries out an EXPORT or UNEXPORT that names the image store. */
+void vms_store_export(struct vms *vms, const struct disk_task *task,
+                      const Tccp__VmCommand *command);
+void vms_store_exports_close(struct vms *vms);
 
 /* --- vms_exports.c --- */
 

@@ -10,7 +10,8 @@ static void release(struct admin_call *call, const struct disk *disk, uint64_t n
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
-    vm_exports_release(call->session->tcd->vm_orders, disk, number);
+    vm_exports_release(call->session->tcd->vm_orders, disk, number,
+                       call->request->vm_export->through_store);
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     admin_answer(call, &response);
@@ -25,7 +26,8 @@ static void ask(struct admin_call *call, const struct disk *disk, uint64_t numbe
     struct refusal refusal;
     Tccp__DiskState state;
     enum status status =
-        vm_exports_ask(call->session->tcd->vm_orders, disk, number, &progress, &refusal);
+        vm_exports_ask(call->session->tcd->vm_orders, disk, number,
+                       call->request->vm_export->through_store, &progress, &refusal);
 
     if (status == STATUS_REFUSED) {
         admin_refuse(call, &refusal);
@@ -37,6 +39,7 @@ static void ask(struct admin_call *call, const struct disk *disk, uint64_t numbe
         return;
     }
     message.folder = protobuf_string(progress.folder);
+    message.stored_size = progress.stored_size;
     message.copied_size = progress.copy.copied_size;
     message.copy_size = progress.copy.size;
     message.waits_for = protobuf_string(progress.waits_for);

@@ -53,6 +53,8 @@ enum admin_when {
     /* Only who sealed the ticket launches with it; the state checks whose VM it is too. */        \
     X(VM_LAUNCH, CUSTOMER, AT_ONCE, admin_vm_launch)                                               \
     X(VM_LAUNCH_CHECK, CUSTOMER, CONFIRMED, admin_vm_launch_check)                                 \
+    X(IMAGE_STORE_GET, CUSTOMER, CONFIRMED, admin_image_store_get)                                 \
+    X(IMAGE_SEARCH, CUSTOMER, CONFIRMED, admin_image_search)                                       \
     X(VM_STOP, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_stop)                                        \
     X(VM_DELETE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_delete)                                    \
     X(VM_MIGRATE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_migrate)                                  \

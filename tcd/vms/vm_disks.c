@@ -71,6 +71,7 @@ struct disk_command {
     unsigned joint_count;
     const struct disk *disk; /* NULL: none */
     struct second_disk_orders seconds;
+    const struct image_store *store; /* NULL: none */
 };
 
 static enum status send_command(struct vm_orders *orders, const struct node *node,
@@ -80,7 +81,9 @@ static enum status send_command(struct vm_orders *orders, const struct node *nod
     struct second_disk_orders_message seconds_room;
     struct disk_order_message room;
     struct disk_order order;
+    Tccp__ImageStore store;
 
+    message.store = command->store ? image_store_to_message(command->store, &store) : NULL;
     message.generation = command->generation;
     message.action = command->action;
     message.number = command->number;
@@ -112,10 +115,18 @@ enum status vm_disks_tell_all(struct vm_orders *orders, const struct vm *vm,
 void vm_disks_tell(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                    Tccp__VmAction action, uint64_t number)
 {
+    vm_disks_tell_export(orders, disk, node, action, number, NULL);
+}
+
+void vm_disks_tell_export(struct vm_orders *orders, const struct disk *disk,
+                          const struct node *node, Tccp__VmAction action, uint64_t number,
+                          const struct image_store *store)
+{
     struct disk_command command = {.id = &disk->vm->id,
                                    .generation = disk->vm->generation,
                                    .action = action,
-                                   .number = number};
+                                   .number = number,
+                                   .store = store};
 
     if (action == TCCP__VM_ACTION__VM_ACTION_SNAPSHOT) {
         command.joint_count = snapshot_joint_count(disk);

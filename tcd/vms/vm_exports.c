@@ -4,6 +4,7 @@
 #include "lib/base/text.h"
 #include "tcd/core/disk_snapshots.h"
 #include "tcd/nodes/node_server.h"
+#include "tcd/vms/store_logins.h"
 #include "tcd/vms/vm_orders_internal.h"
 
 #include <stdio.h>
@@ -42,8 +43,22 @@ static const struct node *find_exporter(struct vm_orders *orders, const struct d
                : NULL;
 }
 
+static enum status export_tell(struct vm_orders *orders, const struct disk *disk,
+                               const struct node *node, Tccp__VmAction action, uint64_t number,
+                               bool through_store, struct refusal *ret_refusal)
+{
+    OWN(image_store) struct image_store store = {.url = ""};
+
+    if (through_store) {
+        TRY(store_logins_of_nodes(orders->tcd, &store, ret_refusal));
+    }
+    vm_disks_tell_export(orders, disk, node, action, number, *store.login ? &store : NULL);
+    return STATUS_OK;
+}
+
 enum status vm_exports_ask(struct vm_orders *orders, const struct disk *disk, uint64_t number,
-                           struct export_progress *ret_progress, struct refusal *ret_refusal)
+                           bool through_store, struct export_progress *ret_progress,
+                           struct refusal *ret_refusal)
 {
     const struct vm_snapshot *snapshot = find_ready(disk, number);
     struct export_news *news;
@@ -53,7 +68,8 @@ enum status vm_exports_ask(struct vm_orders *orders, const struct disk *disk, ui
     if (!snapshot) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "that snapshot is gone, or not ready");
     }
-    *ret_progress = (struct export_progress){"", "", .state = snapshot->state};
+    *ret_progress =
+        (struct export_progress){.folder = "", .waits_for = "", .state = snapshot->state};
     news = news_of(orders, disk);
     node = find_exporter(orders, disk);
     is_asked_for = orders->now_ms - news->asked_ms < ABANDONED_MS && find_ready(disk, news->number);
@@ -62,8 +78,9 @@ enum status vm_exports_ask(struct vm_orders *orders, const struct disk *disk, ui
             node ? "another export of the VM" : "a good node that reaches its disk";
         return STATUS_OK;
     }
-    if (!is_asked_for || news->node != node->id) {
-        *news = (struct export_news){.number = number, .node = node->id};
+    if (!is_asked_for || news->node != node->id || news->through_store != through_store) {
+        *news = (struct export_news){
+            .number = number, .node = node->id, .through_store = through_store};
         log_event(LOG_NOTICE, "export-asked", "vm=%s snapshot=%s node=%s",
                   hex_short(digest_view(&disk->vm->id)).text, snapshot->name.text, node->name.text);
     }
@@ -72,22 +89,26 @@ enum status vm_exports_ask(struct vm_orders *orders, const struct disk *disk, ui
         news->number = 0;
         return refuse(ret_refusal, REFUSAL_EXPORT, "%s", news->text);
     }
-    if (!news->text[0] && vm_orders_is_due(orders, &news->told_ms, EXPORT_AGAIN_MS)) {
-        vm_disks_tell(orders, disk, node, TCCP__VM_ACTION__VM_ACTION_EXPORT, number);
+    if (!news->text[0] && news->stored_size == 0 &&
+        vm_orders_is_due(orders, &news->told_ms, EXPORT_AGAIN_MS)) {
+        TRY(export_tell(orders, disk, node, TCCP__VM_ACTION__VM_ACTION_EXPORT, number,
+                        through_store, ret_refusal));
     }
     ret_progress->folder = news->text;
+    ret_progress->stored_size = news->stored_size;
     ret_progress->copy = news->progress;
     return STATUS_OK;
 }
 
-void vm_exports_release(struct vm_orders *orders, const struct disk *disk, uint64_t number)
+void vm_exports_release(struct vm_orders *orders, const struct disk *disk, uint64_t number,
+                        bool through_store)
 {
     const struct node *node = find_ready(disk, number) ? find_exporter(orders, disk) : NULL;
 
-    if (!node) {
+    if (!node || export_tell(orders, disk, node, TCCP__VM_ACTION__VM_ACTION_UNEXPORT, number,
+                             through_store, NULL) != STATUS_OK) {
         return;
     }
-    vm_disks_tell(orders, disk, node, TCCP__VM_ACTION__VM_ACTION_UNEXPORT, number);
     if (news_of(orders, disk)->number == number) {
         news_of(orders, disk)->number = 0;
     }
@@ -105,6 +126,10 @@ void vm_exports_heard(struct vm_orders *orders, const struct disk *disk, const s
         news->progress = (struct copy_progress){
             report->copied_size,
             report->copy_size > report->copied_size ? report->copy_size : report->copied_size};
+        return;
+    }
+    if (report->event == TCCP__VM_EVENT__VM_EVENT_EXPORTED && report->stored_size > 0) {
+        news->stored_size = news->through_store ? report->stored_size : 0;
         return;
     }
     news->has_failed = report->event != TCCP__VM_EVENT__VM_EVENT_EXPORTED ||

@@ -10,18 +10,22 @@
 
 /* Valid until the next message of a node is taken. */
 struct export_progress {
-    const char *folder;    /* "": the files are not whole yet */
+    const char *folder;    /* "": the files are not whole there */
+    uint64_t stored_size;  /* 0: nor is their archive in the image store */
     const char *waits_for; /* "": they are being copied */
     struct copy_progress copy;
     struct disk_state state; /* the snapshot's */
 };
 
 /* Of the snapshot with that number, of a disk that is attached. Refusals: NOT_FOUND; EXPORT, once
- * for each failure. */
+ * for each failure; IMAGE_STORE. through_store: the owner can download from the image store, which
+ * is then used if the nodes have a login to it. */
 WARN_UNUSED enum status vm_exports_ask(struct vm_orders *orders, const struct disk *disk,
-                                       uint64_t number, struct export_progress *ret_progress,
+                                       uint64_t number, bool through_store,
+                                       struct export_progress *ret_progress,
                                        struct refusal *ret_refusal);
 /* Has the copy removed, if its node can be told now. Otherwise it goes by its age. */
-void vm_exports_release(struct vm_orders *orders, const struct disk *disk, uint64_t number);
+void vm_exports_release(struct vm_orders *orders, const struct disk *disk, uint64_t number,
+                        bool through_store);
 
 #endif

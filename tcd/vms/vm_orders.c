@@ -1,3 +1,4 @@
+#include "tcd/vms/image_search.h"
 #include "tcd/vms/vm_orders_internal.h"
 
 #include "lib/base/log.h"
@@ -89,6 +90,7 @@ void vm_orders_free(struct vm_orders *orders)
         vm_unknown_clear(orders);
         table_free(&orders->unknown);
         vm_hosts_clear(orders, STATUS_BUSY);
+        image_search_clear(orders, STATUS_BUSY);
         vm_search_clear(orders);
         table_free(&orders->table);
         table_free(&orders->disks);
@@ -104,6 +106,7 @@ void vm_orders_restart(struct vm_orders *orders, uint64_t now_ms)
     clear(orders, STATUS_NOT_LEADER);
     vm_unknown_clear(orders);
     vm_hosts_clear(orders, STATUS_NOT_LEADER);
+    image_search_clear(orders, STATUS_NOT_LEADER);
     vm_search_clear(orders);
     orders->restarted_ms = 0;
     orders->now_ms = now_ms;
@@ -656,6 +659,7 @@ void vm_orders_tick(struct vm_orders *orders, uint64_t now_ms)
     forget_deleted(orders);
     vm_disks_tick(orders);
     vm_hosts_tick(orders);
+    image_search_tick(orders);
 }
 
 bool vm_orders_obliges(const struct vm_orders *orders, uint64_t registration)

@@ -54,7 +54,8 @@ struct export_news {
     uint64_t number, node; /* of its snapshot, or 0; the id of the node that was told */
     uint64_t asked_ms, told_ms;
     struct copy_progress progress;
-    bool has_failed;
+    bool through_store, has_failed;
+    uint64_t stored_size;                       /* of the archive, once the image store has it */
     char text[DISK_EXPORT_PATH_LENGTH_MAX + 1]; /* why; else the folder, once the files are there */
 };
 
@@ -117,6 +118,7 @@ struct vm_orders {
     uint64_t restarted_ms;    /* a new start was proposed then, and has not been decided; 0: none */
     struct table hosts;       /* what nodes reported, until the state has it; vm_hosts.c */
     struct host_waiter *host_waiters;
+    struct image_search *image_searches;
     /* vm_search.c */
     struct table shown;
     bool all_have_shown;
@@ -222,6 +224,10 @@ enum status vm_disks_tell_all(struct vm_orders *orders, const struct vm *vm,
 /* An action about snapshots, with what the state remembers of this disk, which is attached. */
 void vm_disks_tell(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                    Tccp__VmAction action, uint64_t number);
+/* The same about an export. store: NULL for the node's export directory. */
+void vm_disks_tell_export(struct vm_orders *orders, const struct disk *disk,
+                          const struct node *node, Tccp__VmAction action, uint64_t number,
+                          const struct image_store *store);
 /* vm_orders_propose() of a command about this disk, which is attached. */
 void vm_disks_propose(struct vm_orders *orders, const struct disk *disk, const struct node *node,
                       struct command *command);

@@ -33,7 +33,7 @@ zlib.h        lib/profile/ cli/user_data.c tests/
 zstd.h        lib/profile/ tests/
 libmnl/       nodeagent/port/
 nftables/     nodeagent/port/
-curl/         nodeagent/fetch/
+curl/         lib/objects/ nodeagent/fetch/
 uv.h          lib/net/ lib/daemon/ tcd/ nodeagent/ cli/ tests/ bench/
 openssl/ssl.h lib/net/ tests/ fuzz/ bench/
 openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/net/ tests/ fuzz/ bench/

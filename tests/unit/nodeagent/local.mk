@@ -117,6 +117,7 @@ tests_unit_nodeagent_migration_test_migration_log_CFLAGS = $(AM_CFLAGS) $(LIBUV_
 tests_unit_nodeagent_migration_test_migration_log_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
 
 UNIT_FETCH = \
+	tests/unit/lib/objects/test_objects \
 	tests/unit/nodeagent/fetch/test_download \
 	tests/unit/nodeagent/fetch/test_fetch_filter \
 	tests/unit/nodeagent/fetch/test_reach \
@@ -124,6 +125,7 @@ UNIT_FETCH = \
 	tests/unit/nodeagent/vm/test_image_jobs
 check_PROGRAMS += $(UNIT_FETCH)
 TESTS += $(UNIT_FETCH)
+tests_unit_lib_objects_test_objects_LDADD = $(LINK_OBJECTS) $(LINK_IMAGE_PLACE)
 tests_unit_nodeagent_fetch_test_download_LDADD = $(LINK_IMAGE_PLACE)
 tests_unit_nodeagent_fetch_test_fetch_filter_SOURCES = nodeagent/fetch/fetch_filter.c \
 	%D%/fetch/test_fetch_filter.c

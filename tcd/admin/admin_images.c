@@ -1,0 +1,60 @@
+/* How a customer's image can get to the nodes (docs/IMAGE_STORE.md). */
+#include "lib/base/protobuf.h"
+#include "lib/protocol/launch_request.h"
+#include "tcd/admin/admin_call.h"
+#include "tcd/vms/image_search.h"
+#include "tcd/vms/store_logins.h"
+
+#include <stdio.h>
+
+void admin_image_store_get(struct admin_call *call)
+{
+    const struct tcd *tcd = call->session->tcd;
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    OWN(image_store) struct image_store store = {.url = ""};
+    Tccp__ImageStore message;
+    struct refusal refusal;
+
+    if (store_logins_of_customer(tcd, &call->session->key_id, &store, &refusal) != STATUS_OK) {
+        admin_refuse(call, &refusal);
+        return;
+    }
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_IMAGE_STORE;
+    response.image_store = image_store_to_message(&store, &message);
+    message.ca = protobuf_data(bytes_view(&tcd->config.image_store_ca));
+    admin_answer(call, &response);
+}
+
+static void on_searched(void *argument, enum status status, bool is_missing)
+{
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__ImageSearchResult result = TCCP__IMAGE_SEARCH_RESULT__INIT;
+
+    if (status != STATUS_OK) {
+        admin_fail(argument, status);
+        return;
+    }
+    result.is_missing = is_missing;
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_IMAGE_SEARCH;
+    response.image_search = &result;
+    admin_answer(argument, &response);
+}
+
+/* Only a file that is named like a blob can be asked about, as by a launch. */
+void admin_image_search(struct admin_call *call)
+{
+    const Tccp__ImageSearch *request = call->request->image_search;
+    char path[REQUEST_LOCATION_LENGTH_MAX + 1 + HEX_SIZE(SHA256_SIZE)];
+    struct refusal refusal;
+    struct digest blob;
+
+    if (request->directory[0] != '/' ||
+        !protocol_text_good(request->directory, REQUEST_LOCATION_LENGTH_MAX) ||
+        digest_of_view(protobuf_view(request->blob), &blob) != STATUS_OK) {
+        refusal = refusal_make(REFUSAL_MALFORMED, "an absolute path and a digest are needed");
+        admin_refuse(call, &refusal);
+        return;
+    }
+    (void)snprintf(path, sizeof path, "%s/%s", request->directory, hex_digest(&blob).text);
+    image_search_begin(call->session->tcd->vm_orders, path, on_searched, call);
+}
