@@ -36,9 +36,9 @@ enum {
 };
 
 /* An exchange across its attempts. */
-struct transfer {
+struct http_transfer {
     struct objects *objects;
-    struct exchange *exchange;
+    struct http_exchange *exchange;
     uint64_t furthest;   /* bytes of the object that an attempt has sent, or that the sink has */
     enum status failure; /* of a callback; it ends all attempts */
     bool avoids_range;   /* the server has answered one wrongly */
@@ -61,14 +61,14 @@ static bool is_success(long code)
     return code >= EXCHANGE_OK && code < CODE_REDIRECTION;
 }
 
-void exchange_free(struct exchange *exchange)
+void exchange_free(struct http_exchange *exchange)
 {
     writer_free(&exchange->body);
 }
 
 /* --- callbacks --- */
 
-static const char *header_of(const struct transfer *transfer, const char *name)
+static const char *header_of(const struct http_transfer *transfer, const char *name)
 {
     struct curl_header *header;
 
@@ -78,9 +78,9 @@ static const char *header_of(const struct transfer *transfer, const char *name)
                : "";
 }
 
-static void answer_note(struct transfer *transfer)
+static void answer_note(struct http_transfer *transfer)
 {
-    struct exchange *exchange = transfer->exchange;
+    struct http_exchange *exchange = transfer->exchange;
     curl_off_t length = -1;
 
     (void)curl_easy_getinfo(transfer->objects->curl, CURLINFO_RESPONSE_CODE, &exchange->code);
@@ -91,7 +91,7 @@ static void answer_note(struct transfer *transfer)
 }
 
 /* False: the answer is not the range that was asked for. */
-static bool download_begin(struct transfer *transfer)
+static bool download_begin(struct http_transfer *transfer)
 {
     char expected[32];
 
@@ -108,7 +108,7 @@ static bool download_begin(struct transfer *transfer)
 }
 
 /* If the server begins again, what the sink has already is skipped. */
-static enum status download_take(struct transfer *transfer, struct view data)
+static enum status download_take(struct http_transfer *transfer, struct view data)
 {
     const struct object_sink *sink = transfer->exchange->sink;
     size_t fresh;
@@ -127,8 +127,8 @@ static enum status download_take(struct transfer *transfer, struct view data)
 
 static size_t on_body(char *data, UNUSED size_t one, size_t size, void *argument)
 {
-    struct transfer *transfer = argument;
-    struct exchange *exchange = transfer->exchange;
+    struct http_transfer *transfer = argument;
+    struct http_exchange *exchange = transfer->exchange;
     const struct view piece = {(const uint8_t *)data, size};
 
     if (!transfer->is_answered) {
@@ -149,8 +149,8 @@ static size_t on_body(char *data, UNUSED size_t one, size_t size, void *argument
 
 static size_t on_read(char *data, size_t one, size_t count, void *argument)
 {
-    struct transfer *transfer = argument;
-    const struct exchange *exchange = transfer->exchange;
+    struct http_transfer *transfer = argument;
+    const struct http_exchange *exchange = transfer->exchange;
     const uint64_t left = exchange->size - transfer->position;
     const size_t size = left < one * count ? (size_t)left : one * count;
 
@@ -166,16 +166,16 @@ static size_t on_read(char *data, size_t one, size_t count, void *argument)
 /* libcurl sends a request again by itself if a connection that it kept turns out to be closed. */
 static int on_seek(void *argument, curl_off_t offset, int origin)
 {
-    struct transfer *transfer = argument;
+    struct http_transfer *transfer = argument;
 
     transfer->position = 0;
     return offset == 0 && origin == SEEK_SET ? CURL_SEEKFUNC_OK : CURL_SEEKFUNC_FAIL;
 }
 
-static bool progress_tell(struct transfer *transfer)
+static bool progress_tell(struct http_transfer *transfer)
 {
     const struct objects_config *config = &transfer->objects->config;
-    const struct exchange *exchange = transfer->exchange;
+    const struct http_exchange *exchange = transfer->exchange;
     uint64_t total = exchange->sink ? exchange->sink->size_max : 0;
 
     if (exchange->source && strcmp(exchange->method, "PUT") == 0) {
@@ -198,7 +198,7 @@ static int on_progress(void *argument, UNUSED curl_off_t to_receive, UNUSED curl
 static curl_socket_t on_socket(void *argument, UNUSED curlsocktype purpose,
                                struct curl_sockaddr *peer)
 {
-    struct transfer *transfer = argument;
+    struct http_transfer *transfer = argument;
     const struct objects_config *config = &transfer->objects->config;
 
     if (config->may_connect && !config->may_connect(config->argument, &peer->addr)) {
@@ -210,7 +210,7 @@ static curl_socket_t on_socket(void *argument, UNUSED curlsocktype purpose,
 
 /* --- the request --- */
 
-static bool connection_options_set(struct transfer *transfer)
+static bool connection_options_set(struct http_transfer *transfer)
 {
     const struct objects_config *config = &transfer->objects->config;
     struct curl_blob ca = {(void *)(uintptr_t)config->ca.data, config->ca.size, CURL_BLOB_COPY};
@@ -242,7 +242,7 @@ static bool connection_options_set(struct transfer *transfer)
            !curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
 }
 
-static bool body_options_set(struct transfer *transfer)
+static bool body_options_set(struct http_transfer *transfer)
 {
     CURL *curl = transfer->objects->curl;
 
@@ -275,9 +275,9 @@ static bool login_options_set(const struct objects *objects, struct curl_slist *
                                 header_add(headers, "x-amz-content-sha256: UNSIGNED-PAYLOAD")));
 }
 
-static bool options_set(struct transfer *transfer, struct curl_slist **headers)
+static bool options_set(struct http_transfer *transfer, struct curl_slist **headers)
 {
-    const struct exchange *exchange = transfer->exchange;
+    const struct http_exchange *exchange = transfer->exchange;
     const struct image_store *store = transfer->objects->config.store;
     char *url = curl_maprintf("%s/%s%s%s", store->url, exchange->path, exchange->query ? "?" : "",
                               exchange->query ?: "");
@@ -299,9 +299,9 @@ static bool options_set(struct transfer *transfer, struct curl_slist **headers)
 
 /* --- attempts --- */
 
-static CURLcode attempt_run(struct transfer *transfer)
+static CURLcode attempt_run(struct http_transfer *transfer)
 {
-    struct exchange *exchange = transfer->exchange;
+    struct http_exchange *exchange = transfer->exchange;
     const bool asks_range = exchange->sink && transfer->furthest > 0 && !transfer->avoids_range;
     CURL *curl = transfer->objects->curl;
     char range[32];
@@ -339,7 +339,7 @@ static bool may_pass(CURLcode error, long code)
             (code >= CODE_SERVER_ERROR && code != CODE_NOT_IMPLEMENTED && code != CODE_FULL));
 }
 
-static bool pause_for(struct transfer *transfer, uint64_t pause_ms)
+static bool pause_for(struct http_transfer *transfer, uint64_t pause_ms)
 {
     for (uint64_t paused_ms = 0; paused_ms < pause_ms; paused_ms += PAUSE_MS_FIRST) {
         if (!progress_tell(transfer)) {
@@ -350,7 +350,7 @@ static bool pause_for(struct transfer *transfer, uint64_t pause_ms)
     return true;
 }
 
-static CURLcode attempts_run(struct transfer *transfer)
+static CURLcode attempts_run(struct http_transfer *transfer)
 {
     const struct objects *objects = transfer->objects;
     uint64_t mark = 0, pause_ms = PAUSE_MS_FIRST;
@@ -377,10 +377,10 @@ static CURLcode attempts_run(struct transfer *transfer)
     }
 }
 
-enum status exchange_run(struct objects *objects, struct exchange *exchange,
+enum status exchange_run(struct objects *objects, struct http_exchange *exchange,
                          struct refusal *ret_refusal)
 {
-    struct transfer transfer = {.objects = objects, .exchange = exchange};
+    struct http_transfer transfer = {.objects = objects, .exchange = exchange};
     struct curl_slist *headers = NULL;
     const CURLcode error =
         options_set(&transfer, &headers) ? attempts_run(&transfer) : CURLE_NOT_BUILT_IN;
@@ -404,7 +404,7 @@ enum status exchange_run(struct objects *objects, struct exchange *exchange,
 
 /* --- the answer --- */
 
-static const char *meaning_of(const struct exchange *exchange)
+static const char *meaning_of(const struct http_exchange *exchange)
 {
     if (exchange->code == CODE_UNAUTHORIZED || exchange->code == CODE_FORBIDDEN) {
         return exchange->is_anonymous ? ": it has to allow downloads without a login"
@@ -421,7 +421,7 @@ static const char *meaning_of(const struct exchange *exchange)
                : "";
 }
 
-enum status exchange_check(const struct exchange *exchange, struct refusal *ret_refusal)
+enum status exchange_check(const struct http_exchange *exchange, struct refusal *ret_refusal)
 {
     static const char alphanumeric[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
@@ -440,7 +440,7 @@ enum status exchange_check(const struct exchange *exchange, struct refusal *ret_
                   exchange->method, exchange->code, *name ? " " : "", name, meaning_of(exchange));
 }
 
-enum status exchange_demand(struct objects *objects, struct exchange *exchange,
+enum status exchange_demand(struct objects *objects, struct http_exchange *exchange,
                             struct refusal *ret_refusal)
 {
     TRY(exchange_run(objects, exchange, ret_refusal));
@@ -450,7 +450,8 @@ enum status exchange_demand(struct objects *objects, struct exchange *exchange,
 enum status exchange_delete(struct objects *objects, const char *path, const char *query,
                             struct refusal *ret_refusal)
 {
-    OWN(exchange) struct exchange exchange = {.method = "DELETE", .path = path, .query = query};
+    OWN(http_exchange)
+    struct http_exchange exchange = {.method = "DELETE", .path = path, .query = query};
 
     TRY(exchange_run(objects, &exchange, ret_refusal));
     return exchange.code == EXCHANGE_NOT_FOUND ? STATUS_OK : exchange_check(&exchange, ret_refusal);

@@ -17,7 +17,7 @@ struct objects {
     bool has_answered; /* the server has, at least once */
 };
 
-struct exchange {
+struct http_exchange {
     const char *method, *path;
     const char *query;  /* NULL: none. Encoded, and sorted as S3's signature needs it */
     const char *header; /* NULL, or one more */
@@ -33,20 +33,20 @@ struct exchange {
     char etag[EXCHANGE_ETAG_SIZE];
     struct writer body;
 };
-void exchange_free(struct exchange *exchange);
-DEFINE_OWN_VALUE(exchange, exchange_free)
+void exchange_free(struct http_exchange *exchange);
+DEFINE_OWN_VALUE(http_exchange, exchange_free)
 
 /* STATUS_OK with any final answer, successful or not. */
-WARN_UNUSED enum status exchange_run(struct objects *objects, struct exchange *exchange,
+WARN_UNUSED enum status exchange_run(struct objects *objects, struct http_exchange *exchange,
                                      struct refusal *ret_refusal);
 /* Refuses unless the answer is successful. */
-WARN_UNUSED enum status exchange_check(const struct exchange *exchange,
+WARN_UNUSED enum status exchange_check(const struct http_exchange *exchange,
                                        struct refusal *ret_refusal);
 /* Both in turn. */
-WARN_UNUSED enum status exchange_demand(struct objects *objects, struct exchange *exchange,
+WARN_UNUSED enum status exchange_demand(struct objects *objects, struct http_exchange *exchange,
                                         struct refusal *ret_refusal);
 
-static inline struct view exchange_body(const struct exchange *exchange)
+static inline struct view exchange_body(const struct http_exchange *exchange)
 {
     return (struct view){exchange->body.data, exchange->body.size};
 }

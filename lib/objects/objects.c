@@ -57,7 +57,7 @@ enum status objects_put(struct objects *objects, const char *path,
                         const struct object_source *source, bool *ret_was_sent,
                         struct refusal *ret_refusal)
 {
-    OWN(exchange) struct exchange head = {.method = "HEAD", .path = path};
+    OWN(http_exchange) struct http_exchange head = {.method = "HEAD", .path = path};
 
     TRY(exchange_run(objects, &head, ret_refusal));
     *ret_was_sent =
@@ -71,8 +71,8 @@ enum status objects_put(struct objects *objects, const char *path,
 enum status objects_get(struct objects *objects, const char *path, const struct object_sink *sink,
                         struct refusal *ret_refusal)
 {
-    OWN(exchange)
-    struct exchange get = {.method = "GET", .path = path, .is_anonymous = true, .sink = sink};
+    OWN(http_exchange)
+    struct http_exchange get = {.method = "GET", .path = path, .is_anonymous = true, .sink = sink};
 
     TRY(exchange_run(objects, &get, ret_refusal));
     return get.code == EXCHANGE_NOT_FOUND ? STATUS_NOT_FOUND : exchange_check(&get, ret_refusal);
@@ -81,7 +81,8 @@ enum status objects_get(struct objects *objects, const char *path, const struct 
 enum status objects_check_public(struct objects *objects, const char *path,
                                  struct refusal *ret_refusal)
 {
-    OWN(exchange) struct exchange head = {.method = "HEAD", .path = path, .is_anonymous = true};
+    OWN(http_exchange)
+    struct http_exchange head = {.method = "HEAD", .path = path, .is_anonymous = true};
 
     return exchange_demand(objects, &head, ret_refusal);
 }

@@ -35,7 +35,7 @@ static struct s3_value value_of(const char *text)
     return value;
 }
 
-static bool is_truncated(const struct exchange *page)
+static bool is_truncated(const struct http_exchange *page)
 {
     char text[sizeof "true"];
 
@@ -51,14 +51,14 @@ static enum status refuse_answer(const char *what, struct refusal *ret_refusal)
 /* --- unfinished uploads --- */
 
 /* *page: zeroes. */
-static enum status uploads_ask(struct objects *objects, const char *path, struct exchange *page,
-                               struct refusal *ret_refusal)
+static enum status uploads_ask(struct objects *objects, const char *path,
+                               struct http_exchange *page, struct refusal *ret_refusal)
 {
     char query[QUERY_SIZE];
     enum status status;
 
     (void)snprintf(query, sizeof query, "prefix=%s&uploads=", value_of(path).text);
-    *page = (struct exchange){.method = "GET", .path = "", .query = query};
+    *page = (struct http_exchange){.method = "GET", .path = "", .query = query};
     status = exchange_run(objects, page, ret_refusal);
     page->query = NULL;
     return status;
@@ -86,7 +86,7 @@ static bool upload_next(struct view *rest, const char *path, char ret_key[EXCHAN
 
 enum status s3_abort_uploads(struct objects *objects, const char *path, struct refusal *ret_refusal)
 {
-    OWN(exchange) struct exchange page = {0};
+    OWN(http_exchange) struct http_exchange page = {0};
     char key[EXCHANGE_PATH_SIZE], id[TOKEN_SIZE], query[QUERY_SIZE];
 
     TRY(uploads_ask(objects, path, &page, ret_refusal));
@@ -155,8 +155,8 @@ static enum status parts_ask(struct multipart *upload, struct refusal *ret_refus
 
     for (unsigned pages = 0; pages < PAGE_COUNT_MAX; pages++) {
         char query[QUERY_SIZE];
-        OWN(exchange)
-        struct exchange page = {.method = "GET", .path = upload->path, .query = query};
+        OWN(http_exchange)
+        struct http_exchange page = {.method = "GET", .path = upload->path, .query = query};
 
         (void)snprintf(query, sizeof query, "part-number-marker=%" PRIu64 "&uploadId=%s", marker,
                        upload->id.text);
@@ -175,9 +175,9 @@ static enum status upload_begin(struct multipart *upload, struct refusal *ret_re
 {
     struct view empty = {0};
     const struct object_source nothing = object_source_of_view(&empty);
-    OWN(exchange) struct exchange page = {0};
-    OWN(exchange)
-    struct exchange create = {
+    OWN(http_exchange) struct http_exchange page = {0};
+    OWN(http_exchange)
+    struct http_exchange create = {
         .method = "POST", .path = upload->path, .query = "uploads=", .source = &nothing};
     char key[EXCHANGE_PATH_SIZE], id[TOKEN_SIZE];
     struct view rest;
@@ -199,13 +199,13 @@ static enum status upload_begin(struct multipart *upload, struct refusal *ret_re
 static enum status part_send(struct multipart *upload, size_t index, struct refusal *ret_refusal)
 {
     char query[QUERY_SIZE];
-    OWN(exchange)
-    struct exchange put = {.method = "PUT",
-                           .path = upload->path,
-                           .query = query,
-                           .source = upload->source,
-                           .offset = index * upload->part_size,
-                           .size = part_size_at(upload, index)};
+    OWN(http_exchange)
+    struct http_exchange put = {.method = "PUT",
+                                .path = upload->path,
+                                .query = query,
+                                .source = upload->source,
+                                .offset = index * upload->part_size,
+                                .size = part_size_at(upload, index)};
 
     (void)snprintf(query, sizeof query, "partNumber=%zu&uploadId=%s", index + 1, upload->id.text);
     TRY(exchange_demand(upload->objects, &put, ret_refusal));
@@ -219,12 +219,12 @@ static enum status upload_complete(const struct multipart *upload, struct refusa
     char query[QUERY_SIZE];
     struct view text;
     struct object_source source;
-    OWN(exchange)
-    struct exchange post = {.method = "POST",
-                            .path = upload->path,
-                            .query = query,
-                            .header = "Content-Type: application/xml",
-                            .source = &source};
+    OWN(http_exchange)
+    struct http_exchange post = {.method = "POST",
+                                 .path = upload->path,
+                                 .query = query,
+                                 .header = "Content-Type: application/xml",
+                                 .source = &source};
 
     writer_format(&xml, "<CompleteMultipartUpload>");
     for (size_t i = 0; i < upload->part_count; i++) {
@@ -249,8 +249,9 @@ enum status s3_put(struct objects *objects, const char *path, const struct objec
                    struct refusal *ret_refusal)
 {
     OWN(multipart) struct multipart upload = {.objects = objects, .path = path, .source = source};
-    OWN(exchange)
-    struct exchange put = {.method = "PUT", .path = path, .source = source, .size = source->size};
+    OWN(http_exchange)
+    struct http_exchange put = {
+        .method = "PUT", .path = path, .source = source, .size = source->size};
 
     if (source->size <= PART_SIZE_STEP) {
         return exchange_demand(objects, &put, ret_refusal);
@@ -301,7 +302,8 @@ enum status s3_list(struct objects *objects, const char *directory, struct objec
 
     for (unsigned pages = 0; pages < PAGE_COUNT_MAX; pages++) {
         char query[QUERY_SIZE];
-        OWN(exchange) struct exchange page = {.method = "GET", .path = "", .query = query};
+        OWN(http_exchange)
+        struct http_exchange page = {.method = "GET", .path = "", .query = query};
 
         (void)snprintf(query, sizeof query, "%s%s%sdelimiter=%%2F&list-type=2&prefix=%s",
                        *token ? "continuation-token=" : "", value_of(token).text, *token ? "&" : "",

@@ -13,7 +13,7 @@ static enum status directory_make(struct objects *objects, const char *path, siz
                                   struct refusal *ret_refusal)
 {
     char directory[EXCHANGE_PATH_SIZE];
-    OWN(exchange) struct exchange make = {.method = "MKCOL", .path = directory};
+    OWN(http_exchange) struct http_exchange make = {.method = "MKCOL", .path = directory};
 
     (void)snprintf(directory, sizeof directory, "%.*s", (int)length, path);
     return exchange_run(objects, &make, ret_refusal);
@@ -22,8 +22,9 @@ static enum status directory_make(struct objects *objects, const char *path, siz
 enum status webdav_put(struct objects *objects, const char *path,
                        const struct object_source *source, struct refusal *ret_refusal)
 {
-    OWN(exchange)
-    struct exchange put = {.method = "PUT", .path = path, .source = source, .size = source->size};
+    OWN(http_exchange)
+    struct http_exchange put = {
+        .method = "PUT", .path = path, .source = source, .size = source->size};
 
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
         TRY(directory_make(objects, path, (size_t)(slash + 1 - path), ret_refusal));
@@ -44,8 +45,8 @@ static bool is_itself(const char *href, const char *directory)
 enum status webdav_list(struct objects *objects, const char *directory, struct object_list *list,
                         struct refusal *ret_refusal)
 {
-    OWN(exchange)
-    struct exchange find = {.method = "PROPFIND", .path = directory, .header = "Depth: 1"};
+    OWN(http_exchange)
+    struct http_exchange find = {.method = "PROPFIND", .path = directory, .header = "Depth: 1"};
     struct view rest, response;
 
     TRY(exchange_run(objects, &find, ret_refusal));

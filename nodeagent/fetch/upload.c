@@ -16,22 +16,22 @@ struct placed_extent {
     uint64_t position; /* of its head in the archive */
 };
 
-struct upload {
+struct archive_upload {
     const struct download_order *order;
     struct placed_extent *extents;
     size_t count;
     uint64_t size; /* of the archive */
 };
 
-static void upload_free(struct upload *upload)
+static void upload_free(struct archive_upload *upload)
 {
     free(upload->extents);
 }
-DEFINE_OWN_VALUE(upload, upload_free)
+DEFINE_OWN_VALUE(archive_upload, upload_free)
 
 /* --- the archive --- */
 
-static enum status extent_add(struct upload *upload, struct store_extent extent)
+static enum status extent_add(struct archive_upload *upload, struct store_extent extent)
 {
     if (upload->count % EXTENT_STEP_COUNT == 0) {
         struct placed_extent *more =
@@ -47,7 +47,7 @@ static enum status extent_add(struct upload *upload, struct store_extent extent)
     return STATUS_OK;
 }
 
-static enum status extents_find(struct upload *upload, enum store_file file)
+static enum status extents_find(struct archive_upload *upload, enum store_file file)
 {
     const off_t block = STORE_ARCHIVE_BLOCK_SIZE;
     const int fd = FIRST_FILE_FD + (int)file;
@@ -67,7 +67,7 @@ static enum status extents_find(struct upload *upload, enum store_file file)
 }
 
 /* position: beyond the magic. */
-static const struct placed_extent *extent_at(const struct upload *upload, uint64_t position)
+static const struct placed_extent *extent_at(const struct archive_upload *upload, uint64_t position)
 {
     size_t low = 0, high = upload->count;
 
@@ -85,7 +85,7 @@ static size_t size_within(size_t size, uint64_t limit)
 }
 
 /* Reads up to the end of the magic, head or extent at that position. Returns -1 on failure. */
-static ssize_t piece_read(const struct upload *upload, uint64_t position, uint8_t *data,
+static ssize_t piece_read(const struct archive_upload *upload, uint64_t position, uint8_t *data,
                           size_t size)
 {
     uint8_t head[STORE_ARCHIVE_HEAD_SIZE];
@@ -149,21 +149,21 @@ static bool store_read_lines(struct image_store *ret_store)
 
 static bool may_connect(void *argument, const struct sockaddr *address)
 {
-    const struct upload *upload = argument;
+    const struct archive_upload *upload = argument;
 
     return download_may_connect(&upload->order->reach, address);
 }
 
 static bool on_progress(void *argument, uint64_t done, uint64_t total)
 {
-    const struct upload *upload = argument;
+    const struct archive_upload *upload = argument;
     const struct fetch_progress progress = {done, total};
 
     return total == 0 || (lseek(upload->order->fd, 0, SEEK_SET) == 0 &&
                           write(upload->order->fd, &progress, sizeof progress) == sizeof progress);
 }
 
-static enum status archive_send(struct upload *upload, struct objects *objects,
+static enum status archive_send(struct archive_upload *upload, struct objects *objects,
                                 struct refusal *ret_refusal)
 {
     bool was_sent;
@@ -180,7 +180,8 @@ static enum status archive_send(struct upload *upload, struct objects *objects,
 enum fetch_exit upload_run(const struct download_order *order, bool removes,
                            char ret_why[DOWNLOAD_WHY_SIZE])
 {
-    OWN(upload) struct upload upload = {.order = order, .size = STORE_ARCHIVE_MAGIC_SIZE};
+    OWN(archive_upload)
+    struct archive_upload upload = {.order = order, .size = STORE_ARCHIVE_MAGIC_SIZE};
     OWN(objects) struct objects *objects = NULL;
     struct image_store store = {.url = ""};
     const struct objects_config config = {.store = &store,
