@@ -78,7 +78,9 @@ enum exit_code session_ask_if_known(const struct cli *cli, struct cli_session *s
     if (exit_code == EXIT_DONE || session_refusal(session) == REFUSAL_NONE) {
         return exit_code;
     }
-    return session_refusal(session) == REFUSAL_VERSION
+    /* The first release calls an unknown request malformed. */
+    return session_refusal(session) == REFUSAL_VERSION ||
+                   session_refusal(session) == REFUSAL_MALFORMED
                ? EXIT_DONE
                : report_refusal(cli, what, session_refusal_said(session));
 }
