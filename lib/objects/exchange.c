@@ -125,6 +125,7 @@ static enum status download_take(struct http_transfer *transfer, struct view dat
     return sink->write(sink->argument, (struct view){data.data + data.size - fresh, fresh});
 }
 
+/* NOLINTNEXTLINE(readability-non-const-parameter): libcurl fixes the type. */
 static size_t on_body(char *data, UNUSED size_t one, size_t size, void *argument)
 {
     struct http_transfer *transfer = argument;
@@ -213,6 +214,7 @@ static curl_socket_t on_socket(void *argument, UNUSED curlsocktype purpose,
 static bool connection_options_set(struct http_transfer *transfer)
 {
     const struct objects_config *config = &transfer->objects->config;
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): libcurl only copies it, but has no const. */
     struct curl_blob ca = {(void *)(uintptr_t)config->ca.data, config->ca.size, CURL_BLOB_COPY};
     /* Half, so that a connection which has fallen silent is followed by another. */
     const long silence_s = (config->patience_s + 1) / 2;

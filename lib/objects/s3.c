@@ -263,6 +263,7 @@ enum status s3_put(struct objects *objects, const char *path, const struct objec
     if (!upload.etags) {
         return STATUS_NO_MEMORY;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see that OWN frees it. */
     TRY(upload_begin(&upload, ret_refusal));
     for (size_t i = 0; i < upload.part_count; i++) {
         if (!upload.etags[i][0]) {
