@@ -24,9 +24,31 @@ static const struct column columns[] = {
 /* Clocks of members may be a little behind this one. */
 enum { CLOCK_TOLERANCE_S = 300 };
 
+/* A complete file is most likely left from the last renewal, and has that one's dates. Adding to it
+ * is refused only with a challenge, which no script for an earlier release gives. */
+static enum exit_code leftover_check(const struct cli *cli, const struct signing *signing,
+                                     const Tccp__SignedDocument *present, const char *path,
+                                     const struct endorsement *there)
+{
+    if (present->n_signatures < signing->files.root.threshold) {
+        return EXIT_DONE;
+    }
+    if (option_value(cli, "challenge")) {
+        return report(cli, EXIT_FAILED, "for a new endorsement, remove it or give another --out",
+                      "%s already holds a complete endorsement, which ends at %s", path,
+                      time_show(there->not_after_s).text);
+    }
+    note(cli,
+         "warning: %s already holds a complete endorsement, which ends at %s; for a new one, "
+         "remove it first",
+         path, time_show(there->not_after_s).text);
+    return EXIT_DONE;
+}
+
 /* The first key holder fixes the validity; the others sign the same document. */
-static enum exit_code document_of(const struct cli *cli, const struct endorsement *requested,
-                                  const char *out_path, struct bytes *ret_document)
+static enum exit_code document_of(const struct cli *cli, const struct signing *signing,
+                                  const struct endorsement *requested, const char *out_path,
+                                  struct bytes *ret_document)
 {
     OWN(signed_document) Tccp__SignedDocument *present = NULL;
     struct endorsement endorsement = *requested, there;
@@ -50,6 +72,10 @@ static enum exit_code document_of(const struct cli *cli, const struct endorsemen
         if (now_s() > there.not_after_s) {
             return report(cli, EXIT_FAILED, "remove it, or give another --out",
                           "the endorsement in %s has expired", out_path);
+        }
+        exit_code = leftover_check(cli, signing, present, out_path, &there);
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
         }
     } else {
         if (option_duration(cli, "validity", ENDORSEMENT_VALIDITY_MAX_S, &validity_s) !=
@@ -92,7 +118,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     enum exit_code exit_code;
     size_t count = 0;
 
-    exit_code = document_of(cli, &request->endorsement, out_path, &document);
+    exit_code = document_of(cli, signing, &request->endorsement, out_path, &document);
     if (exit_code != EXIT_DONE) {
         return exit_code;
     }

@@ -194,7 +194,12 @@ enum exit_code ete_sign(struct cli *cli)
         return exit_code;
     }
     if (changes.size) {
-        note(cli, "Changes:\n%.*s", (int)changes.size, (const char *)changes.data);
+        note(cli, "%s:\n%.*s", previous.manifest ? "Changes" : "The whole manifest",
+             (int)changes.size, (const char *)changes.data);
+    }
+    if (!previous.manifest && file.manifest->version > 1) {
+        note(cli, "warning: this does not show what was added or removed; to see that, give the "
+                  "manifest in force as --previous");
     }
     warnings_note(cli, warnings);
     (void)snprintf(question, sizeof question, "Sign version %" PRIu64 " of epoch %" PRIu64,

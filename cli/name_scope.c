@@ -118,6 +118,19 @@ struct owner_text listed_owner_text(struct listed_owner owner)
     return shown;
 }
 
+void name_scope_mark(const struct cli *cli, const struct name_scope *scope, const char *name,
+                     struct listed_owner owner, struct value *row)
+{
+    char text[2 * NAME_LENGTH_MAX + 16];
+
+    if (cli->format == FORMAT_TABLE && scope->reach == REACH_ALL_IDS &&
+        !name_scope_prefers(scope, owner)) {
+        (void)snprintf(text, sizeof text, "%s (of %s)", name,
+                       *owner.name ? owner.name : hex_short(owner.key_id).text);
+        value_set_string(row, "name", text);
+    }
+}
+
 enum exit_code name_scope_report_other(const struct cli *cli, const char *kind, const char *word,
                                        struct listed_owner owner)
 {

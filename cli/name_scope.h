@@ -9,6 +9,7 @@
 #define TCCP_CLI_NAME_SCOPE_H
 
 #include "cli/session.h"
+#include "cli/value.h"
 
 #include "lib/base/text.h"
 
@@ -48,6 +49,10 @@ struct owner_text {
     char text[NAME_LENGTH_MAX + 48];
 };
 struct owner_text listed_owner_text(struct listed_owner owner);
+
+/* In a customer's table, adds the first owner to the "name" of a row that is somebody else's. */
+void name_scope_mark(const struct cli *cli, const struct name_scope *scope, const char *name,
+                     struct listed_owner owner, struct value *row);
 
 /* Reports that the word means nothing, although `owner` has a `kind` ("VM") of that name. */
 enum exit_code name_scope_report_other(const struct cli *cli, const char *kind, const char *word,

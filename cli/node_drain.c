@@ -14,6 +14,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/net/timer.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +34,7 @@ struct drain {
     struct drain_vm *vms;
     size_t count, told;
     uint64_t held;            /* VMs and copies that the node has not reported as gone */
+    uint64_t resting;         /* its stopped and lost VMs, which it keeps and which do not move */
     struct progress progress; /* of the local disks that are on their way */
     char waiting[NAMES_SIZE + 128];
 };
@@ -189,7 +191,9 @@ static enum exit_code node_look(struct drain *drain)
                            "cannot look at the node: the answer is of another kind");
     }
     if (exit_code == EXIT_DONE) {
-        drain->held = response->node->vm_count;
+        const uint64_t count = response->node->vm_count;
+
+        drain->held = count > drain->resting ? count - drain->resting : 0;
     }
     return exit_code;
 }
@@ -204,8 +208,13 @@ static enum exit_code look(struct drain *drain)
 
         drain_vm_look(vm, status_of(response->vms, &vm->subject.vm), drain->node);
     }
+    drain->resting = 0;
     for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
-        exit_code = vm_add(drain, response->vms->vms[i]);
+        const Tccp__VmStatus *status = response->vms->vms[i];
+
+        drain->resting += (is_state(status, "stopped") || is_state(status, "lost")) &&
+                          strcmp(status->node, drain->node) == 0;
+        exit_code = vm_add(drain, status);
     }
     return exit_code == EXIT_DONE ? node_look(drain) : exit_code;
 }
@@ -304,6 +313,11 @@ static enum exit_code drain_answer(const struct drain *drain)
     char names[NAMES_SIZE], hint[2 * NAMES_SIZE];
     enum exit_code exit_code = drain_show(drain);
 
+    if (drain->resting > 0) {
+        note(drain->cli,
+             "VMs that do not run were not moved (%" PRIu64 "); their local disks stay on %s",
+             drain->resting, drain->node);
+    }
     if (exit_code != EXIT_DONE || count_of(drain, DRAIN_LEFT) == 0) {
         return exit_code;
     }

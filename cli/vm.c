@@ -177,6 +177,7 @@ enum exit_code vm_list(struct cli *cli)
             name_scope_lists(&scope, vm_listed_owner(vm))) {
             OWN(value) struct value *object = vm_shown(cli, &plan, vm);
 
+            name_scope_mark(cli, &scope, vm->name, vm_listed_owner(vm), object);
             output_rows_add(&rows, object);
         }
     }

@@ -146,7 +146,10 @@ static enum exit_code list_of_all(const struct cli *cli)
 
         if ((!disk.status->removed || option_is_set(cli, "all")) &&
             name_scope_lists(&scope, disk_listed_owner(disk.status))) {
-            value_add(list, disk_value(&disk));
+            struct value *row = disk_value(&disk);
+
+            name_scope_mark(cli, &scope, disk.status->name, disk_listed_owner(disk.status), row);
+            value_add(list, row);
         }
     }
     return output_list(cli, list, columns);

@@ -289,7 +289,9 @@ static enum exit_code remove_confirm(const struct cli *cli, const char *what,
     if (disk->vm.len > 0) {
         refusal =
             refusal_make(REFUSAL_WRONG_STATE, "%s is attached to %s", disk->name, disk->vm_name);
-        (void)snprintf(text, sizeof text, "stop that VM, then `tccpctl vm disk detach %s %s`",
+        (void)snprintf(text, sizeof text,
+                       "only its owners can detach it: they stop that VM, then run `tccpctl vm "
+                       "disk detach %s %s`",
                        disk->vm_name, disk->name);
         return report_refusal_with(cli, what, &refusal, text);
     }

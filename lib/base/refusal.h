@@ -43,9 +43,9 @@ enum refusal_cause {
     X(BAD_SIGNATURE, "bad-signature", UNTRUSTED, ASKER, "the signature does not hold", "")         \
     X(TOO_FEW_SIGNATURES, "too-few-signatures", UNTRUSTED, ASKER,                                  \
       "fewer keys signed than the perimeter's threshold",                                          \
-      "have more key holders run `tccpctl ete sign`")                                              \
+      "have more key holders sign it, with the same verb of `tccpctl ete` as the first")           \
     X(DUPLICATE_SIGNER, "duplicate-signer", UNTRUSTED, ASKER,                                      \
-      "one key signed twice; each counts once", "have another key holder run `tccpctl ete sign`")  \
+      "one key signed twice; each counts once", "have another key holder sign it")                 \
     X(UNKNOWN_SIGNER, "unknown-signer", UNTRUSTED, ASKER,                                          \
       "the signing key is not a key of this perimeter", "")                                        \
     X(UNDECLARED_REPLACEMENT, "undeclared-replacement", FAILED, ASKER,                             \
@@ -277,7 +277,8 @@ enum refusal_cause {
       "first repair the members that would not count, or drop those instead")                      \
     X(STRANDED_DISKS, "stranded-disks", FAILED, ASKER,                                             \
       "persistent disks would become unreachable",                                                 \
-      "first move their VMs with `tccpctl node drain`, or keep a node that can use them")          \
+      "keep a node that can use them; `tccpctl node drain` moves only running VMs that may "       \
+      "migrate, and owners can `tccpctl vm export` the others")                                    \
     X(DISPLACED_CUSTOMERS, "displaced-customers", FAILED, ASKER,                                   \
       "the manifest would remove customers, and operators could then delete their VMs",            \
       "give the manifest's operators and auditors names and keys that no customer has")            \

@@ -287,6 +287,9 @@ perimeter_signed() {
     expect 0
     contains "$errors" "~ member tc1"
     contains "$errors" "+ address = 127.0.0.1:7009"
+    t ete sign ete/manifest-2.signed --key ete/key-2.pem --yes
+    expect 0
+    contains "$errors" "does not show what was added or removed"
     t ete sign ete/manifest-1.txt --previous ete/manifest-2.signed --key ete/key-3.pem --yes -o json
     expect 3
     [ "$(error_code)" = old-version ]

@@ -124,6 +124,10 @@ endorse() {
     [[ $output == *"covers your challenge"* ]]
     run -0 endorse old.request 2
     [[ $output == *"any age"* ]]
+    # The next renewal finds the file of this one.
+    perimeter_ctl cluster request --challenge "$new" --out new.request
+    run -1 endorse new.request 3 --challenge "$new" --out old.request.endorsement
+    [[ $output == *"already holds a complete endorsement"*"remove it"* ]]
 }
 
 @test "members that restart with the next endorsement just after the expiry keep it while they replay their log" {

@@ -104,6 +104,15 @@ exits() {
     [[ $output == *"ASKED BY"*"stop"*"operator"* ]]
 }
 
+@test "a drain does not wait for a stopped VM, and says that its disk stays" {
+    local node
+
+    node=$(field operator .node vm get web)
+    exits 0 as operator node drain "$node" --timeout 30s
+    [[ $output == *"not moved (1)"* ]]
+    as operator node uncordon "$node"
+}
+
 @test "the holder of a second key finds the VM by its id or with --owner, never by its bare name" {
     local id owner
 
@@ -117,6 +126,9 @@ exits() {
     exits 4 as dave vm get web --owner mallory
     as dave vm disk add web data 1M --owner carol
     as dave vm disk detach web data --owner carol
+    [[ $(as dave vm list) == *"web (of carol)"* ]]
+    [[ $(as dave vm disk list) == *"data (of carol)"* ]]
+    [ "$(field dave '.[0].name' vm list)" = web ]
     exits 4 as dave vm disk remove data --yes
     [[ $output == *"--owner"* ]]
 }
