@@ -27,7 +27,7 @@ struct flow {
 
 struct proxy {
     unsigned member_count;
-    int listeners[PROXY_MEMBER_MAX];
+    int listeners[PROXY_MEMBER_MAX], reservations[PROXY_MEMBER_MAX];
     uint16_t ports[PROXY_MEMBER_MAX], inner_ports[PROXY_MEMBER_MAX];
     struct flow flows[FLOW_MAX];
     pthread_t thread;
@@ -44,15 +44,14 @@ static struct sockaddr_in loopback(uint16_t port)
         .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 }
 
-/* Below the kernel's own: a port that is given up here for its member must not become the local
- * end of somebody's connection meanwhile. */
+/* Binds a random port below the kernel's own range. */
 static int bound_socket(uint16_t *ret_port)
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1;
     struct sockaddr_in name;
     int tries = 0;
 
-    ASSERT(fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) == 0);
+    ASSERT(fd >= 0);
     do {
         uint16_t random;
 
@@ -60,6 +59,8 @@ static int bound_socket(uint16_t *ret_port)
         *ret_port = (uint16_t)(FIRST_PORT + random % PORT_COUNT);
         name = loopback(*ret_port);
     } while (bind(fd, (struct sockaddr *)&name, sizeof name) != 0);
+    /* Set after the bind, this lets a member listen on the port, but no proxy choose it again. */
+    ASSERT(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) == 0);
     return fd;
 }
 
@@ -261,11 +262,9 @@ struct proxy *proxy_new(unsigned member_count)
         proxy->flows[i].outer = proxy->flows[i].inner = -1;
     }
     for (unsigned i = 0; i < member_count; i++) {
-        int reserved = bound_socket(&proxy->inner_ports[i]);
-
+        proxy->reservations[i] = bound_socket(&proxy->inner_ports[i]);
         proxy->listeners[i] = bound_socket(&proxy->ports[i]);
         ASSERT(listen(proxy->listeners[i], 64) == 0);
-        (void)close(reserved); /* The member's from now on. */
     }
     (void)pthread_mutex_init(&proxy->lock, NULL);
     ASSERT(pthread_create(&proxy->thread, NULL, run, proxy) == 0);
@@ -280,6 +279,7 @@ void proxy_free(struct proxy *proxy)
     (void)pthread_join(proxy->thread, NULL);
     for (unsigned i = 0; i < proxy->member_count; i++) {
         (void)close(proxy->listeners[i]);
+        (void)close(proxy->reservations[i]);
     }
     for (size_t i = 0; i < FLOW_MAX; i++) {
         if (proxy->flows[i].outer >= 0) {

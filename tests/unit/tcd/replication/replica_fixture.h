@@ -10,6 +10,7 @@
 
 #include <arpa/inet.h>
 #include <ftw.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -164,6 +165,8 @@ static inline struct fixture *fixture_new(void)
     struct fixture *fixture = calloc(1, sizeof *fixture);
 
     assert_non_null(fixture);
+    /* As in tcd: a member may write to one that has just stopped. */
+    (void)signal(SIGPIPE, SIG_IGN);
     assert_int_equal(uv_loop_init(&fixture->loop), 0);
     (void)snprintf(fixture->folder, sizeof fixture->folder, "/tmp/tccp-replica-XXXXXX");
     assert_non_null(mkdtemp(fixture->folder));
