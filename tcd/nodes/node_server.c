@@ -6,7 +6,6 @@
 #include "tcd/nodes/console_relay.h"
 #include "tcd/nodes/node_session.h"
 #include "tcd/nodes/refusals.h"
-#include "tcd/vms/image_search.h"
 #include "tcd/vms/vm_orders.h"
 
 #include <stdio.h>
@@ -354,7 +353,7 @@ static const struct step {
     {TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, .take_vm = vm_orders_inventory},
     {TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, .take_vm = vm_orders_guest_status},
     {TCCP__NODE_MESSAGE_KIND__DISK_NOTES, .take_vm = vm_orders_disk_notes},
-    {TCCP__NODE_MESSAGE_KIND__FILE_FOUND, .take_vm = image_search_answer},
+    {TCCP__NODE_MESSAGE_KIND__FILE_FOUND, .take_vm = vm_orders_file_found},
     {TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT, .take_vm = vm_orders_health_measurement},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, .take_vm = vm_orders_migration_report},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, .take_vm = vm_orders_migration_ready},

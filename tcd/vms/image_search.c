@@ -82,8 +82,8 @@ void image_search_begin(struct vm_orders *orders, const char *path, image_search
     search_go_on(orders, &orders->image_searches);
 }
 
-void image_search_answer(struct vm_orders *orders, UNUSED const struct node *node,
-                         struct view message)
+void vm_orders_file_found(struct vm_orders *orders, UNUSED const struct node *node,
+                          struct view message)
 {
     Tccp__FileFound *answer =
         (Tccp__FileFound *)protobuf_unpack(&tccp__file_found__descriptor, message, ANSWER_SIZE_MAX);

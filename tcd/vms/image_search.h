@@ -15,8 +15,6 @@ typedef void (*image_searched)(void *argument, enum status status, bool is_missi
 /* Calls `done` exactly once, perhaps before it returns. path: absolute; copied. */
 void image_search_begin(struct vm_orders *orders, const char *path, image_searched done,
                         void *argument);
-/* Handles a FileFound of that node. */
-void image_search_answer(struct vm_orders *orders, const struct node *node, struct view message);
 /* Ends the searches that have taken too long. */
 void image_search_tick(struct vm_orders *orders);
 /* Ends all searches with that status. */

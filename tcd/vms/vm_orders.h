@@ -57,6 +57,7 @@ void vm_orders_migration_report(struct vm_orders *orders, const struct node *nod
                                 struct view message);
 void vm_orders_guest_status(struct vm_orders *orders, const struct node *node, struct view message);
 void vm_orders_disk_notes(struct vm_orders *orders, const struct node *node, struct view message);
+void vm_orders_file_found(struct vm_orders *orders, const struct node *node, struct view message);
 void vm_orders_health_measurement(struct vm_orders *orders, const struct node *node,
                                   struct view message);
 void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node,
