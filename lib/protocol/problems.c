@@ -277,8 +277,9 @@ static void look_at_guests(const struct finder *finder)
     }
     if (status->nodes_unmarked) {
         tell(finder, "nodes-unmarked", "",
-             "`tccpctl node list` names them; mount the directory there, and only if it is new run "
-             "`nodeagent --mark-storage DIRECTORY`",
+             "for operators, `tccpctl node list` names the keys in nodeagent.conf; mount that "
+             "directory, and only if it is new, run `nodeagent --mark-storage PATH` as the agent's "
+             "user",
              "nodes have storage that is not mounted or not marked (%u)", status->nodes_unmarked);
     }
     if (status->nodes_revoked) {

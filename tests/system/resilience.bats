@@ -194,7 +194,7 @@ as_eve() {
 @test "a seed that does not open is refused, and says what to do" {
     local status=0 printed seed=$perimeter/tc1/state/seed
 
-    [ -f "$seed" ] || seed=$(ls "$perimeter"/tc1/state/seed*)
+    [ -f "$seed" ] || seed=$(ls "$perimeter"/tc1/state/seed*.sealed)
     cp "$seed" "$perimeter/seed.kept"
     head -c 40 /dev/urandom | dd of="$seed" bs=1 seek=60 conv=notrunc 2>/dev/null
     printed=$(timeout 20 "$programs/tcd/tcd" --config="$perimeter/tc1/tcd.conf" 2>&1 </dev/null) || status=$?
