@@ -188,7 +188,7 @@ static enum exit_code report_consequence(const struct cli *cli,
 static const Tccp__Consequence *first_unaccepted(const struct accepted *accepted,
                                                  const Tccp__ChangeEffect *effect)
 {
-    for (size_t i = 0; effect && i < effect->n_consequences; i++) {
+    for (size_t i = 0; accepted && effect && i < effect->n_consequences; i++) {
         if (!is_accepted(accepted, effect->consequences[i])) {
             return effect->consequences[i];
         }
@@ -255,6 +255,9 @@ static enum exit_code review(const struct cli *cli, struct cli_session *session,
 
     if (consequence || option_is_set(cli, "dry-run")) {
         exit_code = show(cli, NULL, effect);
+        if (!consequence) {
+            note(cli, "This was a dry run: nothing was changed.");
+        }
         return consequence ? report_consequence(cli, change, effect, consequence) : exit_code;
     }
     if (change->question && can_ask(cli)) {

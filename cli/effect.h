@@ -19,9 +19,9 @@ struct reviewed_change {
     const char *what; /* "revoke the node" */
     Tccp__AdminRequest *request;
     Tccp__AdminRequest__KindCase
-        preview; /* the kind that asks for the effect of the same message */
-    const struct accepted *accepted;
-    const char *question; /* to confirm it with; NULL: none is asked */
+        preview;                     /* the kind that asks for the effect of the same message */
+    const struct accepted *accepted; /* NULL: no consequence holds up this change */
+    const char *question;            /* to confirm it with; NULL: none is asked */
 };
 
 /* Asks for the effect and shows it. Sends the request, unless --dry-run is given or the effect has

@@ -337,27 +337,19 @@ static enum exit_code node_revoke(struct cli *cli)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodeRevoke revoke;
     const char *reason = option_value(cli, "reason");
-    struct accepted accepted;
     char question[160];
-    enum exit_code exit_code = accepted_read(cli, &accepted);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
     (void)snprintf(question, sizeof question,
                    "Revoke %s? Its VMs are paused, moved or stopped; go on", argument_at(cli, 0));
     tccp__node_revoke__init(&revoke);
     revoke.node = protobuf_string(argument_at(cli, 0));
     revoke.reason = protobuf_string(reason ? reason : "");
-    revoke.n_accept = accepted.count;
-    revoke.accept = accepted.names;
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE;
     request.node_revoke = &revoke;
     return reviewed_change_run(cli, &(struct reviewed_change){
                                         .what = "revoke the node",
                                         .request = &request,
                                         .preview = TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE_PREVIEW,
-                                        .accepted = &accepted,
                                         .question = question,
                                     });
 }
@@ -371,7 +363,6 @@ OPTIONS(node_get_options) = {
 OPTIONS(node_revoke_options) = {
     {"reason", 0, "TEXT", "for the record"},
     {"dry-run", 0, NULL, "show the effect, and change nothing"},
-    {"accept", 0, "CONSEQUENCE", "go ahead despite stranded-disks"},
     OPTIONS_END,
 };
 OPTIONS(node_replace_options) = {
@@ -407,9 +398,7 @@ const struct cli_command node_commands[] = {
      NULL, node_drain},
     {"node", "revoke", "NAME", 1, 1, "take a node out of the perimeter, now",
      "No key goes to it any more; its VMs are paused, moved or stopped by their policies.\n"
-     "Shows the effect. If persistent disks would become unreachable, it is refused unless you "
-     "add\n"
-     "`--accept stranded-disks`; in an emergency, give that at once. Nothing is erased.",
+     "Shows the effect, with the persistent disks that become unreachable. Nothing is erased.",
      node_revoke_options, node_revoke},
     {"node", "replace", "NAME", 1, 1, "write new hardware under an old name into a manifest",
      "Edits the manifest's text in place for the next version: the node's `ek`, and `replaces` "

@@ -113,7 +113,11 @@ void admin_node_revoke(struct admin_call *call)
         !TAKE_TEXT(call, "the reason", TYPED_LINE, request->reason, command.node_revoked.reason)) {
         return;
     }
-    admin_effect_of_revocation(call, &command);
+    if (call->request->kind_case == TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE_PREVIEW) {
+        admin_effect_of_revocation(call, &command);
+    } else {
+        admin_propose(call, &command);
+    }
 }
 
 void admin_node_cordon(struct admin_call *call)

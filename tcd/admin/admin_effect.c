@@ -213,16 +213,13 @@ void admin_effect_of_documents(struct admin_call *call, struct command *command,
 
 void admin_effect_of_revocation(struct admin_call *call, struct command *command)
 {
-    const Tccp__NodeRevoke *request = call->request->node_revoke;
     const struct tcd *tcd = call->session->tcd;
     const char *name = command->node_revoked.node.text;
     const struct node *node = registry_node_by_name(tcd_registry(tcd), name);
     struct review review = {
         .call = call,
         .command = command,
-        .is_preview = call->request->kind_case == TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE_PREVIEW,
-        .accepted = request->accept,
-        .accepted_count = request->n_accept,
+        .is_preview = true,
         .since_ms = time_boot_ms() - REPLICA_BEHIND_MS,
         .change = {.revoked = node},
     };

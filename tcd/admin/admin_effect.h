@@ -10,6 +10,7 @@
  * confirmed the log since since_ms (time_boot_ms()). */
 void admin_effect_of_documents(struct admin_call *call, struct command *command,
                                const struct manifest *after, uint64_t since_ms);
+/* For previews only. No consequence holds up a revocation: the node may have been stolen. */
 void admin_effect_of_revocation(struct admin_call *call, struct command *command);
 
 #endif

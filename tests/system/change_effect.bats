@@ -42,13 +42,17 @@ items() {
     jq -r '[.effect.items[] | "\(.kind) \(.name) \(.change)"] | join(", ")' <<<"$output"
 }
 
-@test "a manifest that drops a node with a local disk is refused" {
+@test "a manifest that drops a node with a local disk is refused, with the command that would go ahead" {
+    local command
+
     sign_edited '/^node n1 /,/^}/d'
     run -1 --separate-stderr apply -o json
     [ "$(items)" = "node n1 dropped, disk web stranded, vm web interrupted" ]
     # shellcheck disable=SC2154  # set by run
     [ "$(jq -r .error.code <<<"$stderr")" = stranded-disks ]
     run -1 apply --accept quorum-loss
+    command=${output#*To go ahead anyway: tccpctl }
+    eval "perimeter_tool ${command%%$'\n'*} --dry-run"
     run -64 apply --accept everything
     version_is 1
 }
@@ -79,8 +83,8 @@ items() {
     sign_edited "/^node n1 /,/^}/s/ek = .*/ek = 000b$(printf '2%.0s' {1..64})/"
     run -1 apply --dry-run -o json
     [[ $output == *undeclared-replacement* ]]
-    run -1 perimeter_ctl node revoke n1 --dry-run
-    run -0 perimeter_ctl node revoke n1 --dry-run --accept stranded-disks
+    run -0 perimeter_ctl node revoke n1 --dry-run
+    [[ $output == *"disk web is stranded"*"nothing was changed"* ]]
     run -4 perimeter_ctl node revoke n9 --dry-run
     version_is 4
     node_is n1 live
@@ -93,13 +97,8 @@ items() {
     [ "$(jq '.applied and .revision > 0' <<<"$output")" = true ]
 }
 
-@test "a refused revocation prints the command that carries it out" {
-    local command
-
-    run -1 perimeter_ctl node revoke n1 --reason "it's stolen" --yes
+@test "a revocation names the disks that it strands, and goes ahead" {
+    run -0 perimeter_ctl node revoke n1 --reason "it's stolen" --yes
     [[ $output == *"disk web is stranded: the VM's boot disk, local to node n1, which is revoked"* ]]
-    node_is n1 live
-    command=${output#*To go ahead anyway: tccpctl }
-    eval "perimeter_tool ${command%%$'\n'*}"
     [ "$(perimeter_json '"\(.state): \(.detail)"' node get n1)" = "revoked: it's stolen" ]
 }

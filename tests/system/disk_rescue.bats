@@ -159,7 +159,7 @@ replace() {
 
 @test "after a revocation the owner is told the way back, and a new TPM brings back disks and snapshots" {
     crash n1
-    perimeter_ctl node revoke n1 --reason 'its TPM is broken' --accept stranded-disks --yes
+    perimeter_ctl node revoke n1 --reason 'its TPM is broken' --yes
     next_says web 'node replace'
     run -0 customer vm get web
     [[ $output != *delete* ]]

@@ -404,7 +404,7 @@ agent_restart() {
     customer vm launch bare --name stranded --node n1 --on-quarantine pause --wait
     run -1 customer vm migrate stranded
     [[ $output == *"hint: "*--may-migrate* ]]
-    perimeter_ctl node revoke n1 --reason test --yes --accept stranded-disks
+    perimeter_ctl node revoke n1 --reason test --yes
     run -1 customer vm snapshot create stranded late --timeout 20s
     [[ $output == *"no trusted node can read the disk"* ]]
     run -1 customer vm export stranded nowhere --timeout 20s

@@ -166,7 +166,7 @@ says_why() {
     perimeter_ctl cluster step-down
     eventually 10 tc1 tc2 tc3 -- others_lead "$old"
     # Whoever leads now has no connection to it.
-    perimeter_ctl node revoke n2 --reason "stolen as well" --yes --accept stranded-disks --wait
+    perimeter_ctl node revoke n2 --reason "stolen as well" --yes --wait
     eventually 10 tc1 tc2 tc3 -- vm_is waits paused
     refute qemu_is_frozen n2
     kill -CONT "$agent"

@@ -29,15 +29,13 @@ static enum exit_code revoke_n1(struct cli *cli)
 {
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodeRevoke message = TCCP__NODE_REVOKE__INIT;
-    const struct accepted accepted = {0};
 
     message.node = protobuf_string("n1");
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE;
     request.node_revoke = &message;
     return reviewed_change_run(
-        cli,
-        &(struct reviewed_change){"revoke the node", &request,
-                                  TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE_PREVIEW, &accepted, NULL});
+        cli, &(struct reviewed_change){"revoke the node", &request,
+                                       TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE_PREVIEW, NULL, NULL});
 }
 
 static void ask_old_leader(bool is_dry_run, struct member *member, struct said *ret_said)
