@@ -19,6 +19,7 @@ struct reported_host {
     uint64_t registration; /* key */
     struct host_resources host;
     uint64_t proposed_ms;
+    bool was_proposed; /* this report, or one that it replaced */
 };
 
 struct host_waiter {
@@ -108,14 +109,24 @@ static struct host_resources at_level(struct host_resources host, uint32_t level
     return host;
 }
 
+static void report_decided(void *argument, UNUSED enum status status,
+                           UNUSED const struct outcome *outcome)
+{
+    struct vm_orders *orders = argument;
+
+    orders->host_proposal_count--;
+}
+
 /* No more than all members understand; the rest is kept until they do. */
 static void bring_in(struct vm_orders *orders, struct reported_host *report)
 {
     const struct registry *registry = tcd_registry(orders->tcd);
     const struct node *node = registry_node_by_registration(registry, report->registration);
     const struct host_resources host = at_level(report->host, registry_level(registry));
+    /* An earlier report that is still on its way may yet overwrite what the state has now. */
+    const bool is_settled = !report->was_proposed || orders->host_proposal_count == 0;
 
-    if (!node || is_known(node, &report->host)) {
+    if (!node || (is_settled && is_known(node, &report->host))) {
         report_drop(orders, report);
     } else if (registry_level(registry) >= 2 && !is_known(node, &host) &&
                (report->proposed_ms == 0 ||
@@ -123,8 +134,10 @@ static void bring_in(struct vm_orders *orders, struct reported_host *report)
         struct command command = {.kind = COMMAND_HOST_REPORTED, .host_reported = host};
 
         report->proposed_ms = orders->now_ms;
+        report->was_proposed = true;
+        orders->host_proposal_count++;
         registry_rest_on_node(node, &command.rests);
-        propose(orders->tcd->replica, &command, vm_orders_ignore_outcome, NULL);
+        propose(orders->tcd->replica, &command, report_decided, orders);
     }
 }
 

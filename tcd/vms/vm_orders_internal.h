@@ -117,6 +117,7 @@ struct vm_orders {
     size_t first_seeker;      /* of another place, whose turn it is at the next one */
     uint64_t restarted_ms;    /* a new start was proposed then, and has not been decided; 0: none */
     struct table hosts;       /* what nodes reported, until the state has it; vm_hosts.c */
+    size_t host_proposal_count; /* HostReported commands that are not decided yet */
     struct host_waiter *host_waiters;
     struct image_search *image_searches;
     /* vm_search.c */

@@ -34,6 +34,7 @@ static struct {
     unsigned joint_count;    /* of the last one about a snapshot */
     bool is_busy;            /* nothing is proposed */
     bool loses_commands;
+    void (*before_commit)(void); /* called once, while the next command is on its way */
     unsigned batches, notes;
     unsigned labels; /* that were sent; they are not in `told` */
 } world;
@@ -132,6 +133,12 @@ void propose(struct replica *replica, struct command *command, proposal_done don
     if (command->kind == COMMAND_DISKS_NOTED) {
         world.batches++;
         world.notes += command->disks_noted.count;
+    }
+    if (world.before_commit) {
+        void (*const before_commit)(void) = world.before_commit;
+
+        world.before_commit = NULL;
+        before_commit();
     }
     (void)fixture_do(&world.core, command);
     done(argument, STATUS_OK, &world.core.outcome);

@@ -226,3 +226,29 @@ TEST(folder_and_space_of_a_node_enter_the_state_but_no_name_that_is_none)
     vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
     assert_int_equal(host->disk_space, 77);
 }
+
+static void report_unmarked(uint32_t unmarked)
+{
+    Tccp__HostReport message = TCCP__HOST_REPORT__INIT;
+
+    message.unmarked = unmarked;
+    vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
+}
+
+static void report_marked(void)
+{
+    report_unmarked(0);
+}
+
+TEST(a_report_that_takes_back_one_that_is_not_committed_yet_has_the_last_word)
+{
+    const struct host_resources *host = &fixture_node(&world.core, 1)->host;
+
+    report_marked();
+    (void)told_after(0);
+    world.before_commit = report_marked;
+    report_unmarked(1);
+    assert_int_equal(host->unmarked, 1);
+    (void)told_after(0);
+    assert_int_equal(host->unmarked, 0);
+}
