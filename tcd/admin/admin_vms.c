@@ -26,8 +26,11 @@ const struct node *admin_place(const struct admin_session *session, const char *
         (!wanted[0] || placement_objection(registry, node, demand) == OBJECTION_NONE)) {
         return node;
     }
+    /* An expired manifest stops all nodes alike, so saying that tells nothing about this one. */
     if (hides_node) {
-        *ret_refusal = refusal_make(REFUSAL_NO_PLACEMENT, "%s", ADMIN_NAMED_NODE_OBJECTION);
+        *ret_refusal = registry_perimeter(registry)->expired
+                           ? refusal_make(REFUSAL_MANIFEST_EXPIRED, "no node takes a VM")
+                           : refusal_make(REFUSAL_NO_PLACEMENT, "%s", ADMIN_NAMED_NODE_OBJECTION);
         return NULL;
     }
     if (wanted[0]) {
