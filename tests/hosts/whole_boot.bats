@@ -293,6 +293,7 @@ changed_root() {
 }
 
 @test "a policy is learned there before any VM has run, and listing its software measures none of it" {
+    needs_all
     host_evidence host "$perimeter/idle"
     refute grep -E 'qemu-system|bios-256k|tccp-monitor|tccp-disk' "$perimeter/idle/ima.txt"
     perimeter_tool policy learn --from "$perimeter/idle" --out "$perimeter/learned"
@@ -316,6 +317,7 @@ changed_root() {
 }
 
 @test "that policy allows all that the first VM and its first health check have brought" {
+    needs_all
     # The verdict does not matter here, only that tccp-monitor runs.
     monitor_has_run() {
         customer vm attest web --property runtime-integrity --wait --timeout 60s || true

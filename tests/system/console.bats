@@ -140,7 +140,7 @@ terminal_shows() {
 }
 
 @test "at a terminal the second key types, ^C goes to the guest, and ^] and a signal give the terminal back" {
-    at_terminal "$perimeter/deputy vm console web"
+    at_terminal "$perimeter/deputy vm console web --owner carol"
     terminal_shows Marked42Printed
     printf 'never sent off' >&8
     terminal_shows 'never sent off'
@@ -167,7 +167,7 @@ terminal_shows() {
 }
 
 @test "a user who is removed loses the log that it follows" {
-    follow deputy deputy
+    follow deputy deputy --owner carol
     eventually 60 n1 -- has_counted_above deputy 1
     perimeter_ctl user remove deputy --yes
     eventually 30 -- test -s "$seen/deputy.code"

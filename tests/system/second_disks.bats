@@ -746,7 +746,7 @@ has_no_snapshots() {
     launch mine n1
     stop ours
     stop mine
-    deputy vm disk add ours gift 8M
+    deputy vm disk add ours gift 8M --owner carol
     customer vm disk detach ours gift
     refused 5 'no owner of mine' vm disk attach mine gift
     perimeter_ctl quota set carol --disk 44M
@@ -754,11 +754,11 @@ has_no_snapshots() {
     perimeter_ctl quota remove carol
     customer vm disk add mine own 8M
     customer vm disk detach mine own
-    run -4 deputy vm disk attach ours own
+    run -4 deputy vm disk attach ours own --owner carol
     customer vm disk attach ours gift
     customer vm delete ours --yes
     customer vm delete mine --yes
-    deputy vm disk remove gift --yes
+    deputy vm disk remove gift --yes --owner carol
     customer vm disk remove own --yes
 }
 
