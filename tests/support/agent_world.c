@@ -243,6 +243,7 @@ int agent_world_open(void **state)
     world->vm->scope.perimeter_id = world->perimeter->root.id;
     world->first.size = AGENT_DISK_SIZE;
     ca_make(world);
+    assert_int_equal(mkdir(world->paths[PATH_DISKS], 0700), 0);
     (void)snprintf(image, sizeof image, "%s/image", world->folder);
     assert_ok(luks_image_create(image, AGENT_DISK_SIZE, view_string(passphrase), &refusal));
     world->vm->manifest.disk = blob_of(world, image);

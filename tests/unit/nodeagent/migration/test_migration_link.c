@@ -150,7 +150,9 @@ TEST(nobody_there_fails_both_sides_when_the_ticket_ends)
     lived_ms = time_boot_ms() - begin_ms;
     assert_true(lived_ms >= SHORT_LIFE_MS && lived_ms < SHORT_LIFE_MS + SILENCE_MS / 2);
     assert_non_null(strstr(fixture->source.reason, "time is over"));
-    assert_non_null(strstr(fixture->source.reason, "127.0.0.1:1"));
+    /* Owners read the reason, and must not learn the destination's address. */
+    assert_non_null(strstr(fixture->source.reason, "cannot connect to the destination"));
+    assert_null(strstr(fixture->source.reason, "127.0.0.1"));
     assert_non_null(strstr(fixture->destination.reason, "time is over"));
     fixture_free(fixture);
 }
