@@ -3,7 +3,7 @@ TESTS += %D%/processes.bats %D%/startup.bats %D%/cluster.bats %D%/quickstart.bat
 
 # VMs of nodes that are found bad.
 TESTS += %D%/quarantine.bats %D%/node_verdicts.bats
-TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats %D%/member_tpm.bats
+TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats
 # Manifests and revocations, and their effect on members and disks.
 TESTS += %D%/members.bats %D%/change_effect.bats
 TESTS += %D%/rollback_counter.bats
@@ -106,7 +106,7 @@ TESTS += %D%/image_store.bats %D%/image_store_s3.bats
 # Launch through all of it: tcd, launcher, agent, QEMU; and the customer who asks.
 check_PROGRAMS += tests/support/vm_customer
 tests_support_vm_customer_LDADD = $(LINK_CLI)
-TESTS += %D%/launch.bats %D%/migration.bats %D%/migration_faults.bats
+TESTS += %D%/launch.bats %D%/migration.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
 TESTS += %D%/guest.bats %D%/console.bats %D%/vm_format.bats
 # The boot volume, as cloud-init reads it.
@@ -174,6 +174,8 @@ LONG_TESTS = %D%/expiry_vms.bats \
 	%D%/test_scan_honest %D%/health_honest.bats
 # Upgrades from the releases before the last.
 LONG_TESTS += %D%/test_upgrade_older.sh
+# ./check samples these faults with tpm.bats, migration.bats and test_vm_migration_faults.
+LONG_TESTS += %D%/member_tpm.bats %D%/migration_faults.bats
 TESTS += $(LONG_TESTS)
 tests/system/disk_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks.log: TEST_LIMIT_S = 5400
