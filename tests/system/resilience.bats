@@ -201,5 +201,6 @@ as_eve() {
     cp "$perimeter/seed.kept" "$seed"
     echo "status $status: $printed"
     [ "$status" = 1 ]
-    grep -q "seed does not open.*join again" <<<"$printed"
+    grep -q "seed does not open: it is damaged" <<<"$printed"
+    grep -q "its own latest state directory (see EMERGENCIES.md)" <<<"$printed"
 }
