@@ -1,8 +1,12 @@
+# These run only in ./check --all. Shorter tests of the same subjects run in ./check.
+LONG_TESTS =
+
 # Tests on real processes: start, crash, freeze, refuse. They use free ports and folders of their own.
 TESTS += %D%/processes.bats %D%/startup.bats %D%/cluster.bats %D%/quickstart.bats
 
 # VMs of nodes that are found bad.
-TESTS += %D%/quarantine.bats %D%/node_verdicts.bats
+TESTS += %D%/node_verdicts.bats
+LONG_TESTS += %D%/quarantine.bats
 TESTS += %D%/nodeagent.bats %D%/resilience.bats %D%/tpm.bats
 # Manifests and revocations, and their effect on members and disks.
 TESTS += %D%/members.bats %D%/change_effect.bats
@@ -108,13 +112,15 @@ check_PROGRAMS += tests/support/vm_customer
 tests_support_vm_customer_LDADD = $(LINK_CLI)
 TESTS += %D%/launch.bats %D%/migration.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
-TESTS += %D%/guest.bats %D%/console.bats %D%/vm_format.bats
+TESTS += %D%/console.bats %D%/vm_format.bats
+LONG_TESTS += %D%/guest.bats
 # The boot volume, as cloud-init reads it.
 check_PROGRAMS += tests/support/boot_volume_dump
 tests_support_boot_volume_dump_LDADD = $(LINK_PROTOCOL)
 TESTS += %D%/cloud_init.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
-TESTS += %D%/disks.bats %D%/second_disks.bats %D%/disk_rescue.bats
+TESTS += %D%/second_disks.bats %D%/disk_rescue.bats
+LONG_TESTS += %D%/disks.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/storage_marks.bats
 # Export, import and copy.
@@ -126,13 +132,13 @@ TESTS += %D%/health.bats
 # Processes that die, freeze and wake up at the worst moment.
 TESTS += %D%/faults.bats
 check_PROGRAMS += tests/support/slow_folder
-TESTS += %D%/vm_faults.bats
+LONG_TESTS += %D%/vm_faults.bats
 # Running VMs through crashes, an expired manifest and a revocation.
 TESTS += %D%/vm_continuity.bats
 check_PROGRAMS += tests/support/secret_scan
 tests_support_secret_scan_LDADD = $(LINK_PROTOCOL)
 # Wall clocks that jump.
-TESTS += %D%/clock.bats
+LONG_TESTS += %D%/clock.bats
 check_DATA += tests/support/wall_clock.so
 CLEANFILES += tests/support/wall_clock.so tests/last-port
 tests/support/wall_clock.so: tests/support/wall_clock.c
@@ -147,7 +153,7 @@ TESTS += %D%/large_evidence.bats %D%/reappraisal.bats
 # The manual, on machines that are namespaces.
 TESTS += %D%/operations.bats
 
-TESTS += %D%/recovery.bats
+LONG_TESTS += %D%/recovery.bats
 
 # Networks and quotas, without guests.
 TESTS += %D%/networks.bats
@@ -169,7 +175,7 @@ tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 # Only for ./check --all: 500 kills around a disk, the tests of cards on Debian's kernel, four images that are built
 # and booted, and thousands of scans of honest guests.
 check_PROGRAMS += tests/support/recorder_watch
-LONG_TESTS = %D%/expiry_vms.bats \
+LONG_TESTS += %D%/expiry_vms.bats \
 	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
 	%D%/test_scan_honest %D%/health_honest.bats
 # Upgrades from the releases before the last.
