@@ -53,11 +53,10 @@ void vm_migrations_failed(struct vm_orders *orders, const struct node *node, con
 void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
 {
     (void)replica;
-    (void)done;
-    (void)argument;
     assert_int_equal(command->kind, COMMAND_HOST_REPORTED);
     played->command = *command;
     played->proposals++;
+    done(argument, STATUS_OK, &played->core.outcome);
 }
 
 /* Not reached by these tests. */
