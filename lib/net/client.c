@@ -31,6 +31,7 @@ struct client {
     struct connection *connection;
     struct connection *rival; /* dialed while nothing has answered on that one */
     char rival_address[ADDRESS_TEXT_SIZE];
+    size_t rival_next;     /* A rival uses up an address's turn only by winning. */
     unsigned rivals_taken; /* since a member last served us */
     unsigned spread_ms;
     uint64_t spread_until_ms;
@@ -152,6 +153,7 @@ static void on_answer(struct connection *connection, void *argument)
         connection_give_up(client->connection);
         client->connection = TAKE(client->rival);
         memcpy(client->current, client->rival_address, sizeof client->current);
+        client->next = client->rival_next;
         client->is_hinted = false;
         client->rivals_taken++;
     }
@@ -235,15 +237,15 @@ static void on_close(struct connection *connection, void *argument, enum status 
 }
 
 /* The next of the addresses; not the one that has just failed, where there is another. */
-static const char *next_address(struct client *client)
+static const char *next_address(const struct client *client, size_t *cursor)
 {
     const size_t count = client->config.address_count;
-    size_t index = client->next;
+    size_t index = *cursor;
 
     if (client->failures_in_turn > 0 && strcmp(client->addresses[index], client->current) == 0) {
         index = (index + 1) % count;
     }
-    client->next = (index + 1) % count;
+    *cursor = (index + 1) % count;
     return client->addresses[index];
 }
 
@@ -293,7 +295,7 @@ static void rival_dial(struct client *client)
     connection_give_up(TAKE(client->rival));
     for (size_t i = 0; i < client->config.address_count && !client->rival && !client->is_paused;
          i++) {
-        const char *address = next_address(client);
+        const char *address = next_address(client, &client->rival_next);
 
         if (!is_unix(address) && strcmp(address, client->current) != 0 &&
             dial(client, address, &client->rival) == STATUS_OK) {
@@ -313,8 +315,10 @@ static void attempt(struct client *client)
         (void)snprintf(client->current, sizeof client->current, "%s", client->redirect);
         client->redirect[0] = 0;
     } else {
-        (void)snprintf(client->current, sizeof client->current, "%s", next_address(client));
+        (void)snprintf(client->current, sizeof client->current, "%s",
+                       next_address(client, &client->next));
     }
+    client->rival_next = client->next;
     status = dial(client, client->current, &client->connection);
     if (status == STATUS_OK) {
         rival_await(client);

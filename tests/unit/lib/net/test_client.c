@@ -321,8 +321,7 @@ TEST(a_distant_leader_is_reached_although_a_near_member_answers_sooner)
     fixture_free(distant);
 }
 
-/* Its caller gives up after as many refusals as there are addresses. */
-TEST(strangers_that_answer_sooner_than_a_member_are_not_asked_again_and_again)
+static void assert_member_is_found_among_strangers(void)
 {
     struct fixture *fixture = fixture_new(), *distant = fixture_new();
     struct tls_context *stranger = credentials_context(&client_credentials, TLS_SERVER, ALPN, NULL);
@@ -337,6 +336,17 @@ TEST(strangers_that_answer_sooner_than_a_member_are_not_asked_again_and_again)
     fixture_free(fixture);
     fixture_free(distant);
     tls_context_release(stranger);
+}
+
+/*
+ * Its caller gives up after as many refusals as there are addresses. The client starts at a random
+ * address, so the test is repeated.
+ */
+TEST(strangers_that_answer_sooner_than_a_member_are_not_asked_again_and_again)
+{
+    for (int i = 0; i < 20; i++) {
+        assert_member_is_found_among_strangers();
+    }
 }
 
 TEST(a_rival_that_fails_ends_nothing_and_one_that_waits_ends_with_its_client)
