@@ -185,10 +185,30 @@ static enum exit_code cluster_request(struct cli *cli)
 
 /* --- cluster bootstrap, the second step --- */
 
-/* The perimeter is adopted and the first entry committed a moment after the member's answer. */
+/* Whether the command level is about to rise: no member holds it or says that it knows no later
+ * one. */
+static bool level_is_rising(const Tccp__StatusReply *status)
+{
+    const size_t count = status->members ? status->members->n_members : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const Tccp__MemberStatus *member = status->members->members[i];
+
+        if (member->level_held || (member->level != 0 && member->level <= status->level)) {
+            return false;
+        }
+    }
+    return count > 0 && status->level != 0;
+}
+
+/*
+ * The perimeter is adopted a moment after the member's answer, and then its command level rises
+ * from 1. A script's next command may need the last level.
+ */
 static enum exit_code running_wait(const struct cli *cli)
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000 * 1000};
+    bool is_running = false;
 
     for (uint64_t waited_ms = 0; waited_ms < cli->timeout_s * UINT64_C(1000);
          waited_ms += POLL_MS) {
@@ -198,13 +218,15 @@ static enum exit_code running_wait(const struct cli *cli)
         if (exit_code != EXIT_DONE) {
             return exit_code;
         }
-        if (response->status->manifest_version && *response->status->leader) {
-            return EXIT_DONE;
+        is_running = response->status->manifest_version && *response->status->leader;
+        if (is_running && !level_is_rising(response->status)) {
+            break;
         }
         (void)nanosleep(&pause, NULL);
     }
-    return report(cli, EXIT_TIMED_OUT, "`tccpctl cluster status` shows what it does",
-                  "the cluster does not run yet after %u s", cli->timeout_s);
+    return is_running ? EXIT_DONE
+                      : report(cli, EXIT_TIMED_OUT, "`tccpctl cluster status` shows what it does",
+                               "the cluster does not run yet after %u s", cli->timeout_s);
 }
 
 static enum exit_code bootstrap_complete(const struct cli *cli, const char *path)

@@ -94,12 +94,16 @@ bool levels_all_know(const struct tcd *tcd, uint32_t level, uint64_t now_ms)
     return level <= LEVEL_LATEST;
 }
 
+/* All steps are proposed together, so that no request is refused for a level in between. */
 void levels_tick(struct tcd *tcd, uint64_t now_ms)
 {
-    uint32_t next = registry_level(tcd_registry(tcd)) + 1;
-    struct command command = {.kind = COMMAND_LEVEL_RAISED, .level_raised = {next}};
+    if (anybody_holds(tcd, now_ms)) {
+        return;
+    }
+    for (uint32_t next = registry_level(tcd_registry(tcd)) + 1; levels_all_know(tcd, next, now_ms);
+         next++) {
+        struct command command = {.kind = COMMAND_LEVEL_RAISED, .level_raised = {next}};
 
-    if (levels_all_know(tcd, next, now_ms) && !anybody_holds(tcd, now_ms)) {
         propose(tcd->replica, &command, raised, tcd);
     }
 }

@@ -16,6 +16,7 @@ setup_file() {
     perimeter_start tc2
     perimeter_start tc3
     perimeter_bootstrap
+    perimeter_local_json tc1 .level cluster status >"$perimeter/level-at-founding"
     perimeter_enroll
     perimeter_start n1
     perimeter_start n2
@@ -33,6 +34,10 @@ setup() {
 @test "members that waited while the first founded the cluster join it, each with an id of its own" {
     eventually 20 tc1 tc2 tc3 -- cluster_is_whole
     [ "$(perimeter_json '[.[].raft_id] | sort | map(tostring) | join(" ")' cluster members)" = "1 2 3" ]
+}
+
+@test "the command level is the latest as soon as the bootstrap has ended" {
+    [ "$(cat "$perimeter/level-at-founding")" = "$(perimeter_json '[.[].level] | max' cluster members)" ]
 }
 
 @test "a second founding is refused" {

@@ -13,7 +13,6 @@ setup_file() {
     perimeter_bootstrap
     perimeter_enroll
     eventually 20 tc1 tc2 tc3 -- quorum_is 3 1
-    eventually 20 tc1 -- level_allows_renumbering
 }
 
 setup() {
@@ -41,10 +40,6 @@ stop() {
     for name; do
         process_end "$name"
     done
-}
-
-level_allows_renumbering() {
-    [ "$(perimeter_json '.level >= 7' status)" = true ]
 }
 
 # quorum_is VOTERS FAILURES-TOLERATED

@@ -8,10 +8,6 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/support.bash"
 }
 
-has_networks() {
-    [ "$(perimeter_json '.level >= 4' status)" = true ]
-}
-
 user_make() {
     perimeter_step perimeter_tool user new "$1" --no-passphrase --out "$perimeter/$2.key"
     perimeter_step perimeter_ctl user add "$1" --role customer --public-key "$perimeter/$2.key.pub"
@@ -24,7 +20,6 @@ setup_file() {
     perimeter_start tc1
     perimeter_bootstrap
     perimeter_enroll
-    eventually 30 tc1 -- has_networks
     customer_user_make
     user_make dave dave
 }

@@ -105,6 +105,12 @@ TEST(it_rises_once_every_member_said_that_it_knows_the_next_one)
     assert_int_equal(tick(), 0); /* We do not know that one ourselves. */
 }
 
+TEST(it_rises_to_the_latest_known_level_in_one_tick)
+{
+    says(LEVEL_LATEST, false);
+    assert_int_equal(tick(), LEVEL_LATEST);
+}
+
 TEST(whoever_holds_it_keeps_it_where_it_is_over_a_restart)
 {
     says(LEVEL_LATEST, true);
