@@ -50,9 +50,9 @@ LINK_POLICY = lib/policy/libpolicy.a $(LINK_ATTEST)
 LINK_PERIMETER = lib/perimeter/libperimeter.a $(LINK_ATTEST)
 LINK_PROTOCOL = lib/protocol/libprotocol.a lib/health/libhealth.a $(LINK_PERIMETER)
 LINK_TPM = lib/tpm/libtpm.a $(LINK_ATTEST) $(TSS2_LIBS)
-LINK_NET = lib/net/libnet.a $(LINK_CRYPTO) $(SSL_LIBS) $(LIBUV_LIBS)
+LINK_NET = lib/transport/libtransport.a $(LINK_CRYPTO) $(SSL_LIBS) $(LIBUV_LIBS)
 LINK_DAEMON = lib/daemon/libdaemon.a $(LINK_BASE) $(CONFUSE_LIBS) $(LIBUV_LIBS)
-LINK_ATTESTER = lib/attester/libattester.a lib/tpm/libtpm.a lib/net/libnet.a lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(TSS2_LIBS) $(SSL_LIBS) $(CONFUSE_LIBS) $(LIBUV_LIBS)
+LINK_ATTESTER = lib/attester/libattester.a lib/tpm/libtpm.a lib/transport/libtransport.a lib/daemon/libdaemon.a $(LINK_PROTOCOL) $(TSS2_LIBS) $(SSL_LIBS) $(CONFUSE_LIBS) $(LIBUV_LIBS)
 LINK_CORE = tcd/core/libcore.a $(LINK_HEALTH) $(LINK_PROTO)
 
 include proto/local.mk
@@ -69,7 +69,7 @@ include lib/protocol/local.mk
 include lib/disk/local.mk
 include lib/image/local.mk
 include lib/tpm/local.mk
-include lib/net/local.mk
+include lib/transport/local.mk
 include lib/objects/local.mk
 include lib/daemon/local.mk
 include lib/attester/local.mk

@@ -18,8 +18,8 @@
 #include "bench/fleet.h"
 #include "bench/trickle.h"
 
-#include "lib/net/timer.h"
 #include "lib/perimeter/root.h"
+#include "lib/transport/timer.h"
 
 #include <signal.h>
 #include <stdio.h>

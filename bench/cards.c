@@ -9,7 +9,7 @@
  * It prints the median Gbit/s of each and their ratio, for each direction; first alone, then beside
  * OTHER_COUNT more cards on the bridge. The rounds are short, so that both meet the same machine.
  */
-#include "tests/support/port_world.h"
+#include "tests/support/net/port_world.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

@@ -12,7 +12,7 @@
  * publish. No image lies below the disks.
  */
 #include "bench/virtio_disk.h"
-#include "tests/support/disk_world.h"
+#include "tests/support/disk/disk_world.h"
 
 #include "lib/crypto/entropy.h"
 #include "lib/image/qcow2.h"

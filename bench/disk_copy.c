@@ -7,7 +7,7 @@
  * Each is done beside a guest that rests, and one that writes 1 MiB after the other as fast as it
  * can. "end" is the cut or the release, for which a guest waits.
  */
-#include "tests/support/disk_world.h"
+#include "tests/support/disk/disk_world.h"
 
 #include <arpa/inet.h>
 #include <limits.h>

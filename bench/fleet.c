@@ -3,8 +3,8 @@
 #include "bench/fleet_host.h"
 
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
 #include "lib/perimeter/member_chain.h"
+#include "lib/transport/timer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

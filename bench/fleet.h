@@ -1,8 +1,9 @@
 /*
- * Thousands of compute hosts in one process: each a connection of its own (lib/net/client.h, as the
- * agent of a real host has), a TPM in software (soft_node.h), and the node's side of registration
- * and renewal. A host does what a nodeagent does with the coordinator's messages, except that it
- * checks a member's certificate and the bundle once for all hosts and not the member's quote.
+ * Thousands of compute hosts in one process: each a connection of its own (lib/transport/client.h,
+ * as the agent of a real host has), a TPM in software (soft_node.h), and the node's side of
+ * registration and renewal. A host does what a nodeagent does with the coordinator's messages,
+ * except that it checks a member's certificate and the bundle once for all hosts and not the
+ * member's quote.
  */
 #ifndef TCCP_BENCH_FLEET_H
 #define TCCP_BENCH_FLEET_H

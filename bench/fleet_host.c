@@ -3,9 +3,9 @@
 #include "lib/attest/evidence_message.h"
 #include "lib/crypto/entropy.h"
 #include "lib/crypto/sign.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/node_message.h"
-#include "lib/protocol/renewal.h"
+#include "lib/protocol/registration/renewal.h"
+#include "lib/protocol/wire/node_message.h"
+#include "lib/transport/timer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

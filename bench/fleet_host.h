@@ -5,8 +5,8 @@
 #include "bench/fleet.h"
 
 #include "lib/attester/evidence_outbox.h"
-#include "lib/net/client.h"
 #include "lib/perimeter/bundle.h"
+#include "lib/transport/client.h"
 
 #include "proto/node.pb-c.h"
 

@@ -4,10 +4,10 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
-#include "lib/protocol/health_message.h"
-#include "lib/protocol/launch_proof.h"
-#include "lib/protocol/run_grant.h"
-#include "lib/protocol/vm_box.h"
+#include "lib/protocol/health/health_message.h"
+#include "lib/protocol/vm/launch_proof.h"
+#include "lib/protocol/vm/run_grant.h"
+#include "lib/protocol/vm/vm_box.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "bench/hand_guest.h"
 
-#include "lib/protocol/boot_volume.h"
-#include "lib/protocol/vm_secret.h"
+#include "lib/protocol/cloudinit/boot_volume.h"
+#include "lib/protocol/vm/vm_secret.h"
 
 #include <fcntl.h>
 #include <linux/if_tun.h>

@@ -3,7 +3,7 @@
 #ifndef TCCP_BENCH_HAND_GUEST_H
 #define TCCP_BENCH_HAND_GUEST_H
 
-#include "lib/protocol/guest_card.h"
+#include "lib/protocol/net/guest_card.h"
 
 /* A sealed memfd; -1 where it cannot be made. */
 int hand_volume_new(const struct guest_card *card, const char *user_data);

@@ -20,7 +20,7 @@
  *   cpu_percent_N         what is reported of a busy guest that shares its core with N loads; in
  *                         brackets the share of the time that the host has charged to its QEMU
  */
-#include "tests/support/health_world.h"
+#include "tests/support/health/health_world.h"
 
 #include "lib/daemon/file.h"
 #include "nodeagent/qemu/registers.h"

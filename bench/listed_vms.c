@@ -2,7 +2,7 @@
 
 #include "tcd/admin/admin_call.h"
 
-#include "tests/support/guest_fixture.h"
+#include "tests/support/vm/guest_fixture.h"
 
 enum { NODE_COUNT = 16 };
 

@@ -2,7 +2,7 @@
 #ifndef TCCP_BENCH_LISTED_VMS_H
 #define TCCP_BENCH_LISTED_VMS_H
 
-#include "lib/net/connection.h"
+#include "lib/transport/connection.h"
 #include "tcd/core/limits.h"
 
 #include "proto/admin.pb-c.h"

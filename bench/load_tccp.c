@@ -2,9 +2,9 @@
 #include "bench/meter.h"
 
 #include "lib/base/envelope.h"
-#include "lib/net/connection.h"
+#include "lib/transport/connection.h"
 #include "proto/admin.pb-c.h"
-#include "tests/support/credentials.h"
+#include "tests/support/transport/credentials.h"
 
 #include <string.h>
 #include <uv.h>

@@ -7,9 +7,9 @@
 #define TCCP_BENCH_SOFT_NODE_H
 
 #include "lib/attester/trusted_key.h"
-#include "lib/protocol/inputs.h"
+#include "lib/protocol/registration/inputs.h"
 
-#include "tests/support/soft_ca.h"
+#include "tests/support/tpm/soft_ca.h"
 
 struct soft_node {
     struct soft_key ek, ak;

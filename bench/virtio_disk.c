@@ -1,6 +1,6 @@
 #include "bench/virtio_disk.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/crypto/entropy.h"
 #include "nodeagent/launcher/channel.h"

@@ -12,7 +12,7 @@
 #include "bench/listed_vms.h"
 #include "cli/commands.h"
 
-#include "tests/support/member.h"
+#include "tests/support/cluster/member.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #ifndef TCCP_CLI_COMMANDS_H
 #define TCCP_CLI_COMMANDS_H
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
 /* Scripts that complete commands in a shell, made of the tables of commands. */
 #include "cli/commands.h"
-#include "cli/output.h"
+#include "cli/common/output.h"
 
 #include <string.h>
 

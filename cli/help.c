@@ -1,6 +1,6 @@
 /* Help and the man page, both made of the tables of commands. */
 #include "cli/commands.h"
-#include "cli/output.h"
+#include "cli/common/output.h"
 
 #include "config.h"
 

@@ -1,133 +1,133 @@
-# tccpctl: a table of commands a noun; what asks a member goes through lib/net.
+# tccpctl: a table of commands a noun; what asks a member goes through lib/transport.
 bin_PROGRAMS += cli/tccpctl
 LINK_CLI = cli/libcli.a lib/disk/libdisk.a lib/image/libimage.a lib/predict/libpredict.a lib/policy/libpolicy.a \
-	$(LINK_OBJECTS) lib/net/libnet.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
+	$(LINK_OBJECTS) lib/transport/libtransport.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
-	%D%/answer.c %D%/answer.h \
-	%D%/archived_files.c %D%/archived_files.h \
-	%D%/backup_disk.c %D%/backup_disk.h \
-	%D%/cli.h \
-	%D%/backup_gap.c %D%/backup_gap.h \
-	%D%/backup_source.c %D%/backup_source.h \
-	%D%/certificate_files.c %D%/certificate_files.h \
-	%D%/challenge.c %D%/challenge.h \
-	%D%/cluster.c \
+	%D%/common/answer.c %D%/common/answer.h \
+	%D%/policy/archived_files.c %D%/policy/archived_files.h \
+	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
+	%D%/common/cli.h \
+	%D%/backup/backup_gap.c %D%/backup/backup_gap.h \
+	%D%/backup/backup_source.c %D%/backup/backup_source.h \
+	%D%/perimeter/certificate_files.c %D%/perimeter/certificate_files.h \
+	%D%/perimeter/challenge.c %D%/perimeter/challenge.h \
+	%D%/cluster/cluster.c \
 	%D%/commands.c %D%/commands.h \
 	%D%/completion.c \
-	%D%/disk_find.c %D%/disk_find.h \
-	%D%/disk_key.c %D%/disk_key.h \
-	%D%/disk_options.c %D%/disk_options.h \
-	%D%/documents.c %D%/documents.h \
-	%D%/effect.c %D%/effect.h \
-	%D%/ete.c \
-	%D%/ete_endorse.c \
-	%D%/ete_sign.c \
-	%D%/ete_succeed.c \
-	%D%/evidence_folder.c %D%/evidence_folder.h \
-	%D%/export_copy.c %D%/export_copy.h \
-	%D%/file_measurements.c %D%/file_measurements.h \
-	%D%/file_measurements_initramfs.c \
-	%D%/file_measurements_package.c \
-	%D%/file_measurements_root.c \
-	%D%/files.c %D%/files.h \
-	%D%/guest_options.c %D%/guest_options.h \
-	%D%/health_options.c %D%/health_options.h \
-	%D%/health_reports.c %D%/health_reports.h \
-	%D%/health_text.c %D%/health_text.h \
-	%D%/health_show.c %D%/health_show.h \
+	%D%/disk/disk_find.c %D%/disk/disk_find.h \
+	%D%/disk/disk_key.c %D%/disk/disk_key.h \
+	%D%/disk/disk_options.c %D%/disk/disk_options.h \
+	%D%/perimeter/documents.c %D%/perimeter/documents.h \
+	%D%/perimeter/effect.c %D%/perimeter/effect.h \
+	%D%/perimeter/ete.c \
+	%D%/perimeter/ete_endorse.c \
+	%D%/perimeter/ete_sign.c \
+	%D%/perimeter/ete_succeed.c \
+	%D%/policy/evidence_folder.c %D%/policy/evidence_folder.h \
+	%D%/backup/export_copy.c %D%/backup/export_copy.h \
+	%D%/policy/file_measurements.c %D%/policy/file_measurements.h \
+	%D%/policy/file_measurements_initramfs.c \
+	%D%/policy/file_measurements_package.c \
+	%D%/policy/file_measurements_root.c \
+	%D%/common/files.c %D%/common/files.h \
+	%D%/vm/guest_options.c %D%/vm/guest_options.h \
+	%D%/health/health_options.c %D%/health/health_options.h \
+	%D%/health/health_reports.c %D%/health/health_reports.h \
+	%D%/health/health_text.c %D%/health/health_text.h \
+	%D%/health/health_show.c %D%/health/health_show.h \
 	%D%/help.c \
-	%D%/identity.c %D%/identity.h \
-	%D%/image.c \
-	%D%/image_delivery.c %D%/image_delivery.h \
-	%D%/image_disk.c %D%/image_disk.h \
-	%D%/image_folder.c %D%/image_folder.h \
-	%D%/image_kernels.c %D%/image_kernels.h \
-	%D%/image_platform.c %D%/image_platform.h \
-	%D%/image_profile.c %D%/image_profile.h \
-	%D%/image_store.c \
-	%D%/image_unpack.c %D%/image_unpack.h \
-	%D%/image_users.c %D%/image_users.h \
-	%D%/image_work.c %D%/image_work.h \
-	%D%/last_lines.c %D%/last_lines.h \
-	%D%/launch_checks.c %D%/launch_checks.h \
-	%D%/launch_disks.c %D%/launch_disks.h \
-	%D%/launch_record.c %D%/launch_record.h \
-	%D%/ledger.c %D%/ledger.h \
-	%D%/library_index.c %D%/library_index.h \
-	%D%/listed_disk.c %D%/listed_disk.h \
-	%D%/meter.c %D%/meter.h \
-	%D%/name_list.h \
-	%D%/node.c %D%/node.h \
-	%D%/node_drain.c %D%/node_drain.h \
-	%D%/node_evidence.c %D%/node_evidence.h \
-	%D%/name_scope.c %D%/name_scope.h \
-	%D%/network.c \
-	%D%/node_explain.c \
-	%D%/node_replace.c \
-	%D%/options.c \
-	%D%/output.c %D%/output.h \
-	%D%/passphrase.c %D%/passphrase.h \
-	%D%/perimeter.c %D%/perimeter.h \
-	%D%/perimeter_draft.c \
-	%D%/perimeter_online.c \
-	%D%/policy.c \
-	%D%/policy_diff.c \
-	%D%/policy_ends.c %D%/policy_ends.h \
-	%D%/policy_file.c %D%/policy_file.h \
-	%D%/policy_learn.c \
-	%D%/policy_manifest.c \
-	%D%/policy_make.c %D%/policy_make.h \
-	%D%/policy_options.c %D%/policy_options.h \
-	%D%/policy_predict.c \
-	%D%/policy_review.c %D%/policy_review.h \
-	%D%/policy_try.c \
-	%D%/policy_store.c %D%/policy_store.h \
-	%D%/progress.c %D%/progress.h \
-	%D%/quota.c \
-	%D%/recover.c \
-	%D%/remember.c %D%/remember.h \
-	%D%/report.c \
-	%D%/session.c %D%/session.h \
-	%D%/settings.c %D%/settings.h \
-	%D%/signing.c %D%/signing.h \
-	%D%/size_text.c %D%/size_text.h \
-	%D%/ssh_host.c %D%/ssh_host.h \
-	%D%/ssh_wait.c %D%/ssh_wait.h \
-	%D%/store_client.c %D%/store_client.h \
-	%D%/table.c %D%/table.h \
-	%D%/user.c \
-	%D%/user_data.c %D%/user_data.h \
-	%D%/user_remove.c %D%/user_remove.h \
-	%D%/value.c %D%/value.h \
-	%D%/vm.c %D%/vm.h \
-	%D%/value_print.c \
-	%D%/value_tree.h \
-	%D%/vm_backup.c \
-	%D%/vm_change.c \
-	%D%/vm_console.c \
-	%D%/vm_console_keyboard.c %D%/vm_console_keyboard.h \
-	%D%/vm_console_screen.c %D%/vm_console_screen.h \
-	%D%/vm_console_stream.c %D%/vm_console_stream.h \
-	%D%/vm_console_terminal.c %D%/vm_console_terminal.h \
-	%D%/vm_console_text.c %D%/vm_console_text.h \
-	%D%/vm_disk.c \
-	%D%/vm_disk_list.c \
-	%D%/vm_disk_text.c %D%/vm_disk_text.h \
-	%D%/vm_find.c \
-	%D%/vm_owner.c %D%/vm_owner.h \
-	%D%/vm_second_disk.c \
-	%D%/vm_snapshot.c %D%/vm_snapshot.h \
-	%D%/vm_snapshot_restore.c \
-	%D%/vm_ssh.c %D%/vm_ssh.h \
-	%D%/vm_health.c \
-	%D%/vm_hints.c %D%/vm_hints.h \
-	%D%/vm_inventory.c \
-	%D%/vm_launch.c %D%/vm_launch.h \
-	%D%/vm_migrate.c \
-	%D%/vm_profile.c \
-	%D%/vm_proof.c \
-	%D%/vm_wait.c
+	%D%/common/identity.c %D%/common/identity.h \
+	%D%/image/image.c \
+	%D%/image/image_delivery.c %D%/image/image_delivery.h \
+	%D%/image/image_disk.c %D%/image/image_disk.h \
+	%D%/image/image_folder.c %D%/image/image_folder.h \
+	%D%/image/image_kernels.c %D%/image/image_kernels.h \
+	%D%/image/image_platform.c %D%/image/image_platform.h \
+	%D%/image/image_profile.c %D%/image/image_profile.h \
+	%D%/image/image_store.c \
+	%D%/image/image_unpack.c %D%/image/image_unpack.h \
+	%D%/image/image_users.c %D%/image/image_users.h \
+	%D%/image/image_work.c %D%/image/image_work.h \
+	%D%/console/last_lines.c %D%/console/last_lines.h \
+	%D%/vm/launch_checks.c %D%/vm/launch_checks.h \
+	%D%/disk/launch_disks.c %D%/disk/launch_disks.h \
+	%D%/vm/launch_record.c %D%/vm/launch_record.h \
+	%D%/perimeter/ledger.c %D%/perimeter/ledger.h \
+	%D%/policy/library_index.c %D%/policy/library_index.h \
+	%D%/disk/listed_disk.c %D%/disk/listed_disk.h \
+	%D%/common/meter.c %D%/common/meter.h \
+	%D%/common/name_list.h \
+	%D%/node/node.c %D%/node/node.h \
+	%D%/node/node_drain.c %D%/node/node_drain.h \
+	%D%/node/node_evidence.c %D%/node/node_evidence.h \
+	%D%/common/name_scope.c %D%/common/name_scope.h \
+	%D%/net/network.c \
+	%D%/node/node_explain.c \
+	%D%/node/node_replace.c \
+	%D%/common/options.c \
+	%D%/common/output.c %D%/common/output.h \
+	%D%/common/passphrase.c %D%/common/passphrase.h \
+	%D%/perimeter/perimeter.c %D%/perimeter/perimeter.h \
+	%D%/perimeter/perimeter_draft.c \
+	%D%/perimeter/perimeter_online.c \
+	%D%/policy/policy.c \
+	%D%/policy/policy_diff.c \
+	%D%/policy/policy_ends.c %D%/policy/policy_ends.h \
+	%D%/policy/policy_file.c %D%/policy/policy_file.h \
+	%D%/policy/policy_learn.c \
+	%D%/policy/policy_manifest.c \
+	%D%/policy/policy_make.c %D%/policy/policy_make.h \
+	%D%/vm/policy_options.c %D%/vm/policy_options.h \
+	%D%/policy/policy_predict.c \
+	%D%/policy/policy_review.c %D%/policy/policy_review.h \
+	%D%/policy/policy_try.c \
+	%D%/policy/policy_store.c %D%/policy/policy_store.h \
+	%D%/common/progress.c %D%/common/progress.h \
+	%D%/tenant/quota.c \
+	%D%/cluster/recover.c \
+	%D%/common/remember.c %D%/common/remember.h \
+	%D%/common/report.c \
+	%D%/common/session.c %D%/common/session.h \
+	%D%/common/settings.c %D%/common/settings.h \
+	%D%/perimeter/signing.c %D%/perimeter/signing.h \
+	%D%/common/size_text.c %D%/common/size_text.h \
+	%D%/ssh/ssh_host.c %D%/ssh/ssh_host.h \
+	%D%/ssh/ssh_wait.c %D%/ssh/ssh_wait.h \
+	%D%/image/store_client.c %D%/image/store_client.h \
+	%D%/common/table.c %D%/common/table.h \
+	%D%/tenant/user.c \
+	%D%/vm/user_data.c %D%/vm/user_data.h \
+	%D%/tenant/user_remove.c %D%/tenant/user_remove.h \
+	%D%/common/value.c %D%/common/value.h \
+	%D%/vm/vm.c %D%/vm/vm.h \
+	%D%/common/value_print.c \
+	%D%/common/value_tree.h \
+	%D%/backup/vm_backup.c \
+	%D%/vm/vm_change.c \
+	%D%/console/vm_console.c \
+	%D%/console/vm_console_keyboard.c %D%/console/vm_console_keyboard.h \
+	%D%/console/vm_console_screen.c %D%/console/vm_console_screen.h \
+	%D%/console/vm_console_stream.c %D%/console/vm_console_stream.h \
+	%D%/console/vm_console_terminal.c %D%/console/vm_console_terminal.h \
+	%D%/console/vm_console_text.c %D%/console/vm_console_text.h \
+	%D%/disk/vm_disk.c \
+	%D%/disk/vm_disk_list.c \
+	%D%/disk/vm_disk_text.c %D%/disk/vm_disk_text.h \
+	%D%/vm/vm_find.c \
+	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
+	%D%/disk/vm_second_disk.c \
+	%D%/disk/vm_snapshot.c %D%/disk/vm_snapshot.h \
+	%D%/disk/vm_snapshot_restore.c \
+	%D%/ssh/vm_ssh.c %D%/ssh/vm_ssh.h \
+	%D%/health/vm_health.c \
+	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
+	%D%/ssh/vm_inventory.c \
+	%D%/vm/vm_launch.c %D%/vm/vm_launch.h \
+	%D%/migration/vm_migrate.c \
+	%D%/health/vm_profile.c \
+	%D%/vm/vm_proof.c \
+	%D%/vm/vm_wait.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c
 cli_tccpctl_LDADD = $(LINK_CLI)

@@ -1,6 +1,6 @@
-#include "cli/cli.h"
 #include "cli/commands.h"
-#include "cli/settings.h"
+#include "cli/common/cli.h"
+#include "cli/common/settings.h"
 
 #include "lib/base/character.h"
 #include "lib/base/secret.h"

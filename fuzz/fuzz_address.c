@@ -1,6 +1,6 @@
 /* An address, as configuration files and documents have it: its own text reads as the same again.
  */
-#include "lib/net/address.h"
+#include "lib/transport/address.h"
 
 #include <stddef.h>
 #include <stdlib.h>

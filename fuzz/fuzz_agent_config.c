@@ -1,7 +1,7 @@
 /* The agent's configuration: what is taken keeps every promise of nodeagent/config.h, and what is
  * refused is refused in one line that names the file. */
-#include "lib/net/address.h"
 #include "lib/tpm/tcti.h"
+#include "lib/transport/address.h"
 #include "nodeagent/config.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* What a backup keeps of its VM. */
-#include "lib/protocol/backup_settings.h"
+#include "lib/protocol/disk/backup_settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* Boot data: whatever is taken fits the volume. */
-#include "lib/protocol/boot_volume.h"
+#include "lib/protocol/cloudinit/boot_volume.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* Commands of the log: parsed, serialised again to the same, and applied. */
 #include "tcd/core/registry.h"
-#include "tests/support/guest_fixture.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <stdlib.h>
 #include <string.h>

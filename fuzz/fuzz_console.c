@@ -1,8 +1,8 @@
 /* A console's frames and messages: each piece of the input, behind its length in one byte, goes to
  * the relay's parser, to both ends of a session that has passed its proofs, and to a log that
  * awaits the source of a migration. */
-#include "lib/protocol/console_frame.h"
-#include "lib/protocol/console_session.h"
+#include "lib/protocol/console/console_frame.h"
+#include "lib/protocol/console/console_session.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* Whatever a guest writes, a terminal gets UTF-8 text, tabs, line ends and colours. */
-#include "cli/vm_console_text.h"
+#include "cli/console/vm_console_text.h"
 
 #include "lib/base/character.h"
 

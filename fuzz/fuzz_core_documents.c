@@ -1,5 +1,5 @@
 /* The ETE's documents as the replicated state reads them. */
-#include "tcd/core/documents.h"
+#include "tcd/core/cluster/documents.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

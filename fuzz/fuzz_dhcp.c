@@ -1,5 +1,5 @@
 /* A frame of a guest to the DHCP responder, whose card has the longest answer that there is. */
-#include "nodeagent/port/dhcp_message.h"
+#include "nodeagent/helpers/port/dhcp_message.h"
 
 #include <string.h>
 

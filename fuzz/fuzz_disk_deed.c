@@ -1,5 +1,5 @@
 /* The deed of a second disk. */
-#include "lib/protocol/second_disk.h"
+#include "lib/protocol/disk/second_disk.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* What another node's tccp-disk might seal as the head of a frame. */
-#include "nodeagent/disk/disk_frame.h"
+#include "nodeagent/helpers/disk/disk_frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* What a second disk begins as. */
-#include "lib/protocol/disk_origin.h"
+#include "lib/protocol/disk/disk_origin.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,6 +1,6 @@
 /* Frames cut at any place give the same contents as frames fed whole. */
 #include "lib/base/sha256.h"
-#include "lib/net/frame.h"
+#include "lib/transport/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

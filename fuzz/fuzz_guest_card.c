@@ -1,5 +1,5 @@
 /* A card: what is taken has one encoding. */
-#include "lib/protocol/guest_card.h"
+#include "lib/protocol/net/guest_card.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

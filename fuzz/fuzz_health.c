@@ -1,7 +1,7 @@
 /* Orders, measurements, reports, their details and files; what is signed with the expected key. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/health_message.h"
-#include "lib/protocol/health_report.h"
+#include "lib/protocol/health/health_message.h"
+#include "lib/protocol/health/health_report.h"
 
 static void fuzz_measurement(const uint8_t *data, size_t size)
 {

@@ -1,6 +1,6 @@
 /* What is taken as an image manifest is what we would have written. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/image_manifest.h"
+#include "lib/protocol/image/image_manifest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,6 +1,6 @@
 /* What is taken as a policy is what we would have written. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/launch_policy.h"
+#include "lib/protocol/vm/launch_policy.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

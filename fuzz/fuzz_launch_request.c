@@ -1,6 +1,6 @@
 /* Launch requests: as they come, and in a good envelope. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/launch_request.h"
+#include "lib/protocol/vm/launch_request.h"
 
 static void parse(struct view bytes)
 {

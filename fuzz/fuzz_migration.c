@@ -1,6 +1,6 @@
 /* Migration tickets, reports and decisions: the first byte chooses, the rest is the document. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/migration_report.h"
+#include "lib/protocol/migration/migration_report.h"
 
 static void check_ticket(const struct vm_fuzz *fuzz, struct view message)
 {

@@ -1,6 +1,6 @@
 /* What the other node's agent says on a migration's session: what is taken is written back to the
  * same bytes. */
-#include "lib/protocol/migration_hello.h"
+#include "lib/protocol/migration/migration_hello.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

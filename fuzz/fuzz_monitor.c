@@ -1,8 +1,8 @@
 /* What a guest might have its tccp-monitor say to the agent, or put into the state of its devices;
  * the agent's requests; and what the host says of a QEMU that was taken over. */
-#include "nodeagent/monitor/cpu_state.h"
-#include "nodeagent/monitor/monitor_message.h"
-#include "nodeagent/vm/host_threads.h"
+#include "nodeagent/health/host_threads.h"
+#include "nodeagent/health/monitor_message.h"
+#include "nodeagent/helpers/monitor/cpu_state.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* What a QEMU that was taken over might say to tccp-disk. The first byte is the size of the pieces
  * in which it comes; after its end come zeroes, for one long write. */
-#include "nodeagent/disk/nbd_session.h"
+#include "nodeagent/helpers/disk/nbd_session.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

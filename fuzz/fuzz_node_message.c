@@ -1,9 +1,9 @@
 /* The envelope of what nodes and the coordinator say to each other, the refusal that can stand in
  * the place of any answer, the announcement that makes a coordinator give away memory, and what
  * is said of disks that last. */
-#include "lib/protocol/evidence_transfer.h"
-#include "lib/protocol/node_message.h"
-#include "lib/protocol/second_disk_message.h"
+#include "lib/protocol/disk/second_disk_message.h"
+#include "lib/protocol/registration/evidence_transfer.h"
+#include "lib/protocol/wire/node_message.h"
 
 #include <string.h>
 

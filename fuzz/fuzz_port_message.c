@@ -1,7 +1,7 @@
 /* What an agent that was taken over might say to tccp-port, and the other way round; and the names
  * of a host's devices. The first byte chooses. */
-#include "nodeagent/port/card_rules.h"
-#include "nodeagent/port/port_message.h"
+#include "nodeagent/helpers/port/card_rules.h"
+#include "nodeagent/net/port_message.h"
 
 #include <string.h>
 

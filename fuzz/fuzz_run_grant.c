@@ -1,6 +1,6 @@
 /* Run grants, signed by the coordinator. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/run_grant.h"
+#include "lib/protocol/vm/run_grant.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

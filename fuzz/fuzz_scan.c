@@ -1,5 +1,5 @@
 /* Whatever a guest does to its structures and registers, a scan stays in its memory and ends. */
-#include "tests/support/toy_guest.h"
+#include "tests/support/health/toy_guest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

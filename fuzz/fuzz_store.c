@@ -1,10 +1,10 @@
 /*
- * A store's files: a byte of choices, then an image (tests/support/store_folder.h). They may be by
- * somebody who has the key, such as a node that ran the VM before: then their MACs are made to
- * hold.
+ * A store's files: a byte of choices, then an image (tests/support/disk/store_folder.h). They may
+ * be by somebody who has the key, such as a node that ran the VM before: then their MACs are made
+ * to hold.
  */
 #include "lib/disk/store_format.h"
-#include "tests/support/store_folder.h"
+#include "tests/support/disk/store_folder.h"
 
 #include <string.h>
 

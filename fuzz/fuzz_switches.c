@@ -1,6 +1,6 @@
 /* A ring of perf's records, behind two bytes that say where it is read from, and what the judgement
  * makes of any order of switches. */
-#include "nodeagent/vm/switch_record.h"
+#include "nodeagent/health/switch_record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

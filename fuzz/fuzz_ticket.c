@@ -1,6 +1,6 @@
 /* The plaintext of a ticket, which any customer chooses; and sealed texts. */
 #include "fuzz/vm_fuzz.h"
-#include "lib/protocol/ticket.h"
+#include "lib/protocol/vm/ticket.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,5 +1,5 @@
 /* A file of user data: only what cloud-init knows is ever changed. */
-#include "cli/user_data.h"
+#include "cli/vm/user_data.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -13,7 +13,7 @@ endif
 
 FUZZ_TARGETS += fuzz/fuzz_frame
 fuzz_fuzz_frame_SOURCES = fuzz/fuzz_frame.c $(FUZZ_DRIVER)
-fuzz_fuzz_frame_LDADD = lib/net/libnet.a $(LINK_BASE)
+fuzz_fuzz_frame_LDADD = lib/transport/libtransport.a $(LINK_BASE)
 fuzz_fuzz_frame_LDFLAGS = $(FUZZ_LDFLAGS)
 FUZZ_TARGETS += fuzz/fuzz_qmp
 fuzz_fuzz_qmp_SOURCES = fuzz/fuzz_qmp.c $(FUZZ_DRIVER)
@@ -232,8 +232,8 @@ fuzz_fuzz_segment_LDFLAGS = $(FUZZ_LDFLAGS)
 FUZZ_TARGETS += fuzz/fuzz_command
 fuzz_fuzz_command_SOURCES = \
 	fuzz/fuzz_command.c \
-	tests/support/core_fixture.c \
-	tests/support/guest_fixture.c \
+	tests/support/cluster/core_fixture.c \
+	tests/support/vm/guest_fixture.c \
 	$(FUZZ_DRIVER)
 fuzz_fuzz_command_LDADD = $(LINK_CORE)
 fuzz_fuzz_command_LDFLAGS = $(FUZZ_LDFLAGS)

@@ -3,7 +3,7 @@
 #ifndef TCCP_FUZZ_VM_FUZZ_H
 #define TCCP_FUZZ_VM_FUZZ_H
 
-#include "lib/protocol/signed_message.h"
+#include "lib/protocol/wire/signed_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

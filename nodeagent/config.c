@@ -2,11 +2,11 @@
 
 #include "lib/base/typed.h"
 #include "lib/daemon/daemon.h"
-#include "lib/net/address.h"
 #include "lib/perimeter/root.h"
-#include "lib/protocol/disk_export.h"
+#include "lib/protocol/disk/disk_export.h"
 #include "lib/tpm/host_evidence.h"
 #include "lib/tpm/tcti.h"
+#include "lib/transport/address.h"
 
 #include <stdio.h>
 

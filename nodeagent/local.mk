@@ -37,25 +37,25 @@ dist_man_MANS += docs/man/tccp-launcher.8 docs/man/tccp-launcher.conf.5
 # Network cards: the agent's client, and tccp-port, whose parts are a library for tests.
 noinst_LIBRARIES += nodeagent/port/libportclient.a nodeagent/port/libport.a
 nodeagent_port_libportclient_a_SOURCES = \
-	%D%/port/port_client.c %D%/port/port_client.h \
-	%D%/port/port_message.c %D%/port/port_message.h
-LINK_PORT_CLIENT = nodeagent/port/libportclient.a nodeagent/launcher/liblauncher.a lib/net/libnet.a $(LINK_PROTOCOL) \
+	%D%/net/port_client.c %D%/net/port_client.h \
+	%D%/net/port_message.c %D%/net/port_message.h
+LINK_PORT_CLIENT = nodeagent/port/libportclient.a nodeagent/launcher/liblauncher.a lib/transport/libtransport.a $(LINK_PROTOCOL) \
 	$(LIBUV_LIBS)
 nodeagent_port_libport_a_SOURCES = \
-	%D%/port/card_name.c %D%/port/card_name.h \
-	%D%/port/card_rules.c %D%/port/card_rules.h \
-	%D%/port/device.c %D%/port/device.h \
-	%D%/port/dhcp_message.c %D%/port/dhcp_message.h \
-	%D%/port/dhcp_responder.c %D%/port/dhcp_responder.h \
-	%D%/port/leftovers.c %D%/port/leftovers.h \
-	%D%/port/netlink.c %D%/port/netlink.h \
-	%D%/port/port_server.c %D%/port/port_server.h \
-	%D%/port/privileges.c %D%/port/privileges.h \
-	%D%/port/ruleset.c %D%/port/ruleset.h \
-	%D%/port/wiring.c %D%/port/wiring.h
+	%D%/helpers/port/card_name.c %D%/helpers/port/card_name.h \
+	%D%/helpers/port/card_rules.c %D%/helpers/port/card_rules.h \
+	%D%/helpers/port/device.c %D%/helpers/port/device.h \
+	%D%/helpers/port/dhcp_message.c %D%/helpers/port/dhcp_message.h \
+	%D%/helpers/port/dhcp_responder.c %D%/helpers/port/dhcp_responder.h \
+	%D%/helpers/port/leftovers.c %D%/helpers/port/leftovers.h \
+	%D%/helpers/port/netlink.c %D%/helpers/port/netlink.h \
+	%D%/helpers/port/port_server.c %D%/helpers/port/port_server.h \
+	%D%/helpers/port/privileges.c %D%/helpers/port/privileges.h \
+	%D%/helpers/port/ruleset.c %D%/helpers/port/ruleset.h \
+	%D%/helpers/port/wiring.c %D%/helpers/port/wiring.h
 LINK_PORT = nodeagent/port/libport.a $(LINK_PORT_CLIENT) $(NFTABLES_LIBS) $(MNL_LIBS) $(SECCOMP_LIBS)
 sbin_PROGRAMS += nodeagent/port/tccp-port
-nodeagent_port_tccp_port_SOURCES = %D%/port/main.c
+nodeagent_port_tccp_port_SOURCES = %D%/helpers/port/main.c
 nodeagent_port_tccp_port_LDADD = $(LINK_PORT) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-port.8
 
@@ -65,41 +65,41 @@ nodeagent_disk_libdiskclient_a_SOURCES = \
 	%D%/disk/disk_client.c %D%/disk/disk_client.h \
 	%D%/disk/disk_control.c %D%/disk/disk_control.h
 nodeagent_disk_libdiskserver_a_SOURCES = \
-	%D%/disk/disk_cargo.h \
-	%D%/disk/disk_channel.c %D%/disk/disk_channel.h \
-	%D%/disk/disk_clock.h \
-	%D%/disk/disk_copier.c %D%/disk/disk_copier.h \
-	%D%/disk/disk_files.c %D%/disk/disk_files.h \
-	%D%/disk/disk_filter.c %D%/disk/disk_filter.h \
-	%D%/disk/disk_frame.c %D%/disk/disk_frame.h \
-	%D%/disk/disk_layer.c %D%/disk/disk_layer.h \
-	%D%/disk/disk_mirror.c %D%/disk/disk_mirror.h \
-	%D%/disk/disk_queue.c %D%/disk/disk_queue.h \
-	%D%/disk/disk_receiver.c %D%/disk/disk_receiver.h \
-	%D%/disk/disk_sender.c %D%/disk/disk_sender.h \
-	%D%/disk/disk_server.c %D%/disk/disk_server.h \
-	%D%/disk/disk_unit.c %D%/disk/disk_unit.h \
-	%D%/disk/disk_variables.c %D%/disk/disk_variables.h \
-	%D%/disk/nbd_session.c %D%/disk/nbd_session.h
+	%D%/helpers/disk/disk_cargo.h \
+	%D%/helpers/disk/disk_channel.c %D%/helpers/disk/disk_channel.h \
+	%D%/helpers/disk/disk_clock.h \
+	%D%/helpers/disk/disk_copier.c %D%/helpers/disk/disk_copier.h \
+	%D%/helpers/disk/disk_files.c %D%/helpers/disk/disk_files.h \
+	%D%/helpers/disk/disk_filter.c %D%/helpers/disk/disk_filter.h \
+	%D%/helpers/disk/disk_frame.c %D%/helpers/disk/disk_frame.h \
+	%D%/helpers/disk/disk_layer.c %D%/helpers/disk/disk_layer.h \
+	%D%/helpers/disk/disk_mirror.c %D%/helpers/disk/disk_mirror.h \
+	%D%/helpers/disk/disk_queue.c %D%/helpers/disk/disk_queue.h \
+	%D%/helpers/disk/disk_receiver.c %D%/helpers/disk/disk_receiver.h \
+	%D%/helpers/disk/disk_sender.c %D%/helpers/disk/disk_sender.h \
+	%D%/helpers/disk/disk_server.c %D%/helpers/disk/disk_server.h \
+	%D%/helpers/disk/disk_unit.c %D%/helpers/disk/disk_unit.h \
+	%D%/helpers/disk/disk_variables.c %D%/helpers/disk/disk_variables.h \
+	%D%/helpers/disk/nbd_session.c %D%/helpers/disk/nbd_session.h
 LINK_DISK_SERVER = nodeagent/disk/libdiskserver.a nodeagent/disk/libdiskclient.a nodeagent/launcher/liblauncher.a \
 	lib/disk/libdisk.a lib/daemon/libdaemon.a $(LINK_IMAGE) $(SECCOMP_LIBS)
 # The launcher looks for the program beside its own, here as where it is installed.
 sbin_PROGRAMS += nodeagent/launcher/tccp-disk
-nodeagent_launcher_tccp_disk_SOURCES = %D%/disk/main.c
+nodeagent_launcher_tccp_disk_SOURCES = %D%/helpers/disk/main.c
 nodeagent_launcher_tccp_disk_LDADD = $(LINK_DISK_SERVER) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-disk.8
 
 # Looking into guests: tccp-monitor, whose parts are a library for tests. The launcher looks for it beside its own program.
 noinst_LIBRARIES += nodeagent/monitor/libmonitor.a
 nodeagent_monitor_libmonitor_a_SOURCES = \
-	%D%/monitor/cpu_state.c %D%/monitor/cpu_state.h \
-	%D%/monitor/monitor_filter.c %D%/monitor/monitor_filter.h \
-	%D%/monitor/monitor_message.c %D%/monitor/monitor_message.h \
-	%D%/monitor/monitor_server.c %D%/monitor/monitor_server.h
+	%D%/helpers/monitor/cpu_state.c %D%/helpers/monitor/cpu_state.h \
+	%D%/helpers/monitor/monitor_filter.c %D%/helpers/monitor/monitor_filter.h \
+	%D%/health/monitor_message.c %D%/health/monitor_message.h \
+	%D%/helpers/monitor/monitor_server.c %D%/helpers/monitor/monitor_server.h
 LINK_MONITOR = nodeagent/monitor/libmonitor.a nodeagent/launcher/liblauncher.a lib/daemon/libdaemon.a \
 	$(LINK_SCAN) $(LINK_HEALTH) $(LINK_CRYPTO) $(SECCOMP_LIBS)
 sbin_PROGRAMS += nodeagent/launcher/tccp-monitor
-nodeagent_launcher_tccp_monitor_SOURCES = %D%/monitor/main.c
+nodeagent_launcher_tccp_monitor_SOURCES = %D%/helpers/monitor/main.c
 nodeagent_launcher_tccp_monitor_LDADD = $(LINK_MONITOR)
 dist_man_MANS += docs/man/tccp-monitor.8
 
@@ -111,17 +111,17 @@ nodeagent_libconsole_a_SOURCES = \
 	%D%/console/console_handover.h \
 	%D%/console/console_internal.h
 nodeagent_libconsole_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-LINK_CONSOLE = nodeagent/libconsole.a lib/net/libnet.a $(LINK_PROTOCOL) $(SSL_LIBS) $(LIBUV_LIBS)
+LINK_CONSOLE = nodeagent/libconsole.a lib/transport/libtransport.a $(LINK_PROTOCOL) $(SSL_LIBS) $(LIBUV_LIBS)
 
 # Downloads. The agent looks for the program beside its own, here as where it is installed.
 sbin_PROGRAMS += nodeagent/tccp-fetch
 nodeagent_tccp_fetch_SOURCES = \
-	%D%/fetch/download.c %D%/fetch/download.h \
-	%D%/fetch/fetch_call.h \
-	%D%/fetch/fetch_filter.c %D%/fetch/fetch_filter.h \
-	%D%/fetch/main.c \
-	%D%/fetch/reach.c %D%/fetch/reach.h \
-	%D%/fetch/upload.c %D%/fetch/upload.h
+	%D%/helpers/fetch/download.c %D%/helpers/fetch/download.h \
+	%D%/image/fetch_call.h \
+	%D%/helpers/fetch/fetch_filter.c %D%/helpers/fetch/fetch_filter.h \
+	%D%/helpers/fetch/main.c \
+	%D%/image/reach.c %D%/image/reach.h \
+	%D%/helpers/fetch/upload.c %D%/helpers/fetch/upload.h
 nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
 nodeagent_tccp_fetch_LDADD = lib/daemon/libdaemon.a lib/disk/libdisk.a lib/protocol/libprotocol.a $(LINK_PROTO) \
 	$(LINK_OBJECTS) $(SECCOMP_LIBS)
@@ -150,7 +150,7 @@ LINK_VM = nodeagent/libvm.a $(LINK_LAUNCHER) $(LINK_IMAGE) $(LINK_NET) $(JANSSON
 noinst_LIBRARIES += nodeagent/libregistrant.a
 nodeagent_libregistrant_a_SOURCES = \
 	%D%/config.c %D%/config.h \
-	%D%/fetch/reach.c %D%/fetch/reach.h \
+	%D%/image/reach.c %D%/image/reach.h \
 	%D%/registration/lease.c %D%/registration/lease.h \
 	%D%/registration/registrant.c %D%/registration/registrant.h \
 	%D%/registration/registrant_internal.h \
@@ -170,24 +170,24 @@ LINK_MIGRATION_LINK = nodeagent/libmigrationlink.a $(LINK_CONSOLE)
 # Launch: the coordinator's orders, carried out.
 noinst_LIBRARIES += nodeagent/libvms.a
 nodeagent_libvms_a_SOURCES = \
-	%D%/monitor/monitor_client.c %D%/monitor/monitor_client.h \
-	%D%/monitor/monitor_message.c %D%/monitor/monitor_message.h \
-	%D%/vm/disk_folder.c %D%/vm/disk_folder.h \
-	%D%/vm/host_memory.c %D%/vm/host_memory.h \
-	%D%/vm/host_threads.c %D%/vm/host_threads.h \
-	%D%/vm/image_cache.c %D%/vm/image_cache.h \
-	%D%/vm/image_fetch.c %D%/vm/image_fetch.h \
-	%D%/vm/image_jobs.c %D%/vm/image_jobs.h \
-	%D%/vm/image_overlay.c %D%/vm/image_overlay.h \
-	%D%/vm/image_shelf.c %D%/vm/image_shelf.h \
-	%D%/vm/image_source.c %D%/vm/image_source.h \
-	%D%/vm/kernel_probe.c %D%/vm/kernel_probe.h \
-	%D%/vm/profile_copy.c %D%/vm/profile_copy.h \
-	%D%/vm/resources.c %D%/vm/resources.h \
-	%D%/vm/storage_mark.c %D%/vm/storage_mark.h \
-	%D%/vm/storage_watch.c %D%/vm/storage_watch.h \
-	%D%/vm/switch_record.c %D%/vm/switch_record.h \
-	%D%/vm/switch_recorder.c %D%/vm/switch_recorder.h \
+	%D%/health/monitor_client.c %D%/health/monitor_client.h \
+	%D%/health/monitor_message.c %D%/health/monitor_message.h \
+	%D%/disk/disk_folder.c %D%/disk/disk_folder.h \
+	%D%/host/host_memory.c %D%/host/host_memory.h \
+	%D%/health/host_threads.c %D%/health/host_threads.h \
+	%D%/image/image_cache.c %D%/image/image_cache.h \
+	%D%/image/image_fetch.c %D%/image/image_fetch.h \
+	%D%/image/image_jobs.c %D%/image/image_jobs.h \
+	%D%/image/image_overlay.c %D%/image/image_overlay.h \
+	%D%/image/image_shelf.c %D%/image/image_shelf.h \
+	%D%/image/image_source.c %D%/image/image_source.h \
+	%D%/health/kernel_probe.c %D%/health/kernel_probe.h \
+	%D%/health/profile_copy.c %D%/health/profile_copy.h \
+	%D%/host/resources.c %D%/host/resources.h \
+	%D%/host/storage_mark.c %D%/host/storage_mark.h \
+	%D%/host/storage_watch.c %D%/host/storage_watch.h \
+	%D%/health/switch_record.c %D%/health/switch_record.h \
+	%D%/health/switch_recorder.c %D%/health/switch_recorder.h \
 	%D%/vm/vm_disk.c %D%/vm/vm_disk.h \
 	%D%/vm/vm_disk_move.c %D%/vm/vm_disk_move.h \
 	%D%/vm/vm_disk_run.c \
@@ -197,17 +197,17 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_migration.c \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
-	%D%/vm/vm_probe.c %D%/vm/vm_probe.h \
+	%D%/health/vm_probe.c %D%/health/vm_probe.h \
 	%D%/vm/vm_record.c %D%/vm/vm_record.h \
 	%D%/vm/vm_second_disks.c \
-	%D%/vm/label_file.c %D%/vm/label_file.h \
+	%D%/disk/label_file.c %D%/disk/label_file.h \
 	%D%/vm/vms_labels.c \
 	%D%/vm/vm_snapshot.c \
 	%D%/vm/vms.c %D%/vm/vms.h \
 	%D%/vm/vms_disk_tasks.c \
 	%D%/vm/vms_disks.c \
 	%D%/vm/vms_internal.h \
-	%D%/vm/export_upload.c %D%/vm/export_upload.h \
+	%D%/image/export_upload.c %D%/image/export_upload.h \
 	%D%/vm/vms_exports.c \
 	%D%/vm/vms_file_search.c \
 	%D%/vm/vms_store_exports.c \

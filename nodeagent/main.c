@@ -1,6 +1,6 @@
 /* nodeagent: the agent of a compute node. docs/man/nodeagent.8 */
 #include "nodeagent/config.h"
-#include "nodeagent/fetch/fetch_call.h"
+#include "nodeagent/image/fetch_call.h"
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/mark_command.h"
 #include "nodeagent/qemu/launcher_client.h"
@@ -12,9 +12,9 @@
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
 #include "lib/daemon/file.h"
-#include "lib/net/connection.h"
-#include "lib/net/timer.h"
 #include "lib/tpm/host_evidence.h"
+#include "lib/transport/connection.h"
+#include "lib/transport/timer.h"
 
 #include <config.h>
 

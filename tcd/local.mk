@@ -12,19 +12,19 @@ include tcd/core/local.mk
 # All of tcd but main(), for its tests as well.
 noinst_LIBRARIES += tcd/libtcd.a
 tcd_libtcd_a_SOURCES = \
-	%D%/addresses.c %D%/addresses.h \
-	%D%/api_server.c %D%/api_server.h \
-	%D%/bootstrap.c \
-	%D%/chores.c %D%/chores.h \
-	%D%/config.c %D%/config.h \
-	%D%/expiry.c %D%/expiry.h \
-	%D%/joining.c %D%/joining.h \
-	%D%/lifecycle.c %D%/lifecycle.h \
+	%D%/server/addresses.c %D%/server/addresses.h \
+	%D%/server/api_server.c %D%/server/api_server.h \
+	%D%/server/bootstrap.c \
+	%D%/server/chores.c %D%/server/chores.h \
+	%D%/server/config.c %D%/server/config.h \
+	%D%/server/expiry.c %D%/server/expiry.h \
+	%D%/server/joining.c %D%/server/joining.h \
+	%D%/server/lifecycle.c %D%/server/lifecycle.h \
 	%D%/nodes/console_relay.c %D%/nodes/console_relay.h \
 	%D%/nodes/console_routes.c %D%/nodes/console_routes.h \
-	%D%/startup.c %D%/startup.h \
-	%D%/survivor.c %D%/survivor.h \
-	%D%/tcd.h \
+	%D%/server/startup.c %D%/server/startup.h \
+	%D%/server/survivor.c %D%/server/survivor.h \
+	%D%/server/tcd.h \
 	%D%/admin/admin_call.h \
 	%D%/admin/admin_changes.c \
 	%D%/admin/admin_console.c \
@@ -87,24 +87,24 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/set_aside.c %D%/state/set_aside.h \
 	%D%/state/state_keeper.c %D%/state/state_keeper.h \
 	%D%/state/state_number.c %D%/state/state_number.h \
-	%D%/vms/vm_disks.c \
-	%D%/vms/vm_labels.c \
-	%D%/vms/image_search.c %D%/vms/image_search.h \
-	%D%/vms/store_logins.c %D%/vms/store_logins.h \
-	%D%/vms/vm_exports.c %D%/vms/vm_exports.h \
-	%D%/vms/vm_guests.c \
-	%D%/vms/vm_health.c \
-	%D%/vms/vm_health_verdicts.c \
-	%D%/vms/vm_hosts.c \
-	%D%/vms/vm_migrations.c \
-	%D%/vms/vm_orders.c %D%/vms/vm_orders.h \
-	%D%/vms/vm_orders_internal.h \
-	%D%/vms/vm_release.c \
-	%D%/vms/vm_reports.c \
-	%D%/vms/vm_search.c \
-	%D%/vms/vm_snapshots.c \
-	%D%/vms/vm_storage.c %D%/vms/vm_storage.h \
-	%D%/vms/vm_unknown.c
+	%D%/reconcile/disk/vm_disks.c \
+	%D%/reconcile/disk/vm_labels.c \
+	%D%/reconcile/image/image_search.c %D%/reconcile/image/image_search.h \
+	%D%/reconcile/image/store_logins.c %D%/reconcile/image/store_logins.h \
+	%D%/reconcile/disk/vm_exports.c %D%/reconcile/disk/vm_exports.h \
+	%D%/reconcile/vm/vm_guests.c \
+	%D%/reconcile/health/vm_health.c \
+	%D%/reconcile/health/vm_health_verdicts.c \
+	%D%/reconcile/vm/vm_hosts.c \
+	%D%/reconcile/migration/vm_migrations.c \
+	%D%/reconcile/vm_orders.c %D%/reconcile/vm_orders.h \
+	%D%/reconcile/vm_orders_internal.h \
+	%D%/reconcile/vm/vm_release.c \
+	%D%/reconcile/vm/vm_reports.c \
+	%D%/reconcile/vm/vm_search.c \
+	%D%/reconcile/disk/vm_snapshots.c \
+	%D%/reconcile/disk/vm_storage.c %D%/reconcile/disk/vm_storage.h \
+	%D%/reconcile/vm/vm_unknown.c
 tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 
 # The replicated log.

@@ -4,10 +4,10 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/daemon/daemon.h"
-#include "lib/net/timer.h"
 #include "lib/tpm/host_evidence.h"
-#include "tcd/lifecycle.h"
-#include "tcd/tcd.h"
+#include "lib/transport/timer.h"
+#include "tcd/server/lifecycle.h"
+#include "tcd/server/tcd.h"
 
 #include <config.h>
 

@@ -1,7 +1,7 @@
 /*
  * Appraisal: is what a TPM says of its host acceptable? The checks are numbered and ordered as in
- * docs/APPRAISAL.md; check 1 (the nonce is ours, fresh and bound to the session) and check 4
- * (credential activation) belong to the protocol that calls this.
+ * docs/reference/appraisal.md; check 1 (the nonce is ours, fresh and bound to the session) and
+ * check 4 (credential activation) belong to the protocol that calls this.
  */
 #ifndef TCCP_ATTEST_APPRAISAL_H
 #define TCCP_ATTEST_APPRAISAL_H

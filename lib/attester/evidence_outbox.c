@@ -1,7 +1,7 @@
 #include "lib/attester/evidence_outbox.h"
 
-#include "lib/net/timer.h"
-#include "lib/protocol/node_message.h"
+#include "lib/protocol/wire/node_message.h"
+#include "lib/transport/timer.h"
 
 static enum status send(struct evidence_outbox *outbox, struct client *client,
                         Tccp__NodeMessageKind kind, struct view payload)

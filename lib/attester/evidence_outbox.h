@@ -1,12 +1,12 @@
 /*
  * Evidence on its way to the coordinator: at once, or announced and then sent in parts as fast as
- * the connection takes them (lib/protocol/evidence_transfer.h).
+ * the connection takes them (lib/protocol/registration/evidence_transfer.h).
  */
 #ifndef TCCP_ATTESTER_EVIDENCE_OUTBOX_H
 #define TCCP_ATTESTER_EVIDENCE_OUTBOX_H
 
-#include "lib/net/client.h"
-#include "lib/protocol/evidence_transfer.h"
+#include "lib/protocol/registration/evidence_transfer.h"
+#include "lib/transport/client.h"
 
 /* All zero: empty. */
 struct evidence_outbox {

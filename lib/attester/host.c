@@ -3,7 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/daemon/worker.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

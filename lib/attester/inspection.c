@@ -96,7 +96,7 @@ void inspection_print_eks(const struct tpm_identity *identity, FILE *stream)
 }
 
 struct file {
-    const char *name; /* as cli/evidence_folder.h has them */
+    const char *name; /* as cli/policy/evidence_folder.h has them */
     struct view content;
 };
 

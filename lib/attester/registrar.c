@@ -1,8 +1,8 @@
 #include "lib/attester/registrar.h"
 
-#include "lib/net/timer.h"
 #include "lib/perimeter/member_chain.h"
-#include "lib/protocol/node_message.h"
+#include "lib/protocol/wire/node_message.h"
+#include "lib/transport/timer.h"
 
 #include <stdlib.h>
 #include <string.h>

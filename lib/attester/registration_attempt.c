@@ -3,9 +3,9 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
-#include "lib/net/address.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/node_message.h"
+#include "lib/protocol/wire/node_message.h"
+#include "lib/transport/address.h"
+#include "lib/transport/timer.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /*
  * One attempt of this host to register with the coordinator, over one open connection
- * (docs/PROTOCOL.md, section 3). The steps are those of lib/protocol/registration.h; here they get
- * their messages, their TPM and their time:
+ * (docs/internals/protocol.md, section 3). The steps are those of
+ * lib/protocol/registration/registration.h; here they get their messages, their TPM and their time:
  *
  *     registration_attempt_begin   -- RegisterHello ------------------------->
  *     registration_attempt_take    <- PerimeterBundle, RegisterChallenge -----   on_verified
@@ -17,8 +17,8 @@
 #include "lib/attester/evidence_outbox.h"
 #include "lib/attester/host.h"
 #include "lib/attester/trusted_key.h"
-#include "lib/net/client.h"
-#include "lib/protocol/registration.h"
+#include "lib/protocol/registration/registration.h"
+#include "lib/transport/client.h"
 
 #include "proto/node.pb-c.h"
 

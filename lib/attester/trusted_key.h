@@ -1,13 +1,13 @@
 /*
- * The trusted key of a host, TK (docs/PROTOCOL.md, section 1): a signing key and an HPKE key, made
- * for one registration and never stored. Their private halves lie in the secure heap: a reboot or a
- * restart loses them, and that is the point.
+ * The trusted key of a host, TK (docs/internals/protocol.md, section 1): a signing key and an HPKE
+ * key, made for one registration and never stored. Their private halves lie in the secure heap: a
+ * reboot or a restart loses them, and that is the point.
  */
 #ifndef TCCP_ATTESTER_TRUSTED_KEY_H
 #define TCCP_ATTESTER_TRUSTED_KEY_H
 
 #include "lib/crypto/keys.h"
-#include "lib/protocol/inputs.h"
+#include "lib/protocol/registration/inputs.h"
 
 struct trusted_key {
     struct private_key *sign, *kem;

@@ -22,7 +22,7 @@ enum refusal_cause {
 #define ENDORSEMENT_EXPIRED_REMEDY                                                                 \
     "on a member's machine run `tccpctl cluster request --addr unix:/run/tccp/tcd.sock`, have it " \
     "signed (`tccpctl ete endorse`), and copy the result of `tccpctl perimeter bundle "            \
-    "--endorsement` over each member's bundle (EMERGENCIES.md)"
+    "--endorsement` over each member's bundle (docs/operate/emergencies.md)"
 
 /* code, stable name, what tccpctl ends with (EXIT_...), cause (REFUSAL_CAUSE_...), sentence, what
  * to do next ("" where the sentence says it all). Other processes, which may be of another release,

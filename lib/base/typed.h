@@ -1,6 +1,6 @@
 /*
  * What people may type: names, lines and durations. The client, the coordinator and its state all
- * ask here. What the state takes widens only with a command level (tcd/core/level.h). Pure.
+ * ask here. What the state takes widens only with a command level (tcd/core/codec/level.h). Pure.
  */
 #ifndef TCCP_BASE_TYPED_H
 #define TCCP_BASE_TYPED_H

@@ -72,8 +72,8 @@ WARN_UNUSED enum status private_key_to_pem(const struct private_key *key, struct
 WARN_UNUSED enum status private_key_of_pem(struct view pem, struct view passphrase,
                                            struct private_key **ret_key);
 
-/* OpenSSL's own handle, for the few places that hand a key to OpenSSL: lib/net's TLS, lib/attest's
- * TPM signatures. Lives as long as the key. */
+/* OpenSSL's own handle, for the few places that hand a key to OpenSSL: lib/transport's TLS,
+ * lib/attest's TPM signatures. Lives as long as the key. */
 struct evp_pkey_st *private_key_handle(const struct private_key *key);
 struct evp_pkey_st *public_key_handle(const struct public_key *key);
 

@@ -78,7 +78,7 @@ WARN_UNUSED enum status certificate_check(struct view leaf, const struct public_
                                           struct certificate *ret_certificate,
                                           struct refusal *refusal);
 /* The same without the look at the dates: for migration tickets, which name both keys and have a
- * lifetime of their own (docs/PROTOCOL.md, "Migration"). */
+ * lifetime of their own (docs/internals/protocol.md, "Migration"). */
 WARN_UNUSED enum status certificate_check_undated(struct view leaf,
                                                   const struct public_key *tc_sign,
                                                   const struct scope *scope,

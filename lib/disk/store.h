@@ -1,7 +1,7 @@
 /*
  * SANS-IO. One layer of a disk that lasts: blocks, encrypted and authenticated, in files that
- * anybody may read, change or put back (docs/STORE.md). Only files that agree with the state which
- * the coordinator remembers are taken.
+ * anybody may read, change or put back (docs/internals/disk-engine.md). Only files that agree with
+ * the state which the coordinator remembers are taken.
  *
  *     store_open --> opened --store_begin--> writing --store_close--> closed
  *                    (reads)                    ^-----store_go_on-------'
@@ -12,7 +12,7 @@
 #define TCCP_DISK_STORE_H
 
 #include "lib/base/refusal.h"
-#include "lib/protocol/disk_state.h"
+#include "lib/protocol/disk/disk_state.h"
 
 enum {
     STORE_BLOCK_SIZE = 4096, /* bytes; also what offsets, sizes and buffers of files align to */

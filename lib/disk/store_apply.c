@@ -1,7 +1,8 @@
 /*
  * Moves blocks from the log to their places, and seals into the tree, in rounds of small steps
- * (docs/STORE.md, "Rounds"). Until a round's head is durable its records stay in the log and hide
- * what it has changed in `data`. A step that fails changes nothing that counts, and is repeated.
+ * (docs/internals/disk-engine.md, "Rounds"). Until a round's head is durable its records stay in
+ * the log and hide what it has changed in `data`. A step that fails changes nothing that counts,
+ * and is repeated.
  */
 #include "lib/disk/store_internal.h"
 

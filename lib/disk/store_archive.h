@@ -1,6 +1,7 @@
 /*
  * The four sparse files of a store as one stream without their holes, for an image store
- * (docs/IMAGE_STORE.md). It adds no protection: store_open() and store_read() verify the files.
+ * (docs/operate/image-store.md). It adds no protection: store_open() and store_read() verify the
+ * files.
  *
  *     archive = "tccp-ex1" | extent ...
  *     extent  = file (u8) | offset (u64) | size (u64) | so many bytes

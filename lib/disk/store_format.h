@@ -1,4 +1,5 @@
-/* The bytes of heads, records and pages (docs/STORE.md, "Files"). They stay readable for ever. */
+/* The bytes of heads, records and pages (docs/internals/disk-engine.md, "Files"). They stay
+ * readable for ever. */
 #ifndef TCCP_DISK_STORE_FORMAT_H
 #define TCCP_DISK_STORE_FORMAT_H
 

@@ -1,4 +1,5 @@
-/* What a layer's records add up to, and whether it is taken (docs/STORE.md, "Opening"). */
+/* What a layer's records add up to, and whether it is taken (docs/internals/disk-engine.md,
+ * "Opening"). */
 #ifndef TCCP_DISK_STORE_HISTORY_H
 #define TCCP_DISK_STORE_HISTORY_H
 

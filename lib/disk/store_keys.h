@@ -1,4 +1,5 @@
-/* The keys that come from a layer's key, and the blocks under them (docs/STORE.md, "Keys"). */
+/* The keys that come from a layer's key, and the blocks under them (docs/internals/disk-engine.md,
+ * "Keys"). */
 #ifndef TCCP_DISK_STORE_KEYS_H
 #define TCCP_DISK_STORE_KEYS_H
 

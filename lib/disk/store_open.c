@@ -1,4 +1,5 @@
-/* Finds the state that the files are in, and writes nothing (docs/STORE.md, "Opening"). */
+/* Finds the state that the files are in, and writes nothing (docs/internals/disk-engine.md,
+ * "Opening"). */
 #include "lib/disk/store_internal.h"
 
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 /*
- * A write (docs/STORE.md, "Writing"). Its whole chunks go to places to which nothing leads, and
- * its other blocks follow its record in the log. So until it has that record it changes nothing.
+ * A write (docs/internals/disk-engine.md, "Writing"). Its whole chunks go to places to which
+ * nothing leads, and its other blocks follow its record in the log. So until it has that record it
+ * changes nothing.
  */
 #include "lib/disk/store_internal.h"
 

@@ -1,6 +1,7 @@
 /*
- * Findings: all that can be said about a VM's health, each with a stable name (docs/PROPERTIES.md).
- * A node only reports them; what they mean for a verdict is their weight.
+ * Findings: all that can be said about a VM's health, each with a stable name
+ * (docs/reference/health-properties.md). A node only reports them; what they mean for a verdict is
+ * their weight.
  */
 #ifndef TCCP_HEALTH_FINDING_H
 #define TCCP_HEALTH_FINDING_H

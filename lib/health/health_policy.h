@@ -1,5 +1,5 @@
 /* What an owner has decided about a VM's health. It is a part of the VM's sealed policy
- * (lib/protocol/launch_policy.h), and the replicated state keeps it too. */
+ * (lib/protocol/vm/launch_policy.h), and the replicated state keeps it too. */
 #ifndef TCCP_HEALTH_HEALTH_POLICY_H
 #define TCCP_HEALTH_HEALTH_POLICY_H
 

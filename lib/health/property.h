@@ -1,4 +1,4 @@
-/* The properties that a VM's owners can ask about (docs/PROPERTIES.md). */
+/* The properties that a VM's owners can ask about (docs/reference/health-properties.md). */
 #ifndef TCCP_HEALTH_PROPERTY_H
 #define TCCP_HEALTH_PROPERTY_H
 

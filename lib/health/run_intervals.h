@@ -1,6 +1,7 @@
 /*
- * cpu-covert-channel (docs/PROPERTIES.md, ADR 111): for how long a guest's CPUs run at a stretch,
- * and whether those lengths have two separate peaks, as those of a sender's zeroes and ones have.
+ * cpu-covert-channel (docs/reference/health-properties.md, ADR 111): for how long a guest's CPUs
+ * run at a stretch, and whether those lengths have two separate peaks, as those of a sender's
+ * zeroes and ones have.
  */
 #ifndef TCCP_HEALTH_RUN_INTERVALS_H
 #define TCCP_HEALTH_RUN_INTERVALS_H

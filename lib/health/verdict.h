@@ -1,5 +1,5 @@
-/* From what a node has seen to a verdict (docs/PROPERTIES.md). Each function adds the findings that
- * only the coordinator can make. */
+/* From what a node has seen to a verdict (docs/reference/health-properties.md). Each function adds
+ * the findings that only the coordinator can make. */
 #ifndef TCCP_HEALTH_VERDICT_H
 #define TCCP_HEALTH_VERDICT_H
 

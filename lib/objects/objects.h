@@ -1,5 +1,5 @@
 /*
- * Objects in an image store, by WebDAV or S3 (docs/IMAGE_STORE.md). Blocks.
+ * Objects in an image store, by WebDAV or S3 (docs/operate/image-store.md). Blocks.
  *
  * - The store is untrusted. Every answer is bounded, and the caller authenticates what it reads.
  * - The login goes to the store's URL only: no redirection is followed.
@@ -14,7 +14,7 @@
 #define TCCP_OBJECTS_OBJECTS_H
 
 #include "lib/base/refusal.h"
-#include "lib/protocol/image_store.h"
+#include "lib/protocol/image/image_store.h"
 
 struct sockaddr;
 

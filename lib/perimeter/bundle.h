@@ -1,6 +1,6 @@
 /*
  * From a pinned perimeter id to everything that is in force in that perimeter, offline
- * (docs/PROTOCOL.md, section 1).
+ * (docs/internals/protocol.md, section 1).
  */
 #ifndef TCCP_PERIMETER_BUNDLE_H
 #define TCCP_PERIMETER_BUNDLE_H

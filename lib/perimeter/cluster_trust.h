@@ -1,6 +1,7 @@
 /*
- * From a pinned perimeter id to the cluster's keys (docs/PROTOCOL.md, section 1): all of a bundle
- * but its manifest, which bundle.h adds. The launcher needs no more of a perimeter than this.
+ * From a pinned perimeter id to the cluster's keys (docs/internals/protocol.md, section 1): all of
+ * a bundle but its manifest, which bundle.h adds. The launcher needs no more of a perimeter than
+ * this.
  */
 #ifndef TCCP_PERIMETER_CLUSTER_TRUST_H
 #define TCCP_PERIMETER_CLUSTER_TRUST_H

@@ -1,4 +1,4 @@
-/* The ETE's endorsement of a cluster's keys (docs/PROTOCOL.md, section 1). */
+/* The ETE's endorsement of a cluster's keys (docs/internals/protocol.md, section 1). */
 #ifndef TCCP_PERIMETER_ENDORSEMENT_H
 #define TCCP_PERIMETER_ENDORSEMENT_H
 

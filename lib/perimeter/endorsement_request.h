@@ -1,5 +1,6 @@
 /*
- * A member's request for the endorsement of its cluster's keys (docs/PROTOCOL.md, section 2).
+ * A member's request for the endorsement of its cluster's keys (docs/internals/protocol.md, section
+ * 2).
  *
  * The first member of an epoch makes the seed and asks for the endorsement with a quote over the
  * seed's public keys. The holders of the ETE's keys appraise that quote against the manifest that

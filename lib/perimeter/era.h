@@ -1,8 +1,8 @@
 /*
- * Eras: a coordinator is founded in era 0, and each recovery begins a later one (docs/PROTOCOL.md,
- * section 12). Raft ids, registrations, sessions, migrations and generations of era n count from
- * n * ERA_SPAN, so that none is given out again that lost members had given out, and each of them
- * shows its era.
+ * Eras: a coordinator is founded in era 0, and each recovery begins a later one
+ * (docs/internals/protocol.md, section 12). Raft ids, registrations, sessions, migrations and
+ * generations of era n count from n * ERA_SPAN, so that none is given out again that lost members
+ * had given out, and each of them shows its era.
  */
 #ifndef TCCP_PERIMETER_ERA_H
 #define TCCP_PERIMETER_ERA_H

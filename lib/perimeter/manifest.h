@@ -1,5 +1,5 @@
 /*
- * The manifest: what belongs to a perimeter (docs/PROTOCOL.md, section 1). Members of the
+ * The manifest: what belongs to a perimeter (docs/internals/protocol.md, section 1). Members of the
  * coordinator, nodes, first operators, manufacturers' CAs, appraisal policies.
  *
  * Once parsed it is complete, bounded and consistent: names and TPMs are unique, every policy that

@@ -1,7 +1,7 @@
 /*
  * What a client, node or member remembers of a perimeter, so that nobody can show it an older
- * state: the highest succession, epoch and manifest version that it saw verified (docs/PROTOCOL.md,
- * section 1; invariant I5). A value; its owner keeps it in a file.
+ * state: the highest succession, epoch and manifest version that it saw verified
+ * (docs/internals/protocol.md, section 1; invariant I5). A value; its owner keeps it in a file.
  */
 #ifndef TCCP_PERIMETER_MEMORY_H
 #define TCCP_PERIMETER_MEMORY_H

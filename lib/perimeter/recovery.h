@@ -1,6 +1,6 @@
 /*
  * The ETE's order that one member goes on alone where a majority is lost for good, and that
- * member's request for it (docs/PROTOCOL.md, section 12).
+ * member's request for it (docs/internals/protocol.md, section 12).
  *
  * The member drafts the order and quotes the draft. The key holders appraise the quote, put in the
  * version of the last manifest that they signed, and sign.

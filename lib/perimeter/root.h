@@ -1,6 +1,6 @@
 /*
  * The root of a perimeter: the keys of the external trusted entity (ETE), and how many of them must
- * sign (docs/PROTOCOL.md, section 1).
+ * sign (docs/internals/protocol.md, section 1).
  *
  * perimeter_id = SHA-256 of the PerimeterRoot's exact bytes; it is all that a customer pins. Keys
  * are replaced by successions: documents numbered 1, 2, 3 ... without a gap, each signed by the

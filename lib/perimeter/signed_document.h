@@ -1,6 +1,6 @@
 /*
- * Documents that the ETE signs: manifest, endorsement, succession, recovery (docs/PROTOCOL.md,
- * sections 1 and 10).
+ * Documents that the ETE signs: manifest, endorsement, succession, recovery
+ * (docs/internals/protocol.md, sections 1 and 10).
  *
  * Each signature is over the canonical input
  *

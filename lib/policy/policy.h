@@ -1,7 +1,7 @@
 /*
  * An appraisal policy as people write and review it: what is known of good hosts of one kind. It
  * has a text form, can be learned from a good boot, and compiles into the reference set that a
- * manifest names (lib/attest/reference_set.h). docs/POLICY.md explains each statement.
+ * manifest names (lib/attest/reference_set.h). docs/operate/policy.md explains each statement.
  *
  *     policy compute {
  *         pcr 0 = <hex>                       # a value; more lines, more values

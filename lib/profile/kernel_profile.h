@@ -1,7 +1,8 @@
 /*
- * A kernel's profile: what its file says about the kernel in a guest's memory (docs/IMAGES.md).
- * This is the reader's side. It allocates nothing and copies nothing: all points into the file,
- * which is meant to be mapped. Every function is safe whatever the file holds.
+ * A kernel's profile: what its file says about the kernel in a guest's memory
+ * (docs/guide/images.md). This is the reader's side. It allocates nothing and copies nothing: all
+ * points into the file, which is meant to be mapped. Every function is safe whatever the file
+ * holds.
  *
  * Addresses are those that the kernel was linked for. A guest adds its slide to all but those of
  * per-CPU symbols below KERNEL_MAP, which are offsets. The kernel is contiguous in physical memory

@@ -1,7 +1,7 @@
 /*
  * Looks at a guest's memory from outside, and says whether its kernel is as its file was
- * (docs/PROPERTIES.md, runtime-integrity). No I/O and no clock: the caller maps the memory, reads
- * the registers, and waits. The guest is hostile, and runs while it is read.
+ * (docs/reference/health-properties.md, runtime-integrity). No I/O and no clock: the caller maps
+ * the memory, reads the registers, and waits. The guest is hostile, and runs while it is read.
  *
  * A single look lies, since an honest kernel always has something in transit. So a scan is one look
  * or several (lib/scan/suspicion.h):

@@ -3,7 +3,7 @@
 #include "nodeagent/console/console_handover.h"
 #include "nodeagent/console/console_internal.h"
 
-#include "lib/protocol/console_session.h"
+#include "lib/protocol/console/console_session.h"
 
 #include <errno.h>
 #include <fcntl.h>

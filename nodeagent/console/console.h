@@ -1,6 +1,7 @@
 /*
  * The consoles of a node's VMs: each one's serial line is read into a log at all times, and its
- * owners read and type through channels that the leader relays (docs/PROTOCOL.md, "Console").
+ * owners read and type through channels that the leader relays (docs/internals/protocol.md,
+ * "Console").
  */
 #ifndef TCCP_NODEAGENT_CONSOLE_H
 #define TCCP_NODEAGENT_CONSOLE_H

@@ -3,7 +3,7 @@
 
 #include "lib/base/log.h"
 #include "lib/base/text.h"
-#include "lib/net/console_tunnel.h"
+#include "lib/transport/console_tunnel.h"
 
 #include <stdlib.h>
 

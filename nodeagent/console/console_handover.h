@@ -2,7 +2,7 @@
 #ifndef TCCP_NODEAGENT_CONSOLE_HANDOVER_H
 #define TCCP_NODEAGENT_CONSOLE_HANDOVER_H
 
-#include "lib/protocol/console_message.h"
+#include "lib/protocol/console/console_message.h"
 
 struct console;
 

@@ -3,8 +3,8 @@
 #define TCCP_NODEAGENT_CONSOLE_INTERNAL_H
 
 #include "lib/base/table.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/console_log.h"
+#include "lib/protocol/console/console_log.h"
+#include "lib/transport/timer.h"
 #include "nodeagent/console/console.h"
 
 #include <uv.h>

@@ -66,7 +66,7 @@ enum accelerator accelerator_decide(enum accelerator_choice choice,
 
 enum cpu_level cpu_level_of(const struct cpu_features *features)
 {
-    /* What each adds to the one before it, as in lib/protocol/guest_machine.c. */
+    /* What each adds to the one before it, as in lib/protocol/vm/guest_machine.c. */
     static const struct cpu_features adds[CPU_LEVEL_COUNT] = {
         /* pni, ssse3, cx16, sse4.1, sse4.2, popcnt; lahf_lm */
         [CPU_V2] = {1U << 0 | 1U << 9 | 1U << 13 | 1U << 19 | 1U << 20 | 1U << 23, 0, 1U << 0, 0},

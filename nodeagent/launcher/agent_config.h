@@ -16,7 +16,7 @@ enum { AGENT_CONFIG_SIZE_MAX = 1 << 20, AGENT_NETWORKS_MAX = 64 };
 #define AGENT_CONFIG_FD_ENVIRONMENT "TCCP_CONFIG_FD"
 #define AGENT_CONFIG_PATH_ENVIRONMENT "TCCP_CONFIG_PATH"
 
-/* Of the launcher's own settings, for what the agent reports (nodeagent/vm/resources.h): the name
+/* Of the launcher's own settings, for what the agent reports (nodeagent/host/resources.h): the name
  * of the accelerator, and `memory-mib-max`. An older launcher says neither. */
 #define AGENT_ACCELERATOR_ENVIRONMENT "TCCP_ACCELERATOR"
 #define AGENT_MEMORY_ENVIRONMENT "TCCP_VM_MEMORY_MIB"

@@ -1,7 +1,7 @@
 /*
- * When a VM may run (docs/PROTOCOL.md, section 5): one state machine per VM, from inputs and a
- * clock that is handed in, to the signal that its QEMU gets. PURE. Times are CLOCK_BOOTTIME in
- * milliseconds.
+ * When a VM may run (docs/internals/protocol.md, section 5): one state machine per VM, from inputs
+ * and a clock that is handed in, to the signal that its QEMU gets. PURE. Times are CLOCK_BOOTTIME
+ * in milliseconds.
  *
  *     PREPARING --grant--> RUNNING --settle--> SETTLING --freeze, deadline--> FROZEN
  *                             | deadline                                        |

@@ -6,7 +6,7 @@
 #ifndef TCCP_NODEAGENT_LAUNCHER_FIRMWARE_H
 #define TCCP_NODEAGENT_LAUNCHER_FIRMWARE_H
 
-#include "lib/protocol/guest_machine.h"
+#include "lib/protocol/vm/guest_machine.h"
 
 /* Where a sandboxed QEMU finds them; it has no other place to look. */
 #define FIRMWARE_FOLDER "/firmware"

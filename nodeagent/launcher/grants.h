@@ -1,6 +1,6 @@
 /*
- * Run grants: which ones the launcher accepts (docs/PROTOCOL.md, section 5, rules a, b and e).
- * PURE. Signatures are checked before, by a grant_verifier; here it is about generation,
+ * Run grants: which ones the launcher accepts (docs/internals/protocol.md, section 5, rules a, b
+ * and e). PURE. Signatures are checked before, by a grant_verifier; here it is about generation,
  * registration and time.
  */
 #ifndef TCCP_NODEAGENT_LAUNCHER_GRANTS_H
@@ -8,7 +8,7 @@
 
 #include "nodeagent/launcher/message.h"
 
-#include "lib/protocol/run_grant.h"
+#include "lib/protocol/vm/run_grant.h"
 
 /* How the agent's lease stands, as the agent says. */
 struct lease_mark {

@@ -14,7 +14,7 @@
 
 #include "lib/base/refusal.h"
 #include "lib/base/sha256.h"
-#include "lib/protocol/guest_machine.h"
+#include "lib/protocol/vm/guest_machine.h"
 
 enum {
     LAUNCHER_MESSAGE_SIZE_MAX = 64 * 1024,       /* bytes */

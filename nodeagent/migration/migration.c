@@ -3,7 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/base/secret.h"
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 
 #include "nodeagent/launcher/command.h"
 

@@ -1,7 +1,8 @@
 /*
- * The connection between two node agents for one migration, on either side (docs/PROTOCOL.md,
- * section 5): a session under both TKs, checked against the ticket, from which both come to one
- * K_S; and the memory channel, a socket for QEMU. Each disk that goes along has a channel too.
+ * The connection between two node agents for one migration, on either side
+ * (docs/internals/protocol.md, section 5): a session under both TKs, checked against the ticket,
+ * from which both come to one K_S; and the memory channel, a socket for QEMU. Each disk that goes
+ * along has a channel too.
  *
  *     source: dialing --> hello said --> channel dialed --> ready
  *     destination: expecting --> hello answered --> ready
@@ -12,7 +13,7 @@
 #ifndef TCCP_NODEAGENT_MIGRATION_LINK_H
 #define TCCP_NODEAGENT_MIGRATION_LINK_H
 
-#include "lib/protocol/migration_ticket.h"
+#include "lib/protocol/migration/migration_ticket.h"
 #include "nodeagent/migration/migration_port.h"
 
 struct console;

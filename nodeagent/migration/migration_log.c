@@ -1,6 +1,6 @@
 #include "nodeagent/migration/migration_log.h"
 
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #ifndef TCCP_NODEAGENT_MIGRATION_LOG_H
 #define TCCP_NODEAGENT_MIGRATION_LOG_H
 
-#include "lib/net/connection.h"
+#include "lib/transport/connection.h"
 #include "nodeagent/console/console_handover.h"
 
 struct migration_log;

@@ -1,8 +1,8 @@
 #include "nodeagent/migration/migration_port.h"
 
 #include "lib/base/log.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/migration_session.h"
+#include "lib/protocol/migration/migration_session.h"
+#include "lib/transport/timer.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,6 @@
 /*
- * The node's only inbound port: for migrations to this node (docs/PROTOCOL.md, section 5).
+ * The node's only inbound port: for migrations to this node (docs/internals/protocol.md, section
+ * 5).
  *
  * Sessions of other agents come here (TLS), and the channels of their QEMUs (a magic and a token,
  * then QEMU's own bytes); the first byte tells them apart. Who connects is a stranger until a
@@ -10,9 +11,9 @@
 #define TCCP_NODEAGENT_MIGRATION_PORT_H
 
 #include "lib/crypto/keys.h"
-#include "lib/net/connection.h"
-#include "lib/protocol/migration_hello.h"
-#include "lib/protocol/migration_session.h"
+#include "lib/protocol/migration/migration_hello.h"
+#include "lib/protocol/migration/migration_session.h"
+#include "lib/transport/connection.h"
 
 struct migration_port;
 

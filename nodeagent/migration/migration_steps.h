@@ -1,7 +1,7 @@
 /*
- * SANS-IO. One side of a live migration as a step machine (docs/PROTOCOL.md, section 5): inputs and
- * a clock go in, the next action comes out. nodeagent/migration/migration.c carries the actions
- * out.
+ * SANS-IO. One side of a live migration as a step machine (docs/internals/protocol.md, section 5):
+ * inputs and a clock go in, the next action comes out. nodeagent/migration/migration.c carries the
+ * actions out.
  *
  *     source        prepare - migrate - (ask)* - stop - settle - (ask)* - continue - (ask)* -
  *                   clean up - freeze - finished
@@ -23,7 +23,7 @@
 #define TCCP_NODEAGENT_MIGRATION_STEPS_H
 
 #include "lib/base/status.h"
-#include "lib/protocol/migration_ticket.h"
+#include "lib/protocol/migration/migration_ticket.h"
 
 #include <stdbool.h>
 #include <stdint.h>

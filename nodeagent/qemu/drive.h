@@ -5,7 +5,7 @@
 #ifndef TCCP_NODEAGENT_DRIVE_H
 #define TCCP_NODEAGENT_DRIVE_H
 
-#include "lib/protocol/guest_machine.h"
+#include "lib/protocol/vm/guest_machine.h"
 #include "nodeagent/qmp/qmp_script.h"
 
 /* Of the node that a slot's device has; BLOCK_IO_ERROR names it. */

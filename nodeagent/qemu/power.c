@@ -2,7 +2,7 @@
 
 #include "nodeagent/qemu/power_steps.h"
 
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "nodeagent/qemu/vm.h"
 
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "nodeagent/qemu/drive.h"
 
 #include <fcntl.h>

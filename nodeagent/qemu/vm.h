@@ -11,8 +11,8 @@
 
 #include "nodeagent/qmp/qmp_script.h"
 
-#include "lib/protocol/disk_state.h"
-#include "lib/protocol/guest_machine.h"
+#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/vm/guest_machine.h"
 
 struct vm_handle;
 

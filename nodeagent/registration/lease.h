@@ -1,5 +1,5 @@
 /*
- * PURE. The node's side of its lease (docs/PROTOCOL.md, section 3, "Time"): counted on
+ * PURE. The node's side of its lease (docs/internals/protocol.md, section 3, "Time"): counted on
  * CLOCK_BOOTTIME from the moment just before the end of the evidence was *sent* that was accepted.
  * The coordinator counts from the commit, which is later: the node always stops first.
  */

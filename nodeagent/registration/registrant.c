@@ -3,8 +3,8 @@
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/daemon/file.h"
-#include "lib/protocol/node_message.h"
-#include "lib/protocol/renewal.h"
+#include "lib/protocol/registration/renewal.h"
+#include "lib/protocol/wire/node_message.h"
 #include "nodeagent/registration/registrant_internal.h"
 
 #include <limits.h>

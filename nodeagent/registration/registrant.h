@@ -1,6 +1,6 @@
 /*
- * The registrant: registers this host with the coordinator and keeps its lease (docs/PROTOCOL.md,
- * section 3).
+ * The registrant: registers this host with the coordinator and keeps its lease
+ * (docs/internals/protocol.md, section 3).
  *
  *     connecting --> hello --> attesting --> evidence sent --> live <--> renewing
  *         ^------- any failure, refusal, redirection; a lost lease -------/
@@ -60,7 +60,8 @@ struct registrant_callbacks {
     bool (*on_vm_message)(void *argument, Tccp__NodeMessageKind kind, struct view payload);
     /* The TPM is in trouble, which the log has explained, or works again. */
     void (*on_tpm)(void *argument, bool is_well);
-    /* Asked before each registration; see `holds_vms` in lib/protocol/registration.h. */
+    /* Asked before each registration; see `holds_vms` in lib/protocol/registration/registration.h.
+     */
     bool (*holds_vms)(void *argument);
 };
 

@@ -4,8 +4,8 @@
 #define TCCP_NODEAGENT_REGISTRANT_INTERNAL_H
 
 #include "lib/attester/registration_attempt.h"
-#include "lib/net/timer.h"
 #include "lib/perimeter/member_chain.h"
+#include "lib/transport/timer.h"
 #include "nodeagent/registration/lease.h"
 #include "nodeagent/registration/registrant.h"
 

@@ -2,7 +2,7 @@
 
 #include "lib/base/log.h"
 #include "lib/daemon/file.h"
-#include "lib/protocol/renewal.h"
+#include "lib/protocol/registration/renewal.h"
 
 #include <stdio.h>
 

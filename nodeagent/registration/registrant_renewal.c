@@ -2,8 +2,8 @@
 
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "lib/protocol/evidence_transfer.h"
-#include "lib/protocol/renewal.h"
+#include "lib/protocol/registration/evidence_transfer.h"
+#include "lib/protocol/registration/renewal.h"
 
 void registrant_renewal_resume(struct registrant *registrant)
 {

@@ -1,10 +1,10 @@
-/* A VM's disks that last, from the order to their stores, and at the VM's end (docs/PROTOCOL.md,
- * section 13). */
+/* A VM's disks that last, from the order to their stores, and at the VM's end
+ * (docs/internals/protocol.md, section 13). */
 #include "nodeagent/vm/vm_disk.h"
 
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/vm_keys.h"
+#include "lib/protocol/vm/vm_keys.h"
+#include "lib/transport/timer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 /*
  * The disks of a VM whose first disk lasts, as the files of this folder share them
- * (docs/PROTOCOL.md, section 13). A function that takes an entry does nothing for any other VM.
+ * (docs/internals/protocol.md, section 13). A function that takes an entry does nothing for any
+ * other VM.
  */
 #ifndef TCCP_NODEAGENT_VM_DISK_H
 #define TCCP_NODEAGENT_VM_DISK_H

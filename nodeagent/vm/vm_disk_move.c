@@ -1,7 +1,7 @@
 #include "nodeagent/vm/vm_disk_move.h"
 
-#include "lib/net/timer.h"
-#include "lib/protocol/migration_session.h"
+#include "lib/protocol/migration/migration_session.h"
+#include "lib/transport/timer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* A VM's disks under its grant: their stores write, they grow, and a guest may wait for one
- * (docs/PROTOCOL.md, section 13). */
-#include "lib/net/timer.h"
+ * (docs/internals/protocol.md, section 13). */
+#include "lib/transport/timer.h"
 #include "nodeagent/qemu/drive.h"
 #include "nodeagent/vm/vm_disk.h"
 

@@ -1,6 +1,6 @@
 /* What a VM of guest version 2 has beside its disk: boot data, cards and a console. */
 #include "lib/crypto/entropy.h"
-#include "lib/protocol/boot_volume.h"
+#include "lib/protocol/cloudinit/boot_volume.h"
 #include "nodeagent/vm/vm_health.h"
 #include "nodeagent/vm/vms_internal.h"
 

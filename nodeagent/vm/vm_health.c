@@ -3,9 +3,9 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/vm_box.h"
-#include "nodeagent/vm/vm_probe.h"
+#include "lib/protocol/vm/vm_box.h"
+#include "lib/transport/timer.h"
+#include "nodeagent/health/vm_probe.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,8 @@
 /*
- * The coordinator's questions about the health of this node's VMs (docs/HEALTH_PROTOCOL.md).
- * Each order for this registration gets a signed answer, if only one that says why nothing could
- * be seen. A VM is looked at once at a time, for all orders that came before the look began.
+ * The coordinator's questions about the health of this node's VMs
+ * (docs/internals/health-protocol.md). Each order for this registration gets a signed answer, if
+ * only one that says why nothing could be seen. A VM is looked at once at a time, for all orders
+ * that came before the look began.
  */
 #ifndef TCCP_NODEAGENT_VM_HEALTH_H
 #define TCCP_NODEAGENT_VM_HEALTH_H

@@ -1,8 +1,8 @@
 /* One VM's way from its order to its end. */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "nodeagent/host/host_memory.h"
 #include "nodeagent/migration/migration.h"
-#include "nodeagent/vm/host_memory.h"
 #include "nodeagent/vm/vm_disk.h"
 #include "nodeagent/vm/vm_health.h"
 

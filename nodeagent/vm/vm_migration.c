@@ -1,11 +1,11 @@
 /* One VM's part in a live migration: the coordinator's ticket, the other agent, the transfer, what
- * is reported and what was decided (docs/PROTOCOL.md, section 5). */
+ * is reported and what was decided (docs/internals/protocol.md, section 5). */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/migration_report.h"
-#include "lib/protocol/migration_session.h"
+#include "lib/protocol/migration/migration_report.h"
+#include "lib/protocol/migration/migration_session.h"
+#include "lib/transport/timer.h"
 #include "nodeagent/migration/migration.h"
 #include "nodeagent/migration/migration_link.h"
 #include "nodeagent/vm/vm_disk_move.h"

@@ -1,5 +1,5 @@
 /* The coordinator withdrew a VM's grants: its node was found bad, or its health policy has
- * suspended it (docs/PROTOCOL.md, section 5). */
+ * suspended it (docs/internals/protocol.md, section 5). */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/health/property.h"

@@ -2,7 +2,7 @@
  */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <string.h>

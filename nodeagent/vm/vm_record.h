@@ -1,6 +1,6 @@
 /*
  * PURE. What the agent knows of one VM on this node, and what it does when the coordinator or the
- * launcher says something about it (docs/PROTOCOL.md, sections 4 and 5).
+ * launcher says something about it (docs/internals/protocol.md, sections 4 and 5).
  *
  *     FETCHING -> STARTING -> ATTACHING -> PREPARED <--refused-- GRANTING -> RUNNING
  *     (image,      (QEMU)      (disk)      (waits for ---grant-->             | ^
@@ -19,7 +19,7 @@
 #define TCCP_NODEAGENT_VM_RECORD_H
 
 #include "lib/base/sha256.h"
-#include "lib/protocol/launch_order.h"
+#include "lib/protocol/vm/launch_order.h"
 
 enum record_state {
     RECORD_FETCHING,  /* its image is copied, its overlay and its cards are made */

@@ -1,6 +1,6 @@
 /*
- * How second disks come to a VM (docs/PROTOCOL.md, section 13): at its start, while it runs, and
- * from an earlier agent.
+ * How second disks come to a VM (docs/internals/protocol.md, section 13): at its start, while it
+ * runs, and from an earlier agent.
  *
  * QEMU opens a disk before the coordinator hears of it. So whatever is committed has its socket in
  * QEMU, which no later agent could make again without giving up a store that may have written.

@@ -1,9 +1,9 @@
 /* A snapshot of a disk whose VM runs or is suspended: its store copies the files while the guest
- * writes, and cuts the copy off at a flush, or those of several disks at once (docs/PROTOCOL.md,
- * section 13). And the progress of one that is restored.
+ * writes, and cuts the copy off at a flush, or those of several disks at once
+ * (docs/internals/protocol.md, section 13). And the progress of one that is restored.
  */
-#include "lib/net/timer.h"
-#include "lib/protocol/disk_message.h"
+#include "lib/protocol/disk/disk_message.h"
+#include "lib/transport/timer.h"
 #include "nodeagent/vm/vm_disk.h"
 
 #include <stdlib.h>

@@ -1,7 +1,8 @@
 /*
  * The VMs of this node: what the coordinator orders, carried out with the launcher and QEMU
- * (docs/PROTOCOL.md, sections 4 and 5). An order with a key starts a VM that does not run; a grant,
- * which goes to the launcher as it is, lets it run; every end and every failure is reported.
+ * (docs/internals/protocol.md, sections 4 and 5). An order with a key starts a VM that does not
+ * run; a grant, which goes to the launcher as it is, lets it run; every end and every failure is
+ * reported.
  *
  * What runs when a registration is lost is not acted upon here: the launcher's deadlines fence.
  * Keys are wiped as soon as QEMU has its disk, or kept as long as it may want them again; K_VM
@@ -10,9 +11,9 @@
 #ifndef TCCP_NODEAGENT_VMS_H
 #define TCCP_NODEAGENT_VMS_H
 
+#include "nodeagent/host/storage_watch.h"
+#include "nodeagent/image/image_cache.h"
 #include "nodeagent/registration/registrant.h"
-#include "nodeagent/vm/image_cache.h"
-#include "nodeagent/vm/storage_watch.h"
 
 /* VMs that ended, the last ones, whose end is told again on every new connection. */
 enum { VMS_ENDED_MAX = 1024 };

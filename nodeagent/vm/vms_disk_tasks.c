@@ -1,6 +1,6 @@
 /* What is done with a disk's files without its store, on the worker's threads. */
 #include "lib/base/text.h"
-#include "nodeagent/vm/label_file.h"
+#include "nodeagent/disk/label_file.h"
 #include "nodeagent/vm/vm_disk.h"
 
 #include <stdlib.h>

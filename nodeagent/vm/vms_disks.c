@@ -2,8 +2,8 @@
  * coordinator wants done with them. */
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/second_disk_message.h"
+#include "lib/protocol/disk/second_disk_message.h"
+#include "lib/transport/timer.h"
 #include "nodeagent/vm/vm_disk.h"
 
 #include <stdlib.h>

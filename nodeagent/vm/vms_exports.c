@@ -1,9 +1,9 @@
-/* Copies of snapshots in the folder for exports (docs/BACKUPS.md). That folder may be slow or hang,
- * so they have threads of their own, and nothing else waits for them. */
+/* Copies of snapshots in the folder for exports (docs/guide/backups.md). That folder may be slow or
+ * hang, so they have threads of their own, and nothing else waits for them. */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>

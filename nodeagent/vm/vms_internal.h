@@ -7,15 +7,15 @@
 
 #include "lib/base/table.h"
 #include "lib/daemon/worker.h"
-#include "lib/protocol/launched.h"
+#include "lib/protocol/vm/launched.h"
 #include "nodeagent/console/console.h"
 #include "nodeagent/disk/disk_client.h"
+#include "nodeagent/image/image_jobs.h"
 #include "nodeagent/migration/migration_port.h"
-#include "nodeagent/port/port_client.h"
+#include "nodeagent/net/port_client.h"
 #include "nodeagent/qemu/boot_watch.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/qemu/power.h"
-#include "nodeagent/vm/image_jobs.h"
 #include "nodeagent/vm/vm_record.h"
 #include "nodeagent/vm/vms.h"
 

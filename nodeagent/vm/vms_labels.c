@@ -1,13 +1,13 @@
 /*
- * Labels of disks (docs/DISK_PROTOCOL.md, "Labels"). The agent stores those that the coordinator
- * sends, and adds those of earlier eras to its inventory after a recovery. One thread does both in
- * order, so a search sees every label that came before it.
+ * Labels of disks (docs/internals/disk-protocol.md, "Labels"). The agent stores those that the
+ * coordinator sends, and adds those of earlier eras to its inventory after a recovery. One thread
+ * does both in order, so a search sees every label that came before it.
  */
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
 #include "lib/perimeter/era.h"
-#include "nodeagent/vm/label_file.h"
+#include "lib/transport/timer.h"
+#include "nodeagent/disk/label_file.h"
 #include "nodeagent/vm/vm_disk.h"
 
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /* The coordinator's orders, with the key of a VM inside: to start it, to receive it, or for one
- * that is here (docs/PROTOCOL.md, section 4). */
+ * that is here (docs/internals/protocol.md, section 4). */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
-#include "lib/protocol/guest_machine.h"
-#include "lib/protocol/launch_proof.h"
-#include "lib/protocol/vm_keys.h"
+#include "lib/protocol/vm/guest_machine.h"
+#include "lib/protocol/vm/launch_proof.h"
+#include "lib/protocol/vm/vm_keys.h"
 #include "nodeagent/vm/vm_disk.h"
 
 #include <inttypes.h>

@@ -1,8 +1,8 @@
 /* What the coordinator is told of this node's VMs. */
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/protocol/second_disk_message.h"
-#include "nodeagent/vm/resources.h"
+#include "lib/protocol/disk/second_disk_message.h"
+#include "nodeagent/host/resources.h"
 #include "nodeagent/vm/vm_disk.h"
 
 #include <stdio.h>

@@ -1,11 +1,11 @@
 /*
- * Exports through the image store (docs/IMAGE_STORE.md). The leader sends the store and the nodes'
- * login with each command, and the node keeps them only as long as the job. There is one job at a
- * time for each disk, so a removal never overtakes the upload that it is meant to undo.
+ * Exports through the image store (docs/operate/image-store.md). The leader sends the store and the
+ * nodes' login with each command, and the node keeps them only as long as the job. There is one job
+ * at a time for each disk, so a removal never overtakes the upload that it is meant to undo.
  */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "nodeagent/vm/export_upload.h"
+#include "nodeagent/image/export_upload.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>

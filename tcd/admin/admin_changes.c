@@ -1,7 +1,7 @@
 /* Requests that change the state: each becomes a command. */
 #include "lib/base/protobuf.h"
 #include "lib/base/typed.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_effect.h"
 #include "tcd/admin/change_check.h"
 #include "tcd/members/leadership.h"

@@ -2,8 +2,8 @@
 #include "tcd/admin/admin_vms.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/protocol/disk_message.h"
-#include "tcd/core/second_disks.h"
+#include "lib/protocol/disk/disk_message.h"
+#include "tcd/core/disk/second_disks.h"
 
 static void refuse_malformed(struct admin_call *call, const char *what)
 {

@@ -3,7 +3,7 @@
 #include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
-#include "tcd/core/second_disks.h"
+#include "tcd/core/disk/second_disks.h"
 
 enum { DISKS_REPLY_COUNT_MAX = 256 }; /* in one answer: each has 10 KiB at most */
 

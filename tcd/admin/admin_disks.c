@@ -1,9 +1,9 @@
 #include "tcd/admin/admin_disks.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/protocol/disk_message.h"
-#include "tcd/core/disk_snapshots.h"
-#include "tcd/core/second_disks.h"
+#include "lib/protocol/disk/disk_message.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/second_disks.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,8 +3,8 @@
 #define TCCP_TCD_ADMIN_DISKS_H
 
 #include "tcd/admin/admin_call.h"
-#include "tcd/core/disks.h"
-#include "tcd/vms/vm_orders.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/reconcile/vm_orders.h"
 
 enum { SURVEY_STORAGE_COUNT_MAX = 32 };
 

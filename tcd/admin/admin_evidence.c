@@ -3,7 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/nodes/evidence_tap.h"
 #include "tcd/nodes/node_server.h"

@@ -1,9 +1,9 @@
-/* An owner asks for a snapshot's files (docs/BACKUPS.md). They never come through here. */
+/* An owner asks for a snapshot's files (docs/guide/backups.md). They never come through here. */
 #include "tcd/admin/admin_vms.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/protocol/disk_message.h"
-#include "tcd/vms/vm_exports.h"
+#include "lib/protocol/disk/disk_message.h"
+#include "tcd/reconcile/disk/vm_exports.h"
 
 static void release(struct admin_call *call, const struct disk *disk, uint64_t number)
 {

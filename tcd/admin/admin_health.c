@@ -3,11 +3,11 @@
 #include "tcd/admin/admin_health.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/health_report.h"
+#include "lib/protocol/health/health_report.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_vms.h"
-#include "tcd/core/health.h"
-#include "tcd/vms/vm_orders.h"
+#include "tcd/core/health/health.h"
+#include "tcd/reconcile/vm_orders.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
-/* How a customer's image can get to the nodes (docs/IMAGE_STORE.md). */
+/* How a customer's image can get to the nodes (docs/operate/image-store.md). */
 #include "lib/base/protobuf.h"
-#include "lib/protocol/launch_request.h"
+#include "lib/protocol/vm/launch_request.h"
 #include "tcd/admin/admin_call.h"
-#include "tcd/vms/image_search.h"
-#include "tcd/vms/store_logins.h"
+#include "tcd/reconcile/image/image_search.h"
+#include "tcd/reconcile/image/store_logins.h"
 
 #include <stdio.h>
 

@@ -3,15 +3,15 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/guest_machine.h"
-#include "lib/protocol/launch_request.h"
+#include "lib/protocol/vm/guest_machine.h"
+#include "lib/protocol/vm/launch_request.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/admin/launch_version.h"
-#include "tcd/core/vms.h"
+#include "tcd/core/vm/vms.h"
+#include "tcd/reconcile/vm_orders.h"
 #include "tcd/state/proposals.h"
-#include "tcd/vms/vm_orders.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "lib/base/text.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
-#include "tcd/core/networks.h"
+#include "tcd/core/net/networks.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Compute nodes as people see them: the replicated state, and what this leader knows besides. */
 #include "lib/base/protobuf.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/nodes/leases.h"

@@ -1,7 +1,7 @@
 /* `perimeter apply`: signed documents become a command, once it is sure that the coordinator lives
  * on under them. */
 #include "lib/base/protobuf.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_effect.h"
 #include "tcd/admin/change_check.h"
 

@@ -3,8 +3,8 @@
 #include "lib/base/text.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
-#include "tcd/core/accounts.h"
-#include "tcd/core/quotas.h"
+#include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/quotas.h"
 
 #include <string.h>
 

@@ -1,18 +1,18 @@
 /* Requests that only look. */
 #include "lib/base/protobuf.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_members.h"
 #include "tcd/admin/admin_networks.h"
 #include "tcd/admin/admin_vms.h"
-#include "tcd/core/recovery.h"
-#include "tcd/core/vm_observed.h"
+#include "tcd/core/cluster/recovery.h"
+#include "tcd/core/vm/vm_observed.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/members/levels.h"
 #include "tcd/nodes/refusals.h"
+#include "tcd/reconcile/vm_orders.h"
 #include "tcd/replication/replica.h"
-#include "tcd/vms/vm_orders.h"
 
 #include <config.h>
 

@@ -1,6 +1,6 @@
 /* Reference sets: uploaded piece by piece, listed, read. */
 #include "lib/base/protobuf.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/nodes/staged_verdicts.h"
 

@@ -2,7 +2,7 @@
 
 #include "lib/base/envelope.h"
 #include "lib/base/log.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/state/proposals.h"
 

@@ -6,8 +6,8 @@
 #ifndef TCCP_TCD_ADMIN_SERVER_H
 #define TCCP_TCD_ADMIN_SERVER_H
 
-#include "tcd/api_server.h"
 #include "tcd/nodes/shares.h"
+#include "tcd/server/api_server.h"
 
 /* Connections with one user's key at the same time: each may hold several of the largest frames. */
 enum { ADMIN_CONNECTION_OF_USER_MAX = 16 };

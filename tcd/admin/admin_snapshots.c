@@ -3,10 +3,10 @@
 #include "tcd/admin/admin_vms.h"
 
 #include "lib/base/protobuf.h"
-#include "tcd/core/accounts.h"
-#include "tcd/core/disk_snapshots.h"
-#include "tcd/core/quotas.h"
-#include "tcd/vms/vm_orders.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/quotas.h"
+#include "tcd/reconcile/vm_orders.h"
 
 #include <stdio.h>
 

@@ -1,13 +1,13 @@
 /* The list of VMs, as each caller may see it. */
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
-#include "tcd/core/vm_observed.h"
-#include "tcd/vms/vm_orders.h"
+#include "tcd/core/vm/vm_observed.h"
+#include "tcd/reconcile/vm_orders.h"
 
 #include <stdio.h>
 #include <stdlib.h>

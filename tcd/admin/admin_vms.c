@@ -4,9 +4,9 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
-#include "tcd/core/ownership.h"
+#include "tcd/core/tenant/ownership.h"
+#include "tcd/reconcile/vm_orders.h"
 #include "tcd/state/proposals.h"
-#include "tcd/vms/vm_orders.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #define TCCP_TCD_ADMIN_VMS_H
 
 #include "tcd/admin/admin_call.h"
-#include "tcd/core/placement.h"
+#include "tcd/core/vm/placement.h"
 
 /* The one answer to a customer who names a node that does not get the VM. Reasons would tell which
  * names exist, how each node is, and where the VM runs now. */

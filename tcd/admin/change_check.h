@@ -9,7 +9,7 @@
 #ifndef TCCP_TCD_CHANGE_CHECK_H
 #define TCCP_TCD_CHANGE_CHECK_H
 
-#include "tcd/tcd.h"
+#include "tcd/server/tcd.h"
 
 /* `after`: what would be in force, verified. With `is_endorsement` an endorsement is among what is
  * brought, and has to be valid. For the leader, whose state is the latest. */

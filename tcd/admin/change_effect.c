@@ -1,6 +1,6 @@
 #include "tcd/admin/change_effect.h"
 
-#include "tcd/core/sponsors.h"
+#include "tcd/core/tenant/sponsors.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -19,7 +19,7 @@
 #define TCCP_TCD_CHANGE_EFFECT_H
 
 #include "tcd/admin/forecast.h"
-#include "tcd/core/documents.h"
+#include "tcd/core/cluster/documents.h"
 #include "tcd/members/membership_plan.h"
 
 struct proposed_change {

@@ -2,9 +2,9 @@
 #include "tcd/admin/change_effect.h"
 
 #include "lib/base/table.h"
-#include "tcd/core/disk_heirs.h"
-#include "tcd/core/placement.h"
-#include "tcd/core/second_disks.h"
+#include "tcd/core/disk/disk_heirs.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/core/vm/placement.h"
 
 #include <stdio.h>
 #include <stdlib.h>

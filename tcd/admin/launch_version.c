@@ -1,7 +1,7 @@
 #include "tcd/admin/launch_version.h"
 
-#include "tcd/core/level.h"
-#include "tcd/core/placement.h"
+#include "tcd/core/codec/level.h"
+#include "tcd/core/vm/placement.h"
 
 #include <string.h>
 

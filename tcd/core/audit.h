@@ -1,5 +1,6 @@
 /*
- * Internal to the core: leaves of the audit log (docs/PROTOCOL.md, section 7), made while applying.
+ * Internal to the core: leaves of the audit log (docs/internals/protocol.md, section 7), made while
+ * applying.
  *
  * A leaf is a canonical input (lib/base/canonical.h) with the tag "tccp-audit-leaf" and the fields
  *

@@ -1,54 +1,54 @@
 # PURE: no I/O, clock or randomness; of OpenSSL only SHA-256.
 noinst_LIBRARIES += tcd/core/libcore.a
 tcd_core_libcore_a_SOURCES = \
-	%D%/accounts.c %D%/accounts.h \
+	%D%/tenant/accounts.c %D%/tenant/accounts.h \
 	%D%/audit.c %D%/audit.h \
-	%D%/cards.c \
-	%D%/command.c %D%/command.h \
-	%D%/command_weight.c \
-	%D%/command_wire.c \
-	%D%/digest.c %D%/digest.h \
-	%D%/disk_erasure.c %D%/disk_erasure.h \
-	%D%/disk_heirs.c %D%/disk_heirs.h \
-	%D%/disk_labels.c %D%/disk_labels.h \
-	%D%/disk_moves.c %D%/disk_moves.h \
-	%D%/disk_records.c \
-	%D%/disk_snapshots.c %D%/disk_snapshots.h \
-	%D%/disk_waits.c \
-	%D%/disks.c %D%/disks.h \
-	%D%/documents.c %D%/documents.h \
-	%D%/fields.c %D%/fields.h \
-	%D%/guests.c %D%/guests.h \
-	%D%/health.c %D%/health.h \
-	%D%/layout.c %D%/layout.h %D%/layout_rows.h \
-	%D%/leases.c \
-	%D%/level.c %D%/level.h \
+	%D%/net/cards.c \
+	%D%/codec/command.c %D%/codec/command.h \
+	%D%/codec/command_weight.c \
+	%D%/codec/command_wire.c \
+	%D%/codec/digest.c %D%/codec/digest.h \
+	%D%/disk/disk_erasure.c %D%/disk/disk_erasure.h \
+	%D%/disk/disk_heirs.c %D%/disk/disk_heirs.h \
+	%D%/disk/disk_labels.c %D%/disk/disk_labels.h \
+	%D%/disk/disk_moves.c %D%/disk/disk_moves.h \
+	%D%/disk/disk_records.c \
+	%D%/disk/disk_snapshots.c %D%/disk/disk_snapshots.h \
+	%D%/disk/disk_waits.c \
+	%D%/disk/disks.c %D%/disk/disks.h \
+	%D%/cluster/documents.c %D%/cluster/documents.h \
+	%D%/codec/fields.c %D%/codec/fields.h \
+	%D%/vm/guests.c %D%/vm/guests.h \
+	%D%/health/health.c %D%/health/health.h \
+	%D%/codec/layout.c %D%/codec/layout.h %D%/codec/layout_rows.h \
+	%D%/cluster/leases.c \
+	%D%/codec/level.c %D%/codec/level.h \
 	%D%/limits.h \
-	%D%/manifest.c %D%/manifest.h \
-	%D%/members.c %D%/members.h \
-	%D%/networks.c %D%/networks.h \
-	%D%/nodes.c %D%/nodes.h \
+	%D%/cluster/manifest.c %D%/cluster/manifest.h \
+	%D%/cluster/members.c %D%/cluster/members.h \
+	%D%/net/networks.c %D%/net/networks.h \
+	%D%/cluster/nodes.c %D%/cluster/nodes.h \
 	%D%/operations.c %D%/operations.h \
-	%D%/ownership.c %D%/ownership.h \
-	%D%/pending.c %D%/pending.h \
-	%D%/placement.c %D%/placement.h \
-	%D%/quotas.c %D%/quotas.h \
+	%D%/tenant/ownership.c %D%/tenant/ownership.h \
+	%D%/vm/pending.c %D%/vm/pending.h \
+	%D%/vm/placement.c %D%/vm/placement.h \
+	%D%/tenant/quotas.c %D%/tenant/quotas.h \
 	%D%/records.h \
-	%D%/records_pack.c %D%/records_pack.h \
-	%D%/records_restore.c \
-	%D%/recovery.c %D%/recovery.h \
-	%D%/references.c %D%/references.h \
+	%D%/codec/records_pack.c %D%/codec/records_pack.h \
+	%D%/codec/records_restore.c \
+	%D%/cluster/recovery.c %D%/cluster/recovery.h \
+	%D%/cluster/references.c %D%/cluster/references.h \
 	%D%/registry.c %D%/registry.h \
-	%D%/responses.c %D%/responses.h \
+	%D%/health/responses.c %D%/health/responses.h \
 	%D%/rests.c %D%/rests.h \
-	%D%/schema.c %D%/schema.h \
-	%D%/second_disk_records.c \
-	%D%/second_disks.c %D%/second_disks.h \
-	%D%/sessions.c %D%/sessions.h \
-	%D%/snapshot.c %D%/snapshot.h \
-	%D%/sponsors.c %D%/sponsors.h \
+	%D%/codec/schema.c %D%/codec/schema.h \
+	%D%/disk/second_disk_records.c \
+	%D%/disk/second_disks.c %D%/disk/second_disks.h \
+	%D%/tenant/sessions.c %D%/tenant/sessions.h \
+	%D%/codec/snapshot.c %D%/codec/snapshot.h \
+	%D%/tenant/sponsors.c %D%/tenant/sponsors.h \
 	%D%/state.h \
-	%D%/users.c %D%/users.h \
-	%D%/vm_life.c \
-	%D%/vm_observed.c %D%/vm_observed.h \
-	%D%/vms.c %D%/vms.h
+	%D%/tenant/users.c %D%/tenant/users.h \
+	%D%/vm/vm_life.c \
+	%D%/vm/vm_observed.c %D%/vm/vm_observed.h \
+	%D%/vm/vms.c %D%/vm/vms.h

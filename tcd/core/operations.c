@@ -1,16 +1,16 @@
 #include "tcd/core/operations.h"
 
 #include "tcd/core/audit.h"
-#include "tcd/core/digest.h"
-#include "tcd/core/disk_moves.h"
-#include "tcd/core/disk_snapshots.h"
-#include "tcd/core/disks.h"
-#include "tcd/core/health.h"
-#include "tcd/core/nodes.h"
-#include "tcd/core/ownership.h"
-#include "tcd/core/responses.h"
-#include "tcd/core/second_disks.h"
-#include "tcd/core/vms.h"
+#include "tcd/core/cluster/nodes.h"
+#include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/core/health/health.h"
+#include "tcd/core/health/responses.h"
+#include "tcd/core/tenant/ownership.h"
+#include "tcd/core/vm/vms.h"
 
 #include <string.h>
 

@@ -1,6 +1,7 @@
 /*
- * Internal to the core: migrations (docs/PROTOCOL.md, section 5). The same rules are checked by the
- * model in tests/formal/ownership.pml; the names of its steps are those of the commands.
+ * Internal to the core: migrations (docs/internals/protocol.md, section 5). The same rules are
+ * checked by the model in tests/formal/ownership.pml; the names of its steps are those of the
+ * commands.
  */
 #ifndef TCCP_CORE_OPERATIONS_H
 #define TCCP_CORE_OPERATIONS_H

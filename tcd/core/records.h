@@ -5,9 +5,9 @@
 #ifndef TCCP_CORE_RECORDS_H
 #define TCCP_CORE_RECORDS_H
 
-#include "tcd/core/command.h"
+#include "tcd/core/codec/command.h"
 
-/* What is in force (docs/PROTOCOL.md, section 1). */
+/* What is in force (docs/internals/protocol.md, section 1). */
 struct perimeter {
     bool adopted;
     struct digest id;

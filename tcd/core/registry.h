@@ -11,8 +11,8 @@
 #include "lib/base/canonical.h"
 #include "lib/base/merkle.h"
 #include "lib/base/refusal.h"
-#include "tcd/core/command.h"
-#include "tcd/core/level.h"
+#include "tcd/core/codec/command.h"
+#include "tcd/core/codec/level.h"
 #include "tcd/core/records.h"
 
 struct registry;
@@ -54,8 +54,8 @@ enum refusal_code registry_apply(struct registry *registry, const struct command
                                  struct outcome *ret_outcome);
 
 /*
- * The level in use, LEVEL_FIRST to LEVEL_LATEST (tcd/core/level.h). Whoever adds a command, a field
- * or a result asks for it (docs/PROTOCOL.md, section 11).
+ * The level in use, LEVEL_FIRST to LEVEL_LATEST (tcd/core/codec/level.h). Whoever adds a command, a
+ * field or a result asks for it (docs/internals/protocol.md, section 11).
  */
 uint32_t registry_level(const struct registry *registry);
 /* Does all of the command exist at the level in use? Else it is refused with LEVEL, and no leader
@@ -142,7 +142,7 @@ const struct vm *registry_vm_by_migration(const struct registry *registry, uint6
 bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *vm,
                               uint64_t horizon_s);
 /* The other copy of a VM was received from a node that is revoked now, and the migration was not
- * done: it never runs (docs/PROTOCOL.md, section 3). */
+ * done: it never runs (docs/internals/protocol.md, section 3). */
 bool registry_vm_came_from_revoked(const struct registry *registry, const struct vm *vm);
 
 /* A reference set, whether complete or not; all of them, in the order in which their uploads began.

@@ -1,7 +1,7 @@
 #include "tcd/core/rests.h"
 
-#include "tcd/core/nodes.h"
-#include "tcd/core/vms.h"
+#include "tcd/core/cluster/nodes.h"
+#include "tcd/core/vm/vms.h"
 
 bool rests_is_stale(enum refusal_code verdict)
 {

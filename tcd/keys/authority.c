@@ -2,7 +2,7 @@
 
 #include "lib/crypto/kdf.h"
 #include "lib/crypto/sign.h"
-#include "lib/protocol/sealing.h"
+#include "lib/protocol/wire/sealing.h"
 #include "tcd/keys/seed_store.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /*
- * The authority: custody of the cluster seed of one epoch (docs/PROTOCOL.md, section 2). The only
- * file that knows the seed and the keys made of it, and the only one that opens tickets.
+ * The authority: custody of the cluster seed of one epoch (docs/internals/protocol.md, section 2).
+ * The only file that knows the seed and the keys made of it, and the only one that opens tickets.
  *
  * The seed is 32 random bytes. With prk = HKDF-Extract(salt = SHA-256 of the canonical input
  * "tccp-cluster-seed", seed), its keys are
@@ -112,9 +112,9 @@ WARN_UNUSED enum status authority_seal_seed_for(const struct authority *authorit
 typedef void (*ticket_opened)(void *argument, enum status status, struct secret *plaintext);
 
 /*
- * Opens a customer's ticket (docs/PROTOCOL.md, section 4). This version has the whole key and calls
- * `opened` before it returns; one in which only a quorum of members opens a ticket together will
- * call it later: callers must be ready for both.
+ * Opens a customer's ticket (docs/internals/protocol.md, section 4). This version has the whole key
+ * and calls `opened` before it returns; one in which only a quorum of members opens a ticket
+ * together will call it later: callers must be ready for both.
  */
 void authority_open_ticket(const struct authority *authority, struct view ticket,
                            const struct digest *image_manifest, ticket_opened opened,

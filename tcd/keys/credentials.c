@@ -1,7 +1,7 @@
 #include "tcd/keys/credentials.h"
 
 #include "lib/crypto/entropy.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

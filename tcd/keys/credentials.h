@@ -5,7 +5,7 @@
 #ifndef TCCP_TCD_CREDENTIALS_H
 #define TCCP_TCD_CREDENTIALS_H
 
-#include "lib/net/tls.h"
+#include "lib/transport/tls.h"
 #include "tcd/keys/authority.h"
 #include "tcd/state/in_force.h"
 

@@ -1,12 +1,12 @@
 /*
- * The cluster's seed at rest (docs/PROTOCOL.md, section 2): sealed to this member's TPM and to
- * every boot that the manifest allows members, so that a reboot into the next approved one finds
- * it. With a manifest that allows others it is sealed anew.
+ * The cluster's seed at rest (docs/internals/protocol.md, section 2): sealed to this member's TPM
+ * and to every boot that the manifest allows members, so that a reboot into the next approved one
+ * finds it. With a manifest that allows others it is sealed anew.
  */
 #ifndef TCCP_TCD_CUSTODY_H
 #define TCCP_TCD_CUSTODY_H
 
-#include "tcd/tcd.h"
+#include "tcd/server/tcd.h"
 
 /* What the TPM has to seal a seed, through its troubles. */
 enum { CUSTODY_TIMEOUT_MS = 60 * 1000 };

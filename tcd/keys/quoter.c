@@ -2,7 +2,7 @@
 
 #include "lib/base/log.h"
 #include "lib/base/merkle.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,13 +1,14 @@
 /*
  * The coordinator's own quotes. A TPM is slow (a hardware one takes up to seconds), and every
  * registration needs the coordinator's evidence: one quote serves all challenges that wait while
- * the TPM is busy (docs/PROTOCOL.md, section 3). While the TPM is in trouble nobody waits for it.
+ * the TPM is busy (docs/internals/protocol.md, section 3). While the TPM is in trouble nobody waits
+ * for it.
  */
 #ifndef TCCP_TCD_QUOTER_H
 #define TCCP_TCD_QUOTER_H
 
 #include "lib/attester/host.h"
-#include "lib/protocol/registration.h"
+#include "lib/protocol/registration/registration.h"
 
 struct quoter;
 

@@ -1,6 +1,6 @@
 #include "tcd/members/ek_ends.h"
 
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 
 const struct tpm_ek *ek_ends_own_key(const struct tcd *tcd, const struct manifest *manifest)
 {

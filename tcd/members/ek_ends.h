@@ -5,7 +5,7 @@
 #ifndef TCCP_TCD_EK_ENDS_H
 #define TCCP_TCD_EK_ENDS_H
 
-#include "tcd/tcd.h"
+#include "tcd/server/tcd.h"
 
 /* The command level from which registrations hold the end, and manifests the key holders' word. */
 enum { EK_ENDS_LEVEL = 3 };

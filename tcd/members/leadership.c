@@ -1,8 +1,8 @@
 #include "tcd/members/leadership.h"
 
 #include "lib/base/log.h"
-#include "lib/net/timer.h"
-#include "tcd/core/level.h"
+#include "lib/transport/timer.h"
+#include "tcd/core/codec/level.h"
 #include "tcd/members/levels.h"
 #include "tcd/members/membership_plan.h"
 

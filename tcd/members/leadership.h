@@ -6,7 +6,7 @@
 #define TCCP_TCD_LEADERSHIP_H
 
 #include "tcd/members/conditions.h"
-#include "tcd/tcd.h"
+#include "tcd/server/tcd.h"
 
 /* For replica_open(). */
 struct replica_talk leadership_talk(struct tcd *tcd);

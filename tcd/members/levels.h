@@ -1,11 +1,11 @@
 /*
- * Raises the command level of the state once every member knows the next one (docs/PROTOCOL.md,
- * section 11).
+ * Raises the command level of the state once every member knows the next one
+ * (docs/internals/protocol.md, section 11).
  */
 #ifndef TCCP_TCD_LEVELS_H
 #define TCCP_TCD_LEVELS_H
 
-#include "tcd/tcd.h"
+#include "tcd/server/tcd.h"
 
 /*
  * An operator may want a way back to the last release: a member that was asked to holds the level

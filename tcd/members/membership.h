@@ -6,7 +6,7 @@
 #ifndef TCCP_TCD_MEMBERSHIP_H
 #define TCCP_TCD_MEMBERSHIP_H
 
-#include "tcd/tcd.h"
+#include "tcd/server/tcd.h"
 
 struct membership;
 

@@ -1,6 +1,6 @@
 #include "tcd/members/membership_plan.h"
 
-#include "tcd/core/pending.h"
+#include "tcd/core/vm/pending.h"
 
 #include <string.h>
 

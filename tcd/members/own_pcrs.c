@@ -1,6 +1,6 @@
 #include "tcd/members/own_pcrs.h"
 
-#include "tcd/tcd.h"
+#include "tcd/server/tcd.h"
 
 #include <stdlib.h>
 

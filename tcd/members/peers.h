@@ -1,7 +1,7 @@
 /*
  * What this member knows of the others: each tells whoever dialed it about itself, at once and
- * then every second (MemberReport, docs/PROTOCOL.md, section 11). The leader dials all members, and
- * each of them the leader: the leader hears everybody, the others at least the leader.
+ * then every second (MemberReport, docs/internals/protocol.md, section 11). The leader dials all
+ * members, and each of them the leader: the leader hears everybody, the others at least the leader.
  *
  * Members of the first release say nothing about themselves. That is no error: they know command
  * level 1, and the rest is not known. Nothing here is a fact of the replicated state: it may help
@@ -33,7 +33,7 @@ struct peer_report {
     uint64_t ek_not_after_s; /* tcd/members/ek_ends.h; 0: not known */
     bool is_disk_low, is_tpm_well;
     bool is_level_held;      /* it was asked to hold the command level (tcd/members/levels.h) */
-    bool is_address_unbound; /* it cannot listen where the manifest says (tcd/addresses.h) */
+    bool is_address_unbound; /* it cannot listen where the manifest says (tcd/server/addresses.h) */
     bool can_lead;           /* as far as it knows itself */
     struct pcr_bank pcrs;    /* tcd/members/own_pcrs.h; its mask is PEER_PCR_MASK or 0 */
     char phase[PEER_TEXT_SIZE], version[PEER_TEXT_SIZE]; /* printable ASCII */

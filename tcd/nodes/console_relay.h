@@ -1,6 +1,7 @@
 /*
- * The leader's relay of consoles (docs/PROTOCOL.md, "Console"): joins an owner's connection to that
- * of the VM's node, and passes on TLS that it cannot read. All of it is in this member's memory.
+ * The leader's relay of consoles (docs/internals/protocol.md, "Console"): joins an owner's
+ * connection to that of the VM's node, and passes on TLS that it cannot read. All of it is in this
+ * member's memory.
  *
  * It queues nothing itself. The windows bound what a channel has on its way, and a node that does
  * not keep up loses channels, not its connection.
@@ -9,7 +10,7 @@
 #define TCCP_TCD_CONSOLE_RELAY_H
 
 #include "lib/base/refusal.h"
-#include "lib/protocol/console_frame.h"
+#include "lib/protocol/console/console_frame.h"
 
 enum {
     /* Channels. Each takes one of its user's connections, of which some stay for other commands. */

@@ -1,7 +1,7 @@
 #include "tcd/nodes/console_routes.h"
 
 #include "lib/crypto/entropy.h"
-#include "lib/protocol/guest_platform.h"
+#include "lib/protocol/vm/guest_platform.h"
 #include "tcd/nodes/node_session.h"
 
 /* Bytes on a node's connection, behind which a challenge or an order would wait. */

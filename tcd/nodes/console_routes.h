@@ -4,7 +4,7 @@
 #define TCCP_TCD_CONSOLE_ROUTES_H
 
 #include "tcd/nodes/console_relay.h"
-#include "tcd/tcd.h"
+#include "tcd/server/tcd.h"
 
 WARN_UNUSED enum status console_routes_open(struct tcd *tcd, struct console_relay **ret_relay);
 

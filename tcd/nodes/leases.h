@@ -1,9 +1,9 @@
 /*
  * How old the leases are, by the leader's own CLOCK_BOOTTIME, and what becomes of those that ran
- * out (docs/PROTOCOL.md, section 3, "Time"). Ages are no part of the replicated state: a new leader
- * starts every lease anew, so that it expires nothing before one full lease has passed in its own
- * term. What it proposes, LeaseExpired, is decided by comparing numbers. Wall clocks play no part:
- * one that jumps a year costs no lease.
+ * out (docs/internals/protocol.md, section 3, "Time"). Ages are no part of the replicated state: a
+ * new leader starts every lease anew, so that it expires nothing before one full lease has passed
+ * in its own term. What it proposes, LeaseExpired, is decided by comparing numbers. Wall clocks
+ * play no part: one that jumps a year costs no lease.
  *
  * A manifest may change the length: a lease lasts as long as the longest that its registration was
  * ever given, since a node, and the grants of its VMs, may rest on that one still.

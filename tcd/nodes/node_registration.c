@@ -1,9 +1,9 @@
-/* Registration, from the Hello to the committed answer. See lib/protocol/registration.h for what is
- * checked. */
+/* Registration, from the Hello to the committed answer. See
+ * lib/protocol/registration/registration.h for what is checked. */
 #include "lib/crypto/entropy.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/node_message.h"
-#include "lib/protocol/sealing.h"
+#include "lib/protocol/wire/node_message.h"
+#include "lib/protocol/wire/sealing.h"
+#include "lib/transport/timer.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/nodes/boot_record.h"
 #include "tcd/nodes/node_session.h"

@@ -1,14 +1,14 @@
 /* Renewals: a fresh quote each third of a lease, committed many at a time. */
 #include "lib/base/log.h"
 #include "lib/crypto/entropy.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/node_message.h"
+#include "lib/protocol/wire/node_message.h"
+#include "lib/transport/timer.h"
 #include "tcd/nodes/boot_record.h"
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/node_session.h"
 #include "tcd/nodes/staged_verdicts.h"
+#include "tcd/reconcile/vm_orders.h"
 #include "tcd/state/proposals.h"
-#include "tcd/vms/vm_orders.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,12 +1,12 @@
 #include "tcd/nodes/node_server.h"
 
 #include "lib/base/log.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/node_message.h"
+#include "lib/protocol/wire/node_message.h"
+#include "lib/transport/timer.h"
 #include "tcd/nodes/console_relay.h"
 #include "tcd/nodes/node_session.h"
 #include "tcd/nodes/refusals.h"
-#include "tcd/vms/vm_orders.h"
+#include "tcd/reconcile/vm_orders.h"
 
 #include <stdio.h>
 #include <stdlib.h>

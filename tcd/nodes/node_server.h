@@ -1,6 +1,6 @@
 /*
- * Nodes and joining members: their connections, registrations and renewals (docs/PROTOCOL.md,
- * section 3).
+ * Nodes and joining members: their connections, registrations and renewals
+ * (docs/internals/protocol.md, section 3).
  *
  * The decisions are made in lib/protocol and tcd/core; here each connection has a session that
  * brings one step's result to the next: worker threads check, the TPM quotes, the replica commits.
@@ -9,7 +9,7 @@
 #ifndef TCCP_TCD_NODE_SERVER_H
 #define TCCP_TCD_NODE_SERVER_H
 
-#include "tcd/api_server.h"
+#include "tcd/server/api_server.h"
 
 #include "proto/node.pb-c.h"
 

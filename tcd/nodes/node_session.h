@@ -4,8 +4,8 @@
 
 #include "lib/base/table.h"
 #include "lib/crypto/x509.h"
-#include "lib/protocol/registration.h"
-#include "lib/protocol/renewal.h"
+#include "lib/protocol/registration/registration.h"
+#include "lib/protocol/registration/renewal.h"
 #include "tcd/nodes/evidence_budget.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/nodes/registration_places.h"

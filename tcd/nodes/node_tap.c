@@ -1,7 +1,7 @@
 /* Evidence that somebody wants to see: the node is asked for it, and what it shows is kept for the
  * reader on its way through the appraisal, whatever comes of that. */
 #include "lib/attest/evidence_message.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/nodes/evidence_tap.h"
 #include "tcd/nodes/node_session.h"
 

@@ -1,7 +1,7 @@
 /* Evidence: in one message; or, if it is larger than that, announced, waited for and received in
  * parts, and what came whole is taken as if it had come in one. */
 #include "lib/base/log.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/nodes/node_session.h"
 
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "tcd/replication/address_book.h"
 
-#include "lib/net/address.h"
+#include "lib/transport/address.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "tcd/replication/raft_transport.h"
 
 #include "lib/base/log.h"
-#include "lib/net/listener_group.h"
+#include "lib/transport/listener_group.h"
 #include "tcd/replication/address_book.h"
 
 #include <limits.h>

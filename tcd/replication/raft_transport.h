@@ -9,7 +9,7 @@
 #ifndef TCCP_TCD_RAFT_TRANSPORT_H
 #define TCCP_TCD_RAFT_TRANSPORT_H
 
-#include "lib/net/tls.h"
+#include "lib/transport/tls.h"
 #include "tcd/replication/replica.h"
 
 struct raft_uv_transport;

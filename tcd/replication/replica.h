@@ -14,7 +14,7 @@
 #define TCCP_TCD_REPLICA_H
 
 #include "lib/base/sha256.h"
-#include "lib/net/tls.h"
+#include "lib/transport/tls.h"
 
 struct uv_loop_s;
 struct replica;

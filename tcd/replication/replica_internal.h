@@ -5,7 +5,7 @@
 #ifndef TCCP_TCD_REPLICA_INTERNAL_H
 #define TCCP_TCD_REPLICA_INTERNAL_H
 
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/replication/entry.h"
 #include "tcd/replication/raft_transport.h"
 #include "tcd/replication/replica_queue.h"

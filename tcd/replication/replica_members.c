@@ -1,6 +1,6 @@
 #include "tcd/replication/replica_internal.h"
 
-#include "lib/net/address.h"
+#include "lib/transport/address.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "tcd/state/in_force.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/protocol/node_message.h"
+#include "lib/protocol/wire/node_message.h"
 
 #include "proto/perimeter.pb-c.h"
 

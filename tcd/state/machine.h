@@ -1,7 +1,7 @@
 /*
  * The replicated state as the replica drives it: decodes commands, applies them to the core, and
  * checks for itself what the core cannot: that the perimeter's documents are signed by the ETE. A
- * member that disagrees with a committed verdict halts (docs/PROTOCOL.md, section 1).
+ * member that disagrees with a committed verdict halts (docs/internals/protocol.md, section 1).
  */
 #ifndef TCCP_TCD_MACHINE_H
 #define TCCP_TCD_MACHINE_H

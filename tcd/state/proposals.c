@@ -1,6 +1,6 @@
 #include "tcd/state/proposals.h"
 
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "tcd/state/state_keeper.h"
 
 #include "lib/base/log.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/state/state_number.h"
 
 #include <stdlib.h>

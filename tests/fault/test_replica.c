@@ -1,8 +1,8 @@
 /* The replicated log on real processes and disks: killed, stopped, cut off, filled up. */
-#include "tests/support/cluster.h"
+#include "tests/support/cluster/cluster.h"
 
-#include "tests/support/credentials.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/transport/credentials.h"
 
 #include <dirent.h>
 #include <fcntl.h>

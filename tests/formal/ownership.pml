@@ -1,5 +1,5 @@
 /*
- * Who may run a VM (docs/PROTOCOL.md, section 5), for spin.
+ * Who may run a VM (docs/internals/protocol.md, section 5), for spin.
  *
  * Two hosts and the committed state of the coordinator. Every step of every party may happen at any time; what the
  * coordinator sends arrives late, repeatedly, or never. Leases run out, agents restart (QEMU lives on under the

@@ -4,18 +4,18 @@
  * is the network, and holds the key of one certified node. Each commit and each report is held
  * against what the nodes have signed. Run one seed alone with `test_health_claims SEED`.
  */
-#include "tests/support/health_fixture.h"
-#include "tests/support/vm.h"
+#include "tests/support/health/health_fixture.h"
+#include "tests/support/vm/vm.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/protocol/health_report.h"
+#include "lib/protocol/health/health_report.h"
 #include "tcd/admin/admin_requests.h"
 #include "tcd/admin/admin_vms.h"
-#include "tcd/core/health.h"
+#include "tcd/core/health/health.h"
 #include "tcd/nodes/node_server.h"
+#include "tcd/reconcile/vm_orders_internal.h"
 #include "tcd/replication/replica.h"
 #include "tcd/state/proposals.h"
-#include "tcd/vms/vm_orders_internal.h"
 
 #include <stdlib.h>
 

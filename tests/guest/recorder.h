@@ -1,7 +1,7 @@
 /*
  * The recorder (recorder.c) is a guest without an operating system. It and the test that watches it
- * (tests/support/recorder_watch.c) talk through this page of its memory, which says what it has
- * flushed last even when its QEMU and its node are dead.
+ * (tests/support/tools/recorder_watch.c) talk through this page of its memory, which says what it
+ * has flushed last even when its QEMU and its node are dead.
  */
 #ifndef TCCP_TESTS_GUEST_RECORDER_H
 #define TCCP_TESTS_GUEST_RECORDER_H

@@ -1,6 +1,7 @@
 /*
- * A naive second account of the core, written from docs/PROTOCOL.md (sections 3 to 5) for clarity:
- * small arrays, no tables, no digests. It says whether a command is accepted, and what follows.
+ * A naive second account of the core, written from docs/internals/protocol.md (sections 3 to 5) for
+ * clarity: small arrays, no tables, no digests. It says whether a command is accepted, and what
+ * follows.
  */
 #ifndef TCCP_TESTS_PROPERTY_CORE_MODEL_H
 #define TCCP_TESTS_PROPERTY_CORE_MODEL_H

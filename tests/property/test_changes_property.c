@@ -12,13 +12,13 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/manifest_text.h"
 #include "tcd/admin/change_effect.h"
-#include "tcd/core/disk_erasure.h"
-#include "tcd/core/disk_heirs.h"
-#include "tcd/core/placement.h"
-#include "tcd/core/second_disks.h"
+#include "tcd/core/disk/disk_erasure.h"
+#include "tcd/core/disk/disk_heirs.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/core/vm/placement.h"
 #include "tcd/members/conditions.h"
-#include "tests/support/guest_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

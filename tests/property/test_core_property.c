@@ -4,8 +4,8 @@
  * snapshot restores. A failing seed is printed; run it alone with `test_core_property SEED`.
  */
 #include "tests/property/core_model.h"
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,15 +8,15 @@
  * added. Run one seed alone with `test_disks_property SEED`.
  */
 #include "lib/perimeter/era.h"
-#include "tcd/core/accounts.h"
-#include "tcd/core/disk_erasure.h"
-#include "tcd/core/disk_moves.h"
-#include "tcd/core/disk_snapshots.h"
-#include "tcd/core/disks.h"
-#include "tcd/core/pending.h"
-#include "tcd/core/recovery.h"
-#include "tests/support/guest_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/cluster/recovery.h"
+#include "tcd/core/disk/disk_erasure.h"
+#include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/tenant/accounts.h"
+#include "tcd/core/vm/pending.h"
+#include "tests/support/base/test.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * however late, the guest can run only while an accepted grant of the highest generation is
  * unexpired. The model is naive: it keeps every grant that was accepted.
  */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "nodeagent/launcher/fence.h"
 

@@ -4,10 +4,10 @@
  * accepted exactly where that count leaves room for it. A twin that is now and then replaced by its
  * snapshot has the same digest. Run one seed alone with `test_guests_property SEED`.
  */
-#include "tcd/core/accounts.h"
-#include "tcd/core/networks.h"
-#include "tests/support/guest_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/net/networks.h"
+#include "tcd/core/tenant/accounts.h"
+#include "tests/support/base/test.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

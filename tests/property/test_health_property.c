@@ -5,10 +5,10 @@
  * troubles end, it runs again. A twin that is now and then replaced by its snapshot has the same
  * digest. Run one seed alone with `test_health_property SEED`.
  */
-#include "tcd/core/health.h"
-#include "tcd/core/pending.h"
-#include "tests/support/health_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/health/health.h"
+#include "tcd/core/vm/pending.h"
+#include "tests/support/base/test.h"
+#include "tests/support/health/health_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

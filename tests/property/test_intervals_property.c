@@ -4,7 +4,7 @@
  * `test_intervals_property SEED`.
  */
 #include "lib/health/run_intervals.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <inttypes.h>
 

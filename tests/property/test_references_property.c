@@ -3,8 +3,8 @@
  * of what it should hold: a list in the order of the uploads' beginnings. A failing seed is
  * printed; run it alone with `test_references_property SEED`.
  */
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,12 +1,13 @@
 /*
  * Random hosts under random reference sets that change: a host that shows its log piece by piece is
  * judged as one that shows all of it at once, and both as the rules for several sets say
- * (docs/APPRAISAL.md). A failing seed is printed; run it alone with `test_renewal_property SEED`.
+ * (docs/reference/appraisal.md). A failing seed is printed; run it alone with
+ * `test_renewal_property SEED`.
  */
 #include "lib/attest/appraisal.h"
 
-#include "tests/support/soft_tpm.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/soft_tpm.h"
 #include "tests/unit/lib/attest/log_writer.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* A guest that destroys its own structures costs one bounded scan, and gains no health by it. */
-#include "tests/support/findings_text.h"
-#include "tests/support/test.h"
-#include "tests/support/toy_guest.h"
+#include "tests/support/base/test.h"
+#include "tests/support/health/findings_text.h"
+#include "tests/support/health/toy_guest.h"
 
 #include <inttypes.h>
 

@@ -7,7 +7,7 @@
  * the one whose log is most up to date, in a term of its own. The others take over its log, and an
  * entry is committed when a majority has acknowledged it.
  */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "tcd/state/state_number.h"
 

@@ -5,8 +5,8 @@
  */
 #include "lib/base/table.h"
 #include "lib/disk/store_format.h"
-#include "tests/support/store_folder.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/disk/store_folder.h"
 
 #include <inttypes.h>
 #include <malloc.h>

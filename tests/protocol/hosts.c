@@ -3,7 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,10 +6,10 @@
 #ifndef TCCP_TESTS_PROTOCOL_HOSTS_H
 #define TCCP_TESTS_PROTOCOL_HOSTS_H
 
-#include "lib/protocol/registration.h"
+#include "lib/protocol/registration/registration.h"
 
-#include "tests/support/perimeter.h"
-#include "tests/support/soft_ca.h"
+#include "tests/support/cluster/perimeter.h"
+#include "tests/support/tpm/soft_ca.h"
 
 struct test_host {
     struct soft_key ek, ak;

@@ -17,7 +17,7 @@ tests_protocol_test_registration_bundle_LDADD = $(tests_protocol_test_registrati
 tests_protocol_test_registration_coordinator_SOURCES = %D%/test_registration_coordinator.c %D%/run.c %D%/run.h %D%/hosts.c %D%/hosts.h
 tests_protocol_test_registration_coordinator_LDADD = $(tests_protocol_test_registration_LDADD)
 tests_protocol_test_large_evidence_SOURCES = %D%/test_large_evidence.c %D%/run.c %D%/run.h %D%/hosts.c %D%/hosts.h \
-	tests/support/ima_log.c tests/support/ima_log.h
+	tests/support/tpm/ima_log.c tests/support/tpm/ima_log.h
 tests_protocol_test_large_evidence_LDADD = tests/support/libperimetertest.a tests/support/libsofttpm.a $(LINK_PROTOCOL) $(LINK_TEST)
 tests_protocol_test_launch_flow_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_protocol_test_renewal_SOURCES = %D%/test_renewal.c %D%/hosts.c %D%/hosts.h

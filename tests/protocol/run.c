@@ -1,6 +1,6 @@
 #include "tests/protocol/run.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 struct run run_of(struct test_perimeter *perimeter, enum attester_role role, struct test_host *host)
 {

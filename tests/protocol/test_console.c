@@ -1,8 +1,8 @@
 /* A console's frames, windows and log, and both ends of its session joined in memory. */
-#include "lib/protocol/console_frame.h"
-#include "lib/protocol/console_session.h"
+#include "lib/protocol/console/console_frame.h"
+#include "lib/protocol/console/console_session.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

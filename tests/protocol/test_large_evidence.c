@@ -1,12 +1,12 @@
 /* Evidence that is larger than a message, with both sides joined in memory: a log of 100,000 files
  * registers its host and renews its lease; whatever is done to it on its way is found. */
-#include "lib/protocol/renewal.h"
+#include "lib/protocol/registration/renewal.h"
 
 #include "lib/base/protobuf.h"
 
 #include "tests/protocol/run.h"
-#include "tests/support/ima_log.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/ima_log.h"
 
 #include <stdlib.h>
 #include <string.h>

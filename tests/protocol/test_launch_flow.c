@@ -1,11 +1,11 @@
 /*
  * Launch and migration from end to end, in memory: customer, coordinator and two nodes, each with
- * no more than what it may know, pass each other nothing but bytes (docs/PROTOCOL.md, sections 4
- * and 5).
+ * no more than what it may know, pass each other nothing but bytes (docs/internals/protocol.md,
+ * sections 4 and 5).
  */
-#include "tests/support/vm.h"
+#include "tests/support/vm/vm.h"
 
-#include "lib/protocol/migration_session.h"
+#include "lib/protocol/migration/migration_session.h"
 
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 

@@ -1,12 +1,12 @@
 /* Registration with both sides joined in memory: what must be refused, and why. */
-#include "lib/protocol/registration.h"
+#include "lib/protocol/registration/registration.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/x509.h"
 #include "proto/node.pb-c.h"
 
 #include "tests/protocol/run.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

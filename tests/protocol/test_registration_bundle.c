@@ -1,11 +1,11 @@
 /* The perimeter's documents in a registration: named by digest, sent to whoever lacks them,
  * believed by nobody before they were checked. */
 #include "lib/base/protobuf.h"
-#include "lib/protocol/registration.h"
+#include "lib/protocol/registration/registration.h"
 #include "proto/node.pb-c.h"
 
 #include "tests/protocol/run.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 static struct test_perimeter *perimeter;
 

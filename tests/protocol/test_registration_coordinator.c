@@ -1,11 +1,11 @@
 /* Registration from the node's side: which coordinator it refuses (message 2). */
-#include "lib/protocol/registration.h"
+#include "lib/protocol/registration/registration.h"
 
 #include "lib/base/protobuf.h"
 #include "proto/node.pb-c.h"
 
 #include "tests/protocol/run.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

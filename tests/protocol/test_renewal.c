@@ -1,5 +1,5 @@
 /* Renewals with both sides joined in memory: what must be refused, and why. */
-#include "lib/protocol/renewal.h"
+#include "lib/protocol/registration/renewal.h"
 
 #include "lib/attest/evidence_message.h"
 #include "lib/base/protobuf.h"
@@ -7,7 +7,7 @@
 #include "proto/node.pb-c.h"
 
 #include "tests/protocol/hosts.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 enum { MASK = 0xff };
 

@@ -1,19 +1,21 @@
-# The rules of the architecture (docs/ARCHITECTURE.md, "Rules"), each a function that prints what breaks it, one line
+# The rules of the architecture (docs/internals/architecture.md, "Rules"), each a function that prints what breaks it, one line
 # a violation, and nothing where the rule holds. Sourced by test_rules.sh, which applies them to the source tree ($top)
 # and the build tree ($built), and by test_rules_bite.sh, which breaks them one by one.
 # shellcheck shell=bash disable=SC2154  # top and built are the caller's
 
 # A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
 # stand above its main(), is here.
-SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/members tcd/nodes tcd/vms tcd/admin
-nodeagent/launcher nodeagent/port nodeagent/disk nodeagent/fetch nodeagent/monitor nodeagent/registration nodeagent/qmp nodeagent/qemu
-nodeagent/console nodeagent/migration nodeagent/vm"
+SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/members tcd/nodes tcd/reconcile tcd/admin tcd/server
+nodeagent/launcher nodeagent/registration nodeagent/qmp nodeagent/qemu nodeagent/host nodeagent/net nodeagent/disk
+nodeagent/image nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm"
+# The sandboxed programs of a node stand last, so that the agent cannot include them.
+HELPERS=nodeagent/helpers
 # The headers that are included against that order, and by whom: the whole that each part of a member is handed, the
 # head of its sessions, and where a node's messages about VMs go.
 CROSSINGS='
-tcd/tcd.h           tcd/keys tcd/members tcd/nodes tcd/vms tcd/admin
-tcd/api_server.h    tcd/nodes tcd/admin
-tcd/vms/vm_orders.h tcd/nodes
+tcd/server/tcd.h          tcd/keys tcd/members tcd/nodes tcd/reconcile tcd/admin
+tcd/server/api_server.h   tcd/nodes tcd/admin
+tcd/reconcile/vm_orders.h tcd/nodes
 '
 PROGRAMS="tcd nodeagent cli"
 
@@ -26,17 +28,17 @@ jansson.h     nodeagent/qmp/ tests/
 confuse.h     lib/daemon/
 archive.h     cli/ tests/
 archive_entry.h cli/ tests/
-seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/port/ nodeagent/disk/ nodeagent/fetch/ nodeagent/monitor/ tests/
+seccomp.h     lib/daemon/ nodeagent/launcher/ nodeagent/helpers/ tests/
 lz4.h         lib/profile/ tests/
 lzma.h        lib/profile/ tests/
-zlib.h        lib/profile/ cli/user_data.c tests/
+zlib.h        lib/profile/ cli/vm/user_data.c tests/
 zstd.h        lib/profile/ tests/
-libmnl/       nodeagent/port/
-nftables/     nodeagent/port/
-curl/         lib/objects/ nodeagent/fetch/
-uv.h          lib/net/ lib/daemon/ tcd/ nodeagent/ cli/ tests/ bench/
-openssl/ssl.h lib/net/ tests/ fuzz/ bench/
-openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/net/ tests/ fuzz/ bench/
+libmnl/       nodeagent/helpers/port/
+nftables/     nodeagent/helpers/port/
+curl/         lib/objects/ nodeagent/helpers/fetch/
+uv.h          lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ tests/ bench/
+openssl/ssl.h lib/transport/ tests/ fuzz/ bench/
+openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/transport/ tests/ fuzz/ bench/
 argp.h        tcd/main.c nodeagent/ cli/ bench/ tests/
 '
 
@@ -139,6 +141,7 @@ folder_order()
             [ "${subfolder%/*}" != "$folder" ] || printf '%s\n' "$subfolder"
         done
         printf '%s\n' "$folder"
+        [ "${HELPERS%/*}" != "$folder" ] || printf '%s\n' "$HELPERS"
     done
 }
 

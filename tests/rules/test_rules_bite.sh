@@ -15,8 +15,8 @@ count=0
 fresh_tree()
 {
     rm -rf "$top"
-    mkdir -p "$top"/{lib/base,lib/net,tcd/core,nodeagent,fuzz/corpus/fuzz_good,tests} "$built/lib/base"
-    printf 'include %s/local.mk\n' lib/base lib/perimeter lib/net tcd nodeagent >"$top/Makefile.am"
+    mkdir -p "$top"/{lib/base,lib/transport,tcd/core,nodeagent,fuzz/corpus/fuzz_good,tests} "$built/lib/base"
+    printf 'include %s/local.mk\n' lib/base lib/perimeter lib/transport tcd nodeagent >"$top/Makefile.am"
     cp "$TOP_SRCDIR/.clang-format" "$top/"
     printf '/* What it is. */\n#ifndef TCCP_BASE_GOOD_H\n#define TCCP_BASE_GOOD_H\n\n/* Parses. */\nint good_parse(int value);\n\n#endif\n' \
         >"$top/lib/base/good.h"
@@ -91,11 +91,11 @@ for rule in $(declare -F | awk '{print $3}' | grep '^rule_'); do
     fi
 done
 
-put lib/base/bad.c '#include "lib/net/tls.h"\n'
+put lib/base/bad.c '#include "lib/transport/tls.h"\n'
 bites includes_point_downwards a_library_may_not_include_what_stands_below_it 'lib/base/bad.c:1: .*below'
 put tcd/core/bad.c '#include "tcd/replication/replica.h"\n'
 bites includes_point_downwards the_core_may_not_include_its_shell 'tcd/core/bad.c:1: .*below'
-put tcd/state/bad.c '#include "tcd/vms/vm_orders.h"\n'
+put tcd/state/bad.c '#include "tcd/reconcile/vm_orders.h"\n'
 bites includes_point_downwards a_crossing_is_for_those_whom_it_names 'tcd/state/bad.c:1: .*below'
 put nodeagent/bad.c '#include "tcd/core/registry.h"\n'
 bites includes_point_downwards programs_may_not_include_each_other 'nodeagent/bad.c:1: the program'

@@ -1,9 +1,9 @@
 /* Clients ask for one thing after the other, and ask again until they are answered. */
 #include "tests/simulation/world.h"
 
-#include "tcd/core/placement.h"
-#include "tcd/core/second_disks.h"
-#include "tests/support/guest_fixture.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/core/vm/placement.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

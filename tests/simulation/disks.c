@@ -5,8 +5,8 @@
  */
 #include "tests/simulation/world.h"
 
-#include "tcd/core/disks.h"
-#include "tests/support/guest_fixture.h"
+#include "tcd/core/disk/disks.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <string.h>
 

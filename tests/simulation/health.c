@@ -5,8 +5,8 @@
  */
 #include "tests/simulation/world.h"
 
-#include "tcd/core/health.h"
-#include "tests/support/guest_fixture.h"
+#include "tcd/core/health/health.h"
+#include "tests/support/vm/guest_fixture.h"
 
 enum { SEALED_PERIOD_S = 1, BAD_ONCE_IN = 8 };
 

@@ -1,12 +1,13 @@
-/* What must never happen (docs/PROTOCOL.md, section 8), watched from outside of the core. */
+/* What must never happen (docs/internals/protocol.md, section 8), watched from outside of the core.
+ */
 #include "tests/simulation/world.h"
 
-#include "tcd/core/disk_erasure.h"
-#include "tcd/core/disks.h"
-#include "tcd/core/documents.h"
-#include "tcd/core/pending.h"
-#include "tcd/core/second_disks.h"
-#include "tests/support/core_fixture.h"
+#include "tcd/core/cluster/documents.h"
+#include "tcd/core/disk/disk_erasure.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/core/vm/pending.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

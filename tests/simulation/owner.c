@@ -2,11 +2,11 @@
  * from one to another. */
 #include "tests/simulation/world.h"
 
-#include "tcd/core/disk_moves.h"
-#include "tcd/core/health.h"
-#include "tcd/core/placement.h"
-#include "tcd/core/second_disks.h"
-#include "tests/support/guest_fixture.h"
+#include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/core/health/health.h"
+#include "tcd/core/vm/placement.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,12 +1,12 @@
 /* What a leading coordinator does: answers hosts and clients, and does what is pending. */
 #include "tests/simulation/world.h"
 
-#include "tcd/core/disk_snapshots.h"
-#include "tcd/core/disks.h"
-#include "tcd/core/pending.h"
-#include "tcd/core/placement.h"
-#include "tcd/core/second_disks.h"
-#include "tests/support/core_fixture.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/placement.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <string.h>
 

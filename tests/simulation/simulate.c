@@ -1,6 +1,6 @@
 #include "tests/simulation/world.h"
 
-#include "tests/support/core_fixture.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdarg.h>
 #include <stdio.h>

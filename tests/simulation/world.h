@@ -5,8 +5,8 @@
  *
  * What is real: the core, the log entries, raft. What is played: the coordinators' shell
  * (coordinator.c), launcher and agent (host.c), stores (disks.c), their files (folders.c), their
- * owner (owner.c), looks at health (health.c), clients (client.c), all after docs/PROTOCOL.md,
- * sections 3 to 6. What must never happen is watched by oracle.c.
+ * owner (owner.c), looks at health (health.c), clients (client.c), all after
+ * docs/internals/protocol.md, sections 3 to 6. What must never happen is watched by oracle.c.
  */
 #ifndef TCCP_TESTS_SIMULATION_WORLD_H
 #define TCCP_TESTS_SIMULATION_WORLD_H

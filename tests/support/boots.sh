@@ -3,7 +3,7 @@
 # shellcheck shell=bash disable=SC2154  # perimeter and run are the caller's
 
 vectors=$TOP_SRCDIR/tests/vectors/evidence
-boot_log=$TOP_BUILDDIR/tests/support/boot_log
+boot_log=$TOP_BUILDDIR/tests/support/tools/boot_log
 
 # A captured boot as a folder of evidence.
 evidence_folder()

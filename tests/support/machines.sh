@@ -156,7 +156,7 @@ chmod 711 "$folder"
 installation_make
 clock=()
 if [ -e "$folder/clock" ]; then
-    install "$TOP_BUILDDIR/tests/support/wall_clock.so" "$folder"
+    install "$TOP_BUILDDIR/tests/support/tools/wall_clock.so" "$folder"
     clock=("LD_PRELOAD=$folder/wall_clock.so" "TEST_WALL_CLOCK=$folder/clock")
 fi
 tools_make

@@ -1,4 +1,4 @@
-# nginx as an image store on loopback, with the configuration that docs/IMAGE_STORE.md prints. Sourced by bash, after
+# nginx as an image store on loopback, with the configuration that docs/operate/image-store.md prints. Sourced by bash, after
 # processes.sh. Set $perimeter and $run as for perimeter.sh, and $TOP_SRCDIR.
 #
 #   store_server_start      starts it in $perimeter/store, and writes its URL to $perimeter/store/url
@@ -10,7 +10,7 @@
 # store_manual_block LANGUAGE: that block of the manual, with our paths.
 store_manual_block()
 {
-    sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`/!p}" "$TOP_SRCDIR/docs/IMAGE_STORE.md" |
+    sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`/!p}" "$TOP_SRCDIR/docs/operate/image-store.md" |
         sed -E -e "s,/etc/tccp/store-logins,$perimeter/logins," -e "s,/(etc|srv)/tccp-store,$perimeter/store,"
 }
 

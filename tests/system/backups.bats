@@ -216,7 +216,7 @@ held() {
     copy) set -- "$1" "$folder" nodeagent ;;
     read) set -- "$1" "$folder" tccpctl ;;
     esac
-    process_start slow "$TOP_BUILDDIR/tests/support/slow_folder" "$2" "$3" "$perimeter/hold"
+    process_start slow "$TOP_BUILDDIR/tests/support/tools/slow_folder" "$2" "$3" "$perimeter/hold"
     eventually 20 slow -- grep -qs '^fanotify ino' "/proc/$(process_pid slow)/fdinfo/3"
     mapfile -t addresses < <(perimeter_addresses)
     process_start client "${tccpctl[@]}" "HOME=$perimeter" "$programs/cli/tccpctl" vm export web2 out \

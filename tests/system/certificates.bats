@@ -10,7 +10,7 @@ setup() {
     perimeter_make 1 0
     cd "$perimeter" || return 1
     # The member and the clients read the same clock.
-    export LD_PRELOAD=$TOP_BUILDDIR/tests/support/wall_clock.so TEST_WALL_CLOCK=$perimeter/clock
+    export LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/wall_clock.so TEST_WALL_CLOCK=$perimeter/clock
     perimeter_start tc1
     perimeter_bootstrap
     perimeter_enroll

@@ -8,7 +8,7 @@ setup() {
     export HOME=$folder XDG_STATE_HOME=$folder/state XDG_CONFIG_HOME=$folder/config
     unset TCCP_ADDR TCCP_PERIMETER TCCP_IDENTITY TCCP_CONTEXT TCCP_FORMAT
     tccpctl=$TOP_BUILDDIR/cli/tccpctl
-    request=$TOP_BUILDDIR/tests/support/request
+    request=$TOP_BUILDDIR/tests/support/tools/request
 }
 
 teardown() {

@@ -649,7 +649,7 @@ BOOTS
 }
 
 @test "the document's example compiles, and every statement and finding stands in it" {
-    local document=$TOP_SRCDIR/docs/POLICY.md keys findings name
+    local document=$TOP_SRCDIR/docs/operate/policy.md keys findings name
 
     awk '/^...$/ { inside = 0 } inside; /^...policy$/ { inside = 1 }' "$document" >example.policy
     t policy compile example.policy -o json

@@ -183,7 +183,7 @@ node_is_live() {
 # at SECONDS ARGUMENT...: t, on a machine whose clock is ahead by so much.
 at() {
     echo "$1" >clock
-    TEST_WALL_CLOCK=$PWD/clock LD_PRELOAD=$TOP_BUILDDIR/tests/support/wall_clock.so t "${@:2}"
+    TEST_WALL_CLOCK=$PWD/clock LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/wall_clock.so t "${@:2}"
 }
 
 @test "what is wrong with a certificate or a port is said in dates and words" {

@@ -18,7 +18,7 @@ setup_file() {
     perimeter_begin
     perimeter_make 3 1
     for name in $(perimeter_names member); do
-        LD_PRELOAD=$TOP_BUILDDIR/tests/support/wall_clock.so TEST_WALL_CLOCK=$perimeter/$name/clock \
+        LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/wall_clock.so TEST_WALL_CLOCK=$perimeter/$name/clock \
             perimeter_start "$name"
     done
     perimeter_bootstrap
@@ -117,7 +117,7 @@ clock_is_told() {
 }
 
 in_a_month() {
-    LD_PRELOAD=$TOP_BUILDDIR/tests/support/wall_clock.so TEST_WALL_CLOCK=$perimeter/month "$@"
+    LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/wall_clock.so TEST_WALL_CLOCK=$perimeter/month "$@"
 }
 
 @test "after its endorsement has ended a perimeter comes back with a new one in the members' bundle" {

@@ -20,7 +20,7 @@ volume() {
 
     rm -rf volume
     mkdir volume
-    "$TOP_BUILDDIR/tests/support/boot_volume_dump" "$KEYS" "$@" >volume.iso
+    "$TOP_BUILDDIR/tests/support/tools/boot_volume_dump" "$KEYS" "$@" >volume.iso
     for name in meta-data network-config vendor-data; do
         grub-fstest volume.iso cat "(loop0)/$name" >"volume/$name"
     done

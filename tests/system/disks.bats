@@ -331,7 +331,7 @@ shows_restore() {
     run -5 perimeter_ctl vm snapshot restore web before-upgrade --yes
     # The start stands still behind the copy, where it opens the image.
     : >hold
-    process_start slow-disk "$TOP_BUILDDIR/tests/support/slow_folder" "$perimeter/$(node_of web)/state/images" nodeagent hold
+    process_start slow-disk "$TOP_BUILDDIR/tests/support/tools/slow_folder" "$perimeter/$(node_of web)/state/images" nodeagent hold
     eventually 30 slow-disk -- grep -qs '^fanotify ino' "/proc/$(process_pid slow-disk)"/fdinfo -r
     customer vm snapshot restore web before-upgrade --yes --wait 3>&- &
     restore=$!

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# docs/EMERGENCIES.md: each test causes an emergency, and then runs the page's commands as they are printed.
-# The tests build on each other: one perimeter, set up by docs/OPERATIONS.md, lives through all of them.
+# docs/operate/emergencies.md: each test causes an emergency, and then runs the page's commands as they are printed.
+# The tests build on each other: one perimeter, set up by docs/operate/operations.md, lives through all of them.
 # shellcheck disable=SC2016 # the operator's shell expands what is in single quotes
 
 day_s=86400
@@ -9,14 +9,14 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
-    page=$TOP_SRCDIR/docs/EMERGENCIES.md
+    page=$TOP_SRCDIR/docs/operate/emergencies.md
     folder=$(cat "$BATS_FILE_TMPDIR/folder" 2>/dev/null || true)
 }
 
 # Sections 1 to 4 of the manual, for software TPMs and with a short lease. The nodes run no VMs, because a launcher does
 # not pass the shifted clock on to its agent.
 installation() {
-    sed -n '/^## 5\./q; /^```sh$/,/^```$/{/^```/!p}' "$TOP_SRCDIR/docs/OPERATIONS.md" |
+    sed -n '/^## 5\./q; /^```sh$/,/^```$/{/^```/!p}' "$TOP_SRCDIR/docs/operate/operations.md" |
         sed "/^tccpctl ete sign manifest /i sed -i 's/^manifest {/&\\\n    development = yes/; s/lease = 30s/lease = 5s/' manifest" |
         sed 's/--now tccp-launcher/--now nodeagent/'
 }

@@ -27,7 +27,7 @@ setup() {
 
 # Runs a command with the wall clock that time_passes sets.
 later() {
-    LD_PRELOAD=$TOP_BUILDDIR/tests/support/wall_clock.so TEST_WALL_CLOCK=$perimeter/clock "$@"
+    LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/wall_clock.so TEST_WALL_CLOCK=$perimeter/clock "$@"
 }
 
 # time_passes SECONDS: until so long after the end of the endorsement.

@@ -38,7 +38,7 @@ is_paused() {
     [ "$(process_field "$1" 1)" = T ]
 }
 
-# renew NAME VALIDITY: the steps of docs/EMERGENCIES.md.
+# renew NAME VALIDITY: the steps of docs/operate/emergencies.md.
 renew() {
     perimeter_local tc1 cluster request --out "$1" --wait
     endorse "$1" "$2"

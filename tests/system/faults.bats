@@ -495,7 +495,7 @@ tpm_is_reset_between_evidence_and_admission() {
         # Neither its own user nor a dump gets at its memory.
         [ "$(stat -c %u "/proc/$pid/mem")" = 0 ]
         grep -qE '^Max core file size +0 +0 ' "/proc/$pid/limits"
-        run "$TOP_BUILDDIR/tests/support/secret_scan" "$pid" "$perimeter" "/proc/$pid/cmdline" "/proc/$pid/environ"
+        run "$TOP_BUILDDIR/tests/support/tools/secret_scan" "$pid" "$perimeter" "/proc/$pid/cmdline" "/proc/$pid/environ"
         echo "$name: $output"
         if [ "$status" = 2 ] && ! head -c 0 "/proc/$pid/smaps" 2>/dev/null; then
             skip "looking into a process's memory takes CAP_SYS_PTRACE"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Images that a node downloads, through all programs: one member, one node, and servers of the test's own on loopback
-# (tests/support/image_server.c). The guests have nothing to boot.
+# (tests/support/tools/image_server.c). The guests have nothing to boot.
 
 load_support() {
     bats_require_minimum_version 1.5.0
@@ -22,7 +22,7 @@ setup_file() {
     truncate -s 1M raw
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=images \
         -addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out ca.pem 2>/dev/null
-    process_start www "$TOP_BUILDDIR/tests/support/image_server" "$perimeter/www" "$perimeter/ca.pem" "$perimeter/key.pem"
+    process_start www "$TOP_BUILDDIR/tests/support/tools/image_server" "$perimeter/www" "$perimeter/ca.pem" "$perimeter/key.pem"
     printf 'image-networks = {"127.0.0.1"}\nimage-ca = "%s/ca.pem"\nimage-patience-s = 3600\n' "$perimeter" >>n1/nodeagent.conf
     perimeter_start tc1
     perimeter_bootstrap

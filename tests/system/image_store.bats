@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A customer whose laptops share no directory with the node, and nginx with the configuration that docs/IMAGE_STORE.md
+# A customer whose laptops share no directory with the node, and nginx with the configuration that docs/operate/image-store.md
 # prints. The tests of this file build on each other.
 # network: its own
 

@@ -7,7 +7,7 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
-    boot_log=$TOP_BUILDDIR/tests/support/boot_log
+    boot_log=$TOP_BUILDDIR/tests/support/tools/boot_log
 }
 
 file_count=100000

@@ -53,7 +53,7 @@ setup() {
 }
 
 vm_customer() {
-    env "HOME=$perimeter" "$TOP_BUILDDIR/tests/support/vm_customer" \
+    env "HOME=$perimeter" "$TOP_BUILDDIR/tests/support/tools/vm_customer" \
         "127.0.0.1:$(perimeter_port tc1 3)" "$(cat "$perimeter/id")" "$perimeter/carol.key" "$@"
 }
 
@@ -167,7 +167,7 @@ children() {
 }
 
 secret_scan() {
-    "$TOP_BUILDDIR/tests/support/secret_scan" "$@"
+    "$TOP_BUILDDIR/tests/support/tools/secret_scan" "$@"
 }
 
 @test "a search for secrets finds them however they are written" {

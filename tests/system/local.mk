@@ -13,7 +13,7 @@ TESTS += %D%/members.bats %D%/change_effect.bats
 TESTS += %D%/rollback_counter.bats
 # Customers against operators and each other.
 TESTS += %D%/owners.bats %D%/certificates.bats
-# An endorsement that expires, and the procedures of docs/EMERGENCIES.md.
+# An endorsement that expires, and the procedures of docs/operate/emergencies.md.
 TESTS += %D%/expiry.bats %D%/emergencies.bats
 # TPMs as manufacturers ship them.
 TESTS += %D%/endorsement_keys.bats
@@ -21,19 +21,19 @@ TESTS += %D%/loud_nodes.bats
 # tccpctl without a coordinator.
 TESTS += %D%/cli_people.bats
 TESTS += %D%/cli_offline.bats %D%/cli_policy.bats %D%/node_software.bats
-check_PROGRAMS += tests/support/request
-tests_support_request_LDADD = $(LINK_PERIMETERTEST)
+check_PROGRAMS += tests/support/tools/request
+tests_support_tools_request_LDADD = $(LINK_PERIMETERTEST)
 # A real launcher and real QEMU; the test plays agent and coordinator.
 check_LIBRARIES += tests/support/libnodeworld.a
 tests_support_libnodeworld_a_SOURCES = \
-	tests/support/guest_files.c tests/support/guest_files.h \
-	tests/support/node_guest.c tests/support/node_guest.h \
-	tests/support/node_pair.c tests/support/node_pair.h \
-	tests/support/node_world.c tests/support/node_world.h \
-	tests/support/processes.c tests/support/processes.h
-check_PROGRAMS += tests/support/agent_stub tests/support/launcher_plain
-tests_support_agent_stub_LDADD = $(LINK_VM)
-tests_support_launcher_plain_LDADD = $(LINK_LAUNCHER)
+	tests/support/vm/guest_files.c tests/support/vm/guest_files.h \
+	tests/support/vm/node_guest.c tests/support/vm/node_guest.h \
+	tests/support/vm/node_pair.c tests/support/vm/node_pair.h \
+	tests/support/vm/node_world.c tests/support/vm/node_world.h \
+	tests/support/base/processes.c tests/support/base/processes.h
+check_PROGRAMS += tests/support/tools/agent_stub tests/support/tools/launcher_plain
+tests_support_tools_agent_stub_LDADD = $(LINK_VM)
+tests_support_tools_launcher_plain_LDADD = $(LINK_LAUNCHER)
 SYSTEM_VM = \
 	tests/system/test_launcher \
 	tests/system/test_vm_fence \
@@ -56,7 +56,7 @@ tests_system_test_vm_power_LDADD = tests/support/libnodeworld.a $(LINK_VM) $(LIN
 
 # tccp-disk: alone, and under a launcher.
 check_LIBRARIES += tests/support/libdiskworld.a
-tests_support_libdiskworld_a_SOURCES = tests/support/disk_world.c tests/support/disk_world.h
+tests_support_libdiskworld_a_SOURCES = tests/support/disk/disk_world.c tests/support/disk/disk_world.h
 LINK_DISK_WORLD = tests/support/libdiskworld.a tests/support/libnodeworld.a $(LINK_DISK_SERVER) $(LINK_VM) \
 	$(LINK_PROTOCOL) $(LINK_TEST)
 SYSTEM_DISK = tests/system/test_disk tests/system/test_disk_copy tests/system/test_disk_variables \
@@ -73,13 +73,13 @@ tests_system_test_vm_disk_process_LDADD = $(LINK_DISK_WORLD)
 check_PROGRAMS += tests/system/test_agent_second_disks
 TESTS += tests/system/test_agent_second_disks
 tests_system_test_agent_second_disks_SOURCES = tests/system/test_agent_second_disks.c \
-	tests/support/agent_world.c tests/support/agent_world.h
+	tests/support/vm/agent_world.c tests/support/vm/agent_world.h
 tests_system_test_agent_second_disks_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a \
 	$(LINK_VMS) $(LINK_TEST)
 
 # A node's answers about health.
 check_LIBRARIES += tests/support/libhealthworld.a
-tests_support_libhealthworld_a_SOURCES = tests/support/health_world.c tests/support/health_world.h
+tests_support_libhealthworld_a_SOURCES = tests/support/health/health_world.c tests/support/health/health_world.h
 LINK_HEALTH_WORLD = tests/support/libhealthworld.a tests/support/libnodeworld.a $(LINK_MONITOR) $(LINK_VMS) \
 	$(LINK_PROFILE_MAKER) $(LINK_TEST)
 check_PROGRAMS += tests/system/test_vm_health
@@ -92,7 +92,7 @@ tests_system_test_vm_health_covert_LDADD = $(LINK_HEALTH_WORLD) $(SECCOMP_LIBS)
 # lib/scan on a real kernel, which modules of our own change.
 check_LIBRARIES += tests/support/libwatchedguest.a
 tests_support_libwatchedguest_a_SOURCES = \
-	tests/support/findings_text.h tests/support/watched_guest.c tests/support/watched_guest.h
+	tests/support/health/findings_text.h tests/support/health/watched_guest.c tests/support/health/watched_guest.h
 LINK_WATCHED_GUEST = tests/support/libwatchedguest.a nodeagent/monitor/libmonitor.a $(LINK_SCAN) \
 	$(LINK_PROFILE_MAKER) $(LINK_DAEMON) $(LINK_TEST)
 check_PROGRAMS += tests/system/test_scan tests/system/test_scan_honest
@@ -108,15 +108,15 @@ TESTS += %D%/cli_vm.bats %D%/image_sources.bats
 TESTS += %D%/image_store.bats %D%/image_store_s3.bats
 
 # Launch through all of it: tcd, launcher, agent, QEMU; and the customer who asks.
-check_PROGRAMS += tests/support/vm_customer
-tests_support_vm_customer_LDADD = $(LINK_CLI)
+check_PROGRAMS += tests/support/tools/vm_customer
+tests_support_tools_vm_customer_LDADD = $(LINK_CLI)
 TESTS += %D%/launch.bats %D%/migration.bats
 # Cards, boot data, power, second keys and the console, of the demo guest.
 TESTS += %D%/console.bats %D%/vm_format.bats
 LONG_TESTS += %D%/guest.bats
 # The boot volume, as cloud-init reads it.
-check_PROGRAMS += tests/support/boot_volume_dump
-tests_support_boot_volume_dump_LDADD = $(LINK_PROTOCOL)
+check_PROGRAMS += tests/support/tools/boot_volume_dump
+tests_support_tools_boot_volume_dump_LDADD = $(LINK_PROTOCOL)
 TESTS += %D%/cloud_init.bats
 # Stop and start, power cuts and migrations, with a database in the guest.
 TESTS += %D%/second_disks.bats %D%/disk_rescue.bats
@@ -131,21 +131,21 @@ TESTS += %D%/upgrade.bats
 TESTS += %D%/health.bats
 # Processes that die, freeze and wake up at the worst moment.
 TESTS += %D%/faults.bats
-check_PROGRAMS += tests/support/slow_folder
+check_PROGRAMS += tests/support/tools/slow_folder
 LONG_TESTS += %D%/vm_faults.bats
 # Running VMs through crashes, an expired manifest and a revocation.
 TESTS += %D%/vm_continuity.bats
-check_PROGRAMS += tests/support/secret_scan
-tests_support_secret_scan_LDADD = $(LINK_PROTOCOL)
+check_PROGRAMS += tests/support/tools/secret_scan
+tests_support_tools_secret_scan_LDADD = $(LINK_PROTOCOL)
 # Wall clocks that jump.
 LONG_TESTS += %D%/clock.bats
-check_DATA += tests/support/wall_clock.so
-CLEANFILES += tests/support/wall_clock.so tests/last-port
-tests/support/wall_clock.so: tests/support/wall_clock.c
+check_DATA += tests/support/tools/wall_clock.so
+CLEANFILES += tests/support/tools/wall_clock.so tests/last-port
+tests/support/tools/wall_clock.so: tests/support/tools/wall_clock.c
 	$(AM_V_CC)$(MKDIR_P) tests/support && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
-check_PROGRAMS += tests/support/boot_log
-tests_support_boot_log_SOURCES = tests/support/boot_log.c tests/support/ima_log.c tests/support/ima_log.h
-tests_support_boot_log_LDADD = $(LINK_DAEMON) $(LINK_ATTEST)
+check_PROGRAMS += tests/support/tools/boot_log
+tests_support_tools_boot_log_SOURCES = tests/support/tools/boot_log.c tests/support/tpm/ima_log.c tests/support/tpm/ima_log.h
+tests_support_tools_boot_log_LDADD = $(LINK_DAEMON) $(LINK_ATTEST)
 # Appraisal by reference sets.
 TESTS += %D%/policy.bats %D%/policy_evidence.bats
 # Logs larger than a message.
@@ -161,9 +161,9 @@ TESTS += %D%/networks.bats
 # Network cards, without QEMU.
 check_LIBRARIES += tests/support/libportworld.a
 tests_support_libportworld_a_SOURCES = \
-	tests/support/dhcp_frames.h \
-	tests/support/port_frames.c tests/support/port_frames.h \
-	tests/support/port_world.c tests/support/port_world.h
+	tests/support/net/dhcp_frames.h \
+	tests/support/net/port_frames.c tests/support/net/port_frames.h \
+	tests/support/net/port_world.c tests/support/net/port_world.h
 LINK_PORT_WORLD = tests/support/libportworld.a $(LINK_PORT) $(LINK_NETTEST)
 SYSTEM_PORT = tests/system/test_port tests/system/test_port_filter tests/system/test_port_guests
 check_PROGRAMS += $(SYSTEM_PORT)
@@ -174,7 +174,7 @@ tests_system_test_port_guests_LDADD = $(LINK_PORT_WORLD)
 
 # Only for ./check --all: 500 kills around a disk, the tests of cards on Debian's kernel, four images that are built
 # and booted, and thousands of scans of honest guests.
-check_PROGRAMS += tests/support/recorder_watch
+check_PROGRAMS += tests/support/tools/recorder_watch
 LONG_TESTS += %D%/expiry_vms.bats \
 	%D%/disk_faults.bats %D%/test_port_kernel.sh %D%/ordinary_images.bats %D%/uefi_variables.bats \
 	%D%/test_scan_honest %D%/health_honest.bats

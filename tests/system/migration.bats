@@ -99,7 +99,7 @@ has_registered() {
     for name in n1 n2; do
         pids+=,$(pgrep -P "$(process_pid "$name")" -x nodeagent)
     done
-    run -0 "$TOP_BUILDDIR/tests/support/secret_scan" -k "$perimeter/image/vm.key" -r "$perimeter/image/web.launch" \
+    run -0 "$TOP_BUILDDIR/tests/support/tools/secret_scan" -k "$perimeter/image/vm.key" -r "$perimeter/image/web.launch" \
         -v "$(vm_id web):1" -x vm.key "$pids" "${places[@]}"
     echo "$output"
 }

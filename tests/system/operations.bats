@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# docs/OPERATIONS.md, from empty machines to a running VM: its commands, as they stand there.
+# docs/operate/operations.md, from empty machines to a running VM: its commands, as they stand there.
 
 setup() {
     # shellcheck source=tests/system/support.bash
@@ -15,7 +15,7 @@ teardown() {
 # The blocks that can be pasted are marked as those of a shell. The manifest is changed before it is signed, as the manual
 # says: these TPMs are software.
 manual() {
-    sed -n '/^```sh$/,/^```$/{/^```/!p}' "$TOP_SRCDIR/docs/OPERATIONS.md" |
+    sed -n '/^```sh$/,/^```$/{/^```/!p}' "$TOP_SRCDIR/docs/operate/operations.md" |
         sed "/^tccpctl ete sign manifest /i sed -i 's/^manifest {/&\\\n    development = yes/' manifest"
 }
 

@@ -16,8 +16,8 @@ setup() {
     perimeter_log_level=debug
     perimeter_make 1 4
     policy 7
-    "$TOP_BUILDDIR/tests/support/boot_log" make 100000 >"$perimeter/ima"
-    "$TOP_BUILDDIR/tests/support/boot_log" ima "$perimeter/ima" 0 >"$perimeter/extends"
+    "$TOP_BUILDDIR/tests/support/tools/boot_log" make 100000 >"$perimeter/ima"
+    "$TOP_BUILDDIR/tests/support/tools/boot_log" ima "$perimeter/ima" 0 >"$perimeter/extends"
     for name in "${nodes[@]}"; do
         sed -i "s|^ima-log = .*|ima-log = \"$perimeter/ima\"|" "$perimeter/$name/nodeagent.conf"
         TPM2TOOLS_TCTI=$(swtpm_tcti "$perimeter/tpm/$name") TSS2_LOG=all+none \

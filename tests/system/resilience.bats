@@ -202,5 +202,5 @@ as_eve() {
     echo "status $status: $printed"
     [ "$status" = 1 ]
     grep -q "seed does not open: it is damaged" <<<"$printed"
-    grep -q "its own latest state directory (see EMERGENCIES.md)" <<<"$printed"
+    grep -q "its own latest state directory (see docs/operate/emergencies.md)" <<<"$printed"
 }

@@ -252,7 +252,7 @@ file_of() {
 # hold FOLDER: an agent that opens a file there stands still, until let_go.
 hold() {
     touch hold
-    process_start slow "$TOP_BUILDDIR/tests/support/slow_folder" "$1" nodeagent "$perimeter/hold"
+    process_start slow "$TOP_BUILDDIR/tests/support/tools/slow_folder" "$1" nodeagent "$perimeter/hold"
     eventually 20 slow -- grep -qs '^fanotify ino' "/proc/$(process_pid slow)/fdinfo/3"
 }
 

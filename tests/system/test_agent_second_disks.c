@@ -1,8 +1,8 @@
 /* What the agent does with second disks, also where a coordinator seldom or never asks for it. */
-#include "tests/support/agent_world.h"
+#include "tests/support/vm/agent_world.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/protocol/second_disk_message.h"
+#include "lib/protocol/disk/second_disk_message.h"
 
 #define EVENT(name) TCCP__VM_EVENT__VM_EVENT_##name
 

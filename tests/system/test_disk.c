@@ -1,9 +1,9 @@
 /* tccp-disk as a process, on real files: what it takes, refuses and keeps, whenever it is killed.
  */
-#include "tests/support/disk_world.h"
+#include "tests/support/disk/disk_world.h"
 
-#include "lib/protocol/disk_layout.h"
-#include "nodeagent/disk/disk_layer.h"
+#include "lib/protocol/disk/disk_layout.h"
+#include "nodeagent/helpers/disk/disk_layer.h"
 
 #include <errno.h>
 #include <fcntl.h>

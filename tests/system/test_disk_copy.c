@@ -1,9 +1,9 @@
 /* Copies of a disk by real tccp-disk processes: to files, and to another such process. */
-#include "tests/support/disk_world.h"
+#include "tests/support/disk/disk_world.h"
 
-#include "lib/protocol/disk_layout.h"
-#include "nodeagent/disk/disk_channel.h"
-#include "nodeagent/disk/disk_layer.h"
+#include "lib/protocol/disk/disk_layout.h"
+#include "nodeagent/helpers/disk/disk_channel.h"
+#include "nodeagent/helpers/disk/disk_layer.h"
 
 #include <errno.h>
 #include <signal.h>

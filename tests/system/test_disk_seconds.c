@@ -1,5 +1,5 @@
 /* Several disks in one real tccp-disk: that they come and go, move, and know nothing of another. */
-#include "tests/support/disk_world.h"
+#include "tests/support/disk/disk_world.h"
 
 #include <errno.h>
 #include <limits.h>

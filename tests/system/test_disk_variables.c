@@ -1,7 +1,7 @@
 /* The UEFI variables in tccp-disk, as a process on real files. The test plays QEMU's flash. */
-#include "tests/support/disk_world.h"
+#include "tests/support/disk/disk_world.h"
 
-#include "nodeagent/disk/disk_variables.h"
+#include "nodeagent/helpers/disk/disk_variables.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,6 +1,6 @@
 /* The launcher's own program: its configuration, what it gives up, and signed grants. */
-#include "tests/support/node_guest.h"
-#include "tests/support/perimeter.h"
+#include "tests/support/cluster/perimeter.h"
+#include "tests/support/vm/node_guest.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/x509.h"
@@ -65,7 +65,7 @@ static void config_write(const struct fixture *fixture, const char *more)
     perimeter_id_print(&fixture->perimeter->root.id, id);
     (void)fprintf(file,
                   "perimeter = \"%s\"\n"
-                  "agent = {\"%s/tests/support/agent_stub\", \"%s\"}\n"
+                  "agent = {\"%s/tests/support/tools/agent_stub\", \"%s\"}\n"
                   "agent-config = \"%s\"\n"
                   "agent-user = \"root\"\n"
                   "vm-uid-first = %d\n"

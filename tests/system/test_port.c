@@ -1,8 +1,8 @@
 /* tccp-port and its client: what they make, refuse, mend and remove, and who dies when. */
+#include "nodeagent/helpers/port/wiring.h"
 #include "nodeagent/launcher/channel.h"
-#include "nodeagent/port/wiring.h"
 
-#include "tests/support/port_frames.h"
+#include "tests/support/net/port_frames.h"
 
 #include <linux/if.h>
 #include <linux/if_tun.h>

@@ -1,5 +1,5 @@
 /* What passes a card's filter, frame by frame, in the kernel of this machine. */
-#include "tests/support/port_frames.h"
+#include "tests/support/net/port_frames.h"
 
 #include <signal.h>
 #include <stdio.h>

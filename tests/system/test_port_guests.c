@@ -1,6 +1,6 @@
 /* Cards with a real network stack behind them: each guest is a network namespace. */
-#include "tests/support/dhcp_frames.h"
-#include "tests/support/port_frames.h"
+#include "tests/support/net/dhcp_frames.h"
+#include "tests/support/net/port_frames.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* lib/scan on a real kernel: one boot, and the changes of tests/guest/modules one after the other.
  */
-#include "tests/support/findings_text.h"
-#include "tests/support/test.h"
-#include "tests/support/watched_guest.h"
+#include "tests/support/base/test.h"
+#include "tests/support/health/findings_text.h"
+#include "tests/support/health/watched_guest.h"
 
 #include "lib/profile/profile_format.h"
 

@@ -2,9 +2,9 @@
  * Honest guests are never accused: 1,000 scans each while the kernel is kept busy with what looks
  * like an attack, and kernels that were booted to patch and map themselves in other ways.
  */
-#include "tests/support/findings_text.h"
-#include "tests/support/test.h"
-#include "tests/support/watched_guest.h"
+#include "tests/support/base/test.h"
+#include "tests/support/health/findings_text.h"
+#include "tests/support/health/watched_guest.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The launcher's part in a disk that lasts: whom tccp-disk runs as, and when it stops and ends. */
-#include "tests/support/disk_world.h"
-#include "tests/support/node_guest.h"
+#include "tests/support/disk/disk_world.h"
+#include "tests/support/vm/node_guest.h"
 
 #include <signal.h>
 #include <stdio.h>

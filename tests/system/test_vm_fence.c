@@ -1,5 +1,5 @@
 /* Grants, fences and deaths on a real launcher and real QEMU. */
-#include "tests/support/node_world.h"
+#include "tests/support/vm/node_world.h"
 
 #include <fcntl.h>
 #include <limits.h>

@@ -1,13 +1,13 @@
 /* A node's answers about health, from a real launcher, QEMU and tccp-monitor. What a scan finds in
  * a kernel is tested with lib/scan. */
-#include "tests/support/health_world.h"
+#include "tests/support/health/health_world.h"
 
 #include "lib/base/text.h"
+#include "nodeagent/health/kernel_probe.h"
+#include "nodeagent/helpers/monitor/cpu_state.h"
+#include "nodeagent/helpers/monitor/monitor_server.h"
 #include "nodeagent/launcher/agent_config.h"
-#include "nodeagent/monitor/cpu_state.h"
-#include "nodeagent/monitor/monitor_server.h"
 #include "nodeagent/qemu/registers.h"
-#include "nodeagent/vm/kernel_probe.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

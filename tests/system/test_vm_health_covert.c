@@ -1,10 +1,10 @@
 /* cpu-covert-channel, from a real launcher, the host's perf, and a guest that works as it is told
  * (tests/guest/workloads). */
-#include "tests/support/health_world.h"
+#include "tests/support/health/health_world.h"
 
 #include "lib/daemon/file.h"
+#include "nodeagent/health/vm_probe.h"
 #include "nodeagent/launcher/agent_config.h"
-#include "nodeagent/vm/vm_probe.h"
 
 #include <errno.h>
 #include <linux/perf_event.h>

@@ -1,5 +1,5 @@
 /* Launch on a real launcher and real QEMU. */
-#include "tests/support/node_world.h"
+#include "tests/support/vm/node_world.h"
 
 #include <dirent.h>
 #include <fcntl.h>

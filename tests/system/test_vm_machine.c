@@ -1,6 +1,6 @@
 /* The machine of guest version 2 on a real launcher and real QEMU: cards, boot data, console. The
  * test has a network namespace of its own. */
-#include "tests/support/node_guest.h"
+#include "tests/support/vm/node_guest.h"
 
 #include "nodeagent/launcher/agent_config.h"
 

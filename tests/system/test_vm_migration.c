@@ -1,5 +1,5 @@
 /* Live migration between two launchers with real QEMUs, one host, one shared overlay. */
-#include "tests/support/node_pair.h"
+#include "tests/support/vm/node_pair.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* Live migrations that fail: wrong keys, dead and silent peers. */
-#include "tests/support/node_pair.h"
+#include "tests/support/vm/node_pair.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* Firmware, boards and processors with real QEMU, and guests of version 2 that migrate. */
-#include "tests/support/node_guest.h"
-#include "tests/support/node_pair.h"
+#include "tests/support/vm/node_guest.h"
+#include "tests/support/vm/node_pair.h"
 
 #include "nodeagent/launcher/accelerator.h"
 

@@ -1,5 +1,5 @@
 /* Button, reboots and panics of a real guest; and the end of a launcher that has such guests. */
-#include "tests/support/node_guest.h"
+#include "tests/support/vm/node_guest.h"
 
 #include "nodeagent/qemu/power.h"
 

@@ -61,7 +61,7 @@ teardown() {
 
 # The disk on which the image lies, for the nodes: it waits as long as $perimeter/hold is there.
 perimeter_slow_images() {
-    process_start slow-disk "$TOP_BUILDDIR/tests/support/slow_folder" "$perimeter/image" nodeagent "$perimeter/hold"
+    process_start slow-disk "$TOP_BUILDDIR/tests/support/tools/slow_folder" "$perimeter/image" nodeagent "$perimeter/hold"
 }
 
 # launch NAME NODE: asks for a VM there; it is answered once that is committed.

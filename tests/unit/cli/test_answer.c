@@ -1,7 +1,7 @@
-#include "cli/answer.h"
+#include "cli/common/answer.h"
 
 #include "lib/base/protobuf.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "proto/admin.pb-c.h"
 

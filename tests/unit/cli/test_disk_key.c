@@ -1,9 +1,9 @@
 /* Which second disks an owner's client gives to a VM, whatever the coordinator lists. */
-#include "cli/disk_key.h"
+#include "cli/disk/disk_key.h"
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/vm.h"
+#include "tests/support/vm/vm.h"
 
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 

@@ -1,9 +1,9 @@
 /* `node revoke` against a leader of a release that cannot preview a change. */
-#include "cli/effect.h"
+#include "cli/perimeter/effect.h"
 
 #include "lib/base/protobuf.h"
-#include "tests/support/member.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/member.h"
 
 #include <string.h>
 

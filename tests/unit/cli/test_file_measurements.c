@@ -1,7 +1,7 @@
 /* Folders, Debian packages and initramfs archives, made by the tools that make them. */
-#include "cli/file_measurements.h"
+#include "cli/policy/file_measurements.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "cli/last_lines.h"
+#include "cli/console/last_lines.h"
 
 #include <stdlib.h>
 

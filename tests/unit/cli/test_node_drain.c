@@ -1,9 +1,9 @@
 /* What a drain makes of what the coordinator says of a VM. */
-#include "cli/node_drain.h"
+#include "cli/node/node_drain.h"
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
-#include "cli/node.h"
+#include "cli/node/node.h"
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,8 +1,8 @@
-#include "cli/policy_ends.h"
+#include "cli/policy/policy_ends.h"
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdlib.h>
 #include <string.h>

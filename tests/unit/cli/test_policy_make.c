@@ -1,4 +1,4 @@
-#include "cli/policy_make.h"
+#include "cli/policy/policy_make.h"
 
 #include "tests/unit/lib/attest/evidence_files.h"
 

@@ -1,12 +1,12 @@
 /* The client's side of asking: whom it trusts, and what it does when answers are lost. */
-#include "cli/session.h"
+#include "cli/common/session.h"
 
 #include "cli/commands.h"
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/member.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/member.h"
 
 #include <stdio.h>
 #include <unistd.h>

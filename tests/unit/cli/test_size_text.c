@@ -1,6 +1,6 @@
-#include "cli/size_text.h"
+#include "cli/common/size_text.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 TEST(what_is_no_size_is_refused)
 {

@@ -1,7 +1,7 @@
 /* User data as people save it. */
-#include "cli/user_data.h"
+#include "cli/vm/user_data.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

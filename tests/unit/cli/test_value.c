@@ -1,6 +1,6 @@
-#include "cli/value.h"
+#include "cli/common/value.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <jansson.h>
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 /* What a customer says of a VM, and keeps of its launch. */
-#include "cli/policy_options.h"
-#include "cli/vm.h"
+#include "cli/vm/policy_options.h"
+#include "cli/vm/vm.h"
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/perimeter.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/perimeter.h"
 
 #include <string.h>
 

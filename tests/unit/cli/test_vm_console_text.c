@@ -1,7 +1,7 @@
 /* What of a guest's output reaches a terminal. */
-#include "cli/vm_console_text.h"
+#include "cli/console/vm_console_text.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 /* Whole, and byte by byte. */
 static void assert_shown(const char *written, const char *shown)

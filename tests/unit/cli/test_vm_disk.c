@@ -1,13 +1,13 @@
 /* Lasting disks in tccpctl: what is asked, what is never asked, and what people are told. */
 #include "cli/commands.h"
-#include "cli/policy_options.h"
-#include "cli/vm_disk_text.h"
+#include "cli/disk/vm_disk_text.h"
+#include "cli/vm/policy_options.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/protocol/disk_message.h"
+#include "lib/protocol/disk/disk_message.h"
 
-#include "tests/support/member.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/member.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* What the client advises about a VM in each of its states, and how it shows a verdict. */
-#include "cli/health_text.h"
-#include "cli/vm_hints.h"
+#include "cli/health/health_text.h"
+#include "cli/vm/vm_hints.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #define ASKED(kind) TCCP__ADMIN_REQUEST__KIND_VM_##kind
 

@@ -1,10 +1,10 @@
 /* A coordinator that lists its VMs in more than one answer. */
-#include "cli/vm.h"
+#include "cli/vm/vm.h"
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/member.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/member.h"
 
 enum { VM_COUNT = 5, ANSWER_COUNT = 2 };
 

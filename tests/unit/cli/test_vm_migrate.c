@@ -1,11 +1,11 @@
 /* Moving a VM: what is asked, what is waited for, and what is never taken for success. */
 #include "cli/commands.h"
-#include "cli/vm.h"
+#include "cli/vm/vm.h"
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/member.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/member.h"
 
 #include <jansson.h>
 #include <stdio.h>

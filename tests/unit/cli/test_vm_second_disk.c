@@ -2,10 +2,10 @@
 #include "cli/commands.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/protocol/disk_message.h"
+#include "lib/protocol/disk/disk_message.h"
 
-#include "tests/support/member.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/member.h"
 
 #include <string.h>
 

@@ -1,12 +1,12 @@
 /* Snapshots in tccpctl: what is asked in which order, what is never asked, and what people are
  * told. */
 #include "cli/commands.h"
-#include "cli/progress.h"
+#include "cli/common/progress.h"
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/member.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/member.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -71,11 +71,11 @@ UNIT_MIGRATION_LINK = \
 check_PROGRAMS += $(UNIT_MIGRATION_LINK)
 TESTS += $(UNIT_MIGRATION_LINK)
 tests_unit_nodeagent_migration_test_migration_link_SOURCES = %D%/migration/test_migration_link.c \
-	tests/support/migration_link_fixture.c tests/support/migration_link_fixture.h
+	tests/support/migration/migration_link_fixture.c tests/support/migration/migration_link_fixture.h
 tests_unit_nodeagent_migration_test_migration_link_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_migration_test_migration_link_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
 tests_unit_nodeagent_migration_test_migration_link_refusals_SOURCES = %D%/migration/test_migration_link_refusals.c \
-	tests/support/migration_link_fixture.c tests/support/migration_link_fixture.h
+	tests/support/migration/migration_link_fixture.c tests/support/migration/migration_link_fixture.h
 tests_unit_nodeagent_migration_test_migration_link_refusals_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_migration_test_migration_link_refusals_LDADD = $(tests_unit_nodeagent_migration_test_migration_link_LDADD)
 tests_unit_nodeagent_migration_test_migration_port_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
@@ -107,12 +107,12 @@ UNIT_CONSOLE = tests/unit/nodeagent/console/test_console tests/unit/nodeagent/mi
 check_PROGRAMS += $(UNIT_CONSOLE)
 TESTS += $(UNIT_CONSOLE)
 tests_unit_nodeagent_console_test_console_SOURCES = %D%/console/test_console.c \
-	tests/support/console_fixture.c tests/support/console_fixture.h
+	tests/support/console/console_fixture.c tests/support/console/console_fixture.h
 tests_unit_nodeagent_console_test_console_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_console_test_console_LDADD = tests/support/libnettest.a $(LINK_CONSOLE) $(LINK_TEST)
 tests_unit_nodeagent_migration_test_migration_log_SOURCES = %D%/migration/test_migration_log.c \
-	tests/support/console_fixture.c tests/support/console_fixture.h \
-	tests/support/migration_link_fixture.c tests/support/migration_link_fixture.h
+	tests/support/console/console_fixture.c tests/support/console/console_fixture.h \
+	tests/support/migration/migration_link_fixture.c tests/support/migration/migration_link_fixture.h
 tests_unit_nodeagent_migration_test_migration_log_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_nodeagent_migration_test_migration_log_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
 
@@ -127,7 +127,7 @@ check_PROGRAMS += $(UNIT_FETCH)
 TESTS += $(UNIT_FETCH)
 tests_unit_lib_objects_test_objects_LDADD = $(LINK_OBJECTS) $(LINK_IMAGE_PLACE)
 tests_unit_nodeagent_fetch_test_download_LDADD = $(LINK_IMAGE_PLACE)
-tests_unit_nodeagent_fetch_test_fetch_filter_SOURCES = nodeagent/fetch/fetch_filter.c \
+tests_unit_nodeagent_fetch_test_fetch_filter_SOURCES = nodeagent/helpers/fetch/fetch_filter.c \
 	%D%/fetch/test_fetch_filter.c
 tests_unit_nodeagent_fetch_test_fetch_filter_LDADD = lib/daemon/libdaemon.a $(SECCOMP_LIBS) $(LINK_BASE) $(LINK_TEST)
 tests_unit_nodeagent_fetch_test_reach_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)

@@ -1,5 +1,5 @@
 /* What an agent's configuration says of migrations and images, and what it may not say. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/perimeter/root.h"
 #include "nodeagent/config.h"

@@ -1,8 +1,8 @@
 #include "nodeagent/software_list.h"
 
 #include "lib/policy/node_files.h"
-#include "lib/protocol/guest_machine.h"
-#include "tests/support/test.h"
+#include "lib/protocol/vm/guest_machine.h"
+#include "tests/support/base/test.h"
 
 #include <ftw.h>
 #include <limits.h>

@@ -37,17 +37,17 @@ UNIT_TCD = \
 	tests/unit/tcd/replication/test_witness \
 	tests/unit/tcd/state/test_machine \
 	tests/unit/tcd/state/test_reference_sets \
-	tests/unit/tcd/vms/test_vm_disk_moves \
-	tests/unit/tcd/vms/test_vm_disks \
-	tests/unit/tcd/vms/test_vm_exports \
-	tests/unit/tcd/vms/test_vm_guests \
-	tests/unit/tcd/vms/test_vm_health \
-	tests/unit/tcd/vms/test_vm_orders \
-	tests/unit/tcd/vms/test_vm_release \
-	tests/unit/tcd/vms/test_vm_reports \
-	tests/unit/tcd/vms/test_vm_search \
-	tests/unit/tcd/vms/test_vm_second_disks \
-	tests/unit/tcd/vms/test_vm_snapshots
+	tests/unit/tcd/reconcile/test_vm_disk_moves \
+	tests/unit/tcd/reconcile/test_vm_disks \
+	tests/unit/tcd/reconcile/test_vm_exports \
+	tests/unit/tcd/reconcile/test_vm_guests \
+	tests/unit/tcd/reconcile/test_vm_health \
+	tests/unit/tcd/reconcile/test_vm_orders \
+	tests/unit/tcd/reconcile/test_vm_release \
+	tests/unit/tcd/reconcile/test_vm_reports \
+	tests/unit/tcd/reconcile/test_vm_search \
+	tests/unit/tcd/reconcile/test_vm_second_disks \
+	tests/unit/tcd/reconcile/test_vm_snapshots
 check_PROGRAMS += $(UNIT_TCD)
 TESTS += $(UNIT_TCD)
 
@@ -94,17 +94,17 @@ tests_unit_tcd_nodes_test_staged_verdicts_LDADD = tests/support/libperimetertest
 tests_unit_tcd_admin_test_admin_server_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_nodes_test_node_renewal_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_nodes_test_node_transfer_LDADD = $(LINK_TCD) $(LINK_TEST)
-tests_unit_tcd_vms_test_vm_reports_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_vms_test_vm_orders_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_vms_test_vm_release_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
-tests_unit_tcd_vms_test_vm_search_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
-tests_unit_tcd_vms_test_vm_disks_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
-tests_unit_tcd_vms_test_vm_disk_moves_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
-tests_unit_tcd_vms_test_vm_exports_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
-tests_unit_tcd_vms_test_vm_second_disks_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
-tests_unit_tcd_vms_test_vm_snapshots_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
-tests_unit_tcd_vms_test_vm_health_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
-tests_unit_tcd_vms_test_vm_guests_LDADD = $(tests_unit_tcd_vms_test_vm_orders_LDADD)
+tests_unit_tcd_reconcile_test_vm_reports_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_reconcile_test_vm_orders_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_reconcile_test_vm_release_LDADD = $(LINK_TCD) tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
+tests_unit_tcd_reconcile_test_vm_search_LDADD = $(tests_unit_tcd_reconcile_test_vm_orders_LDADD)
+tests_unit_tcd_reconcile_test_vm_disks_LDADD = $(tests_unit_tcd_reconcile_test_vm_orders_LDADD)
+tests_unit_tcd_reconcile_test_vm_disk_moves_LDADD = $(tests_unit_tcd_reconcile_test_vm_orders_LDADD)
+tests_unit_tcd_reconcile_test_vm_exports_LDADD = $(tests_unit_tcd_reconcile_test_vm_orders_LDADD)
+tests_unit_tcd_reconcile_test_vm_second_disks_LDADD = $(tests_unit_tcd_reconcile_test_vm_orders_LDADD)
+tests_unit_tcd_reconcile_test_vm_snapshots_LDADD = $(tests_unit_tcd_reconcile_test_vm_orders_LDADD)
+tests_unit_tcd_reconcile_test_vm_health_LDADD = $(tests_unit_tcd_reconcile_test_vm_orders_LDADD)
+tests_unit_tcd_reconcile_test_vm_guests_LDADD = $(tests_unit_tcd_reconcile_test_vm_orders_LDADD)
 tests_unit_tcd_nodes_test_console_relay_LDADD = $(LINK_TCD) $(LINK_TEST)
 # The records and the node's connection are the test's.
 tests_unit_tcd_nodes_test_console_routes_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs

@@ -1,14 +1,14 @@
 /* What a leader does from time to time. The state is real; whoever carries it out is the test's. */
-#include "tcd/chores.h"
+#include "tcd/server/chores.h"
 
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/node_server.h"
+#include "tcd/reconcile/vm_orders.h"
 #include "tcd/state/proposals.h"
-#include "tcd/vms/vm_orders.h"
 
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 static struct {
     struct fixture fixture;

@@ -1,11 +1,11 @@
 /* A former member that nobody admits. Who registers it is the test's. */
-#include "tcd/joining.h"
+#include "tcd/server/joining.h"
 
 #include "lib/attester/registrar.h"
-#include "lib/net/timer.h"
-#include "tcd/lifecycle.h"
+#include "lib/transport/timer.h"
+#include "tcd/server/lifecycle.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <setjmp.h>
 #include <string.h>

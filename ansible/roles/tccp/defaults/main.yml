@@ -39,16 +39,16 @@ tccp_shared_directory: ""
 tccp_migration_address: ""
 
 # Where nodes put encrypted disks for `tccpctl vm export`: made and mounted before the agent starts, writable for the user
-# tccp, readable for customers, with one path on all nodes (docs/BACKUPS.md); empty: no VM is exported.
+# tccp, readable for customers, with one path on all nodes (docs/guide/backups.md); empty: no VM is exported.
 tccp_export_directory: ""
 
-# A node uses these two directories only with their mark (docs/DISKS.md). The role marks one that is a mount point. For
+# A node uses these two directories only with their mark (docs/guide/disks.md). The role marks one that is a mount point. For
 # any other, run it once with `-e tccp_mark_storage=true`, while the storage is mounted.
 tccp_mark_storage: false
 
 # Its TPM, as tpm2-tss names it.
 tccp_tcti: device:/dev/tpmrm0
-# A file on the host with certificates that its TPM lacks (docs/TPMS.md); empty: none.
+# A file on the host with certificates that its TPM lacks (docs/operate/tpms.md); empty: none.
 tccp_ek_certificate: ""
 
 # Addresses to listen on, host:port; empty: those of the manifest.

@@ -4,8 +4,8 @@
 
 #include "lib/attest/appraisal.h"
 
-#include "tests/support/test.h"
-#include "tests/support/vectors.h"
+#include "tests/support/base/test.h"
+#include "tests/support/base/vectors.h"
 
 #include <stdio.h>
 #include <stdlib.h>

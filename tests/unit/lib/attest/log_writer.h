@@ -5,7 +5,7 @@
 #include "lib/attest/event_log.h"
 #include "lib/attest/tpm_structures.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

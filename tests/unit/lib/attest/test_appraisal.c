@@ -3,7 +3,7 @@
 #include "tests/unit/lib/attest/evidence_files.h"
 #include "tests/unit/lib/attest/log_writer.h"
 
-#include "tests/support/soft_tpm.h"
+#include "tests/support/tpm/soft_tpm.h"
 
 /* One boot, a policy, and what the verifier expects; a test changes one thing and appraises. */
 struct bench {

@@ -2,7 +2,7 @@
 
 #include "tests/unit/lib/attest/evidence_files.h"
 
-#include "tests/support/soft_tpm.h"
+#include "tests/support/tpm/soft_tpm.h"
 
 static const uint8_t secret[CREDENTIAL_SECRET_SIZE] = "a secret that only one TPM opens";
 static const uint8_t entropy[CREDENTIAL_ENTROPY_SIZE] = "not random at all, but long enough for it";

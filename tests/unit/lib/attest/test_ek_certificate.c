@@ -2,7 +2,7 @@
 
 #include "tests/unit/lib/attest/evidence_files.h"
 
-#include "tests/support/soft_ca.h"
+#include "tests/support/tpm/soft_ca.h"
 
 static enum status check_under(struct view certificate, const struct tpm_public *ek,
                                const struct view *cas, size_t ca_count, uint64_t now_s,

@@ -1,7 +1,7 @@
 /* From an EK certificate to a CA that is trusted, through CAs that are not; and when that ends. */
 #include "lib/attest/ek_x509.h"
-#include "tests/support/soft_ca.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/soft_ca.h"
 
 #include <string.h>
 

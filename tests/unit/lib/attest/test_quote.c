@@ -5,7 +5,7 @@
 
 #include "tests/unit/lib/attest/evidence_files.h"
 
-#include "tests/support/soft_tpm.h"
+#include "tests/support/tpm/soft_tpm.h"
 
 enum { MASK = 0x7ff };
 

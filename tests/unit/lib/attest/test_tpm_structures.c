@@ -2,7 +2,7 @@
 
 #include "tests/unit/lib/attest/evidence_files.h"
 
-#include "tests/support/soft_tpm.h"
+#include "tests/support/tpm/soft_tpm.h"
 
 /* Every proper prefix, and the whole with one byte more, is refused by the parser. */
 #define assert_exact_length_matters(whole, parse, type)                                            \

@@ -2,11 +2,11 @@
  * read, and forgotten with its connection. */
 #include "lib/attester/evidence_outbox.h"
 
-#include "lib/net/timer.h"
-#include "lib/protocol/node_message.h"
-#include "tests/support/loop.h"
-#include "tests/support/swtpm.h"
-#include "tests/support/test.h"
+#include "lib/protocol/wire/node_message.h"
+#include "lib/transport/timer.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/swtpm.h"
+#include "tests/support/transport/loop.h"
 
 #include <signal.h>
 #include <stdio.h>

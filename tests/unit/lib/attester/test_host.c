@@ -5,10 +5,10 @@
 #include "lib/attest/credential.h"
 #include "lib/attest/tpm_structures.h"
 #include "lib/base/log.h"
-#include "lib/net/timer.h"
-#include "tests/support/loop.h"
-#include "tests/support/test.h"
-#include "tests/support/tpm_relay.h"
+#include "lib/transport/timer.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/tpm_relay.h"
+#include "tests/support/transport/loop.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* The registrar against a coordinator with real TLS and TPMs. */
 #include "lib/attester/registrar.h"
 
-#include "tests/support/coordinator.h"
-#include "tests/support/loop.h"
-#include "tests/support/test.h"
-#include "tests/support/tpm_relay.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/coordinator.h"
+#include "tests/support/tpm/tpm_relay.h"
+#include "tests/support/transport/loop.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "lib/base/bytes.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 TEST(a_short_read_is_remembered)
 {

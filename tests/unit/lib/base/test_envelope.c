@@ -3,7 +3,7 @@
 
 #include "proto/admin.pb-c.h"
 #include "proto/command.pb-c.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/base/ip.h"
 

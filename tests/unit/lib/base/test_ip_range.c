@@ -1,6 +1,6 @@
 #include "lib/base/ip_range.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

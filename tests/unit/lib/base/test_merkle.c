@@ -1,6 +1,6 @@
 #include "lib/base/merkle.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 enum { LEAVES = 70 };
 

@@ -1,6 +1,6 @@
 #include "lib/base/table.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 #include "lib/base/text.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

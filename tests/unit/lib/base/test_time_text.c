@@ -1,6 +1,6 @@
 #include "lib/base/time_text.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <time.h>
 

@@ -1,7 +1,7 @@
 /* Lines are looked at in blocks, and what is left of them character by character. */
 #include "lib/base/typed.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,8 +1,8 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/crypto/aead.h"
 #include "lib/crypto/aead_context.h"
-#include "tests/support/hex.h"
+#include "tests/support/base/hex.h"
 
 static const uint8_t key[AEAD_KEY_SIZE] = "an AES key of exactly 32 bytes..";
 static const uint8_t nonce[AEAD_NONCE_SIZE] = "twelve bytes";

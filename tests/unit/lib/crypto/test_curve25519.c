@@ -1,4 +1,4 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/crypto/curve25519.h"
 #include "lib/crypto/hpke.h"

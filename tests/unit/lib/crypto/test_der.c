@@ -1,7 +1,7 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/crypto/der.h"
-#include "tests/support/hex.h"
+#include "tests/support/base/hex.h"
 
 static bool reads_value(const char *hex)
 {

@@ -1,6 +1,6 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "tests/support/hex.h"
+#include "tests/support/base/hex.h"
 #include "tests/vectors/hpke_vectors.h"
 
 static const uint8_t entropy[HPKE_ENTROPY_SIZE] = "not random at all, but enough...";

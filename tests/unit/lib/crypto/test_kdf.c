@@ -1,7 +1,7 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/crypto/kdf.h"
-#include "tests/support/hex.h"
+#include "tests/support/base/hex.h"
 
 TEST(hmac_gives_the_values_of_rfc_4231)
 {

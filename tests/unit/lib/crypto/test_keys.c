@@ -1,7 +1,7 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/crypto/keys.h"
-#include "tests/support/hex.h"
+#include "tests/support/base/hex.h"
 
 #include <openssl/crypto.h>
 

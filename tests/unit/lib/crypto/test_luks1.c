@@ -1,8 +1,8 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/base/sha256.h"
 #include "lib/crypto/luks1.h"
-#include "tests/support/hex.h"
+#include "tests/support/base/hex.h"
 
 #include <openssl/evp.h>
 

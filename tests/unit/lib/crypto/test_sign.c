@@ -1,7 +1,7 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/crypto/sign.h"
-#include "tests/support/hex.h"
+#include "tests/support/base/hex.h"
 
 #define RFC6979_KEY                                                                                \
     "3059301306072a8648ce3d020106082a8648ce3d030107034200"                                         \

@@ -1,9 +1,9 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/crypto/der.h"
 #include "lib/crypto/sign.h"
 #include "lib/crypto/x509.h"
-#include "tests/support/hex.h"
+#include "tests/support/base/hex.h"
 
 #include <openssl/x509v3.h>
 #include <time.h>

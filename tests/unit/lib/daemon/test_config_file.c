@@ -1,6 +1,6 @@
 #include "lib/daemon/config_file.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "lib/daemon/daemon.h"
 
 #include "lib/base/secret.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <errno.h>
 #include <fcntl.h>

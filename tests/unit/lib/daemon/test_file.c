@@ -1,6 +1,6 @@
 #include "lib/daemon/file.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "lib/daemon/worker.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

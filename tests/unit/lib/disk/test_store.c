@@ -1,8 +1,8 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/disk/store_format.h"
-#include "tests/support/store_folder.h"
-#include "tests/support/vectors.h"
+#include "tests/support/base/vectors.h"
+#include "tests/support/disk/store_folder.h"
 
 #include <malloc.h>
 #include <stdlib.h>
@@ -335,7 +335,7 @@ TEST(a_later_format_is_not_read)
 
 TEST(a_spare_beyond_all_places_is_refused_even_with_the_key)
 {
-    enum { FIRST_SPARE_AT = 272 }; /* docs/STORE.md, "Files" */
+    enum { FIRST_SPARE_AT = 272 }; /* docs/internals/disk-engine.md, "Files" */
     struct disk_state remembered;
 
     start_empty();

@@ -1,5 +1,5 @@
 /* From a thread's switches to intervals, and from those to a finding. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/health/finding_names.h"
 #include "lib/health/run_intervals.h"

@@ -1,6 +1,6 @@
-/* What findings come to (docs/PROPERTIES.md). */
+/* What findings come to (docs/reference/health-properties.md). */
 #include "lib/health/verdict.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* What a file is that somebody brings as a disk. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/image/disk_format.h"
 

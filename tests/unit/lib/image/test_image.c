@@ -1,5 +1,5 @@
 /* Images on real files, and what the real qemu-img and qemu-io make of them. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"

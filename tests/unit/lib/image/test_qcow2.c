@@ -1,10 +1,10 @@
 /* The bytes of an empty image; what QEMU makes of them is in test_image.c. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/base/sha256.h"
 #include "lib/image/luks_image.h"
 #include "lib/image/qcow2.h"
-#include "tests/support/hex.h"
+#include "tests/support/base/hex.h"
 
 static const char passphrase[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 

@@ -1,5 +1,5 @@
 /* Reading images that QEMU has written, or anybody, and whether QEMU reads what is made of them. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/image/luks_image.h"
 #include "lib/image/qcow2_flatten.h"

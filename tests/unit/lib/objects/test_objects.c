@@ -1,5 +1,5 @@
 /* The client of an image store: its parsers, and its downloads from servers that misbehave. */
-#include "tests/support/image_place.h"
+#include "tests/support/image/image_place.h"
 
 #include "lib/disk/store_archive.h"
 #include "lib/objects/objects.h"

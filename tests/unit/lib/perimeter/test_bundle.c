@@ -3,8 +3,8 @@
 #include "lib/base/protobuf.h"
 #include "lib/crypto/x509.h"
 
-#include "tests/support/perimeter.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/perimeter.h"
 
 #include <string.h>
 

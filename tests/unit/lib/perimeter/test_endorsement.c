@@ -4,9 +4,9 @@
 #include "lib/base/protobuf.h"
 #include "lib/perimeter/recovery.h"
 
-#include "tests/support/perimeter.h"
-#include "tests/support/soft_tpm.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/perimeter.h"
+#include "tests/support/tpm/soft_tpm.h"
 
 #include <stdlib.h>
 #include <string.h>

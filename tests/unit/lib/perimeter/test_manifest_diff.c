@@ -1,7 +1,7 @@
 #include "lib/perimeter/manifest_diff.h"
 
-#include "tests/support/perimeter.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/perimeter.h"
 
 #include <stdio.h>
 #include <stdlib.h>

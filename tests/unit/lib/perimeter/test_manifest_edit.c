@@ -3,8 +3,8 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/manifest_diff.h"
 
-#include "tests/support/perimeter.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/perimeter.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/perimeter.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/perimeter.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 
 #include "lib/predict/pe_image.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,8 +3,8 @@
 
 #include "lib/predict/authenticode.h"
 
-#include "tests/support/uki_maker.h"
-#include "tests/support/vectors.h"
+#include "tests/support/base/vectors.h"
+#include "tests/support/tpm/uki_maker.h"
 #include "tests/unit/lib/attest/log_writer.h"
 
 #include <stdio.h>

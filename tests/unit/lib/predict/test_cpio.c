@@ -1,6 +1,6 @@
 #include "lib/predict/cpio.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdio.h>
 #include <string.h>

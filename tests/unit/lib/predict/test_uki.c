@@ -4,9 +4,9 @@
 
 #include "lib/base/text.h"
 
-#include "tests/support/test.h"
-#include "tests/support/uki_maker.h"
-#include "tests/support/vectors.h"
+#include "tests/support/base/test.h"
+#include "tests/support/base/vectors.h"
+#include "tests/support/tpm/uki_maker.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "lib/profile/bzimage.h"
 
-#include "tests/support/fake_kernel.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/health/fake_kernel.h"
 
 #include <lz4.h>
 #include <lzma.h>

@@ -2,8 +2,8 @@
 #include "lib/profile/btf.h"
 #include "lib/profile/profile_maker.h"
 
-#include "tests/support/fake_kernel.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/health/fake_kernel.h"
 
 #include <elf.h>
 

@@ -1,7 +1,7 @@
 /* What a backup keeps of its VM opens only beside its own image. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "lib/protocol/backup_settings.h"
+#include "lib/protocol/disk/backup_settings.h"
 
 TEST(settings_open_only_unchanged_and_with_their_image_and_its_key)
 {

@@ -1,9 +1,9 @@
 /* Boot data, the keys of SSH in it, and the volume that is made of it, read back by libarchive. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "lib/protocol/boot_volume.h"
-#include "lib/protocol/guest_platform.h"
-#include "lib/protocol/ssh_key.h"
+#include "lib/protocol/cloudinit/boot_volume.h"
+#include "lib/protocol/cloudinit/ssh_key.h"
+#include "lib/protocol/vm/guest_platform.h"
 
 #include <archive.h>
 #include <archive_entry.h>

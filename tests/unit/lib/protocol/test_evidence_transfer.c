@@ -1,9 +1,9 @@
 /* Evidence in parts, both sides joined in memory: what a receiver refuses, and what a sender never
  * sends. */
-#include "lib/protocol/evidence_transfer.h"
+#include "lib/protocol/registration/evidence_transfer.h"
 
 #include "lib/base/protobuf.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* A VM of guest version 2: its keys, its request, its order. */
-#include "tests/support/vm.h"
+#include "tests/support/vm/vm.h"
 
-#include "lib/protocol/boot_data.h"
-#include "lib/protocol/vm_keys.h"
+#include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/vm/vm_keys.h"
 
 #include <stdlib.h>
 

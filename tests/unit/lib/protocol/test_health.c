@@ -1,7 +1,7 @@
-/* What is refused on each leg of a measurement and a report (docs/HEALTH_PROTOCOL.md). */
-#include "lib/protocol/health_message.h"
-#include "lib/protocol/health_report.h"
-#include "tests/support/vm.h"
+/* What is refused on each leg of a measurement and a report (docs/internals/health-protocol.md). */
+#include "lib/protocol/health/health_message.h"
+#include "lib/protocol/health/health_report.h"
+#include "tests/support/vm/vm.h"
 
 TESTS_HAVE(.before_each = vm_set_up, .after_each = vm_tear_down);
 

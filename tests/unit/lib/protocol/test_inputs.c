@@ -1,8 +1,8 @@
 /* Every field of every canonical input of registration and renewal is bound: another value, another
  * hash. */
-#include "lib/protocol/inputs.h"
+#include "lib/protocol/registration/inputs.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
-#include "tests/support/vm.h"
+#include "tests/support/vm/vm.h"
 
-#include "lib/protocol/migration_session.h"
+#include "lib/protocol/migration/migration_session.h"
 
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 

@@ -1,6 +1,6 @@
-#include "lib/protocol/migration_hello.h"
+#include "lib/protocol/migration/migration_hello.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

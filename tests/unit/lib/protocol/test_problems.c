@@ -1,6 +1,6 @@
-#include "lib/protocol/problems.h"
+#include "lib/protocol/cluster/problems.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 /* The key of a second disk reaches its owners, and the node of a VM that one of them chose. */
-#include "tests/support/vm.h"
+#include "tests/support/vm/vm.h"
 
-#include "lib/protocol/disk_origin.h"
-#include "lib/protocol/second_disk.h"
+#include "lib/protocol/disk/disk_origin.h"
+#include "lib/protocol/disk/second_disk.h"
 
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 

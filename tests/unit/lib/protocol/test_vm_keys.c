@@ -1,8 +1,8 @@
 /* Keys of a VM's disks. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "lib/protocol/vm_keys.h"
-#include "lib/protocol/vm_secret.h"
+#include "lib/protocol/vm/vm_keys.h"
+#include "lib/protocol/vm/vm_secret.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* What a real guest cannot be made to hold still for. tests/system/test_scan.c has the rest. */
-#include "tests/support/findings_text.h"
-#include "tests/support/test.h"
-#include "tests/support/toy_guest.h"
+#include "tests/support/base/test.h"
+#include "tests/support/health/findings_text.h"
+#include "tests/support/health/toy_guest.h"
 
 #include "lib/profile/profile_format.h"
 #include "lib/scan/syscall_name.h"

@@ -2,8 +2,8 @@
  * emulator answers in its place. */
 #include "lib/tpm/tpm.h"
 
-#include "tests/support/test.h"
-#include "tests/support/tpm_relay.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/tpm_relay.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,8 +2,8 @@
 #include "lib/tpm/host_evidence.h"
 
 #include "lib/attest/ima.h"
-#include "tests/support/test.h"
-#include "tests/support/tpm_relay.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/tpm_relay.h"
 #include "tests/unit/lib/attest/log_writer.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include "lib/tpm/ima_log_file.h"
 
 #include "lib/attest/ima.h"
-#include "tests/support/swtpm.h"
+#include "tests/support/tpm/swtpm.h"
 #include "tests/unit/lib/attest/evidence_files.h"
 #include "tests/unit/lib/attest/log_writer.h"
 

@@ -4,8 +4,8 @@
  */
 #include "lib/tpm/tpm.h"
 
-#include "tests/support/swtpm.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/swtpm.h"
 
 #include <fcntl.h>
 #include <stdio.h>

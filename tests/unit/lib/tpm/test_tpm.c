@@ -2,8 +2,8 @@
  * test_attestation.c. */
 #include "lib/tpm/tpm.h"
 
-#include "tests/support/swtpm.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/swtpm.h"
 
 #include <stdio.h>
 #include <stdlib.h>

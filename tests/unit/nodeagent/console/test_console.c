@@ -1,9 +1,9 @@
 /* The agent's consoles, against owners who speak the true protocol and some who do not. */
 #include "nodeagent/console/console.h"
 
-#include "lib/net/timer.h"
-#include "tests/support/console_fixture.h"
-#include "tests/support/loop.h"
+#include "lib/transport/timer.h"
+#include "tests/support/console/console_fixture.h"
+#include "tests/support/transport/loop.h"
 
 #include <signal.h>
 #include <stdlib.h>

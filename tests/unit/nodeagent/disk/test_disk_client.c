@@ -1,5 +1,5 @@
 /* The control messages, and the agent's client before a store that the test plays. */
-#include "tests/support/disk_world.h"
+#include "tests/support/disk/disk_world.h"
 
 #include "nodeagent/launcher/channel.h"
 

@@ -1,7 +1,7 @@
 /* What tccp-disk can still do, tried in a child on a file of the test's own. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "nodeagent/disk/disk_filter.h"
+#include "nodeagent/helpers/disk/disk_filter.h"
 
 #include <errno.h>
 #include <fcntl.h>

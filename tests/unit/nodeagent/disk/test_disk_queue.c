@@ -1,8 +1,8 @@
 /* The queue on real files, beside a picture of them in memory. `test_disk_queue SEED` takes other
  * steps. */
-#include "tests/support/disk_world.h"
+#include "tests/support/disk/disk_world.h"
 
-#include "nodeagent/disk/disk_files.h"
+#include "nodeagent/helpers/disk/disk_files.h"
 
 #include <signal.h>
 #include <stdlib.h>

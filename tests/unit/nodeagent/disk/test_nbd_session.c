@@ -1,7 +1,7 @@
 /* The NBD server against a client that says anything, byte by byte. */
-#include "tests/support/disk_world.h"
+#include "tests/support/disk/disk_world.h"
 
-#include "nodeagent/disk/nbd_session.h"
+#include "nodeagent/helpers/disk/nbd_session.h"
 
 #include <errno.h>
 #include <string.h>

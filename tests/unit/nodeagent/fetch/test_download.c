@@ -1,5 +1,5 @@
 /* tccp-fetch as the agent runs it, against the test's own servers on loopback. */
-#include "tests/support/image_place.h"
+#include "tests/support/image/image_place.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* What tccp-fetch can still do, tried in a child on a file of the test's own. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "nodeagent/fetch/fetch_filter.h"
+#include "nodeagent/helpers/fetch/fetch_filter.h"
 
 #include <errno.h>
 #include <fcntl.h>

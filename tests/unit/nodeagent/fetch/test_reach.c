@@ -1,7 +1,7 @@
 /* Which addresses a node fetches from. Nothing here connects anywhere. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "nodeagent/fetch/reach.h"
+#include "nodeagent/image/reach.h"
 
 #include <string.h>
 

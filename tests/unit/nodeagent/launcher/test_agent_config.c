@@ -3,8 +3,8 @@
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/launcher/supervisor.h"
 
-#include "tests/support/swtpm.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/swtpm.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* QEMU's command line, what runs it, and what is seen of its guest. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "nodeagent/launcher/accelerator.h"
 #include "nodeagent/launcher/guest_memory.h"

@@ -1,6 +1,6 @@
 /* What a QEMU finds in its sandbox, and that nothing which the launcher starts outlives it. */
 #include "nodeagent/launcher/confinement.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "nodeagent/launcher/sandbox.h"
 

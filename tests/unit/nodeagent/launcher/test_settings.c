@@ -1,5 +1,5 @@
 /* The networks in launcher.conf, and the arguments of tccp-port that are made of them. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "nodeagent/launcher/settings.h"
 

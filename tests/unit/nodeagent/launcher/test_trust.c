@@ -1,6 +1,6 @@
 /* Whose grants the launcher takes. */
-#include "tests/support/perimeter.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/perimeter.h"
 
 #include "nodeagent/launcher/trust.h"
 

@@ -1,9 +1,9 @@
 /* Links of true sides: how they wait for each other, serve, and end. */
 #include "nodeagent/migration/migration_link.h"
 
-#include "lib/net/timer.h"
-#include "tests/support/loop.h"
-#include "tests/support/migration_link_fixture.h"
+#include "lib/transport/timer.h"
+#include "tests/support/migration/migration_link_fixture.h"
+#include "tests/support/transport/loop.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* Agents that are not who the ticket names, lie, or fall silent; and links that are not begun. */
 #include "nodeagent/migration/migration_link.h"
 
-#include "lib/net/timer.h"
-#include "tests/support/loop.h"
-#include "tests/support/migration_link_fixture.h"
+#include "lib/transport/timer.h"
+#include "tests/support/migration/migration_link_fixture.h"
+#include "tests/support/transport/loop.h"
 
 #include <sys/socket.h>
 #include <unistd.h>

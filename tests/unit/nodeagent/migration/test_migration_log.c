@@ -1,9 +1,9 @@
 /* A console's log on its way from the source of a migration to the destination. */
 #include "nodeagent/migration/migration_log.h"
 
-#include "tests/support/console_fixture.h"
-#include "tests/support/loop.h"
-#include "tests/support/migration_link_fixture.h"
+#include "tests/support/console/console_fixture.h"
+#include "tests/support/migration/migration_link_fixture.h"
+#include "tests/support/transport/loop.h"
 
 #include <stdlib.h>
 

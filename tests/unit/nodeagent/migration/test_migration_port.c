@@ -1,11 +1,11 @@
 /* The port against whoever may connect to it; what waits there is made by hand. */
 #include "nodeagent/migration/migration_port.h"
 
-#include "lib/net/timer.h"
-#include "lib/protocol/migration_session.h"
-#include "tests/support/credentials.h"
-#include "tests/support/loop.h"
-#include "tests/support/test.h"
+#include "lib/protocol/migration/migration_session.h"
+#include "lib/transport/timer.h"
+#include "tests/support/base/test.h"
+#include "tests/support/transport/credentials.h"
+#include "tests/support/transport/loop.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* The step machine alone: the order of things, then random worlds in which everything fails. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "nodeagent/migration/migration_steps.h"
 

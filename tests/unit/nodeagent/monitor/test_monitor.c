@@ -1,8 +1,8 @@
 /* What tccp-monitor makes of the state of devices, and what it can still do behind its filter. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "nodeagent/monitor/cpu_state.h"
-#include "nodeagent/monitor/monitor_filter.h"
+#include "nodeagent/helpers/monitor/cpu_state.h"
+#include "nodeagent/helpers/monitor/monitor_filter.h"
 
 #include <errno.h>
 #include <fcntl.h>

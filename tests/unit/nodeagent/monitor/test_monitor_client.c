@@ -1,8 +1,8 @@
 /* The agent's side, with the test as a monitor that its guest has taken over. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
+#include "nodeagent/health/monitor_client.h"
 #include "nodeagent/launcher/channel.h"
-#include "nodeagent/monitor/monitor_client.h"
 
 #include <string.h>
 #include <unistd.h>

@@ -1,8 +1,8 @@
-#include "nodeagent/port/dhcp_message.h"
+#include "nodeagent/helpers/port/dhcp_message.h"
 
-#include "tests/support/dhcp_frames.h"
-#include "tests/support/hex.h"
-#include "tests/support/test.h"
+#include "tests/support/base/hex.h"
+#include "tests/support/base/test.h"
+#include "tests/support/net/dhcp_frames.h"
 
 #define MAC "02000100000a"
 #define REQUEST(options) "ffffffffffff" MAC DHCP_AFTER_MACS(MAC, options)

@@ -1,8 +1,8 @@
-#include "nodeagent/port/card_name.h"
-#include "nodeagent/port/port_message.h"
+#include "nodeagent/helpers/port/card_name.h"
+#include "nodeagent/net/port_message.h"
 
-#include "tests/support/hex.h"
-#include "tests/support/test.h"
+#include "tests/support/base/hex.h"
+#include "tests/support/base/test.h"
 
 #define CARD(last) "220d0a036c616e12060200010000" last
 #define NONE "2a046e6f6e65"

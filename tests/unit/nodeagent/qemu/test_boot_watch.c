@@ -1,6 +1,6 @@
 #include "nodeagent/qemu/boot_watch.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 static void run(struct boot_watch *watch, unsigned ticks, bool has_printed)
 {

@@ -1,5 +1,5 @@
 /* What is done about a guest's power, against a QEMU that is a few variables. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "nodeagent/qemu/power_steps.h"
 

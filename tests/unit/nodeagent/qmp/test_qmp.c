@@ -1,5 +1,5 @@
 /* The client against a peer that the test plays itself, hostile mostly. Real QEMU: tests/system. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "nodeagent/qmp/qmp.h"
 

@@ -1,4 +1,4 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "nodeagent/qmp/qmp_message.h"
 

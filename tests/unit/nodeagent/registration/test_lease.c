@@ -1,6 +1,6 @@
 #include "nodeagent/registration/lease.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 TEST(no_lease_is_not_live)
 {

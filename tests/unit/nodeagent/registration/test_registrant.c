@@ -4,10 +4,10 @@
 
 #include "lib/crypto/x509.h"
 #include "lib/daemon/file.h"
-#include "lib/net/timer.h"
-#include "tests/support/coordinator.h"
-#include "tests/support/loop.h"
-#include "tests/support/test.h"
+#include "lib/transport/timer.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/coordinator.h"
+#include "tests/support/transport/loop.h"
 
 #include <signal.h>
 #include <stdio.h>

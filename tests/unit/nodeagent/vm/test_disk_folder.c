@@ -1,10 +1,10 @@
 /* The files of lasting disks and their snapshots: what is opened, copied and removed, and what
  * never is. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/base/text.h"
-#include "nodeagent/vm/disk_folder.h"
-#include "nodeagent/vm/storage_mark.h"
+#include "nodeagent/disk/disk_folder.h"
+#include "nodeagent/host/storage_mark.h"
 
 #include <stdio.h>
 #include <stdlib.h>

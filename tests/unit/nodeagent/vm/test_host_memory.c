@@ -1,6 +1,6 @@
-#include "nodeagent/vm/host_memory.h"
+#include "nodeagent/host/host_memory.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "nodeagent/vm/host_threads.h"
+#include "nodeagent/health/host_threads.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 /* What a node keeps of images, for whom, and what it believes of its own folder. */
-#include "tests/support/image_place.h"
+#include "tests/support/image/image_place.h"
 
 #include "lib/base/text.h"
 

@@ -1,10 +1,10 @@
 /* What a VM is started from: where it may come from, and what is left when it is not right. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
-#include "nodeagent/vm/image_fetch.h"
+#include "nodeagent/image/image_fetch.h"
 
 #include <dirent.h>
 #include <fcntl.h>

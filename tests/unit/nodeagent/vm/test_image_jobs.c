@@ -1,11 +1,11 @@
 /* Launches that fetch at the same time: what they share, and that none waits for another's server.
  */
-#include "tests/support/image_place.h"
+#include "tests/support/image/image_place.h"
 
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
-#include "nodeagent/vm/image_jobs.h"
+#include "nodeagent/image/image_jobs.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* Overlays that nodes share: what is taken for one, what becomes of the others, what is left. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/base/text.h"
 #include "lib/image/luks_image.h"
-#include "nodeagent/vm/image_overlay.h"
+#include "nodeagent/image/image_overlay.h"
 
 #include <dirent.h>
 #include <fcntl.h>

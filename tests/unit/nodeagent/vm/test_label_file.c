@@ -1,8 +1,8 @@
 /* The label of a disk, in a directory that others can write to. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "lib/base/text.h"
-#include "nodeagent/vm/label_file.h"
+#include "nodeagent/disk/label_file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

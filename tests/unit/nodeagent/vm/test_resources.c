@@ -1,7 +1,7 @@
 /* What an agent makes of what its launcher says. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "nodeagent/vm/resources.h"
+#include "nodeagent/host/resources.h"
 
 #include <stdlib.h>
 #include <string.h>

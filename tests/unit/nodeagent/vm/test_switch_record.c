@@ -1,6 +1,6 @@
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
-#include "nodeagent/vm/switch_record.h"
+#include "nodeagent/health/switch_record.h"
 
 #include <linux/perf_event.h>
 

@@ -1,5 +1,5 @@
 /* What the agent does with orders, grants and commands, by what it knows of a VM. */
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include "nodeagent/vm/vm_record.h"
 

@@ -2,11 +2,11 @@
 #include "nodeagent/vm/vms.h"
 
 #include "lib/base/protobuf.h"
+#include "nodeagent/host/resources.h"
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/launcher/channel.h"
 #include "nodeagent/launcher/message.h"
-#include "nodeagent/vm/resources.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

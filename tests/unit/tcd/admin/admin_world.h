@@ -5,8 +5,8 @@
 
 #include "tcd/admin/admin_disks.h"
 
-#include "tests/support/guest_fixture.h"
-#include "tests/support/vm.h"
+#include "tests/support/vm/guest_fixture.h"
+#include "tests/support/vm/vm.h"
 
 #include "lib/base/protobuf.h"
 #include "tcd/nodes/node_server.h"

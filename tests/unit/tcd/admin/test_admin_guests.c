@@ -2,11 +2,11 @@
 #include "tests/unit/tcd/admin/admin_world.h"
 
 #include "lib/base/text.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/disk_message.h"
-#include "lib/protocol/launch_request.h"
-#include "lib/protocol/vm_keys.h"
-#include "tcd/core/disk_snapshots.h"
+#include "lib/protocol/disk/disk_message.h"
+#include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/vm_keys.h"
+#include "lib/transport/timer.h"
+#include "tcd/core/disk/disk_snapshots.h"
 
 #include <stdlib.h>
 

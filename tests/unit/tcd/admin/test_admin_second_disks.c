@@ -1,11 +1,11 @@
 /* Requests about second disks: which deeds are taken, and who is shown what. */
 #include "tests/unit/tcd/admin/admin_world.h"
 
-#include "lib/protocol/image_manifest.h"
-#include "lib/protocol/second_disk.h"
+#include "lib/protocol/disk/second_disk.h"
+#include "lib/protocol/image/image_manifest.h"
 #include "tcd/admin/admin_vms.h"
-#include "tcd/core/disk_snapshots.h"
-#include "tcd/core/second_disks.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/second_disks.h"
 #include "tcd/core/state.h"
 
 #include <stdio.h>

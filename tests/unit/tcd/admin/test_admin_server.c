@@ -1,11 +1,11 @@
 /* Connections of users: how many one may have, and how much it may ask for before it is answered.
  * The connection, the state and what answers are the test's. */
 #include "lib/base/protobuf.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
 #include "tcd/state/proposals.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>

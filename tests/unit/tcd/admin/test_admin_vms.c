@@ -3,8 +3,8 @@
 
 #include "lib/base/protobuf.h"
 
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "tcd/admin/authorize.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 static bool may(enum caller caller, Tccp__AdminRequest__KindCase kind)
 {

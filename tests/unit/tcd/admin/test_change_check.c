@@ -1,8 +1,8 @@
 /* Documents that a coordinator would not outlive. The state is real; the seed is the test's. */
 #include "tcd/admin/change_check.h"
 
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "tcd/admin/forecast.h"
 
 #include "lib/perimeter/manifest_text.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

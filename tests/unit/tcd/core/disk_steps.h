@@ -3,14 +3,14 @@
 #ifndef TCCP_TESTS_UNIT_TCD_CORE_DISK_STEPS_H
 #define TCCP_TESTS_UNIT_TCD_CORE_DISK_STEPS_H
 
-#include "tcd/core/accounts.h"
-#include "tcd/core/disks.h"
-#include "tcd/core/pending.h"
-#include "tcd/core/placement.h"
-#include "tcd/core/recovery.h"
+#include "tcd/core/cluster/recovery.h"
+#include "tcd/core/disk/disks.h"
 #include "tcd/core/state.h"
-#include "tests/support/guest_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/tenant/accounts.h"
+#include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/placement.h"
+#include "tests/support/base/test.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

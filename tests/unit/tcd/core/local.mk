@@ -1,9 +1,9 @@
 # tests of tcd/core
 check_LIBRARIES += tests/support/libcorefixture.a
 tests_support_libcorefixture_a_SOURCES = \
-	tests/support/core_fixture.c tests/support/core_fixture.h \
-	tests/support/guest_fixture.c tests/support/guest_fixture.h \
-	tests/support/health_fixture.h \
+	tests/support/cluster/core_fixture.c tests/support/cluster/core_fixture.h \
+	tests/support/vm/guest_fixture.c tests/support/vm/guest_fixture.h \
+	tests/support/health/health_fixture.h \
 	tests/unit/tcd/core/disk_steps.h tests/unit/tcd/core/second_disk_steps.h
 LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 

@@ -2,8 +2,8 @@
 #ifndef TCCP_TESTS_UNIT_TCD_CORE_SECOND_DISK_STEPS_H
 #define TCCP_TESTS_UNIT_TCD_CORE_SECOND_DISK_STEPS_H
 
-#include "tcd/core/disk_snapshots.h"
-#include "tcd/core/second_disks.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/second_disks.h"
 #include "tests/unit/tcd/core/disk_steps.h"
 
 enum { DATA = 1, LOGS = 2 };

@@ -1,7 +1,7 @@
 /* The wire form of commands: bounds, unknown parts, round trips. */
-#include "tcd/core/command.h"
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/codec/command.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include "lib/base/protobuf.h"
 

@@ -1,6 +1,6 @@
 /* Local disks come back with their node, and pass to the host that replaces it. */
-#include "tcd/core/disk_heirs.h"
-#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk/disk_heirs.h"
+#include "tcd/core/disk/disk_moves.h"
 #include "tests/unit/tcd/core/second_disk_steps.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);

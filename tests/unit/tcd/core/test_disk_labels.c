@@ -2,7 +2,7 @@
  * Labels bring back what a recovery has forgotten. Each test saves the survivor's state, goes on,
  * makes the labels, and recovers the saved state.
  */
-#include "tcd/core/disk_labels.h"
+#include "tcd/core/disk/disk_labels.h"
 #include "tests/unit/tcd/core/second_disk_steps.h"
 
 enum { LABEL_COUNT_MAX = 4 };

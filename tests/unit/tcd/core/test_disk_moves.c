@@ -1,5 +1,5 @@
 /* Local disks that move with their VMs: where they may go, and when what is left over is erased. */
-#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk/disk_moves.h"
 #include "tests/unit/tcd/core/disk_steps.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);

@@ -1,6 +1,6 @@
 /* Snapshots of disks: who takes, deletes and restores them, and which files may go. */
 #include "lib/perimeter/era.h"
-#include "tcd/core/disk_snapshots.h"
+#include "tcd/core/disk/disk_snapshots.h"
 #include "tests/unit/tcd/core/disk_steps.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);

@@ -1,9 +1,9 @@
 /* VMs of guest version 2: the second key, firewall, graceful stop, reboot and last words. */
 #include "lib/perimeter/era.h"
-#include "lib/protocol/guest_machine.h"
-#include "tcd/core/pending.h"
-#include "tests/support/guest_fixture.h"
-#include "tests/support/test.h"
+#include "lib/protocol/vm/guest_machine.h"
+#include "tcd/core/vm/pending.h"
+#include "tests/support/base/test.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,10 +1,10 @@
-/* Subscriptions, verdicts and responses in the state (docs/HEALTH_PROTOCOL.md). */
+/* Subscriptions, verdicts and responses in the state (docs/internals/health-protocol.md). */
 #include "lib/perimeter/era.h"
-#include "tcd/core/health.h"
-#include "tcd/core/pending.h"
-#include "tcd/core/placement.h"
-#include "tests/support/health_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/health/health.h"
+#include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/placement.h"
+#include "tests/support/base/test.h"
+#include "tests/support/health/health_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,10 +2,10 @@
  * Command levels. What a level holds never changes once it was released: members of that release
  * refuse the rest, and would halt. So the schema of each released level is written down here.
  */
-#include "tcd/core/level.h"
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
-#include "tests/support/vectors.h"
+#include "tcd/core/codec/level.h"
+#include "tests/support/base/test.h"
+#include "tests/support/base/vectors.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include "proto/command.pb-c.h"
 
@@ -545,7 +545,7 @@ static void assert_same(const char *schema, const char *expected)
 
         if (length != expected_length || memcmp(schema, expected, length) != 0) {
             fail_msg("\"%.*s\", released as \"%.*s\": name the level of what is new in "
-                     "tcd/core/level.c",
+                     "tcd/core/codec/level.c",
                      (int)length, schema, (int)expected_length, expected);
         }
         schema += length + (schema[length] == '\n');
@@ -554,7 +554,8 @@ static void assert_same(const char *schema, const char *expected)
 }
 
 /* Whoever adds a field, a kind of command or a value of an enum names its level in
- * tcd/core/level.c: without it, it would belong to a level that older members know otherwise. */
+ * tcd/core/codec/level.c: without it, it would belong to a level that older members know otherwise.
+ */
 TEST(a_released_level_never_changes)
 {
     for (uint32_t level = LEVEL_FIRST; level < ARRAY_SIZE(released); level++) {

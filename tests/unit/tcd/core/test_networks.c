@@ -1,10 +1,10 @@
 /* Networks, the cards that VMs get on them, and where such VMs are placed. */
-#include "tcd/core/networks.h"
+#include "tcd/core/net/networks.h"
 
-#include "tcd/core/pending.h"
-#include "tcd/core/placement.h"
-#include "tests/support/guest_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/placement.h"
+#include "tests/support/base/test.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* Registrations, leases, quarantine, revocation. */
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <string.h>
 

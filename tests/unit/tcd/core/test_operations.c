@@ -1,7 +1,8 @@
-/* Migration: who owns the VM, and what becomes of the other copy (docs/PROTOCOL.md, section 5). */
-#include "tcd/core/pending.h"
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+/* Migration: who owns the VM, and what becomes of the other copy (docs/internals/protocol.md,
+ * section 5). */
+#include "tcd/core/vm/pending.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <string.h>
 

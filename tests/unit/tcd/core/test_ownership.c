@@ -1,9 +1,9 @@
 /* What the state guarantees a customer against operators and other customers. */
-#include "tcd/core/ownership.h"
+#include "tcd/core/tenant/ownership.h"
 
-#include "tcd/core/accounts.h"
-#include "tests/support/guest_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/tenant/accounts.h"
+#include "tests/support/base/test.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

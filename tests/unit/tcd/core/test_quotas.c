@@ -1,9 +1,9 @@
 /* What a customer's VMs may take: quotas, names, and room in the state. */
-#include "tcd/core/quotas.h"
+#include "tcd/core/tenant/quotas.h"
 
-#include "tcd/core/accounts.h"
-#include "tests/support/guest_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/tenant/accounts.h"
+#include "tests/support/base/test.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* Reference sets: what the registry refuses, what it drops, and what it keeps. */
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

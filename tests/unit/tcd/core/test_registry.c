@@ -2,8 +2,8 @@
  * what it does. */
 #include "tcd/core/registry.h"
 
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdio.h>
 #include <string.h>

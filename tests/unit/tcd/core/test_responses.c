@@ -1,8 +1,8 @@
-/* What becomes of a VM whose node is quarantined or revoked, by its policy (docs/PROTOCOL.md,
- * section 5). */
-#include "tcd/core/pending.h"
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+/* What becomes of a VM whose node is quarantined or revoked, by its policy
+ * (docs/internals/protocol.md, section 5). */
+#include "tcd/core/vm/pending.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* What the compiler cannot see of schema.c: a field without a row would be dropped in silence. */
-#include "tcd/core/schema.h"
-#include "tests/support/test.h"
+#include "tcd/core/codec/schema.h"
+#include "tests/support/base/test.h"
 
 static void assert_complete(const struct layout *layout, const struct layout *rest);
 
@@ -51,7 +51,7 @@ static void assert_complete(const struct layout *layout, const struct layout *re
         bool is_body = layout == command_layout() && (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF);
 
         if (!is_body && row_count(layout, field) + row_count(rest, field) != 1) {
-            fail_msg("%s.%s needs exactly one row in tcd/core/schema.c",
+            fail_msg("%s.%s needs exactly one row in tcd/core/codec/schema.c",
                      layout->descriptor->short_name, field->name);
         }
     }

@@ -1,6 +1,6 @@
 /* A second disk is opened, noted, closed, accepted, copied, moved and recovered as a first one is.
  */
-#include "tcd/core/disk_moves.h"
+#include "tcd/core/disk/disk_moves.h"
 #include "tests/unit/tcd/core/second_disk_steps.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);

@@ -1,6 +1,6 @@
 /* Snapshots: nothing is lost, nothing else is accepted. */
-#include "tests/support/guest_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/vm/guest_fixture.h"
 
 #include "lib/base/protobuf.h"
 

@@ -1,11 +1,11 @@
 /*
  * Every command carries the versions that it rests on, and is refused when any of them has moved
- * (docs/PROTOCOL.md, section 5): a test for each version of each kind, and one for each kind that
- * shows that it is accepted when none has. The table in tcd/core/command.h is written down here
- * once more, so that taking a version out of it fails.
+ * (docs/internals/protocol.md, section 5): a test for each version of each kind, and one for each
+ * kind that shows that it is accepted when none has. The table in tcd/core/codec/command.h is
+ * written down here once more, so that taking a version out of it fails.
  */
-#include "tests/support/health_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/health/health_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

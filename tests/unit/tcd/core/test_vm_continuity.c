@@ -1,8 +1,8 @@
 /* VMs after a crash, under an expired manifest, and once their grant has run out. */
-#include "tcd/core/pending.h"
-#include "tcd/core/vm_observed.h"
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/vm_observed.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <string.h>
 

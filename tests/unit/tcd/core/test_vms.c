@@ -1,9 +1,9 @@
 /* Launch, release of keys, grants, stop, fence, restart, tombstones; placement and what is pending.
  */
-#include "tcd/core/pending.h"
-#include "tcd/core/placement.h"
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/placement.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <string.h>
 

@@ -3,10 +3,10 @@
 
 #include "lib/crypto/kdf.h"
 #include "lib/crypto/sign.h"
-#include "lib/protocol/sealing.h"
+#include "lib/protocol/wire/sealing.h"
 #include "tcd/keys/seed_store.h"
-#include "tests/support/swtpm.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/swtpm.h"
 
 #include <openssl/core_names.h>
 #include <openssl/evp.h>

@@ -1,8 +1,8 @@
 /* When a member's seed is sealed anew. The state is real; the TPM's thread is the test's. */
 #include "tcd/keys/custody.h"
 
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 static struct {
     struct fixture fixture;

@@ -3,10 +3,10 @@
 
 #include "lib/attest/quote.h"
 #include "lib/base/merkle.h"
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 
-#include "tests/support/swtpm.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/tpm/swtpm.h"
 
 #include <uv.h>
 

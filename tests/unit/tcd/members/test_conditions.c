@@ -1,6 +1,6 @@
 #include "tcd/members/conditions.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 enum { MEMBERS = 3, NOW_MS = 1000000, WALL_S = 1700000000, DAY_S = 86400 };
 

@@ -5,8 +5,8 @@
 #include "lib/attester/host.h"
 #include "tcd/members/levels.h"
 
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdio.h>
 

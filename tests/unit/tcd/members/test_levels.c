@@ -4,8 +4,8 @@
 
 #include "tcd/state/proposals.h"
 
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

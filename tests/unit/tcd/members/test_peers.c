@@ -1,6 +1,6 @@
 #include "tcd/members/peers.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

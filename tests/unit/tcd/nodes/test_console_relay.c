@@ -1,7 +1,7 @@
 /* The relay, between users and nodes that are made by hand. */
 #include "tcd/nodes/console_relay.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 enum { NODE = 5, OTHER_NODE = 6, USERS_NUMBER = 77 };
 

@@ -1,9 +1,9 @@
 /* Who gets which console, by records that are made by hand. */
 #include "tcd/nodes/console_routes.h"
 
-#include "lib/protocol/guest_platform.h"
+#include "lib/protocol/vm/guest_platform.h"
 #include "tcd/nodes/node_session.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 enum { CUSTOMER = 1, DEPUTY, STRANGER };
 

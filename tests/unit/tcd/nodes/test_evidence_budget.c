@@ -1,7 +1,7 @@
 /* Room for large evidence: never more than there is, first come first served, and none is lost. */
 #include "tcd/nodes/evidence_budget.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdlib.h>
 #include <string.h>

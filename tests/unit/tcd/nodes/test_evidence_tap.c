@@ -1,6 +1,6 @@
 #include "tcd/nodes/evidence_tap.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <string.h>
 

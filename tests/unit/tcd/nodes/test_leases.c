@@ -1,7 +1,7 @@
 #include "tcd/nodes/leases.h"
 
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 enum { LEASE_MS = FIXTURE_LEASE_S * 1000 };
 

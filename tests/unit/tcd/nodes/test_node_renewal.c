@@ -1,19 +1,19 @@
 /* A renewal whose surroundings change while a worker checks its evidence. The session, the policy,
  * the state and the worker around it are the test's. */
 #include "lib/base/protobuf.h"
-#include "lib/net/timer.h"
-#include "lib/protocol/node_message.h"
-#include "lib/protocol/renewal.h"
+#include "lib/protocol/registration/renewal.h"
+#include "lib/protocol/wire/node_message.h"
+#include "lib/transport/timer.h"
 #include "tcd/core/registry.h"
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/node_session.h"
 #include "tcd/nodes/staged_verdicts.h"
+#include "tcd/reconcile/vm_orders.h"
+#include "tcd/server/tcd.h"
 #include "tcd/state/machine.h"
 #include "tcd/state/proposals.h"
-#include "tcd/tcd.h"
-#include "tcd/vms/vm_orders.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdlib.h>
 #include <string.h>

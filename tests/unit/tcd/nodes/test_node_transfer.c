@@ -1,9 +1,9 @@
 /* Large evidence at the coordinator: who gets room, what becomes of it at every step, and who is
  * too slow. The session around it, the verifier and the clock are the test's. */
-#include "lib/net/timer.h"
+#include "lib/transport/timer.h"
 #include "tcd/nodes/node_session.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdlib.h>
 #include <string.h>

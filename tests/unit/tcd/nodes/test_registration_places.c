@@ -1,6 +1,6 @@
 #include "tcd/nodes/registration_places.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>

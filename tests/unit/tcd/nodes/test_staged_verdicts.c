@@ -1,8 +1,8 @@
 /* What staged sets said of nodes. */
 #include "tcd/nodes/staged_verdicts.h"
 
-#include "tests/support/perimeter.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/perimeter.h"
 
 #include <string.h>
 

@@ -4,9 +4,9 @@
 
 #include "tcd/replication/replica.h"
 
-#include "tests/support/credentials.h"
-#include "tests/support/loop.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/transport/credentials.h"
+#include "tests/support/transport/loop.h"
 
 #include <arpa/inet.h>
 #include <ftw.h>

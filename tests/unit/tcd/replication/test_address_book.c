@@ -1,7 +1,7 @@
 /* Where a member is dialed. */
 #include "tcd/replication/address_book.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 static const struct replica_member members[] = {
     {.raft_id = 1, .address = "old:1", .is_self = true},

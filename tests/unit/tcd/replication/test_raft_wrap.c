@@ -1,6 +1,6 @@
 #include "tcd/replication/raft_wrap.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <errno.h>
 #include <fcntl.h>

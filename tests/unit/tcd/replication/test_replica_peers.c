@@ -1,7 +1,7 @@
 /* A member and who connects to it, on one loop. */
 #include "tests/unit/tcd/replication/replica_fixture.h"
 
-#include "lib/net/connection.h"
+#include "lib/transport/connection.h"
 
 struct peer {
     struct connection *connection;

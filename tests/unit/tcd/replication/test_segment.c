@@ -1,6 +1,6 @@
 #include "tcd/replication/segment.h"
 
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,8 +4,8 @@
 #include "lib/daemon/worker.h"
 #include "lib/perimeter/manifest_text.h"
 
-#include "tests/support/core_fixture.h"
-#include "tests/support/test.h"
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

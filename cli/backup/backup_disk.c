@@ -1,0 +1,333 @@
+#include "cli/backup/backup_disk.h"
+
+#include "cli/common/files.h"
+#include "cli/common/meter.h"
+
+#include "lib/base/text.h"
+#include "lib/crypto/entropy.h"
+#include "lib/disk/store_archive.h"
+#include "lib/image/qcow2_flatten.h"
+#include "lib/image/qemu_img.h"
+#include "lib/protocol/disk/disk_layer_key.h"
+#include "lib/protocol/disk/disk_layout.h"
+#include "lib/protocol/vm/vm_keys.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* Zeroes beyond the file's end. STATUS_CLOSED: interrupted. */
+static enum status sparse_read(int fd, uint64_t offset, uint8_t *data, size_t size)
+{
+    if (interruption_waits()) {
+        return STATUS_CLOSED;
+    }
+    while (size > 0) {
+        const ssize_t count = pread(fd, data, size, (off_t)offset);
+
+        if (count < 0) {
+            return STATUS_IO;
+        }
+        if (count == 0) {
+            break;
+        }
+        data += count;
+        offset += (uint64_t)count;
+        size -= (size_t)count;
+    }
+    memset(data, 0, size);
+    return STATUS_OK;
+}
+
+struct disk_sealing {
+    const struct backup_source *source;
+    uint64_t size; /* bytes, as the guest sees it */
+    int store_fds[STORE_FILE_COUNT], target_fd;
+    int write_error; /* an errno; 0: none */
+    struct store *store;
+    struct qcow2_reader *top, *base;
+    struct refusal refusal;
+};
+
+static void disk_sealing_free(struct disk_sealing *sealing)
+{
+    qcow2_reader_free(sealing->top);
+    qcow2_reader_free(sealing->base);
+    store_free(sealing->store);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        if (sealing->store_fds[i] >= 0) {
+            (void)close(sealing->store_fds[i]);
+        }
+    }
+    if (sealing->target_fd >= 0) {
+        (void)close(sealing->target_fd);
+    }
+}
+DEFINE_OWN_VALUE(disk_sealing, disk_sealing_free)
+
+static enum status copy_read(void *argument, enum store_file file, uint64_t offset, void *ret_data,
+                             size_t size)
+{
+    const struct disk_sealing *sealing = argument;
+
+    return sparse_read(sealing->store_fds[file], offset, ret_data, size);
+}
+
+/* A store that has not begun writes nothing, and syncs what another may have written. */
+static enum status copy_sync(void *argument, enum store_file file)
+{
+    (void)argument, (void)file;
+    return STATUS_OK;
+}
+
+static enum status top_read(void *argument, uint64_t offset, uint8_t ret_data[QCOW2_CLUSTER_SIZE])
+{
+    struct disk_sealing *sealing = argument;
+    const enum status status =
+        store_read(sealing->store, DISK_IMAGE_OFFSET + offset, ret_data, QCOW2_CLUSTER_SIZE);
+
+    return status == STATUS_UNTRUSTED || status == STATUS_MALFORMED
+               ? refuse(&sealing->refusal, REFUSAL_DISK_CHANGED, "a block is not as it was written")
+               : status;
+}
+
+static enum status base_read(void *argument, uint64_t offset, uint8_t ret_data[QCOW2_CLUSTER_SIZE])
+{
+    const struct disk_sealing *sealing = argument;
+
+    return sparse_read(sealing->source->base_fd, offset, ret_data, QCOW2_CLUSTER_SIZE);
+}
+
+static enum status sealing_write(struct disk_sealing *sealing, int fd, uint64_t offset,
+                                 struct view data)
+{
+    while (data.size > 0) {
+        const ssize_t count = pwrite(fd, data.data, data.size, (off_t)offset);
+
+        if (count <= 0) {
+            sealing->write_error = count < 0 ? errno : EIO;
+            return STATUS_IO;
+        }
+        data = (struct view){data.data + count, data.size - (size_t)count};
+        offset += (uint64_t)count;
+    }
+    return STATUS_OK;
+}
+
+static enum status target_write(void *argument, uint64_t offset, struct view data)
+{
+    struct disk_sealing *sealing = argument;
+
+    return sealing_write(sealing, sealing->target_fd, offset, data);
+}
+
+static enum status copy_write(void *argument, enum store_file file, uint64_t offset,
+                              struct view data)
+{
+    struct disk_sealing *sealing = argument;
+
+    return sealing_write(sealing, sealing->store_fds[file], offset, data);
+}
+
+static enum status archive_take(void *argument, struct view data)
+{
+    return store_archive_parse(argument, data);
+}
+
+/* Into files without names, which are verified afterwards like those of an export directory. */
+static enum exit_code copy_download(const struct cli *cli, const struct export_copy *copy,
+                                    const struct image_work *work, struct disk_sealing *sealing)
+{
+    static const char what[] = "download the exported files";
+    const struct backup_source *source = sealing->source;
+    struct store_unpacker unpacker = {.write = copy_write, .argument = sealing};
+    struct refusal refusal;
+    enum status status;
+
+    if (!source->store->objects) {
+        return report(cli, EXIT_FAILED, "the operator has to name the same one on all members",
+                      "cannot %s: the leader has changed, and the last one named no image store",
+                      what);
+    }
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        if (image_work_scratch(work, &sealing->store_fds[i]) != STATUS_OK) {
+            return report_errno(cli, "write", work->out);
+        }
+    }
+    note(cli, "downloading %s ...", listed_disk_title(&source->disk).text);
+    status = store_client_get(
+        source->store, NULL, image_store_export_path(&source->id, copy->number).text,
+        &(struct object_sink){copy->stored_size, archive_take, &unpacker}, &refusal);
+    if (sealing->write_error != 0) {
+        errno = sealing->write_error;
+        return report_errno(cli, "write", work->out);
+    }
+    if (status == STATUS_MALFORMED || status == STATUS_TOO_LARGE ||
+        (status == STATUS_OK && !store_archive_is_whole(&unpacker))) {
+        refusal = refusal_make(REFUSAL_DISK_CHANGED, "the image store has changed the files");
+        return report_refusal_with(cli, what, &refusal, "try again, then ask the operator");
+    }
+    return store_client_report(source->store, what, status, &refusal);
+}
+
+static enum exit_code copy_open(const struct cli *cli, const struct export_copy *copy,
+                                struct disk_sealing *sealing)
+{
+    const char *folder = option_value(cli, "from") ?: copy->folder;
+    char name[HEX_SIZE(SHA256_SIZE) + 64], path[IMAGE_PATH_SIZE];
+
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        (void)snprintf(name, sizeof name, "%s" DISK_EXPORT_SUFFIX "/%" PRIu64 ".%s",
+                       hex_digest(&sealing->source->id).text, copy->number,
+                       store_file_name((enum store_file)i));
+        if (path_in(cli, folder, name, path) != EXIT_DONE) {
+            return EXIT_USAGE;
+        }
+        sealing->store_fds[i] = file_open_regular(path);
+        if (sealing->store_fds[i] < 0) {
+            return report(cli, errno == EACCES ? EXIT_DENIED : EXIT_NOT_FOUND,
+                          "mount the nodes' folder for exports here, and name it with --from if "
+                          "its path is another; the operator knows how",
+                          "cannot open the files that the node has put into %s: %s: %s",
+                          copy->folder, path, strerror(errno));
+        }
+    }
+    return EXIT_DONE;
+}
+
+/* As a start takes it: after a crash the files are ahead of the remembered state. A disk that never
+ * ran has no qcow2 yet. */
+static enum status top_open(const struct export_copy *copy, struct disk_sealing *sealing)
+{
+    OWN(secret) struct secret layer_key = {0};
+    const struct qcow2_source source = {top_read, sealing, STORE_SIZE_MAX - DISK_IMAGE_OFFSET};
+    struct store_config config = {
+        .files = {.read = copy_read, .sync = copy_sync, .argument = sealing},
+        .remembered = copy->state};
+    struct disk_state found;
+
+    TRY(disk_layer_key(secret_view(&sealing->source->key), &layer_key));
+    config.key = secret_view(&layer_key);
+    TRY(store_open(&config, &sealing->store, &found, &sealing->refusal));
+    return store_state(sealing->store).sequence == 0
+               ? STATUS_OK
+               : qcow2_reader_open(&source, (struct view){0}, &sealing->top, &sealing->refusal);
+}
+
+static enum status base_open(struct disk_sealing *sealing)
+{
+    const struct disk_origin *origin = &sealing->source->origin;
+    const struct qcow2_source source = {base_read, sealing, origin->blob.size};
+
+    return origin->blob.size == 0 ? STATUS_OK
+                                  : qcow2_reader_open(&source, secret_view(&origin->passphrase),
+                                                      &sealing->base, &sealing->refusal);
+}
+
+/* The disk may have been told to grow and not have grown yet, or have grown while it was copied. */
+static enum status size_find(const struct export_copy *copy, struct disk_sealing *sealing)
+{
+    const uint64_t top_size = sealing->top ? qcow2_reader_disk_size(sealing->top) : 0;
+    const uint64_t size = top_size > copy->size ? top_size : copy->size;
+
+    if (!disk_size_is_good(size) || size > copy->size_max ||
+        (sealing->base && size < qcow2_reader_disk_size(sealing->base))) {
+        return refuse(&sealing->refusal, REFUSAL_MALFORMED,
+                      "%" PRIu64 " bytes are not the size of the VM's disk", size);
+    }
+    sealing->size = size;
+    return STATUS_OK;
+}
+
+static enum status flatten(const struct export_copy *copy, const struct image_work *work,
+                           const struct image_progress *progress, struct disk_sealing *sealing)
+{
+    const char *name = sealing->source->disk.name;
+    OWN(secret) struct secret passphrase = {0}, entropy = {0};
+    struct qcow2_flattening job = {
+        .write = target_write, .argument = sealing, .progress = progress};
+
+    TRY(top_open(copy, sealing));
+    TRY(base_open(sealing));
+    TRY(size_find(copy, sealing));
+    TRY(*name ? vm_image_disk_key(secret_view(&work->key), name, &passphrase)
+              : vm_image_key(secret_view(&work->key), &passphrase));
+    TRY(secret_new(sizeof *job.entropy, &entropy));
+    entropy_fill(entropy.data, entropy.size);
+    job.top = sealing->top;
+    job.base = sealing->base;
+    job.disk_size = sealing->size;
+    job.passphrase = secret_view(&passphrase);
+    job.entropy = (const struct luks1_entropy *)entropy.data;
+    return qcow2_flatten(&job, &sealing->refusal);
+}
+
+static enum exit_code report_failure(const struct cli *cli, const struct image_work *work,
+                                     enum status status, const struct disk_sealing *sealing)
+{
+    const char *name = sealing->source->disk.name;
+    char what[sizeof "read the VM's disk " + SECOND_DISK_NAME_LENGTH_MAX];
+
+    (void)snprintf(what, sizeof what, "read the VM's disk%s%s", *name ? " " : "", name);
+    if (interruption_waits()) {
+        return report_interruption(cli);
+    }
+    if (sealing->write_error != 0) {
+        errno = sealing->write_error;
+        return report_errno(cli, "write", work->out);
+    }
+    if (status != STATUS_REFUSED) {
+        return report_status(cli, what, status);
+    }
+    return report_refusal_with(
+        cli, what, &sealing->refusal,
+        exit_code_of(sealing->refusal.code) == EXIT_UNTRUSTED
+            ? "those are the exported files, or the snapshot's: try again, then ask the operator"
+            : "");
+}
+
+/* Where the manifest is to name its file. */
+static struct image_blob *manifest_add(struct image_manifest *manifest,
+                                       const struct disk_sealing *sealing)
+{
+    const char *name = sealing->source->disk.name;
+    struct image_disk *disk;
+
+    if (!*name) {
+        return &manifest->disk;
+    }
+    disk = &manifest->second_disks[manifest->second_disk_count++];
+    *disk = (struct image_disk){.size = sealing->size};
+    (void)snprintf(disk->name, sizeof disk->name, "%s", name);
+    return &disk->blob;
+}
+
+enum exit_code backup_seal_disk(const struct cli *cli, const struct backup_source *source,
+                                const struct export_copy *copy, struct image_work *work)
+{
+    OWN(disk_sealing)
+    struct disk_sealing sealing = {
+        .source = source, .store_fds = {[0 ... STORE_FILE_COUNT - 1] = -1}, .target_fd = -1};
+    const enum exit_code exit_code = copy->stored_size > 0
+                                         ? copy_download(cli, copy, work, &sealing)
+                                         : copy_open(cli, copy, &sealing);
+    struct meter meter;
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    sealing.target_fd = open(work->disk_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (sealing.target_fd < 0) {
+        return report_errno(cli, "write", work->out);
+    }
+    note(cli, "verifying %s, and encrypting it under a fresh key ...",
+         listed_disk_title(&source->disk).text);
+    status = flatten(copy, work, meter_begin(cli, &meter), &sealing);
+    meter_end(&meter);
+    return status == STATUS_OK
+               ? image_work_take_disk(cli, work, manifest_add(&work->manifest, &sealing))
+               : report_failure(cli, work, status, &sealing);
+}

@@ -1,0 +1,336 @@
+#include "cli/backup/backup_source.h"
+
+#include "cli/backup/backup_gap.h"
+#include "cli/common/files.h"
+#include "cli/common/meter.h"
+#include "cli/disk/disk_find.h"
+#include "cli/disk/disk_key.h"
+#include "cli/disk/disk_options.h"
+#include "cli/disk/vm_snapshot.h"
+#include "cli/image/image_profile.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/image/image_copy.h"
+#include "lib/profile/kernel_profile.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+void backup_sources_free(struct backup_sources *sources)
+{
+    store_client_free(&sources->store);
+    for (unsigned i = 0; i < sources->count; i++) {
+        secret_free(&sources->at[i].key);
+        disk_origin_free(&sources->at[i].origin);
+        if (sources->at[i].base_fd >= 0) {
+            (void)close(sources->at[i].base_fd);
+        }
+    }
+}
+
+/* --- their keys --- */
+
+static struct backup_source *source_add(struct backup_sources *sources, struct listed_disk disk)
+{
+    ASSERT(sources->count < ARRAY_SIZE(sources->at));
+    sources->at[sources->count] =
+        (struct backup_source){.disk = disk, .base_fd = -1, .store = &sources->store};
+    return &sources->at[sources->count++];
+}
+
+static enum status first_open(const struct owned_vm *vm, struct backup_source *source)
+{
+    source->id = vm->id;
+    source->origin.blob = vm->request.manifest.disk;
+    TRY(vm_disk_key(vm->secret.key, &vm->id, &source->key));
+    return vm_box_open_secret(vm->secret.key, BOX_IMAGE_KEY, &vm->id,
+                              bytes_view(&vm->request.guest->image_key),
+                              &source->origin.passphrase);
+}
+
+static enum status second_unlock(const struct owned_vm *vm, const Tccp__LastingDisk *owned,
+                                 struct backup_source *source, struct refusal *ret_refusal)
+{
+    OWN(disk_key) struct disk_key key = {0};
+
+    TRY(disk_key_open(vm, owned, &key, ret_refusal));
+    if (strcmp(key.name, source->disk.name) != 0 ||
+        !view_equal(digest_view(&key.id), protobuf_view(source->disk.status->id))) {
+        return refuse(ret_refusal, REFUSAL_PROOF, "that is the deed of another disk");
+    }
+    source->id = key.id;
+    source->key = TAKE(key.key);
+    return disk_origin_open(bytes_view(&key.origin), secret_view(&source->key), &key.id,
+                            &source->origin);
+}
+
+static enum exit_code second_open(const struct cli *cli, struct cli_session *session,
+                                  const struct owned_vm *vm, struct listed_disk disk,
+                                  struct backup_sources *sources)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    char what[sizeof(struct disk_phrase) + sizeof "export "];
+    struct refusal refusal = {0};
+    struct digest id;
+    enum status status = digest_of_view(protobuf_view(disk.status->id), &id);
+
+    if (status == STATUS_OK) {
+        const enum exit_code exit_code = disks_ask(cli, session, hex_digest(&id).text, &response);
+
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        if (response->disks->n_disks != 1) {
+            backup_gap_warn(cli, disk.name, "only its owners can read it");
+            return EXIT_DONE;
+        }
+        status = second_unlock(vm, response->disks->disks[0], source_add(sources, disk), &refusal);
+    }
+    (void)snprintf(what, sizeof what, "export %s", listed_disk_title(&disk).text);
+    if (status == STATUS_REFUSED) {
+        return report_refusal_with(cli, what, &refusal, LEAVE_OUT_HINT);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
+}
+
+enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *session,
+                                   const struct owned_vm *vm, struct backup_sources *sources)
+{
+    const Tccp__VmStatus *listed = vm->status;
+    const enum status status = listed->n_second_disks <= SECOND_DISK_COUNT_MAX
+                                   ? first_open(vm, source_add(sources, listed_disk_first(listed)))
+                                   : STATUS_MALFORMED;
+    enum exit_code exit_code = status == STATUS_OK
+                                   ? store_client_open(cli, session, &sources->store)
+                                   : report_status(cli, "open the VM's disk", status);
+    struct listed_disk disk;
+    const char *name, *snapshot = option_value(cli, "snapshot");
+
+    for (size_t i = 0; exit_code == EXIT_DONE && (name = option_value_at(cli, "leave-out", i));
+         i++) {
+        exit_code = vm_disk_named(cli, listed, name, &disk);
+    }
+    for (size_t i = 0; exit_code == EXIT_DONE && i < listed->n_second_disks; i++) {
+        disk = listed_disk_second(listed, listed->second_disks[i]);
+        if (disk_is_left_out(cli, disk.name)) {
+            continue;
+        }
+        if (option_is_set(cli, "ephemeral")) {
+            backup_gap_warn(cli, disk.name, "a copy that is --ephemeral has none");
+        } else if (snapshot && !snapshot_find(disk.status, snapshot)) {
+            backup_gap_warn(cli, disk.name, "it has no snapshot of that name");
+        } else {
+            exit_code = second_open(cli, session, vm, disk, sources);
+        }
+    }
+    return exit_code;
+}
+
+/* --- what they began as --- */
+
+enum { WHOSE_SIZE = sizeof "the backup that the disk  began as" + SECOND_DISK_NAME_LENGTH_MAX };
+
+static const char image_words[] = "the VM's image";
+static const char image_hint[] = "--image names a folder that has the files of the VM's image";
+
+/* Where blobs lie: in a directory of this machine, or else in one of the image store. */
+struct blob_place {
+    const char *folder;
+    struct store_client *store;
+    const char *directory;
+};
+
+static enum status file_append(void *argument, struct view data)
+{
+    const int *fd = argument;
+
+    while (data.size > 0) {
+        const ssize_t count = write(*fd, data.data, data.size);
+
+        if (count <= 0) {
+            return errno == ENOSPC || errno == EDQUOT ? STATUS_FULL : STATUS_IO;
+        }
+        data = (struct view){data.data + count, data.size - (size_t)count};
+    }
+    return STATUS_OK;
+}
+
+static enum exit_code blob_download(const struct cli *cli, const char *whose,
+                                    const struct blob_place *place, const struct image_blob *blob,
+                                    int target_fd)
+{
+    char what[WHOSE_SIZE + sizeof "download "];
+    struct digest digest = {{0}};
+    struct refusal refusal;
+    uint64_t size;
+    enum status status =
+        store_client_get(place->store, place->directory, hex_digest(&blob->digest).text,
+                         &(struct object_sink){blob->size, file_append, &target_fd}, &refusal);
+
+    (void)snprintf(what, sizeof what, "download %s", whose);
+    if (status == STATUS_OK) {
+        status = image_digest_showing(target_fd, NULL, &digest, &size);
+    }
+    if (status == STATUS_TOO_LARGE ||
+        (status == STATUS_OK && !digest_equal(&digest, &blob->digest))) {
+        refusal = refusal_make(REFUSAL_IMAGE_DIGEST, "the image store has changed the file");
+        return report_refusal_with(cli, what, &refusal, image_hint);
+    }
+    return status == STATUS_NOT_FOUND ? report(cli, EXIT_NOT_FOUND, image_hint,
+                                               "cannot %s: the image store lacks it", what)
+                                      : store_client_report(place->store, what, status, &refusal);
+}
+
+/* To the empty file at target_fd. `whose`: "the VM's image". */
+static enum exit_code blob_fetch(const struct cli *cli, const char *whose,
+                                 const struct blob_place *place, const struct image_blob *blob,
+                                 int target_fd)
+{
+    char path[IMAGE_PATH_SIZE], what[WHOSE_SIZE + sizeof "trust "];
+    struct refusal refusal;
+    struct meter meter;
+    enum status status;
+    int fd;
+
+    if (!place->folder) {
+        return blob_download(cli, whose, place, blob, target_fd);
+    }
+    if (path_in(cli, place->folder, hex_digest(&blob->digest).text, path) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    fd = file_open_regular(path);
+    if (fd < 0) {
+        return report(cli, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, image_hint,
+                      "cannot open %s: %s: %s", whose, path, strerror(errno));
+    }
+    status =
+        image_copy_to(fd, blob->size, &blob->digest, target_fd, meter_begin(cli, &meter), &refusal);
+    meter_end(&meter);
+    (void)close(fd);
+    if (status == STATUS_CLOSED) {
+        return report_interruption(cli);
+    }
+    if (status == STATUS_REFUSED && refusal.code == REFUSAL_IMAGE_DIGEST) {
+        (void)snprintf(what, sizeof what, "trust %s", whose);
+        return report_refusal_with(cli, what, &refusal, image_hint);
+    }
+    if (status == STATUS_REFUSED) {
+        return report(cli, EXIT_FAILED, "an export needs room for the VM's image beside the backup",
+                      "%s", refusal.detail);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "copy the VM's image", status);
+}
+
+/* A kernel or initrd, under the name that it has. */
+static enum exit_code blob_keep(const struct cli *cli, const struct blob_place *place,
+                                const struct image_blob *blob, const struct image_work *work)
+{
+    char path[IMAGE_PATH_SIZE];
+    enum exit_code exit_code = path_in(cli, work->folder, hex_digest(&blob->digest).text, path);
+    int fd;
+
+    if (exit_code != EXIT_DONE || blob->size == 0) {
+        return exit_code;
+    }
+    fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return report_errno(cli, "write", path);
+    }
+    exit_code = blob_fetch(cli, image_words, place, blob, fd);
+    if (exit_code == EXIT_DONE && (fchmod(fd, IMAGE_BLOB_MODE) != 0 || fsync(fd) != 0)) {
+        exit_code = report_errno(cli, "write", path);
+    }
+    (void)close(fd);
+    return exit_code;
+}
+
+static enum exit_code base_fetch(const struct cli *cli, const char *whose,
+                                 const struct blob_place *place, const struct image_work *work,
+                                 struct backup_source *source)
+{
+    return image_work_scratch(work, &source->base_fd) == STATUS_OK
+               ? blob_fetch(cli, whose, place, &source->origin.blob, source->base_fd)
+               : report_errno(cli, "write", work->folder);
+}
+
+/* The work's own directory lacks the profile, so image_profile_keep() warns and leaves it out. */
+static enum exit_code profile_keep(const struct cli *cli, const struct blob_place *place,
+                                   struct image_work *work)
+{
+    const struct digest *digest = &work->manifest.kernel_profile;
+    OWN(bytes) struct bytes file = {0};
+    struct refusal refusal;
+
+    if (!place->folder && !digest_is_zero(digest) &&
+        store_client_load(place->store, place->directory, hex_digest(digest).text, digest,
+                          KERNEL_PROFILES_SIZE_MAX, &file, &refusal) == STATUS_OK) {
+        return image_work_store(cli, work, hex_digest(digest).text, bytes_view(&file));
+    }
+    return image_profile_keep(cli, place->folder ?: work->folder, work);
+}
+
+static enum exit_code vm_image_fetch(const struct cli *cli, const struct owned_vm *vm,
+                                     struct backup_source *first, struct image_work *work)
+{
+    const struct image_manifest *manifest = &vm->request.manifest;
+    const struct blob_place place = {
+        image_folder_of_vm(cli, vm), first->store,
+        store_client_directory(first->store, vm->request.image_location)};
+    enum exit_code exit_code;
+
+    if (!place.folder && !place.directory) {
+        return report(cli, EXIT_NOT_FOUND, image_hint, "the VM's image lies on a server: %s",
+                      vm->request.image_location);
+    }
+    note(cli, "verifying the image of %s ...", vm->name);
+    exit_code = blob_keep(cli, &place, &manifest->kernel, work);
+    if (exit_code == EXIT_DONE) {
+        exit_code = blob_keep(cli, &place, &manifest->initrd, work);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = profile_keep(cli, &place, work);
+    }
+    return exit_code == EXIT_DONE ? base_fetch(cli, image_words, &place, work, first) : exit_code;
+}
+
+/* It may be of another backup than the VM's image: --image counts where that has its file. */
+static enum exit_code origin_fetch(const struct cli *cli, const struct image_work *work,
+                                   struct backup_source *source)
+{
+    const char *named = option_value(cli, "image");
+    const char *folder = location_folder(source->origin.location);
+    const char *directory = store_client_directory(source->store, source->origin.location);
+    char whose[WHOSE_SIZE], path[IMAGE_PATH_SIZE];
+
+    (void)snprintf(whose, sizeof whose, "the backup that the disk %s began as", source->disk.name);
+    if (named) {
+        if (path_in(cli, named, hex_digest(&source->origin.blob.digest).text, path) != EXIT_DONE) {
+            return EXIT_USAGE;
+        }
+        folder = (!folder && !directory) || file_exists(path) ? named : folder;
+    }
+    if (!folder && !directory) {
+        return report(cli, EXIT_NOT_FOUND, image_hint, "%s lies on a server: %s", whose,
+                      source->origin.location);
+    }
+    note(cli, "verifying %s ...", whose);
+    return base_fetch(cli, whose, &(struct blob_place){folder, source->store, directory}, work,
+                      source);
+}
+
+enum exit_code backup_sources_fetch(const struct cli *cli, const struct owned_vm *vm,
+                                    struct backup_sources *sources, struct image_work *work)
+{
+    enum exit_code exit_code = vm_image_fetch(cli, vm, &sources->at[0], work);
+
+    for (unsigned i = 1; exit_code == EXIT_DONE && i < sources->count; i++) {
+        if (sources->at[i].origin.blob.size > 0) {
+            exit_code = origin_fetch(cli, work, &sources->at[i]);
+        }
+    }
+    return exit_code;
+}

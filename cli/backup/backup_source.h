@@ -1,0 +1,40 @@
+/*
+ * A disk that goes into a backup, first or second: its key, and the sealed disk that it began as.
+ * That lies where others may write, and is taken by its digest. Failures are reported.
+ */
+#ifndef TCCP_CLI_BACKUP_SOURCE_H
+#define TCCP_CLI_BACKUP_SOURCE_H
+
+#include "cli/disk/listed_disk.h"
+#include "cli/image/image_work.h"
+#include "cli/image/store_client.h"
+#include "cli/vm/vm_owner.h"
+
+#include "lib/protocol/disk/disk_origin.h"
+
+struct backup_source {
+    struct listed_disk disk;
+    struct digest id;
+    struct secret key;
+    struct disk_origin origin; /* of the first disk: that of the VM's image */
+    int base_fd;               /* a copy of it that nobody else reaches; -1: none */
+    struct store_client *store;
+};
+
+struct backup_sources {
+    struct store_client store;
+    unsigned count;
+    struct backup_source at[DISK_SLOT_COUNT]; /* the first disk first */
+};
+void backup_sources_free(struct backup_sources *sources);
+
+/* All disks of the VM but those of --leave-out and, with a warning, those that cannot come
+ * along. *sources: zeroes, and to be freed in either case. */
+enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *session,
+                                   const struct owned_vm *vm, struct backup_sources *sources);
+/* Verifies and copies what they began as, from --image or its location. The kernel and initrd of
+ * the VM's image become the work's. */
+enum exit_code backup_sources_fetch(const struct cli *cli, const struct owned_vm *vm,
+                                    struct backup_sources *sources, struct image_work *work);
+
+#endif

@@ -1,0 +1,429 @@
+#include "cli/backup/export_copy.h"
+
+#include "cli/backup/backup_gap.h"
+#include "cli/common/progress.h"
+#include "cli/disk/disk_options.h"
+#include "cli/disk/vm_snapshot.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/crypto/entropy.h"
+#include "lib/protocol/disk/disk_message.h"
+
+#include <stdio.h>
+#include <time.h>
+
+enum { NAME_ENTROPY_SIZE = 4, ATTEMPT_COUNT_MAX = 3, PAUSE_MS = 150, WAITS_FOR_SIZE = 100 };
+
+static const char what[] = "export the VM";
+
+/* --- the snapshots --- */
+
+static bool is_of_an_export(const char *name)
+{
+    uint8_t entropy[NAME_ENTROPY_SIZE];
+
+    return view_begins_with(view_string(name), EXPORT_SNAPSHOT_PREFIX) &&
+           hex_decode(name + strlen(EXPORT_SNAPSHOT_PREFIX), entropy, sizeof entropy) == STATUS_OK;
+}
+
+/* Fine where there is none; other refusals are left to the caller. */
+static enum exit_code snapshot_drop(struct cli_session *session, const struct listed_disk *disk,
+                                    const char *name)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
+    enum exit_code exit_code;
+
+    message.vm = disk->vm->vm;
+    message.disk = disk->status->id;
+    message.name = protobuf_string(name);
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_DELETE;
+    request.vm_snapshot_delete = &message;
+    exit_code =
+        session_ask(session, SESSION_CHANGE, "delete the export's snapshot", &request, &response);
+    return session_refusal(session) == REFUSAL_NOT_FOUND ? EXIT_DONE : exit_code;
+}
+
+static enum exit_code leftovers_drop(const struct cli *cli, struct cli_session *session,
+                                     const struct listed_disk *disk)
+{
+    enum exit_code exit_code = EXIT_DONE;
+
+    for (size_t i = 0; exit_code == EXIT_DONE && i < disk->status->n_snapshots; i++) {
+        const char *name = disk->status->snapshots[i]->name;
+
+        if (is_of_an_export(name)) {
+            note(cli, "deleting the snapshot %s, which another export has left", name);
+            exit_code = snapshot_drop(session, disk, name);
+        }
+    }
+    return exit_code;
+}
+
+static enum exit_code snapshots_drop(struct cli_session *session,
+                                     const struct export_copies *copies)
+{
+    enum exit_code exit_code = EXIT_DONE;
+
+    for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
+        exit_code = snapshot_drop(session, copies->at[i].disk, copies->snapshot);
+    }
+    return exit_code;
+}
+
+/* A first disk alone is asked for as members of all releases know it. */
+static enum exit_code snapshots_create(struct cli_session *session, struct export_copies *copies)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotCreate one = TCCP__VM_SNAPSHOT_CREATE__INIT;
+    Tccp__VmSnapshotsCreate all = TCCP__VM_SNAPSHOTS_CREATE__INIT;
+    ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX];
+    uint8_t entropy[NAME_ENTROPY_SIZE];
+    enum exit_code exit_code;
+
+    entropy_fill(entropy, sizeof entropy);
+    (void)snprintf(copies->snapshot, sizeof copies->snapshot, EXPORT_SNAPSHOT_PREFIX "%s",
+                   hex_short(VIEW_OF_ARRAY(entropy)).text);
+    one.vm = all.vm = copies->at[0].disk->vm->vm;
+    one.name = all.name = copies->snapshot;
+    all.second_disks = ids;
+    for (unsigned i = 1; i < copies->count; i++) {
+        ids[all.n_second_disks++] = copies->at[i].disk->status->id;
+    }
+    if (copies->count == 1) {
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
+        request.vm_snapshot_create = &one;
+    } else {
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOTS_CREATE;
+        request.vm_snapshots_create = &all;
+    }
+    exit_code = session_ask(session, SESSION_CHANGE, what, &request, &response);
+    copies->owns_snapshots = session_refusal(session) == REFUSAL_NONE;
+    return exit_code;
+}
+
+/* Where members or node are of an earlier release, or there is room for no more, a backup of the
+ * first disk is better than none. */
+static void seconds_give_up(const struct cli *cli, struct export_copies *copies, const char *why)
+{
+    for (unsigned i = 1; i < copies->count; i++) {
+        backup_gap_warn(cli, copies->at[i].disk->name, why);
+    }
+    copies->count = 1;
+}
+
+static bool may_be_for_seconds(enum refusal_code code)
+{
+    return code == REFUSAL_LEVEL || code == REFUSAL_VERSION || code == REFUSAL_NO_PLACEMENT ||
+           code == REFUSAL_QUOTA || code == REFUSAL_LIMIT;
+}
+
+static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *session,
+                                    struct export_copies *copies)
+{
+    enum exit_code exit_code = EXIT_DONE;
+    enum refusal_code code;
+
+    session_keep_refusals(session, true);
+    if (copies->owns_snapshots) {
+        exit_code = snapshots_drop(session, copies);
+    } else {
+        for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
+            exit_code = leftovers_drop(cli, session, copies->at[i].disk);
+        }
+    }
+    if (exit_code == EXIT_DONE && copies->why_first_alone[0]) {
+        seconds_give_up(cli, copies, copies->why_first_alone);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = snapshots_create(session, copies);
+        if (copies->count > 1 && may_be_for_seconds(session_refusal(session))) {
+            seconds_give_up(cli, copies, session_refusal_said(session)->detail);
+            exit_code = snapshots_create(session, copies);
+        }
+    }
+    session_keep_refusals(session, false);
+    code = session_refusal(session);
+    if (exit_code == EXIT_DONE || code == REFUSAL_NONE) {
+        return exit_code;
+    }
+    /* The snapshots that it has lie beside its disk, so they are out of reach as well. */
+    if (code == REFUSAL_DISK_UNREACHABLE) {
+        return report_refusal(cli, what, session_refusal_said(session));
+    }
+    return report_refusal_with(
+        cli, "take a snapshot for the export", session_refusal_said(session),
+        "--snapshot exports one that the VM has, and takes none: `tccpctl vm snapshot list` shows "
+        "them");
+}
+
+static enum exit_code report_deleted(const struct cli *cli, const struct export_copies *copies)
+{
+    return report(cli, EXIT_FAILED, "a later export of the VM does that to an earlier one",
+                  "cannot %s: its snapshot %s was deleted meanwhile", what, copies->snapshot);
+}
+
+/* A node cuts the snapshots of one generation off together, and nothing writes to the disks of a
+ * VM that has ended before it gets another. */
+struct awaiting {
+    const struct cli *cli;
+    struct export_copies *copies;
+    uint64_t generation;       /* the VM's, at the last look */
+    uint64_t first_generation; /* at the last one that found none of the snapshots ready */
+};
+
+static enum exit_code look_at_disk(const struct awaiting *awaiting, const Tccp__VmStatus *vm,
+                                   struct export_copy *copy, unsigned *ready_count)
+{
+    struct export_copies *copies = awaiting->copies;
+    const Tccp__SnapshotStatus *snapshot;
+    struct listed_disk disk;
+
+    if (vm_disk_again(awaiting->cli, copy->disk, vm, &disk) != EXIT_DONE) {
+        return EXIT_FAILED;
+    }
+    snapshot = snapshot_find(disk.status, copies->snapshot);
+    if (!snapshot) {
+        return report_deleted(awaiting->cli, copies);
+    }
+    if (snapshot_is_in(snapshot, "failed") && copies->owns_snapshots && copies->count > 1 &&
+        strstr(snapshot->detail, DISK_NO_JOINT_SNAPSHOTS)) {
+        (void)snprintf(copies->why_first_alone, sizeof copies->why_first_alone, "%s",
+                       snapshot->detail);
+    } else if (snapshot_is_in(snapshot, "failed")) {
+        return report(awaiting->cli, EXIT_FAILED, "the disk is not harmed",
+                      "cannot %s: its snapshot %s%s%s has failed: %s", what, copies->snapshot,
+                      *disk.name ? " of the disk " : "", disk.name, snapshot->detail);
+    }
+    *ready_count += snapshot_is_in(snapshot, "ready");
+    copy->number = snapshot->number;
+    copy->taken_at_s = snapshot->created_at_s;
+    copy->size = snapshot->size;
+    copy->size_max = disk.size;
+    return EXIT_DONE;
+}
+
+static enum exit_code look_for_snapshots(void *argument, const Tccp__VmStatus *vm,
+                                         bool *ret_is_over)
+{
+    struct awaiting *awaiting = argument;
+    struct export_copies *copies = awaiting->copies;
+    enum exit_code exit_code = EXIT_DONE;
+    unsigned ready_count = 0;
+
+    for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
+        exit_code = look_at_disk(awaiting, vm, &copies->at[i], &ready_count);
+    }
+    awaiting->generation = vm->generation;
+    if (ready_count == 0) {
+        awaiting->first_generation = vm->generation;
+    }
+    *ret_is_over =
+        ready_count == copies->count || (copies->count > 1 && copies->why_first_alone[0]);
+    return exit_code;
+}
+
+static enum exit_code snapshots_await(struct cli *cli, struct cli_session *session,
+                                      struct awaiting *awaiting)
+{
+    struct vm_subject subject;
+    const struct vm_wait wait = {
+        .subject = &subject,
+        .until = "has the snapshot",
+        .hint = "",
+        .look = look_for_snapshots,
+        .argument = awaiting,
+        .takes_end = true,
+        .takes_suspension = true,
+    };
+    const enum exit_code exit_code =
+        vm_subject_of(cli, what, awaiting->copies->at[0].disk->vm, &subject);
+
+    vm_wait_patiently(cli, session);
+    return exit_code == EXIT_DONE ? vm_wait(cli, session, &wait) : exit_code;
+}
+
+static enum exit_code snapshots_take(struct cli *cli, struct cli_session *session,
+                                     struct export_copies *copies)
+{
+    struct awaiting awaiting = {cli, copies, .generation = copies->at[0].disk->vm->generation};
+
+    for (unsigned attempt = 0; attempt < ATTEMPT_COUNT_MAX; attempt++) {
+        enum exit_code exit_code = snapshots_ask(cli, session, copies);
+
+        awaiting.first_generation = awaiting.generation;
+        if (exit_code == EXIT_DONE) {
+            exit_code = snapshots_await(cli, session, &awaiting);
+        }
+        if (exit_code != EXIT_DONE || copies->count == 1) {
+            return exit_code;
+        }
+        if (copies->why_first_alone[0]) {
+            continue;
+        }
+        if (awaiting.generation == awaiting.first_generation) {
+            return EXIT_DONE;
+        }
+        note(cli, "the VM or its agent was stopped or started meanwhile: the snapshots may not be "
+                  "of one instant");
+    }
+    return report(cli, EXIT_FAILED, "try again when it runs or is stopped",
+                  "cannot %s: %d times its snapshots were not of one instant", what,
+                  ATTEMPT_COUNT_MAX);
+}
+
+static enum exit_code snapshots_find(struct cli *cli, struct cli_session *session, const char *name,
+                                     struct export_copies *copies)
+{
+    (void)snprintf(copies->snapshot, sizeof copies->snapshot, "%s", name);
+    if (!snapshot_find(copies->at[0].disk->status, name)) {
+        return report_no_snapshot(cli, copies->at[0].disk, name);
+    }
+    return snapshots_await(cli, session, &(struct awaiting){.cli = cli, .copies = copies});
+}
+
+enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
+                                   struct export_copies *copies)
+{
+    const char *name = option_value(cli, "snapshot");
+    const unsigned timeout_s = cli->timeout_s;
+    enum exit_code exit_code;
+
+    session_restart_timeout(session);
+    session_heed_interruptions(session, true);
+    exit_code =
+        name ? snapshots_find(cli, session, name, copies) : snapshots_take(cli, session, copies);
+    session_heed_interruptions(session, false);
+    cli->timeout_s = timeout_s;
+    return exit_code;
+}
+
+/* --- the files --- */
+
+static enum exit_code files_ask(struct cli_session *session, const struct export_copy *copy,
+                                bool releases, Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmExport message = TCCP__VM_EXPORT__INIT;
+
+    message.vm = copy->disk->vm->vm;
+    message.disk = copy->disk->status->id;
+    message.number = copy->number;
+    message.release = releases;
+    message.knows_second_disks = true;
+    message.through_store = copy->through_store;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_EXPORT;
+    request.vm_export = &message;
+    return session_ask(session, SESSION_READ, releases ? "have the exported files removed" : what,
+                       &request, ret_response);
+}
+
+static bool status_take(const Tccp__VmExportStatus *status, struct export_copy *copy)
+{
+    struct refusal refusal;
+
+    (void)snprintf(copy->folder, sizeof copy->folder, "%s", status->folder);
+    copy->stored_size = status->stored_size;
+    return (!*status->folder || disk_export_path_is_good(status->folder)) &&
+           disk_state_of_message(status->state, &copy->state) &&
+           launch_policy_parse(protobuf_view(status->policy), &copy->policy, &refusal) == STATUS_OK;
+}
+
+struct copy_sight {
+    struct progress progress;
+    char waits_for[WAITS_FOR_SIZE];
+};
+
+static enum exit_code look_for_files(const struct cli *cli, struct cli_session *session,
+                                     const struct export_copies *copies, struct export_copy *copy,
+                                     struct copy_sight *sight)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const enum exit_code exit_code = files_ask(session, copy, false, &response);
+    const Tccp__VmExportStatus *status;
+
+    if (session_refusal(session) == REFUSAL_NOT_FOUND) {
+        return report_deleted(cli, copies);
+    }
+    if (session_refusal(session) != REFUSAL_NONE) {
+        return report_refusal(cli, what, session_refusal_said(session));
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_VM_EXPORT ||
+        !status_take(response->vm_export, copy)) {
+        return report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
+    }
+    status = response->vm_export;
+    if (*status->waits_for &&
+        strncmp(status->waits_for, sight->waits_for, WAITS_FOR_SIZE - 1) != 0) {
+        progress_hide(&sight->progress);
+        note(cli, "waiting for %s ...", status->waits_for);
+    }
+    (void)snprintf(sight->waits_for, sizeof sight->waits_for, "%s", status->waits_for);
+    progress_update(&sight->progress, cli, session, status->copied_size, status->copy_size);
+    return EXIT_DONE;
+}
+
+enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
+                               const struct export_copies *copies, struct export_copy *copy)
+{
+    const unsigned timeout_s = cli->timeout_s;
+    struct copy_sight sight = {.waits_for = ""};
+    enum exit_code exit_code;
+
+    note(cli, "waiting until its node has handed out the files ...");
+    session_restart_timeout(session);
+    vm_wait_patiently(cli, session);
+    session_heed_interruptions(session, true);
+    session_set_waiting(session, "the node has not handed out the files in time",
+                        "try again, with a longer --timeout");
+    session_keep_refusals(session, true);
+    copy->is_asked_for = true;
+    copy->through_store = !option_is_set(cli, "from");
+    while ((exit_code = look_for_files(cli, session, copies, copy, &sight)) == EXIT_DONE &&
+           !copy->folder[0] && copy->stored_size == 0) {
+        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000L * 1000}, NULL);
+    }
+    progress_hide(&sight.progress);
+    session_keep_refusals(session, false);
+    session_set_waiting(session, NULL, NULL);
+    session_heed_interruptions(session, false);
+    cli->timeout_s = timeout_s;
+    return exit_code;
+}
+
+/* A disk that was detached meanwhile is not found. */
+static bool files_release(struct cli_session *session, const struct export_copy *copy)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    return !copy->is_asked_for || files_ask(session, copy, true, &response) == EXIT_DONE ||
+           session_refusal(session) == REFUSAL_NOT_FOUND;
+}
+
+void export_copies_end(const struct cli *cli, struct cli_session *session,
+                       const struct export_copies *copies)
+{
+    bool is_told = true;
+
+    session_begin_anew(session);
+    session_keep_refusals(session, true);
+    for (unsigned i = 0; is_told && i < copies->count; i++) {
+        is_told = files_release(session, &copies->at[i]);
+    }
+    if (!is_told) {
+        note(cli, "warning: the exported files may stay in the node's folder for a day");
+    }
+    if (copies->owns_snapshots && (!is_told || snapshots_drop(session, copies) != EXIT_DONE)) {
+        note(cli,
+             "warning: the snapshot %s may be left: the next export deletes it, or `tccpctl vm "
+             "snapshot delete`",
+             copies->snapshot);
+    }
+    session_keep_refusals(session, false);
+}

@@ -1,0 +1,51 @@
+/* Has a node put the files of snapshots of a VM's disks into its export directory or the image
+ * store, and takes that back. Failures are reported. */
+#ifndef TCCP_CLI_EXPORT_COPY_H
+#define TCCP_CLI_EXPORT_COPY_H
+
+#include "cli/disk/disk_find.h"
+
+#include "lib/protocol/disk/disk_export.h"
+#include "lib/protocol/disk/disk_state.h"
+
+/* How the names of the snapshots begin that exports take for themselves. */
+#define EXPORT_SNAPSHOT_PREFIX "tccpctl-export-"
+
+struct export_copy {
+    const struct listed_disk *disk;
+    bool is_asked_for;  /* the files */
+    bool through_store; /* they may come through the image store */
+
+    /* Once the snapshot is ready. */
+    uint64_t number, taken_at_s;
+    uint64_t size, size_max; /* bytes of the disk: when the snapshot was asked for, and since */
+
+    /* Once the files are there. */
+    char folder[DISK_EXPORT_PATH_LENGTH_MAX + 1]; /* as the node sees it */
+    uint64_t stored_size; /* instead: the bytes of their archive in the image store */
+    struct disk_state state;
+    struct launch_policy policy;
+};
+
+/* Begins as zeroes but for the disks, of which the VM's first stands first. */
+struct export_copies {
+    char snapshot[NAME_LENGTH_MAX + 1];        /* of each of them */
+    bool owns_snapshots;                       /* they were asked for here, and may exist */
+    char why_first_alone[REFUSAL_DETAIL_SIZE]; /* the node has failed to take them together */
+    unsigned count;
+    struct export_copy at[DISK_SLOT_COUNT];
+};
+
+/* Waits for those of --snapshot, or takes some of one instant. Where that is refused for the second
+ * disks' sake, it warns and lowers `count` to 1. */
+enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
+                                   struct export_copies *copies);
+/* Then for the files of one. */
+enum exit_code export_copy_get(struct cli *cli, struct cli_session *session,
+                               const struct export_copies *copies, struct export_copy *copy);
+/* After export_copies_begin(), however far they have come: has the files removed, and its own
+ * snapshots. Warns where that fails. */
+void export_copies_end(const struct cli *cli, struct cli_session *session,
+                       const struct export_copies *copies);
+
+#endif

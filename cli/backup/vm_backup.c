@@ -1,0 +1,313 @@
+/* `vm export`, `vm import` and `vm copy` (docs/guide/backups.md). A backup is a sealed image. */
+#include "cli/backup/backup_disk.h"
+#include "cli/backup/backup_gap.h"
+#include "cli/commands.h"
+#include "cli/common/output.h"
+#include "cli/disk/disk_options.h"
+#include "cli/vm/vm_launch.h"
+
+#include "lib/crypto/entropy.h"
+
+#include <string.h>
+
+static const char what[] = "export the VM";
+
+struct vm_backup {
+    struct cli_session *session;
+    struct owned_vm vm;
+    struct backup_sources sources;
+    struct backup_settings settings;
+    struct value *made; /* once it is */
+};
+
+static void vm_backup_free(struct vm_backup *backup)
+{
+    value_free(backup->made);
+    backup_sources_free(&backup->sources);
+    owned_vm_free(&backup->vm);
+    if (backup->session) {
+        cli_session_close(backup->session);
+    }
+}
+DEFINE_OWN_VALUE(vm_backup, vm_backup_free)
+
+/* --- making one --- */
+
+/* All but the policy, which comes with the files. */
+static enum exit_code settings_take(const struct cli *cli, struct vm_backup *backup)
+{
+    const struct guest_setup *setup = backup->vm.request.guest;
+    struct backup_settings *settings = &backup->settings;
+    struct refusal refusal;
+
+    settings->network_count = setup->network_count;
+    memcpy(settings->networks, setup->networks, sizeof settings->networks);
+    return setup->network_count == 0 || firewall_parse(backup->vm.status->allow,
+                                                       &settings->firewall, &refusal) == STATUS_OK
+               ? EXIT_DONE
+               : report_refusal(cli, "read the VM's firewall", &refusal);
+}
+
+static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backup)
+{
+    const char *snapshot = option_value(cli, "snapshot");
+    enum exit_code exit_code =
+        snapshot ? typed_check(cli, "--snapshot", TYPED_NAME, snapshot) : EXIT_DONE;
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &backup->session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_owner_open(cli, backup->session, argument_at(cli, 0), &backup->vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_lasting_check(cli, what, backup->vm.status);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = backup_sources_open(cli, backup->session, &backup->vm, &backup->sources);
+    }
+    return exit_code == EXIT_DONE ? settings_take(cli, backup) : exit_code;
+}
+
+static enum exit_code settings_store(const struct cli *cli, const struct vm_backup *backup,
+                                     const struct image_work *work)
+{
+    OWN(bytes) struct bytes box = {0};
+    uint8_t nonce[AEAD_NONCE_SIZE];
+    enum status status;
+
+    entropy_fill(nonce, sizeof nonce);
+    status =
+        backup_settings_seal(&backup->settings, secret_view(&work->key), &work->image, nonce, &box);
+    return status == STATUS_OK ? image_work_store(cli, work, IMAGE_SETTINGS_FILE, bytes_view(&box))
+                               : report_status(cli, "seal the VM's settings", status);
+}
+
+static struct value *backup_value(const struct cli *cli, const struct vm_backup *backup,
+                                  const struct export_copy *copy, const struct image_work *work)
+{
+    struct value *object = value_object(), *second_disks = value_list();
+    uint64_t file_size = work->manifest.disk.size;
+
+    for (unsigned i = 0; i < work->manifest.second_disk_count; i++) {
+        value_add(second_disks, value_string(work->manifest.second_disks[i].name));
+        file_size += work->manifest.second_disks[i].blob.size;
+    }
+    value_set_string(object, "folder", work->out);
+    value_set_hex(object, "image", digest_view(&work->image));
+    value_set_string(object, "name", backup->vm.name);
+    value_set_hex(object, "vm", digest_view(&backup->vm.id));
+    value_set_string(object, "snapshot", option_value(cli, "snapshot"));
+    value_set_time(object, "taken_at", copy->taken_at_s);
+    value_set_number(object, "file_size", file_size);
+    value_set_string(object, "key_file", work->key_path);
+    value_set(object, "second_disks", second_disks);
+    value_set(object, "left_out", backup_gap_value(backup->vm.status, work));
+    return object;
+}
+
+static enum exit_code disks_write(struct cli *cli, struct vm_backup *backup,
+                                  struct export_copies *copies, struct image_work *work)
+{
+    enum exit_code exit_code = backup_sources_fetch(cli, &backup->vm, &backup->sources, work);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = export_copies_begin(cli, backup->session, copies);
+    }
+    for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
+        exit_code = export_copy_get(cli, backup->session, copies, &copies->at[i]);
+        if (exit_code == EXIT_DONE) {
+            exit_code = backup_seal_disk(cli, &backup->sources.at[i], &copies->at[i], work);
+        }
+    }
+    backup->settings.policy = copies->at[0].policy;
+    return exit_code;
+}
+
+static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, const char *folder,
+                                   struct export_copies *copies)
+{
+    OWN(image_work) struct image_work work = {.manifest = backup->vm.request.manifest};
+    const struct digest perimeter_id = session_trust(backup->session)->root.id;
+    enum exit_code exit_code = image_work_begin(cli, what, folder, &work);
+
+    work.manifest.vcpu_count = backup->vm.status->vcpu_count;
+    work.manifest.memory_size = backup->vm.status->memory_size;
+    work.manifest.second_disk_count = 0;
+    if (exit_code == EXIT_DONE) {
+        exit_code = disks_write(cli, backup, copies, &work);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            image_work_sign(cli, &work, session_identity(backup->session)->key, &perimeter_id);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = settings_store(cli, backup, &work);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = backup_gap_store(cli, backup->vm.status, &work);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = image_work_end(cli, &work);
+    }
+    if (exit_code == EXIT_DONE) {
+        backup->made = backup_value(cli, backup, &copies->at[0], &work);
+    }
+    return exit_code;
+}
+
+static enum exit_code backup_make(struct cli *cli, struct vm_backup *backup, const char *folder)
+{
+    struct export_copies copies = {.count = backup->sources.count};
+    const sigset_t before = interruptions_hold();
+    enum exit_code exit_code;
+
+    for (unsigned i = 0; i < copies.count; i++) {
+        copies.at[i].disk = &backup->sources.at[i].disk;
+    }
+    exit_code = backup_write(cli, backup, folder, &copies);
+    export_copies_end(cli, backup->session, &copies);
+    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    return exit_code;
+}
+
+/* --- the commands --- */
+
+static enum exit_code vm_export(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"FOLDER", "folder", 0},
+        {"IMAGE", "image", 0},
+        {"NAME", "name", 0},
+        {"VM", "vm", COLUMN_WIDE},
+        {"SNAPSHOT", "snapshot", 0},
+        {"TAKEN", "taken_at", 0},
+        {"FILE SIZE", "file_size", COLUMN_BYTES},
+        {"KEY", "key_file", 0},
+        {"SECOND DISKS", "second_disks", 0},
+        {"LEFT OUT", "left_out", 0},
+        {NULL, NULL, 0},
+    };
+    OWN(vm_backup) struct vm_backup backup = {0};
+    const char *folder = argument_at(cli, 1);
+    enum exit_code exit_code =
+        *folder ? backup_open(cli, &backup)
+                : report_usage(cli, "DIR is empty: is a variable of the shell not set?");
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = backup_make(cli, &backup, folder);
+    }
+    return exit_code == EXIT_DONE ? output_object(cli, backup.made, columns) : exit_code;
+}
+
+static enum exit_code vm_import(struct cli *cli)
+{
+    return vm_launch_backup(cli, NULL);
+}
+
+/* A launch has its name from an option. */
+static enum exit_code name_give(struct cli *cli, const char *name)
+{
+    static const struct option_spec spec = NAME_OPTION;
+
+    if (cli->option_count == OPTION_COUNT_MAX) {
+        return report_usage(cli, "more than %d options", OPTION_COUNT_MAX - 1);
+    }
+    cli->options[cli->option_count].spec = &spec;
+    cli->options[cli->option_count++].value = name;
+    return typed_check(cli, "NEW-NAME", TYPED_NAME, name);
+}
+
+/* What the export has left out, the backup does not have. */
+static void leave_out_forget(struct cli *cli)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < cli->option_count; i++) {
+        if (strcmp(cli->options[i].spec->name, "leave-out") != 0) {
+            cli->options[kept++] = cli->options[i];
+        }
+    }
+    cli->option_count = kept;
+}
+
+static enum exit_code vm_copy(struct cli *cli)
+{
+    /* What the options are tried on: the VM's own comes with its files. */
+    static const struct launch_policy lenient = {.may_migrate = true};
+    OWN(vm_backup) struct vm_backup backup = {.settings.policy = lenient};
+    const char *name = argument_at(cli, 1), *folder = option_value(cli, "out") ?: name;
+    enum exit_code exit_code = name_give(cli, name);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = backup_open(cli, &backup);
+    }
+    if (exit_code == EXIT_DONE) {
+        /* A snapshot may be smaller than the disk is now, and never than its image. */
+        exit_code = vm_launch_foresee(cli, backup.session, &backup.settings,
+                                      option_is_set(cli, "snapshot") ? DISK_SECTOR_SIZE
+                                                                     : backup.vm.status->disk_size);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = backup_make(cli, &backup, folder);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli,
+         "%s is the image of %s, and has to stay; should the launch fail, `tccpctl vm import` "
+         "goes on from there",
+         folder, name);
+    cli->arguments[0] = folder;
+    leave_out_forget(cli);
+    session_restart_timeout(backup.session);
+    return vm_launch_backup(cli, backup.session);
+}
+
+/* clang-format off */
+#define EXPORT_OPTIONS \
+    {"snapshot", 0, "SNAPSHOT", "this one of each disk; without it some are taken, and deleted again"}, \
+    {"from", 0, "DIR", "the nodes' folder for exports, as this machine has it (as they have it)"}, \
+    {"image", 0, "DIR", "the files of the VM's image (at the location of its launch)"}, \
+    {"key-file", 0, "FILE", "where the backup's key goes (vm.key in its folder)"}
+#define NO_NETWORK_OPTION {"no-network", 0, NULL, "no card, whatever the exported VM had"}
+/* clang-format on */
+
+OPTIONS(vm_export_options) = {EXPORT_OPTIONS, LEAVE_OUT_OPTION, OPTIONS_END};
+OPTIONS(vm_import_options) = {
+    NAME_OPTION,  LAUNCH_OPTIONS,  NO_NETWORK_OPTION, DRY_RUN_OPTION,
+    AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
+};
+OPTIONS(vm_copy_options) = {
+    {"out", 0, "DIR", "the folder to make, which nodes have to reach (./NEW-NAME)"},
+    EXPORT_OPTIONS,
+    LAUNCH_OPTIONS,
+    NO_NETWORK_OPTION,
+    OPTIONS_END,
+};
+
+const struct cli_command vm_backup_commands[] = {
+    {"vm", "export", "NAME|ID DIR", 2, 2, "make a backup of a VM: all its disks, as a sealed image",
+     "The guest goes on; the backup has what a power cut would leave, of all disks at one "
+     "instant.\n"
+     "The files of snapshots and the VM's image come through the image store, or else through\n"
+     "directories that this machine shares. They are verified, and sealed into the new folder\n"
+     "DIR under a fresh key; nothing is written in the clear. DIR needs neither the VM nor its\n"
+     "image afterwards. A second disk that cannot come along is left out, with a warning also\n"
+     "under -q. Only owners may ask. Ends with 3 where the files are older, newer or changed, and\n"
+     "with 6 after --timeout (10m after the last progress) for a snapshot or its files.",
+     vm_export_options, vm_export},
+    {"vm", "import", "DIR", 1, 1, "launch a new VM from a backup",
+     "As `vm launch`, but with the policy, networks and firewall of the exported VM. --policy,\n"
+     "--network and --allow take their places; the other options of a policy change it. The new\n"
+     "VM has its own key, addresses and SSH host key, and neither the user data nor the second\n"
+     "key of the old one. It gets new second disks with the names and contents of the backup's.\n"
+     "DIR is its image, and is uploaded to the image store. Without one, DIR has to stay where\n"
+     "nodes reach it for as long as any of its disks does.",
+     vm_import_options, vm_import},
+    {"vm", "copy", "NAME|ID NEW-NAME", 2, 2, "launch a copy of a VM, with what its disks hold",
+     "`vm export` into the folder NEW-NAME, then `vm import` of it, with the options of both. The\n"
+     "folder is the copy's image, and has to stay.",
+     vm_copy_options, vm_copy},
+    {0},
+};

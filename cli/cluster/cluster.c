@@ -1,0 +1,610 @@
+/* `cluster`: the coordinator's members; `status`: everything at a glance. */
+#include "cli/commands.h"
+#include "cli/common/answer.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/common/session.h"
+#include "cli/perimeter/challenge.h"
+#include "cli/perimeter/documents.h"
+#include "cli/perimeter/perimeter.h"
+#include "cli/policy/policy_ends.h"
+#include "cli/policy/policy_store.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/perimeter/endorsement_request.h"
+#include "lib/protocol/cluster/problems.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum { POLL_MS = 100 };
+
+/* --- cluster bootstrap --- */
+
+static enum exit_code status_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_STATUS;
+    request.status = &status;
+    return ask_once(cli, SESSION_READ, "ask for the status", &request,
+                    TCCP__ADMIN_RESPONSE__KIND_STATUS, ret_response);
+}
+
+/* Into the file that --out names. `next`: the command that takes the endorsement; NULL: none does,
+ * because the last endorsement has expired. */
+static enum exit_code request_store(const struct cli *cli, const Tccp__EndorsementRequest *made,
+                                    struct view bytes, const char *next)
+{
+    static const struct column columns[] = {{"FILE", "file", 0},
+                                            {"PERIMETER", "perimeter", 0},
+                                            {"EPOCH", "epoch", 0},
+                                            {"MEMBER", "member", 0},
+                                            {NULL, NULL, 0}};
+    OWN(value) struct value *object = value_object();
+    const char *out = option_value(cli, "out");
+    struct digest perimeter_id;
+    enum exit_code exit_code;
+
+    out = out ? out : "endorsement-request";
+    if (digest_of_view(protobuf_view(made->perimeter_id), &perimeter_id) != STATUS_OK) {
+        return report(cli, EXIT_FAILED, "", "the member made no endorsement request");
+    }
+    exit_code = file_store_message(cli, out, &tccp__endorsement_request__descriptor, bytes);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    value_set_string(object, "file", out);
+    value_set_perimeter(object, "perimeter", &perimeter_id);
+    value_set_number(object, "epoch", made->epoch);
+    value_set_string(object, "member", made->member);
+    note(cli, "Now the key holders run `tccpctl ete endorse %s%s --manifest SIGNED --key KEY`.",
+         out, made->challenge.len ? " --challenge CHALLENGE" : "");
+    if (next) {
+        note(cli, "Then `tccpctl %s --endorsement %s.endorsement` brings it into force.", next,
+             out);
+    } else {
+        note(
+            cli,
+            "The last endorsement has expired, so copy the result of\n`tccpctl perimeter bundle "
+            "FILE --manifest SIGNED --endorsement %s.endorsement`\nover each member's bundle. Then "
+            "run\n`tccpctl perimeter apply --endorsement "
+            "%s.endorsement`.",
+            out, out);
+    }
+    return output_object(cli, object, columns);
+}
+
+static enum exit_code bootstrap_begin(const struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__BootstrapBegin begin = TCCP__BOOTSTRAP_BEGIN__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(bytes) struct bytes bytes = {0};
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_BEGIN;
+    request.bootstrap_begin = &begin;
+    exit_code = ask_once(cli, SESSION_READ, "begin the bootstrap", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_ENDORSEMENT_REQUEST, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (protobuf_pack(&response->endorsement_request->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) !=
+        STATUS_OK) {
+        return report_status(cli, "keep the request", STATUS_TOO_LARGE);
+    }
+    return request_store(cli, response->endorsement_request, bytes_view(&bytes),
+                         "cluster bootstrap");
+}
+
+/* --- cluster request --- */
+
+/* As the key holders will appraise it, by the manifest in force: here it shows before they meet. */
+static enum exit_code request_try(const struct cli *cli, const Tccp__EndorsementRequest *made,
+                                  struct view bytes, bool *ret_is_endorsed)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(bundle) struct bundle *bundle = NULL;
+    struct bundle_expectation expectation = {
+        .now_s = now_s(), .tolerate_expired_manifest = true, .tolerate_no_endorsement = true};
+    struct endorsement_request read;
+    struct refusal refusal = {0};
+    enum exit_code exit_code;
+    enum status status;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET;
+    request.perimeter_get = &get;
+    exit_code = ask_once(cli, SESSION_READ, "read the perimeter", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_PERIMETER, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    status = digest_of_view(protobuf_view(made->perimeter_id), &expectation.perimeter_id);
+    if (status == STATUS_OK) {
+        status = bundle_check_message(response->perimeter, &expectation, &bundle, &refusal);
+    }
+    if (status == STATUS_OK) {
+        status =
+            endorsement_request_check(bytes, bundle->manifest, (struct view){0}, &read, &refusal);
+    }
+    if (status == STATUS_OK) {
+        *ret_is_endorsed = bundle->endorsed;
+        return EXIT_DONE;
+    }
+    note(cli, "The key holders would refuse what %s shows. Ask another member: --addr ADDRESS.",
+         made->member);
+    return report_either(cli, "use this member's request", status, &refusal);
+}
+
+static enum exit_code cluster_request(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__EndorsementAsk ask = TCCP__ENDORSEMENT_ASK__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(bytes) struct bytes bytes = {0};
+    const Tccp__EndorsementRequest *made;
+    uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
+    struct view challenge;
+    bool is_endorsed = false;
+    enum exit_code exit_code = challenge_option(cli, buffer, &challenge);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    ask.challenge = protobuf_data(challenge);
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_ENDORSEMENT_ASK;
+    request.endorsement_ask = &ask;
+    exit_code = ask_once(cli, SESSION_READ, "get an endorsement request", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_ENDORSEMENT_REQUEST, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    made = response->endorsement_request;
+    if (!view_equal(protobuf_view(made->challenge), challenge)) {
+        return report(cli, EXIT_FAILED,
+                      "ask an upgraded member (--addr), or agree with the key holders to leave out "
+                      "--challenge",
+                      "member %s is of an earlier release, which answers no challenge",
+                      made->member);
+    }
+    if (protobuf_pack(&made->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) != STATUS_OK) {
+        return report_status(cli, "keep the request", STATUS_TOO_LARGE);
+    }
+    exit_code = request_try(cli, made, bytes_view(&bytes), &is_endorsed);
+    return exit_code == EXIT_DONE ? request_store(cli, made, bytes_view(&bytes),
+                                                  is_endorsed ? "perimeter apply" : NULL)
+                                  : exit_code;
+}
+
+/* --- cluster bootstrap, the second step --- */
+
+/* Whether the command level is about to rise: no member holds it or says that it knows no later
+ * one. */
+static bool level_is_rising(const Tccp__StatusReply *status)
+{
+    const size_t count = status->members ? status->members->n_members : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const Tccp__MemberStatus *member = status->members->members[i];
+
+        if (member->level_held || (member->level != 0 && member->level <= status->level)) {
+            return false;
+        }
+    }
+    return count > 0 && status->level != 0;
+}
+
+/*
+ * The perimeter is adopted a moment after the member's answer, and then its command level rises
+ * from 1. A script's next command may need the last level.
+ */
+static enum exit_code running_wait(const struct cli *cli)
+{
+    const struct timespec pause = {.tv_nsec = POLL_MS * 1000 * 1000};
+    bool is_running = false;
+
+    for (uint64_t waited_ms = 0; waited_ms < cli->timeout_s * UINT64_C(1000);
+         waited_ms += POLL_MS) {
+        OWN(admin_response) Tccp__AdminResponse *response = NULL;
+        enum exit_code exit_code = status_ask(cli, &response);
+
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        is_running = response->status->manifest_version && *response->status->leader;
+        if (is_running && !level_is_rising(response->status)) {
+            break;
+        }
+        (void)nanosleep(&pause, NULL);
+    }
+    return is_running ? EXIT_DONE
+                      : report(cli, EXIT_TIMED_OUT, "`tccpctl cluster status` shows what it does",
+                               "the cluster does not run yet after %u s", cli->timeout_s);
+}
+
+static enum exit_code bootstrap_complete(const struct cli *cli, const char *path)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__BootstrapComplete complete = TCCP__BOOTSTRAP_COMPLETE__INIT;
+    OWN(signed_document) Tccp__SignedDocument *endorsement = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code = signed_document_load(cli, path, &endorsement);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    complete.endorsement = endorsement;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_COMPLETE;
+    request.bootstrap_complete = &complete;
+    exit_code = ask_once(cli, SESSION_READ, "complete the bootstrap", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    if (exit_code == EXIT_DONE) {
+        exit_code = running_wait(cli);
+    }
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+/* Both steps can be asked for again, see tcd: that is why they are asked like reads. */
+static enum exit_code cluster_bootstrap(struct cli *cli)
+{
+    const char *endorsement = option_value(cli, "endorsement");
+
+    return endorsement ? bootstrap_complete(cli, endorsement) : bootstrap_begin(cli);
+}
+
+/* --- cluster members --- */
+
+static enum exit_code members_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_MEMBERS_LIST;
+    request.members_list = &list;
+    return ask_once(cli, SESSION_READ, "list the members", &request,
+                    TCCP__ADMIN_RESPONSE__KIND_MEMBERS, ret_response);
+}
+
+/* null: not known. */
+static const struct answer_rule member_rules[] = {
+    {"level", .show = SHOW_OR_NULL},
+    {"version", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"disk_free", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"disk_low", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"tpm_well", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"clock_ahead_s", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"clock_wrong", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"last_index", .show = SHOW_OR_NULL, .set_with = "reported"},
+    {"contact", .show = SHOW_NEVER},
+    {"reported", .show = SHOW_NEVER},
+    {"ek_not_after_s", .show = SHOW_NEVER},
+    {"ek_needs_decision", .show = SHOW_NEVER},
+    {0},
+};
+
+static enum exit_code cluster_members(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"NAME", "name", 0},
+        {"ROLE", "role", 0},
+        {"LEADER", "leader", 0},
+        {"ANSWERS", "answers", 0},
+        {"SILENT SINCE", "silent_since", 0},
+        {"ADDRESS", "address", 0},
+        {"RAFT ID", "raft_id", 0},
+        {"VERSION", "version", COLUMN_WIDE},
+        {"LEVEL", "level", COLUMN_WIDE},
+        {"HOLDS", "level_held", COLUMN_WIDE},
+        {"DISK FREE", "disk_free", COLUMN_WIDE | COLUMN_BYTES},
+        {"TPM", "tpm_well", COLUMN_WIDE},
+        {"CLOCK AHEAD", "clock_ahead", COLUMN_WIDE | COLUMN_SECONDS},
+        {"AK", "ak_name", COLUMN_WIDE},
+        {NULL, NULL, 0}};
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *list = value_list();
+    enum exit_code exit_code = members_ask(cli, &response);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    for (size_t i = 0; i < response->members->n_members; i++) {
+        const Tccp__MemberStatus *member = response->members->members[i];
+        struct value *object = answer_value(&member->base, member_rules);
+
+        value_set(object, "answers",
+                  *member->contact ? value_bool(strcmp(member->contact, "answers") == 0)
+                                   : value_null());
+        value_add(list, object);
+    }
+    return output_list(cli, list, columns);
+}
+
+/* --- status --- */
+
+/* What somebody has to do something about: texts for people, and the same in parts. */
+struct report_lists {
+    struct value *attention, *problems;
+};
+
+static void problem_add(void *argument, const struct problem *problem)
+{
+    struct report_lists *lists = argument;
+    struct value *object = value_object();
+    char text[2 * PROBLEM_TEXT_SIZE + 2];
+
+    (void)snprintf(text, sizeof text, "%s%s%s", problem->text, *problem->next ? ": " : "",
+                   problem->next);
+    value_add(lists->attention, value_string(text));
+    value_set_string(object, "code", problem->code);
+    value_set_string(object, "subject", problem->subject);
+    value_set_string(object, "text", problem->text);
+    value_set_string(object, "next", problem->next);
+    value_add(lists->problems, object);
+}
+
+static const struct answer_rule status_rules[] = {
+    {"perimeter_name", .key = "name"},
+    {"perimeter_id", .show = SHOW_NEVER},
+    {"level", .show = SHOW_NEVER},
+    {"members", .show = SHOW_NEVER},
+    /* These show as problems. */
+    {"own", .show = SHOW_NEVER},
+    {"manifest_version_min", .show = SHOW_NEVER},
+    {"vms_sought", .show = SHOW_NEVER},
+    {"nodes_expired", .show = SHOW_NEVER},
+    {"nodes_revoked", .show = SHOW_NEVER},
+    {"nodes_ek_ending", .show = SHOW_NEVER},
+    {"nodes_ek_first_end_s", .show = SHOW_NEVER},
+    {"vms_panicked", .show = SHOW_NEVER},
+    {"vms_network_problem", .show = SHOW_NEVER},
+    {"second_disks_not_erased", .show = SHOW_NEVER},
+    {"networks_without_node", .show = SHOW_NEVER},
+    {"networks_nearly_full", .show = SHOW_NEVER},
+    {0},
+};
+
+/* members: NULL where nobody says anything about them. */
+static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__MembersReply *members,
+                                  struct report_lists *lists)
+{
+    const struct quorum quorum = quorum_of(members);
+    struct value *object = value_object();
+    struct digest perimeter_id;
+
+    if (digest_of_view(protobuf_view(reply->perimeter_id), &perimeter_id) == STATUS_OK) {
+        value_set_perimeter(object, "perimeter", &perimeter_id);
+    }
+    answer_set(object, &reply->base, status_rules);
+    value_set_number(object, "level", reply->level ? reply->level : 1);
+    if (quorum.voters) {
+        value_set_number(object, "members", quorum.voters);
+        value_set_number(object, "members_answering", quorum.answering);
+        value_set_number(object, "failures_tolerated", quorum.tolerance);
+    }
+    *lists = (struct report_lists){value_list(), value_list()};
+    problems_find(reply, members, problem_add, lists);
+    value_set(object, "attention", lists->attention);
+    value_set(object, "problems", lists->problems);
+    return object;
+}
+
+static const struct column status_columns[] = {
+    {"PERIMETER", "perimeter", 0},
+    {"NAME", "name", 0},
+    {"EPOCH", "epoch", 0},
+    {"ERA", "era", COLUMN_WIDE},
+    {"MANIFEST", "manifest_version", 0},
+    {"VALID UNTIL", "manifest_not_after", 0},
+    {"ENDORSED UNTIL", "endorsement_not_after", 0},
+    {"DEVELOPMENT", "development", 0},
+    {"PHASE", "phase", 0},
+    {"MEMBER", "member", 0},
+    {"LEADER", "leader", 0},
+    {"TERM", "term", COLUMN_WIDE},
+    {"REVISION", "revision", 0},
+    {"LEVEL", "level", 0},
+    {"APPLIED", "applied_index", COLUMN_WIDE},
+    {"STATE DIGEST", "state_digest", COLUMN_WIDE},
+    {"AUDIT LEAVES", "audit_size", 0},
+    {"AUDIT ROOT", "audit_root", COLUMN_WIDE},
+    {"MEMBERS", "members", 0},
+    {"MEMBERS ANSWERING", "members_answering", 0},
+    {"FAILURES TOLERATED", "failures_tolerated", 0},
+    {"NODES LIVE", "nodes_live", 0},
+    {"NODES UNTRUSTED", "nodes_untrusted", 0},
+    {"NODES OTHER", "nodes_other", 0},
+    {"VMS RUNNING", "vms_running", 0},
+    {"VMS CHANGING", "vms_changing", 0},
+    {"VMS STOPPED", "vms_stopped", 0},
+    {"VMS LOST", "vms_lost", 0},
+    {"VMS UNKNOWN", "vms_unknown", COLUMN_WIDE},
+    {"DISKS ATTACHED", "second_disks_attached", COLUMN_WIDE},
+    {"DISKS DETACHED", "second_disks_detached", 0},
+    {"VERSION", "version", COLUMN_WIDE},
+    {"ATTENTION", "attention", 0},
+    {NULL, NULL, 0},
+};
+
+/* Of one member, whoever leads. */
+static enum exit_code cluster_status(struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *object = NULL;
+    struct report_lists lists;
+    enum exit_code exit_code = status_ask(cli, &response);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    object = status_value(response->status, response->status->members, &lists);
+    return output_object(cli, object, status_columns);
+}
+
+static void reference_look(const Tccp__ReferencesReply *references,
+                           const Tccp__ReferenceStatus *set, struct report_lists *lists)
+{
+    const struct hex_short digest = hex_short(protobuf_view(set->digest));
+    struct problem problem = {.code = "reference-ends",
+                              .subject = digest.text,
+                              .next = "`tccpctl policy list` shows what is enforced"};
+    OWN(value) struct value *texts = value_list();
+
+    policy_ends_add(references, set, texts);
+    for (size_t i = 0; i < value_count(texts); i++) {
+        char *text = value_text(value_at(texts, i));
+
+        (void)snprintf(problem.text, sizeof problem.text, "%s", text);
+        free(text);
+        problem_add(lists, &problem);
+    }
+}
+
+/* The reference sets that end. */
+static void references_look(const struct cli *cli, struct report_lists *lists)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct problem problem = {.code = "references-unknown", .subject = ""};
+
+    if (cli_session_open(cli, false, &session) != EXIT_DONE ||
+        policy_store_list(cli, session, &response) != EXIT_DONE) {
+        (void)snprintf(problem.text, sizeof problem.text,
+                       "the reference sets could not be read: whether some end soon is not known");
+        problem_add(lists, &problem);
+        return;
+    }
+    for (size_t i = 0; i < response->references->n_references; i++) {
+        reference_look(response->references, response->references->references[i], lists);
+    }
+}
+
+/* The same with what the leader knows of the members and of the policies. */
+enum exit_code status_run(struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(admin_response) Tccp__AdminResponse *members = NULL;
+    OWN(value) struct value *object = NULL;
+    struct report_lists lists;
+    enum exit_code exit_code = status_ask(cli, &response);
+    bool is_led;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    is_led = *response->status->leader;
+    object =
+        status_value(response->status,
+                     is_led && members_ask(cli, &members) == EXIT_DONE ? members->members
+                                                                       : response->status->members,
+                     &lists);
+    if (is_led) {
+        references_look(cli, &lists);
+    }
+    return output_object(cli, object, status_columns);
+}
+
+static enum exit_code cluster_step_down(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__StepDown step_down = TCCP__STEP_DOWN__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_STEP_DOWN;
+    request.step_down = &step_down;
+    /* Asked again it would depose the next leader as well. */
+    exit_code = ask_once(cli, SESSION_ONCE, "make the leader step down", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+/* Any member that is asked remembers it; one is enough. */
+static enum exit_code cluster_hold_level(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__LevelHold hold = TCCP__LEVEL_HOLD__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_LEVEL_HOLD;
+    request.level_hold = &hold;
+    exit_code = ask_once(cli, SESSION_READ, "hold the command level", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+static enum exit_code cluster_raise_level(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__LevelRaise raise = TCCP__LEVEL_RAISE__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_LEVEL_RAISE;
+    request.level_raise = &raise;
+    exit_code = ask_once(cli, SESSION_CHANGE, "raise the command level", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+/* --- the commands --- */
+
+OPTIONS(bootstrap_options) = {
+    {"out", 0, "FILE", "where the request goes (endorsement-request)"},
+    {"endorsement", 0, "FILE", "complete the bootstrap with this endorsement"},
+    OPTIONS_END,
+};
+OPTIONS(request_options) = {
+    {"challenge", 0, "HEX", "have the quote cover this challenge from `ete challenge`"},
+    {"out", 0, "FILE", "where the request goes (endorsement-request)"},
+    OPTIONS_END,
+};
+OPTIONS(recover_options) = {
+    {"out", 0, "FILE", "where the request goes (recovery-request)"},
+    {"order", 0, "FILE", "carry out this order of the key holders"},
+    OPTIONS_END,
+};
+
+const struct cli_command cluster_commands[] = {
+    {"cluster", "bootstrap", "", 0, 0, "start a cluster in its first member",
+     "On that member's machine. Without --endorsement the member makes the seed and writes the\n"
+     "request for the ETE; with it the cluster starts.",
+     bootstrap_options, cluster_bootstrap},
+    {"cluster", "request", "", 0, 0, "ask a member for a request for the next endorsement",
+     "The request is for the seed in use, and has a quote of that member's current boot. It is\n"
+     "checked against the manifest in force, as the key holders will check it. If the endorsement\n"
+     "has expired, run this on a member's machine, with --addr unix:/run/tccp/tcd.sock.",
+     request_options, cluster_request},
+    {"cluster", "recover", "", 0, 0, "go on from one member where a majority is lost for good",
+     "On that member's machine. Without --order it writes a request for `ete recover`, and\n"
+     "nothing changes. With it the member leads alone, nodes register anew, VMs go on where they\n"
+     "are found, and other members join as new ones do.",
+     recover_options, cluster_recover},
+    {"cluster", "status", "", 0, 0, "show how one member sees the cluster",
+     "The one that --addr names (on its own machine unix:/run/tccp/tcd.sock), also where nobody\n"
+     "leads.",
+     NULL, cluster_status},
+    {"cluster", "members", "", 0, 0, "list the members, and which of them answer",
+     "With -o wide also version, command level, room on the disk, TPM and clock of each.", NULL,
+     cluster_members},
+    {"cluster", "step-down", "", 0, 0, "make the leader hand over the leadership",
+     "To the member that can lead best. Refused where none could lead as well.", NULL,
+     cluster_step_down},
+    {"cluster", "hold-level", "", 0, 0, "keep a way back to the last release",
+     "After an upgrade of all members the command level rises by itself, and older programs "
+     "refuse\n"
+     "the state from then on. Ask one member that is upgraded already (--addr): the level stays\n"
+     "until `cluster raise-level`.",
+     NULL, cluster_hold_level},
+    {"cluster", "raise-level", "", 0, 0, "take the next command level into use, held or not",
+     "Refused while a member does not know it: `cluster members` shows what each one knows.", NULL,
+     cluster_raise_level},
+    {0},
+};

@@ -1,0 +1,247 @@
+/* `cluster recover` and `ete recover`: a coordinator that lost its majority goes on from one
+ * member (docs/internals/protocol.md, section 12). */
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/common/session.h"
+#include "cli/perimeter/ledger.h"
+#include "cli/perimeter/signing.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/time_text.h"
+#include "lib/perimeter/recovery.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+enum { POLL_MS = 100 };
+
+static enum exit_code recovery_show(const struct cli *cli, struct value *object,
+                                    const struct recovery *recovery)
+{
+    static const struct column columns[] = {
+        {"FILE", "file", 0},
+        {"SIGNATURES", "signatures", 0},
+        {"THRESHOLD", "threshold", 0},
+        {"COMPLETE", "complete", 0},
+        {"PERIMETER", "perimeter", 0},
+        {"MEMBER", "member", 0},
+        {"ERA", "era", 0},
+        {"STATE AS OF", "state_time", 0},
+        {"LAST ENTRY", "last_index", 0},
+        {"MANIFEST", "manifest_version", 0},
+        {NULL, NULL, 0},
+    };
+
+    value_set_perimeter(object, "perimeter", &recovery->scope.perimeter_id);
+    value_set_string(object, "member", recovery->member);
+    value_set_number(object, "era", recovery->era);
+    value_set_time(object, "state_time", recovery->state_time_s);
+    value_set_number(object, "last_index", recovery->last_index);
+    value_set_number(object, "manifest_version", recovery->manifest_version);
+    return output_object(cli, object, columns);
+}
+
+/* --- the request --- */
+
+static enum exit_code request_get(const struct cli *cli, const char *out)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__RecoveryAsk ask = TCCP__RECOVERY_ASK__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *object = value_object();
+    OWN(bytes) struct bytes bytes = {0};
+    struct recovery draft;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_RECOVERY_ASK;
+    request.recovery_ask = &ask;
+    exit_code = ask_once(cli, SESSION_READ, "ask for a recovery", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_RECOVERY_REQUEST, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (recovery_parse(protobuf_view(response->recovery_request->draft), &draft, NULL) !=
+            STATUS_OK ||
+        protobuf_pack(&response->recovery_request->base, RECOVERY_REQUEST_SIZE_MAX, &bytes) !=
+            STATUS_OK) {
+        return report(cli, EXIT_FAILED, "", "the member made no request for a recovery");
+    }
+    exit_code =
+        file_store_message(cli, out, &tccp__recovery_request__descriptor, bytes_view(&bytes));
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli,
+         "Now the key holders run `tccpctl ete recover %s --manifest SIGNED --key KEY`,\nand then "
+         "`tccpctl cluster recover --order %s.order` has this member go on.",
+         out, out);
+    value_set_string(object, "file", out);
+    return recovery_show(cli, object, &draft);
+}
+
+/* --- the key holders --- */
+
+static enum exit_code order_confirm(const struct cli *cli, const struct recovery *order)
+{
+    char state_time[TIME_TEXT_SIZE], question[160];
+
+    time_print(order->state_time_s, state_time);
+    note(cli,
+         "Member %s was appraised. Its state is that of %s: what was decided later is lost.\n"
+         "A node that was revoked since is trusted again, unless version %" PRIu64
+         " of the manifest leaves it out.\n"
+         "Sign only when you know that the other members are off: else there are two coordinators.",
+         order->member, state_time, order->manifest_version);
+    (void)snprintf(question, sizeof question, "Let %s go on alone, in era %" PRIu64, order->member,
+                   order->era);
+    return confirm(cli, question);
+}
+
+static enum exit_code order_sign(const struct cli *cli, const struct signing *signing,
+                                 const struct recovery *order, const char *out_path)
+{
+    struct signing_job job = {
+        .kind = DOCUMENT_RECOVERY, .scope = order->scope, .out_path = out_path};
+    OWN(signed_document) Tccp__SignedDocument *so_far = NULL;
+    OWN(value) struct value *object = value_object();
+    OWN(bytes) struct bytes document = {0};
+    enum status status = recovery_build(order, &document);
+    enum exit_code exit_code;
+    struct digest digest;
+    size_t count = 0;
+
+    if (status != STATUS_OK) {
+        return report_status(cli, "make the order", status);
+    }
+    job.document = bytes_view(&document);
+    digest = sha256(job.document);
+    exit_code = signing_look(cli, signing, &job, &so_far);
+    if (exit_code == EXIT_DONE) {
+        exit_code = order_confirm(cli, order);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = ledger_note(cli, signing->key_path, LEDGER_RECOVERY, order->era, &digest);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = signing_end(cli, signing, &job, so_far, &count);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    signing_describe(object, signing, &job, count);
+    return recovery_show(cli, object, order);
+}
+
+enum exit_code ete_recover(struct cli *cli)
+{
+    const char *path = argument_at(cli, 0), *out = option_value(cli, "out");
+    const char *era = option_value(cli, "era");
+    OWN(signing) struct signing signing = {.key = NULL};
+    OWN(manifest) struct manifest *manifest = NULL;
+    OWN(bytes) struct bytes bytes = {0};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    struct recovery order;
+    char out_path[PATH_MAX], *end = NULL;
+    enum exit_code exit_code;
+    enum status status;
+
+    if (snprintf(out_path, sizeof out_path, "%s%s", out ? out : path, out ? "" : ".order") >=
+        (int)sizeof out_path) {
+        return report_usage(cli, "the path %s is too long", path);
+    }
+    exit_code = file_load(cli, path, RECOVERY_REQUEST_SIZE_MAX, &bytes);
+    if (exit_code == EXIT_DONE) {
+        exit_code = signing_begin(cli, &signing);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = signing_manifest(cli, &signing, &manifest);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    status = recovery_request_check(bytes_view(&bytes), manifest, now_s(), &order, &refusal);
+    if (status != STATUS_OK) {
+        return report_either(cli, "order this recovery", status, &refusal);
+    }
+    order.era = era ? strtoull(era, &end, 10) : order.era;
+    if (era && (*end || order.era <= era_of(order.raft_id) || order.era > ERA_MAX)) {
+        return report_usage(cli, "--era takes a number from %" PRIu64 " to %d",
+                            era_of(order.raft_id) + 1, ERA_MAX);
+    }
+    return order_sign(cli, &signing, &order, out_path);
+}
+
+/* --- the order --- */
+
+/* The member starts again meanwhile, and reads its whole log. */
+static enum exit_code era_wait(const struct cli *cli, const struct recovery *order)
+{
+    const struct timespec pause = {.tv_nsec = POLL_MS * 1000L * 1000};
+    OWN(cli_session) struct cli_session *session = NULL;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    session_set_waiting(session, "the member has taken the order, and does not lead yet",
+                        "`journalctl -u tcd` shows what it does");
+    while (exit_code == EXIT_DONE || exit_code == EXIT_NOT_READY) {
+        Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+        Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
+        OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+        (void)nanosleep(&pause, NULL);
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_STATUS;
+        request.status = &status;
+        exit_code = session_ask(session, SESSION_READ, "ask for the status", &request, &response);
+        if (exit_code == EXIT_DONE && response->kind_case == TCCP__ADMIN_RESPONSE__KIND_STATUS &&
+            response->status->era >= order->era && *response->status->leader) {
+            break;
+        }
+    }
+    return exit_code;
+}
+
+static enum exit_code order_bring(const struct cli *cli, const char *path)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    OWN(signed_document) Tccp__SignedDocument *document = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *object = value_object();
+    enum exit_code exit_code = signed_document_load(cli, path, &document);
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    struct recovery order;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (recovery_parse(protobuf_view(document->document), &order, &refusal) != STATUS_OK) {
+        return report_refusal(cli, "recover", &refusal);
+    }
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_RECOVERY_ORDER;
+    request.recovery_order = document;
+    exit_code = ask_once(cli, SESSION_READ, "recover", &request, TCCP__ADMIN_RESPONSE__KIND_DONE,
+                         &response);
+    if (exit_code == EXIT_DONE) {
+        exit_code = era_wait(cli, &order);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli, "The coordinator goes on. `tccpctl status` says what is left to do.");
+    return recovery_show(cli, object, &order);
+}
+
+enum exit_code cluster_recover(struct cli *cli)
+{
+    const char *order = option_value(cli, "order"), *out = option_value(cli, "out");
+
+    if (order && out) {
+        return report_usage(cli, "--out is for the request, --order brings the answer to it");
+    }
+    return order ? order_bring(cli, order) : request_get(cli, out ? out : "recovery-request");
+}

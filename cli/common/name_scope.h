@@ -1,0 +1,61 @@
+/*
+ * Whose VM or data disk a word on the command line may mean.
+ *
+ * Invariant: for a customer, a name means only what the customer created, or what the customer
+ * given with --owner created. Anybody can make the caller the second owner of a VM and call it
+ * anything, so a name alone must never lead to another customer's VM.
+ */
+#ifndef TCCP_CLI_NAME_SCOPE_H
+#define TCCP_CLI_NAME_SCOPE_H
+
+#include "cli/common/session.h"
+#include "cli/common/value.h"
+
+#include "lib/base/text.h"
+
+/* The first owner of a listed VM or disk. */
+struct listed_owner {
+    struct view key_id;
+    const char *name; /* "" for a key that is no user's */
+};
+
+struct name_scope {
+    /* The key id of the preferred first owner in hexadecimal, or its first 16 digits at least. */
+    char key_id[HEX_SIZE(SHA256_SIZE)];
+    const char *user; /* instead of key_id: that owner's user name; NULL: key_id counts */
+    enum name_reach {
+        REACH_ALL,     /* operators and auditors: everybody's names and ids */
+        REACH_ALL_IDS, /* customers: the preferred owner's names, and everybody's ids */
+        REACH_OWNER,   /* --owner: nothing of anybody else */
+    } reach;
+};
+
+/* By --owner, or else by the caller. Valid after the session's first answer. */
+enum exit_code name_scope_read(const struct cli *cli, const struct cli_session *session,
+                               struct name_scope *ret_scope);
+/* That of a customer with this key id. Pure. */
+struct name_scope name_scope_of_customer(struct view key_id);
+
+/* Whether it is the preferred owner's. Pure. */
+bool name_scope_prefers(const struct name_scope *scope, struct listed_owner owner);
+/* Whether a list shows it. Pure. */
+bool name_scope_lists(const struct name_scope *scope, struct listed_owner owner);
+/* Whether the word is its name, its id, or a long enough beginning of its id. Pure. */
+bool name_scope_matches(const struct name_scope *scope, const char *word, const char *name,
+                        struct view id, struct listed_owner owner);
+
+/* For people: "carol (key 0123456789abcdef)". Pure. */
+struct owner_text {
+    char text[NAME_LENGTH_MAX + 48];
+};
+struct owner_text listed_owner_text(struct listed_owner owner);
+
+/* In a customer's table, adds the first owner to the "name" of a row that is somebody else's. */
+void name_scope_mark(const struct cli *cli, const struct name_scope *scope, const char *name,
+                     struct listed_owner owner, struct value *row);
+
+/* Reports that the word means nothing, although `owner` has a `kind` ("VM") of that name. */
+enum exit_code name_scope_report_other(const struct cli *cli, const char *kind, const char *word,
+                                       struct listed_owner owner);
+
+#endif

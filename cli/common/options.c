@@ -1,0 +1,112 @@
+#include "cli/common/cli.h"
+
+#include "cli/common/size_text.h"
+
+#include <stdio.h>
+#include <string.h>
+
+const char *argument_at(const struct cli *cli, size_t index)
+{
+    return index < cli->argument_count ? cli->arguments[index] : NULL;
+}
+
+const char *option_value_at(const struct cli *cli, const char *name, size_t index)
+{
+    for (size_t i = 0; i < cli->option_count; i++) {
+        if (strcmp(cli->options[i].spec->name, name) == 0 && index-- == 0) {
+            return cli->options[i].value;
+        }
+    }
+    return NULL;
+}
+
+const char *option_value(const struct cli *cli, const char *name)
+{
+    for (size_t i = cli->option_count; i-- > 0;) {
+        if (strcmp(cli->options[i].spec->name, name) == 0) {
+            return cli->options[i].value;
+        }
+    }
+    return NULL;
+}
+
+bool option_is_set(const struct cli *cli, const char *name)
+{
+    for (size_t i = 0; i < cli->option_count; i++) {
+        if (strcmp(cli->options[i].spec->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum exit_code typed_check(const struct cli *cli, const char *what, enum typed_kind kind,
+                           const char *text)
+{
+    struct typed_fault fault;
+
+    return typed_is_valid(kind, text, &fault) ? EXIT_DONE
+                                              : report_usage(cli, "%s: %s", what, fault.text);
+}
+
+enum exit_code option_duration(const struct cli *cli, const char *name, uint64_t max_s,
+                               uint64_t *duration_s)
+{
+    const char *text = option_value(cli, name);
+    struct typed_fault fault;
+
+    return !text || typed_duration(text, 1, max_s, duration_s, &fault)
+               ? EXIT_DONE
+               : report_usage(cli, "--%s %s", name, fault.text);
+}
+
+enum exit_code option_count(const struct cli *cli, const char *name, unsigned max, unsigned *count)
+{
+    const char *text = option_value(cli, name);
+    uint64_t number = *count;
+
+    if (text && (number_parse(text, &number) != STATUS_OK || number < 1 || number > max)) {
+        return report_usage(cli, "--%s takes a number from 1 to %u, not %s", name, max, text);
+    }
+    *count = (unsigned)number;
+    return EXIT_DONE;
+}
+
+/* `takes`: as help calls it. An empty NODE is any. */
+static enum exit_code value_check(const struct cli *cli, const char *what, const char *takes,
+                                  const char *value)
+{
+    if (strcmp(takes, "NODE") == 0 && *value) {
+        return typed_check(cli, what, TYPED_NAME, value);
+    }
+    if (strcmp(takes, "TEXT") == 0) {
+        return typed_check(cli, what, TYPED_LINE, value);
+    }
+    if ((strcmp(takes, "FILE") == 0 || strcmp(takes, "DIR") == 0) && !*value) {
+        return report_usage(cli, "%s is empty: is a variable of the shell not set?", what);
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code command_line_check(const struct cli *cli)
+{
+    const char *takes = cli->command->arguments;
+    enum exit_code exit_code = EXIT_DONE;
+    struct typed_fault fault;
+    char what[64];
+
+    if (cli->argument_count == 1) {
+        if (strcmp(takes, "NAME") == 0 && !typed_is_valid(TYPED_NAME, cli->arguments[0], &fault)) {
+            return report_usage(cli, "%.80s is no name: %s", cli->arguments[0], fault.text);
+        }
+        exit_code = value_check(cli, takes, takes, cli->arguments[0]);
+    }
+    for (size_t i = 0; exit_code == EXIT_DONE && i < cli->option_count; i++) {
+        if (cli->options[i].value) {
+            (void)snprintf(what, sizeof what, "--%s", cli->options[i].spec->name);
+            exit_code =
+                value_check(cli, what, cli->options[i].spec->argument, cli->options[i].value);
+        }
+    }
+    return exit_code;
+}

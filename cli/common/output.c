@@ -1,0 +1,210 @@
+#include "cli/common/output.h"
+
+#include "cli/common/size_text.h"
+#include "cli/common/table.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum exit_code output_end(const struct cli *cli)
+{
+    if (fflush(stdout) != 0 || ferror(stdout)) {
+        return report(cli, EXIT_FAILED, "", "cannot write to standard output");
+    }
+    return EXIT_DONE;
+}
+
+static bool print_structured(const struct cli *cli, const struct value *value)
+{
+    if (cli->format == FORMAT_JSON) {
+        value_print_json(value, stdout);
+        return true;
+    }
+    if (cli->format == FORMAT_YAML) {
+        value_print_yaml(value, stdout);
+        return true;
+    }
+    return false;
+}
+
+/* The caller frees. */
+static char *cell(const struct value *object, const struct column *column)
+{
+    char *text = value_text(value_get(object, column->key)), *with_unit;
+    uint64_t size;
+
+    if (column->flags & COLUMN_BYTES && number_parse(text, &size) == STATUS_OK) {
+        with_unit = strdup(size_show_rounded(size).text);
+        ASSERT(with_unit);
+    } else if (column->flags & COLUMN_SECONDS && *text) {
+        ASSERT(asprintf(&with_unit, "%ss", text) >= 0);
+    } else {
+        return text;
+    }
+    free(text);
+    return with_unit;
+}
+
+static void print_name(const struct value *object, const struct column *columns)
+{
+    char *text = cell(object, &columns[0]);
+
+    (void)printf("%s\n", text);
+    free(text);
+}
+
+static bool is_shown(const struct cli *cli, const struct column *column)
+{
+    return column->flags & COLUMN_WIDE ? cli->format == FORMAT_WIDE
+                                       : !(column->flags & COLUMN_ALONE);
+}
+
+struct output_rows output_rows_begin(const struct cli *cli, const struct column *columns)
+{
+    struct output_rows rows = {.cli = cli, .columns = columns};
+
+    if (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE) {
+        rows.table = table_view_new();
+        for (const struct column *column = columns; column->title; column++) {
+            if (is_shown(cli, column)) {
+                table_view_column(rows.table, column->title);
+            }
+        }
+    }
+    return rows;
+}
+
+static bool shows(const struct output_rows *rows, const struct answer_step *step)
+{
+    for (const struct column *column = rows->columns; column->title; column++) {
+        if (is_shown(rows->cli, column) && strcmp(column->key, step->key) == 0) {
+            return true;
+        }
+    }
+    return step->rule->show == SHOW_FLAT || rows->cli->format == FORMAT_JSON ||
+           rows->cli->format == FORMAT_YAML;
+}
+
+void output_rows_narrow(const struct output_rows *rows, struct answer_plan *plan)
+{
+    const unsigned count = TAKE(plan->step_count);
+
+    for (unsigned i = 0; i < count; i++) {
+        if (shows(rows, &plan->steps[i])) {
+            plan->steps[plan->step_count++] = plan->steps[i];
+        }
+    }
+}
+
+static void add_cells(const struct output_rows *rows, const struct value *object)
+{
+    for (const struct column *column = rows->columns; column->title; column++) {
+        if (is_shown(rows->cli, column)) {
+            char *text = cell(object, column);
+
+            table_view_cell(rows->table, text);
+            free(text);
+        }
+    }
+}
+
+void output_rows_add(struct output_rows *rows, const struct value *object)
+{
+    switch (rows->cli->format) {
+    case FORMAT_JSON:
+        value_print_json_item(object, rows->count, stdout);
+        break;
+    case FORMAT_YAML:
+        value_print_yaml_item(object, stdout);
+        break;
+    case FORMAT_NAME:
+        print_name(object, rows->columns);
+        break;
+    case FORMAT_TABLE:
+    case FORMAT_WIDE:
+        add_cells(rows, object);
+        break;
+    }
+    rows->count++;
+}
+
+enum exit_code output_rows_end(struct output_rows *rows)
+{
+    if (rows->cli->format == FORMAT_JSON) {
+        value_print_json_end(rows->count, stdout);
+    } else if (rows->cli->format == FORMAT_YAML) {
+        value_print_yaml_end(rows->count, stdout);
+    } else if (rows->table) {
+        table_view_print(rows->table, stdout);
+        table_view_free(TAKE(rows->table));
+    }
+    return output_end(rows->cli);
+}
+
+enum exit_code output_list(const struct cli *cli, const struct value *list,
+                           const struct column *columns)
+{
+    struct output_rows rows = output_rows_begin(cli, columns);
+
+    for (size_t i = 0; i < value_count(list); i++) {
+        output_rows_add(&rows, value_at(list, i));
+    }
+    return output_rows_end(&rows);
+}
+
+/* A list has a line for each item. */
+static void print_field(const struct value *object, const struct column *column, int width)
+{
+    const struct value *value = value_get(object, column->key);
+    size_t count = value_count(value);
+
+    for (size_t i = 0; i < (count ? count : 1); i++) {
+        char *text = count ? value_text(value_at(value, i)) : cell(object, column);
+
+        (void)printf("%-*s  %s\n", width, i ? "" : column->title, text);
+        free(text);
+    }
+}
+
+enum exit_code output_object(const struct cli *cli, const struct value *object,
+                             const struct column *columns)
+{
+    size_t width = 0;
+
+    if (print_structured(cli, object)) {
+        return output_end(cli);
+    }
+    if (cli->format == FORMAT_NAME) {
+        print_name(object, columns);
+        return output_end(cli);
+    }
+    for (const struct column *column = columns; column->title; column++) {
+        size_t length = strlen(column->title);
+
+        width = length > width ? length : width;
+    }
+    for (const struct column *column = columns; column->title; column++) {
+        if ((is_shown(cli, column) || column->flags & COLUMN_ALONE) &&
+            value_get(object, column->key)) {
+            print_field(object, column, (int)width);
+        }
+    }
+    return output_end(cli);
+}
+
+enum exit_code output_text(const struct cli *cli, const char *key, struct view text)
+{
+    if (cli->format == FORMAT_JSON || cli->format == FORMAT_YAML) {
+        OWN(value) struct value *object = value_object();
+        char *string = strndup(text.size ? (const char *)text.data : "", text.size);
+
+        ASSERT(string);
+        value_set_string(object, key, string);
+        free(string);
+        (void)print_structured(cli, object);
+    } else {
+        (void)fwrite(text.data, 1, text.size, stdout);
+    }
+    return output_end(cli);
+}

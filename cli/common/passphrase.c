@@ -1,0 +1,330 @@
+#include "cli/common/passphrase.h"
+
+#include "cli/common/files.h"
+#include "cli/common/settings.h"
+
+#include "lib/base/pem.h"
+#include "lib/base/text.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#define PRIVATE_HINT                                                                               \
+    "`tccpctl user new` makes one; `openssl pkcs8 -topk8 -scrypt` converts one of OpenSSL; keys "  \
+    "of SSH do not serve"
+#define PUBLIC_HINT "`tccpctl user new` writes one as NAME.key.pub; keys of SSH do not serve"
+
+/* The first line, without its end. */
+static struct view line_of(const struct secret *text)
+{
+    const uint8_t *end = memchr(text->data, '\n', text->size);
+
+    return (struct view){text->data, end ? (size_t)(end - text->data) : text->size};
+}
+
+static enum exit_code first_line(const struct cli *cli, const struct secret *text,
+                                 struct secret *ret_line)
+{
+    size_t size = line_of(text).size;
+
+    if (size == 0 || size > PASSPHRASE_SIZE_MAX) {
+        return report(cli, EXIT_FAILED, "of a file, line 1 is taken",
+                      "the passphrase is empty, or longer than %d bytes", PASSPHRASE_SIZE_MAX);
+    }
+    return secret_copy((struct view){text->data, size}, ret_line) == STATUS_OK
+               ? EXIT_DONE
+               : report_status(cli, "keep a passphrase", STATUS_NO_MEMORY);
+}
+
+static enum exit_code ask(const struct cli *cli, const char *prompt, struct secret *ret_passphrase)
+{
+    struct termios usual, silent;
+    OWN(secret) struct secret line = {0};
+    int terminal = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
+    size_t size = 0;
+
+    if (terminal < 0 || tcgetattr(terminal, &usual) != 0) {
+        if (terminal >= 0) {
+            (void)close(terminal);
+        }
+        return report(cli, EXIT_USAGE, "give --passphrase-file",
+                      "a passphrase is needed, and there "
+                      "is no terminal to ask for it");
+    }
+    if (secret_new(PASSPHRASE_SIZE_MAX + 1, &line) != STATUS_OK) {
+        (void)close(terminal);
+        return report_status(cli, "keep a passphrase", STATUS_NO_MEMORY);
+    }
+    silent = usual;
+    silent.c_lflag &= ~(tcflag_t)ECHO;
+    (void)tcsetattr(terminal, TCSAFLUSH, &silent);
+    (void)dprintf(terminal, "%s", prompt);
+    while (size < line.size) {
+        ssize_t count = read(terminal, line.data + size, 1);
+
+        if (count < 0 && errno == EINTR) {
+            continue;
+        }
+        if (count <= 0 || line.data[size++] == '\n') {
+            break;
+        }
+    }
+    (void)tcsetattr(terminal, TCSAFLUSH, &usual);
+    (void)dprintf(terminal, "\n");
+    (void)close(terminal);
+    return first_line(cli, &line, ret_passphrase);
+}
+
+/* What is no text is taken as the bytes that it is. */
+static enum exit_code of_content(const struct cli *cli, const struct secret *content,
+                                 struct secret *ret_passphrase)
+{
+    OWN(secret) struct secret text = {0};
+    struct text_error error;
+    bool is_text = plain_text_decode_secret(secret_view(content), &text, &error) == STATUS_OK;
+
+    return first_line(cli, is_text ? &text : content, ret_passphrase);
+}
+
+static enum exit_code of_file(const struct cli *cli, const char *path,
+                              struct secret *ret_passphrase)
+{
+    OWN(secret) struct secret content = {0};
+    enum exit_code exit_code = file_load_secret(cli, path, &content);
+
+    return exit_code == EXIT_DONE ? of_content(cli, &content, ret_passphrase) : exit_code;
+}
+
+static enum exit_code report_no_key(const struct cli *cli, const char *path)
+{
+    return report(cli, EXIT_FAILED, PRIVATE_HINT, "%s is no private key of P-256 or Ed25519", path);
+}
+
+/* The setting is for the identity alone: a key holder's or another user's key is asked for. */
+static const char *command_for(const struct cli *cli, const char *key_path)
+{
+    const char *identity = setting_identity(cli);
+
+    return identity && strcmp(identity, key_path) == 0 ? setting_passphrase_command(cli) : NULL;
+}
+
+static enum exit_code command_read(const struct cli *cli, const char *command,
+                                   struct secret *ret_content)
+{
+    OWN(secret) struct secret content = {0};
+    /* NOLINTNEXTLINE(cert-env33-c): it is the user's own command line. */
+    FILE *output = popen(command, "re");
+    size_t size = 0;
+    ssize_t count = 1;
+
+    if (!output) {
+        return report_errno(cli, "run", "the passphrase-command");
+    }
+    /* Not through stdio, whose buffer nobody would wipe. */
+    if (secret_new(SECRET_SIZE_MAX, &content) == STATUS_OK) {
+        while (size < content.size && (count > 0 || (count < 0 && errno == EINTR))) {
+            count = read(fileno(output), content.data + size, content.size - size);
+            size += count > 0 ? (size_t)count : 0;
+        }
+    }
+    if (pclose(output) != 0 || size == 0 ||
+        secret_copy((struct view){content.data, size}, ret_content) != STATUS_OK) {
+        return report(cli, EXIT_DENIED, "run it by hand: its first line has to be the passphrase",
+                      "the passphrase-command failed or printed nothing");
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code key_decrypt(const struct cli *cli, const char *path, struct view pem,
+                                  struct private_key **ret_key)
+{
+    const char *file = option_value(cli, "passphrase-file"), *command = command_for(cli, path);
+    OWN(secret) struct secret content = {0}, passphrase = {0};
+    char prompt[PATH_MAX + 32];
+    struct view bytes;
+    enum exit_code exit_code;
+    enum status status;
+
+    (void)snprintf(prompt, sizeof prompt, "Passphrase of %s: ", path);
+    exit_code = file      ? file_load_secret(cli, file, &content)
+                : command ? command_read(cli, command, &content)
+                          : ask(cli, prompt, &content);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    /* First the very bytes: keys exist whose passphrase ends with the CR of its file. */
+    bytes = line_of(&content);
+    status = private_key_of_pem(pem, bytes, ret_key);
+    if (status == STATUS_DENIED) {
+        exit_code = of_content(cli, &content, &passphrase);
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        if (!secret_equal(bytes, secret_view(&passphrase))) {
+            status = private_key_of_pem(pem, secret_view(&passphrase), ret_key);
+        }
+    }
+    if (status == STATUS_DENIED) {
+        return report(
+            cli, EXIT_DENIED,
+            file ? "it is all of line 1 of --passphrase-file, with any spaces, tabs and quotes"
+                 : "",
+            "the passphrase of %s is wrong", path);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_no_key(cli, path);
+}
+
+static bool public_key_of_block(const struct pem_block *block, struct public_key **ret_key)
+{
+    OWN(bytes) struct bytes spki = {0};
+
+    return (!*block->label || strcmp(block->label, "PUBLIC KEY") == 0) &&
+           pem_block_decode(block, SPKI_SIZE_MAX, &spki) == STATUS_OK &&
+           public_key_parse(bytes_view(&spki), ret_key) == STATUS_OK;
+}
+
+/* The one block of a key's file, which lies in *ret_text. Either half may be given for the other,
+ * so both are read as secrets. `wanted`, `hint`: for a file that is neither. */
+static enum exit_code block_load(const struct cli *cli, const char *path, const char *wanted,
+                                 const char *hint, struct secret *ret_text,
+                                 struct pem_block *ret_block)
+{
+    OWN(secret) struct secret saved = {0};
+    struct text_error error = {0};
+    struct pem_block second;
+    size_t at = 0;
+    enum exit_code exit_code = file_load_secret(cli, path, &saved);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (plain_text_decode_secret(secret_view(&saved), ret_text, &error) != STATUS_OK ||
+        pem_block_parse(secret_view(ret_text), &at, ret_block, &error) != STATUS_OK) {
+        return report(cli, EXIT_FAILED, hint, "%s is no %s: line %u: %s", path, wanted, error.line,
+                      error.message);
+    }
+    return pem_block_parse(secret_view(ret_text), &at, &second, &error) == STATUS_NOT_FOUND
+               ? EXIT_DONE
+               : report(cli, EXIT_FAILED, hint, "%s is no %s: it has more than one line BEGIN",
+                        path, wanted);
+}
+
+enum exit_code key_load(const struct cli *cli, const char *path, struct private_key **ret_key)
+{
+    OWN(secret) struct secret text = {0}, pem = {0};
+    OWN(public_key) struct public_key *public_half = NULL;
+    struct pem_block block = {.label = ""};
+    enum exit_code exit_code = block_load(cli, path, "private key", PRIVATE_HINT, &text, &block);
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (public_key_of_block(&block, &public_half)) {
+        return report(cli, EXIT_FAILED, "give the file without .pub",
+                      "%s is no private key: it is the public half of one", path);
+    }
+    status = pem_block_print(&block, &pem);
+    if (status == STATUS_OK) {
+        status = private_key_of_pem(secret_view(&pem), (struct view){NULL, 0}, ret_key);
+    }
+    if (status == STATUS_DENIED) {
+        return key_decrypt(cli, path, secret_view(&pem), ret_key);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_no_key(cli, path);
+}
+
+static enum exit_code new_passphrase(const struct cli *cli, const char *key_path,
+                                     struct secret *ret_passphrase)
+{
+    const char *path = option_value(cli, "passphrase-file");
+    OWN(secret) struct secret first = {0}, again = {0};
+    char prompt[PATH_MAX + 32];
+    enum exit_code exit_code;
+
+    (void)snprintf(prompt, sizeof prompt, "New passphrase of %s: ", key_path);
+    exit_code = path ? of_file(cli, path, &first) : ask(cli, prompt, &first);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (first.size < PASSPHRASE_SIZE_MIN) {
+        return report(cli, EXIT_FAILED, "", "the passphrase has fewer than %d characters",
+                      PASSPHRASE_SIZE_MIN);
+    }
+    if (!path) {
+        exit_code = ask(cli, "Once more: ", &again);
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        if (!secret_equal(secret_view(&first), secret_view(&again))) {
+            return report(cli, EXIT_FAILED, "", "the two passphrases differ");
+        }
+    }
+    *ret_passphrase = TAKE(first);
+    return EXIT_DONE;
+}
+
+static enum exit_code public_key_store(const struct cli *cli, const char *path, struct view spki)
+{
+    char text[BASE64_SIZE(SPKI_SIZE_MAX) + 1];
+
+    base64_encode(spki, text);
+    (void)strcat(text, "\n");
+    return file_create(cli, path, 0644, view_string(text));
+}
+
+enum exit_code key_store(const struct cli *cli, const char *path, const struct private_key *key)
+{
+    OWN(secret) struct secret passphrase = {0}, pem = {0};
+    enum exit_code exit_code = EXIT_DONE;
+    char public_path[PATH_MAX];
+
+    if (snprintf(public_path, sizeof public_path, "%s.pub", path) >= (int)sizeof public_path) {
+        return report_usage(cli, "the path %s is too long", path);
+    }
+    /* Before anybody thinks of a passphrase. */
+    if (file_exists(path) || file_exists(public_path)) {
+        const char *taken = file_exists(path) ? path : public_path;
+
+        errno = EEXIST;
+        return report_errno(cli, "write", taken);
+    }
+    if (option_is_set(cli, "no-passphrase")) {
+        note(cli, "warning: %s is not encrypted: whoever can read the file has the key", path);
+    } else {
+        exit_code = new_passphrase(cli, path, &passphrase);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (private_key_to_pem(key, secret_view(&passphrase), &pem) != STATUS_OK) {
+        return report_status(cli, "encode a key", STATUS_CRYPTO);
+    }
+    exit_code = file_create(cli, path, 0600, secret_view(&pem));
+    return exit_code == EXIT_DONE ? public_key_store(cli, public_path, private_key_spki(key))
+                                  : exit_code;
+}
+
+enum exit_code public_key_load(const struct cli *cli, const char *path, struct public_key **ret_key)
+{
+    OWN(secret) struct secret text = {0};
+    struct pem_block block = {.label = ""};
+    enum exit_code exit_code = block_load(cli, path, "public key", PUBLIC_HINT, &text, &block);
+
+    if (exit_code != EXIT_DONE || public_key_of_block(&block, ret_key)) {
+        return exit_code;
+    }
+    if (strstr(block.label, "PRIVATE KEY")) {
+        return report(cli, EXIT_FAILED,
+                      "give the file that ends with .pub; if the private key has left its owner, "
+                      "have a new one made",
+                      "%s is no public key: it is a private key", path);
+    }
+    return report(cli, EXIT_FAILED, PUBLIC_HINT,
+                  "%s is no public key: base64 of a P-256 or Ed25519 key", path);
+}

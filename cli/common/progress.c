@@ -1,0 +1,67 @@
+#include "cli/common/progress.h"
+
+#include "cli/disk/vm_disk_text.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+void progress_hide(struct progress *progress)
+{
+    if (progress->shown_length > 0) {
+        (void)fprintf(stderr, "%*s\r", progress->shown_length, "");
+    }
+    progress->shown_length = 0;
+}
+
+void progress_update(struct progress *progress, const struct cli *cli, struct cli_session *session,
+                     uint64_t copied_size, uint64_t size)
+{
+    if (copied_size > progress->copied_size && !option_is_set(cli, "timeout")) {
+        session_restart_timeout(session);
+    }
+    progress->copied_size = copied_size;
+    progress_hide(progress);
+    if (size > 0 && !cli->quiet && isatty(STDERR_FILENO)) {
+        /* The cursor stays at its beginning, so that a failure is written over it; the two
+         * spaces are for the echo of Ctrl-C. */
+        progress->shown_length =
+            fprintf(stderr, "  copied %s\r", disk_copying_show(copied_size, size).text) - 1;
+    }
+}
+
+/* --- interrupts --- */
+
+/* Changed only while on_interrupt() is not the handler. */
+static const char *interrupt_hint;
+
+static void say(const char *text)
+{
+    (void)!write(STDERR_FILENO, text, strlen(text));
+}
+
+static void on_interrupt(int number)
+{
+    say("\ntccpctl: interrupted\nhint: ");
+    say(interrupt_hint);
+    say("\n");
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+void progress_tell_interrupt(const struct cli *cli, const char *hint)
+{
+    struct sigaction before;
+
+    /* What is ignored, as in a shell's background, stays so. */
+    if (sigaction(SIGINT, NULL, &before) != 0 ||
+        (before.sa_handler != SIG_DFL && before.sa_handler != on_interrupt)) {
+        return;
+    }
+    (void)signal(SIGINT, SIG_DFL);
+    interrupt_hint = hint;
+    if (hint && *hint && !cli->quiet) {
+        (void)signal(SIGINT, on_interrupt);
+    }
+}

@@ -1,0 +1,802 @@
+#include "cli/common/session.h"
+
+#include "cli/common/remember.h"
+#include "cli/common/settings.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/crypto/x509.h"
+#include "lib/image/qemu_img.h"
+#include "lib/transport/client.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <uv.h>
+
+#define ALPN_ADMIN "tccp-admin/1"
+
+enum {
+    ROUNDS_MAX = 3, /* attempts at every address, before anything was asked */
+    DETAIL_SIZE = 400,
+    TIMEOUT_REPEAT_MS = 200,
+    INTERRUPTION_POLL_MS = 100,
+    MOVE_COUNT_MAX = 4,
+    ELECTION_MS = 2000, /* several of them, where votes are split */
+    RIVAL_MS = 250,
+};
+
+struct cli_session {
+    const struct cli *cli;
+    uv_loop_t loop;
+    uv_timer_t timer, interruption_timer;
+    struct client *client;
+    struct tls_context *tls;
+    struct identity identity;
+    struct address_list addresses;
+
+    struct bundle_expectation expectation;
+    struct cluster_trust trust;
+    bool trusted;
+    enum certificate_role role; /* in our certificate; ROLE_NONE where that is not valid */
+    bool own_is_over;           /* our certificate */
+    bool needs_renewal;         /* of it, before anything is sent */
+    unsigned rejections;        /* of it by members that we trust, in a row */
+    struct refusal refusal;     /* of the last member that was not trusted */
+    unsigned refusals;          /* in a row */
+
+    /* The question that is out. */
+    enum session_kind kind;
+    Tccp__AdminRequest__KindCase asked;
+    const char *what;
+    struct bytes question; /* empty: none */
+    uint64_t tag;
+    bool sent;
+    Tccp__AdminResponse *answer;
+    enum exit_code result;
+    bool done;
+    unsigned failures; /* of connections, in a row */
+    bool saw_no_leader;
+    const char *waiting, *waiting_hint;
+    bool keeps_refusals;
+    char detail[DETAIL_SIZE];            /* of the last failure */
+    enum refusal_code answered;          /* the refusal that was the answer */
+    struct refusal said;                 /* all of it */
+    const struct session_stream *stream; /* in the place of a question; NULL: none */
+
+    /* For changes. */
+    uint64_t server_session, number;
+    unsigned moves; /* refusals of this one, since the state had moved under it */
+};
+
+const struct cluster_trust *session_trust(const struct cli_session *session)
+{
+    return session->trusted ? &session->trust : NULL;
+}
+
+const struct identity *session_identity(const struct cli_session *session)
+{
+    return &session->identity;
+}
+
+struct digest session_caller(const struct cli_session *session)
+{
+    const struct private_key *key = session->identity.key;
+
+    return key ? sha256(private_key_spki(key)) : (struct digest){{0}};
+}
+
+bool session_is_staff(const struct cli_session *session)
+{
+    return session->role == ROLE_OPERATOR || session->role == ROLE_AUDITOR;
+}
+
+enum refusal_code session_refusal(const struct cli_session *session)
+{
+    return session->answered;
+}
+
+void session_set_waiting(struct cli_session *session, const char *message, const char *hint)
+{
+    session->waiting = message;
+    session->waiting_hint = hint;
+}
+
+const struct refusal *session_refusal_said(const struct cli_session *session)
+{
+    return &session->said;
+}
+
+bool session_keep_refusals(struct cli_session *session, bool keeps)
+{
+    const bool kept = session->keeps_refusals;
+
+    session->keeps_refusals = keeps;
+    return kept;
+}
+
+/* --- who is at the other end --- */
+
+static enum status member_check(struct cli_session *session, const struct view *chain, size_t count,
+                                struct refusal *ret_refusal)
+{
+    OWN(public_key) struct public_key *tc_sign = NULL;
+    struct certificate certificate;
+    struct refusal own = {0};
+    struct scope scope;
+    enum status status;
+
+    if (count != 2) {
+        return refuse(ret_refusal, REFUSAL_CERTIFICATE_CHAIN,
+                      "%zu certificates are shown; a member's and its CA's are expected", count);
+    }
+    session->expectation.now_s = now_s();
+    TRY(cluster_trust_check(chain[1], &session->expectation, &session->trust, ret_refusal));
+    TRY(public_key_parse(perimeter_key_view(&session->trust.endorsement.tc_sign), &tc_sign));
+    scope = (struct scope){session->trust.root.id, session->trust.endorsement.epoch};
+    TRY(certificate_check(chain[0], tc_sign, &scope, session->expectation.now_s, &certificate,
+                          ret_refusal));
+    TRY(certificate_require_role(&certificate, ROLE_MEMBER, ret_refusal));
+    /* A member only ends the connection of who shows one that is over. */
+    status =
+        identity_check_certificate(&session->identity, &session->trust,
+                                   bytes_view(&session->identity.certificate), &certificate, &own);
+    session->role = status == STATUS_OK ? certificate.role : ROLE_NONE;
+    session->own_is_over = status == STATUS_REFUSED && (own.code == REFUSAL_CERTIFICATE_EXPIRED ||
+                                                        own.code == REFUSAL_OLD_EPOCH);
+    return STATUS_OK;
+}
+
+static enum status verify(void *argument, const struct view *chain, size_t count,
+                          struct refusal *ret_refusal)
+{
+    struct cli_session *session = argument;
+    enum status status = member_check(session, chain, count, ret_refusal);
+
+    session->trusted = status == STATUS_OK;
+    if (status == STATUS_REFUSED) {
+        session->refusal = *ret_refusal;
+        session->refusals++;
+    }
+    return status;
+}
+
+/* --- the question and its answer --- */
+
+static void finish(struct cli_session *session, enum exit_code result)
+{
+    session->result = result;
+    session->done = true;
+}
+
+static void send_question(struct cli_session *session)
+{
+    if (session->done || session->needs_renewal || !session->question.size ||
+        !client_connection(session->client)) {
+        return;
+    }
+    if (client_send(session->client, bytes_view(&session->question)) == STATUS_OK) {
+        session->sent = true;
+    }
+}
+
+static void stream_open(struct cli_session *session)
+{
+    struct connection *connection = client_connection(session->client);
+
+    if (session->stream && !session->done && !session->needs_renewal && connection) {
+        connection_set_idle_timeout(connection, SESSION_SILENCE_MS);
+        session->stream->on_open(session->stream->argument);
+    }
+}
+
+static void stream_lose(struct cli_session *session)
+{
+    if (session->stream && !session->done) {
+        session->stream->on_lost(session->stream->argument);
+    }
+}
+
+static void on_open(struct client *client, void *argument, const struct connection_peer *peer)
+{
+    struct cli_session *session = argument;
+
+    connection_set_frame_size_max(client_connection(client), FRAME_SIZE_MAX);
+    session->failures = session->refusals = 0;
+    (void)peer;
+    if (session->own_is_over) {
+        session->needs_renewal = true;
+        return;
+    }
+    send_question(session);
+    stream_open(session);
+}
+
+static bool is_reason(const Tccp__Failure *failure, const char *reason)
+{
+    return strcmp(failure->reason, reason) == 0;
+}
+
+/* True when the question goes on to another member, or to the same one later. */
+static bool goes_on(struct cli_session *session, const Tccp__Failure *failure)
+{
+    const struct connection_peer *peer = connection_peer(client_connection(session->client));
+
+    if (!is_reason(failure, "not-leader") && !is_reason(failure, "no-quorum") &&
+        !is_reason(failure, "outcome-unknown")) {
+        return false;
+    }
+    session->saw_no_leader = true;
+    /* A local socket leads to one member only. */
+    if (peer->is_local ||
+        (session->kind == SESSION_ONCE && is_reason(failure, "outcome-unknown"))) {
+        return false;
+    }
+    (void)client_redirect(session->client, failure->leader_address);
+    return true;
+}
+
+static void answer_failure(struct cli_session *session, const Tccp__Failure *failure)
+{
+    enum refusal_code code = refusal_of_name(failure->reason);
+    struct refusal refusal = {.code = code};
+    const char *detail = failure->detail;
+
+    /* So the first release says that it does not know a request. */
+    if (code == REFUSAL_MALFORMED && strncmp(failure->detail, "unknown kind of request", 23) == 0) {
+        refusal.code = code = REFUSAL_VERSION;
+    }
+    /* So members before level 3 say what their state does not take; names were checked here. */
+    if (code == REFUSAL_NOT_READY && session->asked == TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH &&
+        strcmp(detail, status_text(STATUS_MALFORMED)) == 0) {
+        refusal.code = code = REFUSAL_LEVEL;
+        detail = "--after of more than 24h needs command level 3";
+    }
+
+    (void)snprintf(session->detail, sizeof session->detail, "%s", failure->detail);
+    if (goes_on(session, failure)) {
+        return;
+    }
+    if (code == REFUSAL_STALE_VERSION && session->kind == SESSION_CHANGE &&
+        session->moves < MOVE_COUNT_MAX) {
+        session->moves++;
+        finish(session, EXIT_NOT_READY);
+        return;
+    }
+    if (code != REFUSAL_CODE_COUNT) {
+        (void)snprintf(refusal.detail, sizeof refusal.detail, "%s", detail);
+        session->said = refusal;
+        session->answered = code == REFUSAL_UNKNOWN_REQUEST ? REFUSAL_NONE : code;
+        finish(session, (session->keeps_refusals && session->answered != REFUSAL_NONE) ||
+                                (session->waiting && code == REFUSAL_NOT_READY)
+                            ? exit_code_of(code)
+                            : report_refusal(session->cli, session->what, &refusal));
+    } else if (is_reason(failure, "not-leader") || is_reason(failure, "no-quorum")) {
+        finish(session,
+               report(session->cli, EXIT_NOT_READY, "give --addr with the members' addresses",
+                      "this member does not lead%s%s", *failure->leader_address ? "; ask " : "",
+                      failure->leader_address));
+    } else {
+        finish(session,
+               report(session->cli, EXIT_FAILED, "look at the state before asking again",
+                      "cannot %s: %s: %s", session->what, failure->reason, failure->detail));
+    }
+}
+
+static void on_frame(struct client *client, void *argument, struct view frame)
+{
+    struct cli_session *session = argument;
+    Tccp__AdminResponse *answer = (Tccp__AdminResponse *)protobuf_unpack(
+        &tccp__admin_response__descriptor, frame, FRAME_SIZE_MAX);
+
+    session->rejections = 0;
+    if (!answer) {
+        finish(session,
+               report(session->cli, EXIT_FAILED, "",
+                      "%s answered with something that is no message", client_address(client)));
+        return;
+    }
+    if (session->done || answer->tag != session->tag) {
+        tccp__admin_response__free_unpacked(answer, NULL);
+        return;
+    }
+    if (answer->kind_case == TCCP__ADMIN_RESPONSE__KIND_FAILURE) {
+        stream_lose(session);
+        answer_failure(session, answer->failure);
+        tccp__admin_response__free_unpacked(answer, NULL);
+        return;
+    }
+    /* Only now: who does not lead must not be asked again and again without a pause. */
+    client_confirm(client);
+    if (session->stream) {
+        session->detail[0] = '\0';
+        session->stream->on_answer(session->stream->argument, answer);
+        tccp__admin_response__free_unpacked(answer, NULL);
+        return;
+    }
+    session->answer = answer;
+    finish(session, EXIT_DONE);
+}
+
+static enum exit_code report_distrust(const struct cli_session *session)
+{
+    const enum refusal_code code = session->refusal.code;
+    const char *hint = refusal_hint(code);
+    char renewal[DETAIL_SIZE];
+
+    if (code == REFUSAL_CERTIFICATE_EXPIRED) {
+        (void)snprintf(renewal, sizeof renewal,
+                       "if this machine's clock is right, the endorsement has ended: %s",
+                       refusal_hint(REFUSAL_ENDORSEMENT_EXPIRED));
+        hint = renewal;
+    } else if (code == REFUSAL_WRONG_PERIMETER) {
+        hint = "`tccpctl config` shows the addresses and the pinned id";
+    }
+    return report_refusal_with(session->cli, "trust the coordinator", &session->refusal, hint);
+}
+
+static void on_failure(struct client *client, void *argument, enum status reason,
+                       const char *detail, bool is_final)
+{
+    struct cli_session *session = argument;
+
+    (void)is_final;
+    if (session->needs_renewal) {
+        return; /* The member closes the connection of a certificate that has expired. */
+    }
+    (void)snprintf(session->detail, sizeof session->detail, "%s", detail);
+    session->failures++;
+    session->rejections =
+        reason == STATUS_UNTRUSTED && session->trusted ? session->rejections + 1 : 0;
+    if (session->cli->verbose) {
+        note(session->cli, "%s", detail);
+    }
+    stream_lose(session);
+    if (session->done) {
+        return;
+    }
+    if (session->refusals >= session->addresses.count) {
+        finish(session, report_distrust(session));
+    } else if (session->rejections >= ROUNDS_MAX * session->addresses.count &&
+               !option_is_set(session->cli, "wait")) {
+        finish(session, report(session->cli, EXIT_DENIED,
+                               "where the clocks agree, run `tccpctl user enroll`",
+                               "no member lets %s in: %s", session->identity.path, detail));
+    } else if (session->sent && session->kind == SESSION_ONCE) {
+        finish(session, report(session->cli, EXIT_FAILED, "look at the state before asking again",
+                               "the connection was lost before the answer came: %s", detail));
+    } else if (!session->sent && session->failures >= ROUNDS_MAX * session->addresses.count &&
+               !session->waiting && !option_is_set(session->cli, "wait")) {
+        finish(
+            session,
+            report(
+                session->cli, EXIT_NOT_READY,
+                strncmp(client_address(client), "unix:", 5) == 0
+                    ? "where no member runs, give --addr or TCCP_ADDR with their addresses"
+                    : "on a member's machine, `tccpctl cluster status` says why it does not answer",
+                "no member can be reached: %s", detail));
+    }
+}
+
+static void time_is_up(struct cli_session *session)
+{
+    if (session->waiting) {
+        finish(session,
+               report(session->cli, EXIT_TIMED_OUT, session->waiting_hint, "%s%s%s",
+                      session->waiting, *session->detail ? "; last: " : "", session->detail));
+    } else if (session->sent && session->kind != SESSION_READ) {
+        finish(session,
+               report(session->cli, EXIT_TIMED_OUT, "look at the state before asking again",
+                      "cannot %s: no answer in %u s; it may have been done, or not%s%s",
+                      session->what, session->cli->timeout_s, *session->detail ? "; last: " : "",
+                      session->detail));
+    } else if (session->saw_no_leader) {
+        finish(session,
+               report(session->cli, EXIT_NOT_READY,
+                      "`tccpctl cluster status` of each "
+                      "member tells more",
+                      "no member leads%s%s", *session->detail ? ": " : "", session->detail));
+    } else {
+        finish(session,
+               report(session->cli, EXIT_TIMED_OUT, "", "no answer in %u s%s%s",
+                      session->cli->timeout_s, *session->detail ? ": " : "", session->detail));
+    }
+}
+
+static void on_timeout(uv_timer_t *timer)
+{
+    struct cli_session *session = timer->data;
+
+    if (!session->done) {
+        time_is_up(session);
+    }
+}
+
+void session_restart_timeout(struct cli_session *session)
+{
+    /* Writing to a slow reader may have taken longer than all of it. */
+    uv_update_time(&session->loop);
+    /* Again and again: between two questions nobody would hear of it. */
+    (void)uv_timer_start(&session->timer, on_timeout, (uint64_t)session->cli->timeout_s * 1000,
+                         TIMEOUT_REPEAT_MS);
+}
+
+void session_begin_anew(struct cli_session *session)
+{
+    session->server_session = session->number = 0;
+    session_restart_timeout(session);
+}
+
+static void on_interruption_poll(uv_timer_t *timer)
+{
+    struct cli_session *session = timer->data;
+
+    if (!session->done && interruption_waits()) {
+        finish(session, report(session->cli, EXIT_FAILED, "", "interrupted"));
+    }
+}
+
+void session_heed_interruptions(struct cli_session *session, bool heeds)
+{
+    if (heeds) {
+        (void)uv_timer_start(&session->interruption_timer, on_interruption_poll, 0,
+                             INTERRUPTION_POLL_MS);
+    } else {
+        (void)uv_timer_stop(&session->interruption_timer);
+    }
+}
+
+static enum exit_code certificate_renew(struct cli_session *session);
+
+static void run_until_done(struct cli_session *session)
+{
+    while (!session->done) {
+        const enum exit_code exit_code =
+            session->needs_renewal ? certificate_renew(session) : EXIT_DONE;
+
+        if (exit_code == EXIT_DONE) {
+            (void)uv_run(&session->loop, UV_RUN_ONCE);
+        } else {
+            finish(session, exit_code);
+        }
+    }
+}
+
+/* --- streams --- */
+
+enum exit_code session_stream(struct cli_session *session, const char *what,
+                              const struct session_stream *stream)
+{
+    session->what = what;
+    session->tag++;
+    session->kind = SESSION_READ;
+    session->asked = TCCP__ADMIN_REQUEST__KIND__NOT_SET;
+    session->sent = session->done = session->saw_no_leader = false;
+    session->detail[0] = '\0';
+    session->stream = stream;
+    session_restart_timeout(session);
+    stream_open(session);
+    run_until_done(session);
+    session->stream = NULL;
+    session_restart_timeout(session);
+    return session->result;
+}
+
+void session_stream_send(struct cli_session *session, Tccp__AdminRequest *request)
+{
+    struct connection *connection = client_connection(session->client);
+    OWN(bytes) struct bytes frame = {0};
+
+    request->tag = session->tag;
+    if (connection && (protobuf_pack(&request->base, FRAME_SIZE_MAX, &frame) != STATUS_OK ||
+                       connection_send(connection, bytes_view(&frame)) != STATUS_OK)) {
+        connection_abort(connection, STATUS_IO, "a request could not be sent");
+    }
+}
+
+void session_stream_end(struct cli_session *session, enum exit_code result)
+{
+    if (!session->done) {
+        finish(session, result);
+        uv_stop(&session->loop);
+    }
+}
+
+struct uv_loop_s *session_loop(struct cli_session *session)
+{
+    return &session->loop;
+}
+
+/* --- asking --- */
+
+/* Sends the packed question and runs the loop until it is answered. */
+static enum exit_code ask(struct cli_session *session, enum session_kind kind,
+                          Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
+{
+    request->tag = ++session->tag;
+    bytes_free(&session->question);
+    if (protobuf_pack(&request->base, FRAME_SIZE_MAX, &session->question) != STATUS_OK) {
+        return report_status(session->cli, "send a request", STATUS_TOO_LARGE);
+    }
+    session->kind = kind;
+    session->asked = request->kind_case;
+    session->sent = session->done = session->saw_no_leader = false;
+    session->detail[0] = '\0';
+    session->answer = NULL;
+    session->answered = REFUSAL_NONE;
+    send_question(session);
+    run_until_done(session);
+    bytes_free(&session->question);
+    *ret_response = session->answer;
+    return session->result;
+}
+
+/* A change needs a session that the coordinator knows: one for each run of the program. */
+static enum exit_code request_id_fill(struct cli_session *session, Tccp__RequestId *ret_id)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__SessionOpen open = TCCP__SESSION_OPEN__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    if (session->server_session == 0) {
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_SESSION_OPEN;
+        request.session_open = &open;
+        /* Asked twice it opens two sessions, which does no harm. */
+        exit_code = ask(session, SESSION_READ, &request, &response);
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_SESSION_OPENED ||
+            response->session_opened->session == 0) {
+            return report(session->cli, EXIT_FAILED, "", "the coordinator opened no session");
+        }
+        session->server_session = response->session_opened->session;
+    }
+    ret_id->session = session->server_session;
+    ret_id->number = ++session->number;
+    return EXIT_DONE;
+}
+
+enum exit_code session_ask(struct cli_session *session, enum session_kind kind, const char *what,
+                           Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
+{
+    Tccp__RequestId id = TCCP__REQUEST_ID__INIT;
+    enum exit_code exit_code;
+    unsigned moves;
+
+    session->what = what;
+    session->moves = 0;
+    do {
+        moves = session->moves;
+        exit_code = EXIT_DONE;
+        *ret_response = NULL;
+        if (kind == SESSION_CHANGE) {
+            exit_code = request_id_fill(session, &id);
+            request->id = &id;
+        }
+        if (exit_code == EXIT_DONE) {
+            exit_code = ask(session, kind, request, ret_response);
+        }
+        request->id = NULL;
+        /* A node was renewed meanwhile, say: nothing was changed, and the same is asked anew. */
+    } while (session->moves > moves);
+    if (exit_code == EXIT_DONE && session->trusted) {
+        exit_code = remember(session->cli, &session->trust.root.id, &session->trust.seen);
+    }
+    return exit_code;
+}
+
+enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
+                        Tccp__AdminRequest *request, Tccp__AdminResponse__KindCase expected,
+                        Tccp__AdminResponse **ret_response)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = session_ask(session, kind, what, request, ret_response);
+    }
+    if (exit_code == EXIT_DONE && (*ret_response)->kind_case != expected) {
+        exit_code = report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
+    }
+    return exit_code;
+}
+
+/* --- opening and closing --- */
+
+static enum exit_code settings_load(struct cli_session *session, bool bare)
+{
+    enum exit_code exit_code =
+        setting_perimeter_id(session->cli, &session->expectation.perimeter_id);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = remember_load(session->cli, &session->expectation.perimeter_id,
+                                  &session->expectation.memory);
+    }
+    return exit_code == EXIT_DONE ? identity_load(session->cli, bare, &session->identity)
+                                  : exit_code;
+}
+
+static enum exit_code tls_open(struct cli_session *session)
+{
+    static const char *const alpn[] = {ALPN_ADMIN, NULL};
+    const struct view chain = bytes_view(&session->identity.certificate);
+
+    return tls_context_new(
+               &(struct tls_config){
+                   .role = TLS_CLIENT,
+                   .chain = &chain,
+                   .chain_count = 1,
+                   .private_key = session->identity.key,
+                   .alpn = alpn,
+                   .verify = verify,
+                   .verify_argument = session,
+               },
+               &session->tls) == STATUS_OK
+               ? EXIT_DONE
+               : report(session->cli, EXIT_FAILED, "run `tccpctl user enroll`",
+                        "the certificate of %s does not fit its key", session->identity.path);
+}
+
+static enum exit_code connect_start(struct cli_session *session)
+{
+    const enum exit_code exit_code = session->identity.key ? tls_open(session) : EXIT_DONE;
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    status = client_open(
+        &(struct client_config){
+            .loop = &session->loop,
+            .addresses = session->addresses.items,
+            .address_count = session->addresses.count,
+            .tls = session->tls,
+            .election_ms = ELECTION_MS,
+            .rival_ms = RIVAL_MS,
+            .callbacks = {on_open, on_frame, on_failure},
+            .argument = session,
+        },
+        &session->client);
+
+    return status == STATUS_OK ? EXIT_DONE : report_status(session->cli, "connect", status);
+}
+
+static enum exit_code session_new(const struct cli *cli, struct cli_session **ret_session)
+{
+    struct cli_session *session = calloc(1, sizeof *session);
+
+    if (!session || uv_loop_init(&session->loop) != 0) {
+        free(session);
+        (void)report_status(cli, "start", STATUS_NO_MEMORY);
+        return EXIT_FAILED;
+    }
+    session->cli = cli;
+    (void)uv_timer_init(&session->loop, &session->timer);
+    (void)uv_timer_init(&session->loop, &session->interruption_timer);
+    session->timer.data = session->interruption_timer.data = session;
+    *ret_session = session;
+    return setting_addresses(cli, &session->addresses);
+}
+
+enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_session **ret_session)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    bool needs_tls = bare;
+    enum exit_code exit_code = session_new(cli, &session);
+
+    for (size_t i = 0; exit_code == EXIT_DONE && i < session->addresses.count; i++) {
+        needs_tls |= strncmp(session->addresses.items[i], "unix:", 5) != 0;
+    }
+    if (exit_code == EXIT_DONE && needs_tls) {
+        exit_code = settings_load(session, bare);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = connect_start(session);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    session_restart_timeout(session);
+    *ret_session = TAKE(session);
+    return EXIT_DONE;
+}
+
+void cli_session_close(struct cli_session *session)
+{
+    session->done = true;
+    uv_close((uv_handle_t *)&session->timer, NULL);
+    uv_close((uv_handle_t *)&session->interruption_timer, NULL);
+    if (session->client) {
+        client_close(session->client);
+    }
+    (void)uv_run(&session->loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&session->loop);
+    tls_context_release(session->tls);
+    identity_free(&session->identity);
+    bytes_free(&session->question);
+    free(session);
+}
+
+/* --- certificates --- */
+
+enum exit_code session_enroll(struct cli_session *session, const char *what, struct bytes *ret_der,
+                              struct certificate *ret_certificate)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__Enroll enroll = TCCP__ENROLL__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct refusal refusal = {0};
+    struct view der;
+    enum exit_code exit_code;
+    enum status status;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_ENROLL;
+    request.enroll = &enroll;
+    exit_code = session_ask(session, SESSION_READ, what, &request, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_ENROLLED) {
+        return report(session->cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind",
+                      what);
+    }
+    if (!session->trusted) {
+        return report(session->cli, EXIT_UNTRUSTED, "", "the coordinator was not verified");
+    }
+    der = protobuf_view(response->enrolled->certificate);
+    status = identity_check_certificate(&session->identity, &session->trust, der, ret_certificate,
+                                        &refusal);
+    if (status == STATUS_OK) {
+        status = bytes_copy(der, ret_der);
+    }
+    return status == STATUS_OK ? EXIT_DONE
+                               : report_either(session->cli, "keep the certificate that was issued",
+                                               status, &refusal);
+}
+
+/* Enrolls on a second connection. That borrows the key, so nobody types a passphrase twice. */
+static enum exit_code certificate_fetch(const struct cli_session *session, struct bytes *ret_der)
+{
+    OWN(cli_session) struct cli_session *bare = NULL;
+    struct certificate certificate;
+    enum exit_code exit_code = session_new(session->cli, &bare);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    bare->expectation = session->expectation;
+    bare->identity = session->identity;
+    bare->identity.certificate = (struct bytes){0};
+    session_restart_timeout(bare);
+    exit_code = identity_make_bare(session->cli, &bare->identity);
+    if (exit_code == EXIT_DONE) {
+        exit_code = connect_start(bare);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = session_enroll(bare, "renew the expired certificate", ret_der, &certificate);
+    }
+    bare->identity.key = NULL;
+    return exit_code;
+}
+
+/* A user's certificate expires with each endorsement. The question that is out has not been sent on
+ * this connection, and goes on with the new certificate. */
+static enum exit_code certificate_renew(struct cli_session *session)
+{
+    struct bytes der = {0};
+    const enum exit_code exit_code = certificate_fetch(session, &der);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (session->cli->verbose) {
+        note(session->cli, "renewed the certificate of %s", session->identity.path);
+    }
+    identity_renew_certificate(session->cli, &session->identity, der);
+    client_close(TAKE(session->client));
+    tls_context_release(TAKE(session->tls));
+    session->needs_renewal = false;
+    return connect_start(session);
+}

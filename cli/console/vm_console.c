@@ -1,0 +1,253 @@
+/* `vm log` and `vm console`. */
+#include "cli/commands.h"
+#include "cli/common/size_text.h"
+#include "cli/console/vm_console_keyboard.h"
+#include "cli/console/vm_console_screen.h"
+#include "cli/console/vm_console_terminal.h"
+#include "cli/vm/vm_hints.h"
+#include "cli/vm/vm_owner.h"
+
+#include "lib/base/text.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { CONSOLE_LINE_COUNT = 20, NOTICE_SIZE = 256 };
+
+struct watch {
+    const struct cli *cli;
+    struct cli_session *session;
+    struct owned_vm vm;
+    uint64_t line_count;
+    bool follows, types;
+    struct screen screen;
+    struct console_stream *stream;
+    struct keyboard *keyboard;
+    bool has_lost_input;
+};
+
+static void on_output(void *argument, struct view output, size_t backlog_size)
+{
+    struct watch *watch = argument;
+
+    screen_show(&watch->screen, output, backlog_size);
+    if (watch->screen.error != 0) {
+        console_stream_stop(watch->stream, EXIT_FAILED);
+    }
+}
+
+static void on_notice(void *argument, const char *text, enum stream_loss loss)
+{
+    struct watch *watch = argument;
+
+    watch->has_lost_input |= loss == LOSS_OF_INPUT;
+    screen_notice(&watch->screen, text, loss != LOSS_NONE);
+}
+
+static void on_room(void *argument)
+{
+    const struct watch *watch = argument;
+
+    keyboard_go_on(watch->keyboard);
+}
+
+/* --- what is left of a VM that has ended --- */
+
+static struct view last_lines(struct view text, uint64_t count)
+{
+    size_t at = text.size;
+
+    while (count > 0 && at > 0) {
+        at--;
+        count -= at > 0 && text.data[at - 1] == '\n';
+    }
+    return (struct view){text.data + at, text.size - at};
+}
+
+static enum exit_code show_last_words(struct watch *watch)
+{
+    OWN(owned_vm) struct owned_vm now = {0};
+    const enum exit_code exit_code =
+        vm_owner_open(watch->cli, watch->session, hex_digest(&watch->vm.id).text, &now);
+    char text[NOTICE_SIZE];
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (now.last_words.size == 0) {
+        const struct refusal refusal = refusal_make(
+            REFUSAL_NO_CONSOLE, "%s has ended, and neither its node nor the coordinator has a log",
+            watch->vm.name);
+
+        return report_refusal_with(watch->cli, "read the log", &refusal,
+                                   "`tccpctl vm get` says why it ended");
+    }
+    (void)snprintf(text, sizeof text,
+                   "the node has no log of %s any more: these are its last words", watch->vm.name);
+    screen_notice(&watch->screen, text, true);
+    watch->screen.is_last_words = true;
+    watch->screen.is_guests = false;
+    screen_show(&watch->screen, last_lines(bytes_view(&now.last_words), watch->line_count), 0);
+    return EXIT_DONE;
+}
+
+static enum exit_code tell_end(struct watch *watch, enum stream_end end)
+{
+    char text[NOTICE_SIZE];
+
+    if (end == STREAM_LOG_GONE && !watch->screen.has_shown) {
+        return show_last_words(watch);
+    }
+    if (end == STREAM_LOG_GONE || end == STREAM_VM_ENDED) {
+        (void)snprintf(text, sizeof text, "%s has ended%s", watch->vm.name,
+                       end == STREAM_LOG_GONE ? "; the end of its log may be missing" : "");
+        screen_notice(&watch->screen, text, end == STREAM_LOG_GONE);
+    }
+    return EXIT_DONE;
+}
+
+/* --- watching --- */
+
+static enum exit_code type_until_end(struct watch *watch, enum stream_end *ret_end)
+{
+    const bool is_terminal = isatty(STDIN_FILENO);
+    enum exit_code exit_code;
+
+    watch->keyboard = keyboard_open(session_loop(watch->session), watch->stream);
+    if (!watch->keyboard) {
+        return report_status(watch->cli, "open a console", STATUS_NO_MEMORY);
+    }
+    if (is_terminal && !terminal_take()) {
+        exit_code = report_errno(watch->cli, "set up", "the terminal");
+    } else {
+        if (is_terminal) {
+            note(watch->cli, "[the console of %s; ^] leaves it]", watch->vm.name);
+        }
+        exit_code = console_stream_run(watch->stream, ret_end);
+    }
+    terminal_give_back();
+    watch->has_lost_input |= keyboard_has_unsent(watch->keyboard);
+    /* Who sits at a terminal has seen what arrived. */
+    watch->has_lost_input &= !is_terminal;
+    keyboard_close(TAKE(watch->keyboard));
+    return exit_code;
+}
+
+static enum exit_code watch_stream(struct watch *watch)
+{
+    OWN(console_stream) struct console_stream *stream = NULL;
+    enum stream_end end = STREAM_STOPPED;
+    enum exit_code exit_code = console_stream_open(
+        &(struct console_stream_config){
+            .cli = watch->cli,
+            .session = watch->session,
+            .vm = watch->vm.id,
+            .name = watch->vm.name,
+            .key = watch->vm.secret.key,
+            .line_count = watch->line_count,
+            .follows = watch->follows,
+            .on_output = on_output,
+            .on_notice = on_notice,
+            .on_room = watch->types ? on_room : NULL,
+            .argument = watch,
+        },
+        &stream);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    watch->stream = stream;
+    exit_code = watch->types ? type_until_end(watch, &end) : console_stream_run(stream, &end);
+    if (exit_code == EXIT_DONE) {
+        exit_code = tell_end(watch, end);
+    }
+    if (exit_code == EXIT_DONE && watch->has_lost_input) {
+        return report(watch->cli, EXIT_FAILED, "`tccpctl vm log` shows what it has answered",
+                      "not all of the input is known to have reached %s", watch->vm.name);
+    }
+    return exit_code;
+}
+
+static enum exit_code watch_run(struct watch *watch)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    enum exit_code exit_code = cli_session_open(watch->cli, false, &session);
+
+    if (exit_code == EXIT_DONE) {
+        watch->session = session;
+        exit_code = vm_owner_open(watch->cli, session, argument_at(watch->cli, 0), &watch->vm);
+    }
+    if (exit_code == EXIT_DONE && watch->follows && vm_is_in(watch->vm.status, "paused")) {
+        note(watch->cli, "%s is paused, and answers nothing; %s", watch->vm.name,
+             vm_hint_to_run(watch->vm.status, argument_at(watch->cli, 0)).text);
+    }
+    if (exit_code == EXIT_DONE) {
+        watch->screen = screen_of(watch->cli, watch->vm.name);
+        watch->screen.by_lines = watch->follows;
+        watch->screen.is_guests = watch->types;
+        exit_code = screen_end(&watch->screen, watch_stream(watch));
+    }
+    owned_vm_free(&watch->vm);
+    return exit_code;
+}
+
+/* --- the commands --- */
+
+static enum exit_code tail_read(const struct cli *cli, uint64_t *count)
+{
+    const char *text = option_value(cli, "tail");
+
+    if (text && number_parse(text, count) != STATUS_OK) {
+        return report_usage(cli, "--tail takes a number of lines, not %s", text);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code vm_log(struct cli *cli)
+{
+    struct watch watch = {
+        .cli = cli, .line_count = CONSOLE_ALL_LINES, .follows = option_is_set(cli, "follow")};
+    const enum exit_code exit_code = tail_read(cli, &watch.line_count);
+
+    return exit_code == EXIT_DONE ? watch_run(&watch) : exit_code;
+}
+
+static enum exit_code vm_console(struct cli *cli)
+{
+    struct watch watch = {
+        .cli = cli, .line_count = CONSOLE_LINE_COUNT, .follows = true, .types = true};
+    const enum exit_code exit_code = tail_read(cli, &watch.line_count);
+
+    return exit_code == EXIT_DONE ? watch_run(&watch) : exit_code;
+}
+
+OPTIONS(vm_log_options) = {
+    {"follow", 'f', NULL, "go on with what the guest writes, until the VM ends"},
+    {"tail", 0, "N", "begin with the last N lines (all)"},
+    OPTIONS_END,
+};
+OPTIONS(vm_console_options) = {
+    {"tail", 0, "N", "begin with the last N lines (20)"},
+    OPTIONS_END,
+};
+
+const struct cli_command vm_console_commands[] = {
+    {"vm", "log", "NAME|ID", 1, 1, "show what a VM wrote to its serial console",
+     "The last MiB since its start, also after it has ended; for its owners only, and encrypted "
+     "up\n"
+     "to its node. A terminal gets text and colours and no other control sequence, a pipe the "
+     "bytes\n"
+     "as they are. --follow goes on through migrations and changes of leader; --timeout then "
+     "counts\n"
+     "only while no leader answers.",
+     vm_log_options, vm_log},
+    {"vm", "console", "NAME|ID", 1, 1, "type into a VM's serial console; ^] leaves it",
+     "The terminal is the guest's meanwhile, as with ssh. With input from a pipe or a file it "
+     "ends\n"
+     "when all is typed and the guest has been quiet for 2 s; with 1 where some of it may not "
+     "have\n"
+     "arrived. Nothing is ever typed twice.",
+     vm_console_options, vm_console},
+    {0},
+};

@@ -1,0 +1,46 @@
+/* One disk, first or second, out of what the coordinator lists. It points into that answer. Pure.
+ */
+#ifndef TCCP_CLI_LISTED_DISK_H
+#define TCCP_CLI_LISTED_DISK_H
+
+#include "cli/common/name_list.h"
+#include "cli/common/value.h"
+
+#include "proto/admin.pb-c.h"
+
+struct listed_disk {
+    const Tccp__VmStatus *vm;        /* NULL: it was listed without its VM */
+    const Tccp__LastingDisk *status; /* never NULL; empty where the answer has none */
+    const char *name;                /* "": it is the first */
+    const char *condition, *problem;
+    uint64_t size, copied_size, copy_size; /* bytes */
+};
+
+struct listed_disk listed_disk_first(const Tccp__VmStatus *vm);
+/* vm may be NULL. */
+struct listed_disk listed_disk_second(const Tccp__VmStatus *vm, const Tccp__LastingDisk *status);
+/* name: "" for the first. False: the VM has no such disk. */
+bool listed_disk_named(const Tccp__VmStatus *vm, const char *name, struct listed_disk *ret_disk);
+/* The same disk in a later answer. False: the VM has it no more. */
+bool listed_disk_again(const struct listed_disk *disk, const Tccp__VmStatus *vm,
+                       struct listed_disk *ret_disk);
+/* The one that the VM's disk_condition is about. */
+struct listed_disk listed_disk_remarked(const Tccp__VmStatus *vm);
+
+/* For people, of a disk that was listed with its VM. */
+struct disk_phrase {
+    char text[128];
+};
+/* "the disk of web", "the disk data of web". */
+struct disk_phrase listed_disk_title(const struct listed_disk *disk);
+/* Whose its snapshots are: "web", "the disk data of web". */
+struct disk_phrase listed_disk_holder(const struct listed_disk *disk);
+/* For a command that is to follow: "", " --disk data". */
+struct disk_phrase listed_disk_option(const struct listed_disk *disk);
+
+/* "data, logs"; "" where the VM has no second disk. */
+struct name_list second_disk_names_of(const Tccp__VmStatus *vm);
+/* The same as a list, which is the caller's. */
+struct value *second_disks_value(const Tccp__VmStatus *vm);
+
+#endif

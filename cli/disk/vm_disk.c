@@ -1,0 +1,223 @@
+/* `vm disk`: its verbs, and the two that serve any disk of a VM. */
+#include "cli/commands.h"
+#include "cli/common/size_text.h"
+#include "cli/disk/disk_find.h"
+#include "cli/disk/disk_options.h"
+#include "cli/disk/vm_disk_text.h"
+#include "cli/perimeter/perimeter.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/protocol/disk/disk_message.h"
+
+#include <stdio.h>
+
+/* --- resize --- */
+
+struct growth {
+    const struct cli *cli;
+    struct listed_disk disk;
+    uint64_t size;
+};
+
+static enum exit_code look_for_size(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    const struct growth *growth = argument;
+    struct listed_disk disk;
+    const enum exit_code exit_code = vm_disk_again(growth->cli, &growth->disk, vm, &disk);
+
+    *ret_is_over =
+        exit_code == EXIT_DONE && (vm_has_ended(vm) || disk.status->guest_size >= growth->size);
+    return exit_code;
+}
+
+static enum exit_code vm_disk_resize(struct cli *cli)
+{
+    static const char what[] = "resize the disk";
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmDiskResize resize = TCCP__VM_DISK_RESIZE__INIT;
+    struct vm_subject subject;
+    struct listed_disk disk;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = disk_size_read(cli, "SIZE", argument_at(cli, 1), &resize.size);
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_RESIZE;
+    request.vm_disk_resize = &resize;
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_disk_choose(cli, what, vm, &disk);
+    }
+    if (exit_code == EXIT_DONE && resize.size < disk.size) {
+        exit_code =
+            report(cli, EXIT_FAILED, "SIZE is the whole new size, not what is added",
+                   "cannot %s: it has %s, and never gets smaller", what, size_show(disk.size).text);
+    }
+    if (exit_code == EXIT_DONE) {
+        resize.disk = disk.status->id;
+        exit_code =
+            vm_change_listed(cli, session, what, vm, &request, &resize.vm, &subject, &response);
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "wait") && !vm_has_ended(vm)) {
+        vm_wait_patiently(cli, session);
+        exit_code =
+            vm_wait(cli, session,
+                    &(struct vm_wait){
+                        .subject = &subject,
+                        .until = "sees the new size",
+                        .hint = "it goes on: `tccpctl vm disk list` shows what becomes of it",
+                        .look = look_for_size,
+                        .argument = &(struct growth){cli, disk, resize.size},
+                        .takes_end = true,
+                    });
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli, "%s grows to %s%s; partition and file system are the guest's to grow%s",
+         listed_disk_title(&disk).text, size_show(resize.size).text,
+         vm_has_ended(vm) ? " at its next start" : "",
+         *disk.name ? "" : ", as cloud-init does at each boot");
+    return done_show(cli, response->done);
+}
+
+/* --- accept --- */
+
+static enum exit_code report_nothing_found(const struct cli *cli, const char *what,
+                                           const struct listed_disk *disk)
+{
+    const struct listed_disk other = listed_disk_remarked(disk->vm);
+    char hint[3 * sizeof(struct disk_phrase)];
+    struct refusal refusal;
+
+    if (disk_refusal(disk, &refusal)) {
+        return report_refusal_with(cli, what, &refusal, disk_refusal_hint(disk, refusal.code).text);
+    }
+    refusal = refusal_make(REFUSAL_WRONG_STATE, "no start of %s has found another state%s",
+                           disk->vm->name, disk->vm->n_second_disks ? " of this disk" : "");
+    if (!other.status->found) {
+        return report_refusal_with(
+            cli, what, &refusal,
+            vm_has_ended(disk->vm) ? "`tccpctl vm start` has its node look at the files" : "");
+    }
+    (void)snprintf(hint, sizeof hint, "%s was refused: `tccpctl vm disk accept %s%s`",
+                   listed_disk_title(&other).text, disk->vm->name, listed_disk_option(&other).text);
+    return report_refusal_with(cli, what, &refusal, hint);
+}
+
+static enum exit_code accept_confirm(const struct cli *cli, const char *what,
+                                     const struct listed_disk *disk)
+{
+    static const char left_behind[] = "This is the copy that its last migration left behind. If "
+                                      "the guest has run on the new node "
+                                      "unheard, all that it wrote there is lost.";
+    struct disk_state remembered, found;
+    char question[sizeof(struct disk_phrase) + 64];
+    struct cli telling = *cli;
+
+    if (!disk_state_of_message(disk->status->state, &remembered) ||
+        !disk_state_of_message(disk->status->found, &found)) {
+        return report_nothing_found(cli, what, disk);
+    }
+    /* Nobody is asked without being told what about. */
+    telling.quiet &= cli->assume_yes;
+    note(&telling, "remembered: %s\nfound:      %s\n%s", disk_state_show(&remembered).text,
+         disk_state_show(&found).text,
+         disk->status->found_left_behind
+             ? left_behind
+             : disk_accept_price(&remembered, &found, refusal_of_name(disk->condition)).text);
+    if (disk->status->found_left_behind && disk->vm->n_second_disks) {
+        note(&telling, "Its second disks go back with it: %s.",
+             second_disk_names_of(disk->vm).text);
+    }
+    (void)snprintf(question, sizeof question, "Have %s go on from the found state",
+                   listed_disk_holder(disk).text);
+    return confirm(cli, question);
+}
+
+static enum exit_code vm_disk_accept(struct cli *cli)
+{
+    static const char what[] = "accept the disk";
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmDiskAccept accept = TCCP__VM_DISK_ACCEPT__INIT;
+    struct listed_disk disk;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = vm_look_up_once(cli, &vms, &vm);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_disk_choose(cli, what, vm, &disk);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = accept_confirm(cli, what, &disk);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    /* This VM and this state, whatever has happened while its owner thought about it. */
+    accept.vm = vm->vm;
+    accept.disk = disk.status->id;
+    accept.found = disk.status->found;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_ACCEPT;
+    request.vm_disk_accept = &accept;
+    exit_code =
+        ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli, "accepted: `tccpctl vm start %s` goes on from it", argument_at(cli, 0));
+    return done_show(cli, response->done);
+}
+
+/* --- the commands --- */
+
+OPTIONS(vm_disk_options) = {DISK_OPTION, OPTIONS_END};
+OPTIONS(vm_disk_list_options) = {
+    {"all", 'a', NULL, "removed ones too, until their files are erased"},
+    OPTIONS_END,
+};
+
+OPTIONS(vm_attach_options) = {IF_NEEDED_OPTION, OPTIONS_END};
+
+const struct cli_command vm_disk_commands[] = {
+    {"vm", "disk list", "[NAME|ID]", 0, 1, "list the disks of a VM, or all second disks",
+     "WRITES counts all writes to one, as of the last renewal of its node's lease; it is CLOSED\n"
+     "after a clean stop. FOUND is what the files had instead, where a start refused them.",
+     vm_disk_list_options, vm_disk_list},
+    {"vm", "disk add", "NAME|ID DISK SIZE", 3, 3, "give a VM a new, empty second disk",
+     "The guest sees it as /dev/disk/by-id/virtio-DISK: at once if it runs, else from its next\n"
+     "start on. DISK is its name among the customer's own, of up to 20 letters, digits, - _ and .\n"
+     "It has a key of its own, lies where the VM's first disk does, and outlives the VM. A VM has\n"
+     "up to 7. Only its owners may ask. With --wait until a running guest has it.",
+     NULL, vm_disk_add},
+    {"vm", "disk attach", "NAME|ID DISK", 2, 2, "give a VM a second disk that is detached",
+     "DISK is its name or id. It has to lie where the VM's first disk does: on the same node, or\n"
+     "in the same shared folder. Only who owns both may ask, and all owners of the VM can read it\n"
+     "then. With --wait until a running guest has it.",
+     vm_attach_options, vm_disk_attach},
+    {"vm", "disk detach", "NAME|ID DISK", 2, 2, "take a second disk from a VM that is stopped",
+     "It keeps what it holds, and its snapshots. A stop that is under way is waited for. Only\n"
+     "owners may ask.",
+     vm_attach_options, vm_disk_detach},
+    {"vm", "disk remove", "DISK", 1, 1, "erase a second disk that is detached, for good",
+     "DISK is its name or id. Its snapshots go with it. Says what is lost and asks, unless --yes.\n"
+     "Its owners may ask, and operators once all its owners have been removed.",
+     NULL, vm_disk_remove},
+    {"vm", "disk resize", "NAME|ID SIZE", 2, 2, "make a VM's lasting disk larger",
+     "SIZE is the new size, as in 20G. A running guest sees it at once, a stopped one at its next\n"
+     "start. Only its owners may ask. With --wait until a running guest has it.",
+     vm_disk_options, vm_disk_resize},
+    {"vm", "disk accept", "NAME|ID", 1, 1, "go on from a disk that was refused as older or newer",
+     "Shows the state that the coordinator remembers, the one that the last start found, and what\n"
+     "is lost. Asks, unless --yes. Only its owners may ask, and the audit log keeps it. Then\n"
+     "`vm start` takes these files.",
+     vm_disk_options, vm_disk_accept},
+    {0},
+};

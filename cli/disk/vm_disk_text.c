@@ -1,0 +1,249 @@
+#include "cli/disk/vm_disk_text.h"
+
+#include "cli/common/size_text.h"
+
+#include "lib/base/text.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+PRINTF_LIKE(1, 2) static struct disk_text text_make(const char *format, ...)
+{
+    struct disk_text made;
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(made.text, sizeof made.text, format, arguments);
+    va_end(arguments);
+    return made;
+}
+
+static bool is_in(const struct listed_disk *disk, const char *condition)
+{
+    return strcmp(disk->condition, condition) == 0;
+}
+
+static bool state_is(const struct listed_disk *disk, const char *state)
+{
+    return disk->vm && strcmp(disk->vm->state, state) == 0;
+}
+
+/* --- a disk that was refused --- */
+
+/* What follows the refusal's name in the VM's detail; all of it where that is not there. */
+static const char *words_of_node(const struct listed_disk *disk)
+{
+    const char *detail = disk->vm ? disk->vm->detail : "", *at = strstr(detail, disk->condition);
+
+    if (!at) {
+        return detail;
+    }
+    at += strlen(disk->condition);
+    return at + strspn(at, ": ");
+}
+
+bool disk_refusal(const struct listed_disk *disk, struct refusal *ret_refusal)
+{
+    const enum refusal_code code = refusal_of_name(disk->condition);
+    const char *words = words_of_node(disk);
+
+    if (code != REFUSAL_DISK_OLDER && code != REFUSAL_DISK_NEWER && code != REFUSAL_DISK_CHANGED &&
+        code != REFUSAL_DISK_MISSING) {
+        return false;
+    }
+    *ret_refusal = refusal_make(code, "%s%s%s%s%s", disk->name, *disk->name ? ": " : "",
+                                disk->condition, *words ? ": " : "", words);
+    return true;
+}
+
+static struct disk_text next_after(const struct listed_disk *disk, enum refusal_code code)
+{
+    const struct disk_phrase option = listed_disk_option(disk);
+
+    if (code == REFUSAL_DISK_OLDER) {
+        return text_make("have its last files brought back and `tccpctl vm start` it; only if "
+                         "they are gone, `tccpctl vm disk accept%s`",
+                         option.text);
+    }
+    if (code == REFUSAL_DISK_NEWER) {
+        return text_make("if the coordinator was recovered, `tccpctl vm disk accept%s`",
+                         option.text);
+    }
+    return text_make("have its last files brought back%s, and `tccpctl vm start` it",
+                     *disk->name ? " or `tccpctl vm disk detach` that disk" : "");
+}
+
+struct disk_text disk_refusal_hint(const struct listed_disk *disk, enum refusal_code code)
+{
+    if (*disk->status->restore) {
+        return text_make("those are a snapshot's files: have them brought back and `tccpctl vm "
+                         "start` it, restore another snapshot, or `tccpctl vm snapshot "
+                         "cancel-restore%s`",
+                         listed_disk_option(disk).text);
+    }
+    return *disk->name ? next_after(disk, code) : text_make("%s", refusal_hint(code));
+}
+
+/* --- what is going on --- */
+
+struct disk_text disk_copying_show(uint64_t copied_size, uint64_t size)
+{
+    return text_make("%s of %s", size_show_rounded(copied_size).text,
+                     size_show_rounded(size > copied_size ? size : copied_size).text);
+}
+
+/* "`what`: 1G of 3G", where its node has said that. */
+static struct disk_text copying_remark(const struct listed_disk *disk, const char *what)
+{
+    return disk->copy_size ? text_make("%s: %s", what,
+                                       disk_copying_show(disk->copied_size, disk->copy_size).text)
+                           : text_make("%s", what);
+}
+
+/* "its disk", "its disk data"; "it" where no VM is spoken of. */
+static struct disk_text subject_of(const struct listed_disk *disk)
+{
+    return disk->vm ? text_make("its disk%s%s", *disk->name ? " " : "", disk->name)
+                    : text_make("it");
+}
+
+/* Only who asks for one VM is told which snapshot it is. */
+static struct disk_text restore_remark(const struct listed_disk *disk)
+{
+    const char *name = disk->status->restore;
+    const struct disk_text what = text_make("%s goes back to %s%s", subject_of(disk).text,
+                                            *name ? "the snapshot " : "a snapshot", name);
+
+    return state_is(disk, "launching") ? copying_remark(disk, what.text)
+                                       : text_make("%s at its next start", what.text);
+}
+
+static const char *next_after_node_gone(const struct listed_disk *disk)
+{
+    if (state_is(disk, "deleted") || disk->status->removed) {
+        return "its files are erased if an operator brings that node back or replaces it";
+    }
+    return "it is usable again once an operator brings that node back or replaces it";
+}
+
+/* What the VM's detail would add nothing to. "": the disk is in no such condition. */
+static struct disk_text remark_alone(const struct listed_disk *disk)
+{
+    if (is_in(disk, "waits-for-disk")) {
+        return text_make("stands still: %s%s%s; it goes on by itself once an operator has mended "
+                         "that",
+                         disk->name, *disk->name ? ": " : "", disk->problem);
+    }
+    if (is_in(disk, "erasing")) {
+        return text_make("its %sfiles are erased as soon as a node reaches them",
+                         disk->vm ? "disk's " : "");
+    }
+    if (is_in(disk, "moving")) {
+        return copying_remark(disk, !disk->vm                  ? "it is being copied"
+                                    : disk->vm->n_second_disks ? "its disks are being copied"
+                                                               : "its disk is being copied");
+    }
+    /* Only of a start that failed does the detail say more than that. */
+    return is_in(disk, "restoring") && !state_is(disk, "lost") ? restore_remark(disk)
+                                                               : (struct disk_text){""};
+}
+
+/* What follows the VM's detail. Likewise. */
+static struct disk_text remark_behind(const struct listed_disk *disk)
+{
+    const struct disk_text subject = subject_of(disk);
+    struct refusal refusal;
+
+    if (is_in(disk, "waits-for-node")) {
+        return text_make("waits for a node that reaches %s: an operator has to bring one back",
+                         subject.text);
+    }
+    if (is_in(disk, "node-gone")) {
+        return text_make("%s lies on a node that is out of the perimeter: %s", subject.text,
+                         next_after_node_gone(disk));
+    }
+    if (is_in(disk, "attaching")) {
+        return text_make("%s is being given to the guest", subject.text);
+    }
+    if (is_in(disk, "growing")) {
+        return text_make("%s is growing to %s", subject.text, size_show(disk->size).text);
+    }
+    if (is_in(disk, "taking-snapshot")) {
+        return copying_remark(disk, "a snapshot is being taken");
+    }
+    if (is_in(disk, "restoring")) {
+        return restore_remark(disk);
+    }
+    if (is_in(disk, "snapshot-failed")) {
+        return text_make("a snapshot has failed: see `tccpctl vm snapshot list%s`",
+                         listed_disk_option(disk).text);
+    }
+    return disk_refusal(disk, &refusal) ? next_after(disk, refusal.code) : (struct disk_text){""};
+}
+
+bool disk_remark(const struct listed_disk *disk, struct disk_text *ret_remark)
+{
+    const char *detail = disk->vm ? disk->vm->detail : disk->status->detail;
+    const struct disk_text behind = remark_behind(disk);
+
+    *ret_remark = remark_alone(disk);
+    if (!*ret_remark->text && *behind.text) {
+        *ret_remark = text_make("%s%s%s", detail, *detail ? "; " : "", behind.text);
+    } else if (!*ret_remark->text && !disk->vm) {
+        *ret_remark = text_make("%s", detail);
+    }
+    return *ret_remark->text != '\0';
+}
+
+bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark)
+{
+    const struct listed_disk disk = listed_disk_remarked(vm);
+
+    /* The whole list has no room for what each one waits for. */
+    if (!*disk.condition && vm->disk_lasts && !vm->disk && state_is(&disk, "lost")) {
+        *ret_remark = text_make("%s%s`tccpctl vm get` says how it goes on", vm->detail,
+                                *vm->detail ? "; " : "");
+        return true;
+    }
+    return disk_remark(&disk, ret_remark);
+}
+
+/* --- states --- */
+
+struct disk_text disk_state_show(const struct disk_state *state)
+{
+    if (state->sequence == 0) {
+        return text_make("nothing was written");
+    }
+    return text_make("write %" PRIu64 " of generation %" PRIu64 ", %s, chain %s", state->sequence,
+                     state->writer, state->closed ? "closed" : "not closed",
+                     hex_short(digest_view(&state->chain)).text);
+}
+
+struct disk_text disk_accept_price(const struct disk_state *remembered,
+                                   const struct disk_state *found, enum refusal_code refused_as)
+{
+    if (found->sequence < remembered->sequence) {
+        return text_make("These files lack the last writes (%s%" PRIu64 "). All that the guest "
+                         "saved in them is lost, changed passwords too.",
+                         remembered->closed ? "" : "at least ",
+                         remembered->sequence - found->sequence);
+    }
+    if (found->sequence == remembered->sequence &&
+        digest_equal(&found->chain, &remembered->chain)) {
+        return text_make(
+            "These files have the remembered writes. A start that the coordinator does "
+            "not remember has taken them since.");
+    }
+    /* More writes are no sign of the later disk: a history that was given up may be the longer. */
+    if (found->sequence == remembered->sequence || refused_as != REFUSAL_DISK_NEWER) {
+        return text_make("These files have another history. All that the guest saved since the "
+                         "two parted is lost, changed passwords too.");
+    }
+    return text_make("These files have writes that the coordinator does not remember (%" PRIu64
+                     "). That is to be expected only after it was recovered, and nobody can tell "
+                     "whether others are lost.",
+                     found->sequence - remembered->sequence);
+}

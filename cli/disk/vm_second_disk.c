@@ -1,0 +1,337 @@
+/* `vm disk add`, `attach`, `detach` and `remove`: the life of a second disk. */
+#include "cli/commands.h"
+#include "cli/common/output.h"
+#include "cli/common/size_text.h"
+#include "cli/disk/disk_find.h"
+#include "cli/disk/disk_key.h"
+#include "cli/disk/disk_options.h"
+#include "cli/disk/vm_snapshot.h"
+#include "cli/perimeter/perimeter.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+
+#include <stdio.h>
+
+/* --- add and attach --- */
+
+struct attachment {
+    struct cli *cli;
+    const char *what;
+    struct cli_session *session;
+    struct owned_vm vm;
+    struct disk_key key;
+    struct bytes box;
+    uint64_t size;
+    bool has_ended, is_seen; /* the VM, at the last look; by its guest */
+};
+
+static void attachment_free(struct attachment *attachment)
+{
+    bytes_free(&attachment->box);
+    disk_key_free(&attachment->key);
+    owned_vm_free(&attachment->vm);
+    if (attachment->session) {
+        cli_session_close(attachment->session);
+    }
+}
+DEFINE_OWN_VALUE(attachment, attachment_free)
+
+static enum exit_code attachment_begin(struct attachment *attachment)
+{
+    const struct cli *cli = attachment->cli;
+    enum exit_code exit_code = cli_session_open(cli, false, &attachment->session);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_owner_open(cli, attachment->session, argument_at(cli, 0), &attachment->vm);
+    }
+    return exit_code == EXIT_DONE ? vm_lasting_check(cli, attachment->what, attachment->vm.status)
+                                  : exit_code;
+}
+
+/* A disk that its node could not give to the guest is detached again, and says why. */
+static enum exit_code report_detached(const struct attachment *attachment)
+{
+    const struct cli *cli = attachment->cli;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__LastingDisk *disk;
+    const enum exit_code exit_code =
+        disk_look_up(cli, attachment->session, hex_digest(&attachment->key.id).text,
+                     attachment->vm.status, &response, &disk);
+
+    return exit_code != EXIT_DONE
+               ? exit_code
+               : report(cli, EXIT_FAILED,
+                        "the disk is not harmed: `tccpctl vm disk attach` tries again. If its "
+                        "files were refused, attach it while the VM is stopped, and start that",
+                        "%s did not get the disk %s: %s", attachment->vm.name, disk->name,
+                        *disk->detail ? disk->detail : "it was detached meanwhile");
+}
+
+static enum exit_code look_for_disk(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    struct attachment *attachment = argument;
+    struct listed_disk disk;
+
+    if (!listed_disk_named(vm, attachment->key.name, &disk) ||
+        !view_equal(protobuf_view(disk.status->id), digest_view(&attachment->key.id))) {
+        return report_detached(attachment);
+    }
+    attachment->has_ended = vm_has_ended(vm);
+    attachment->is_seen = disk.status->guest_size != 0;
+    *ret_is_over = attachment->has_ended || attachment->is_seen;
+    return EXIT_DONE;
+}
+
+static enum exit_code attachment_show(const struct attachment *attachment, const Tccp__Done *done)
+{
+    static const struct column columns[] = {
+        {"DISK", "disk", 0},
+        {"SIZE", "size", COLUMN_BYTES},
+        {"VM", "name", 0},
+        {"DEVICE", "device", 0},
+        {"ID", "disk_id", COLUMN_WIDE},
+        {"AUDIT LEAF", "audit_leaf", 0},
+        {"REVISION", "revision", COLUMN_WIDE},
+        {NULL, NULL, 0},
+    };
+    OWN(value) struct value *object = value_object();
+    char device[sizeof "/dev/disk/by-id/virtio-" + SECOND_DISK_NAME_LENGTH_MAX];
+
+    (void)snprintf(device, sizeof device, "/dev/disk/by-id/virtio-%s", attachment->key.name);
+    value_set_string(object, "disk", attachment->key.name);
+    value_set_hex(object, "disk_id", digest_view(&attachment->key.id));
+    value_set_number(object, "size", attachment->size);
+    value_set_string(object, "name", attachment->vm.name);
+    value_set_string(object, "device", device);
+    value_set_number(object, "audit_leaf", done->leaf_index);
+    value_set_number(object, "revision", done->revision);
+    value_set_bool(object, "changed", true);
+    if (attachment->has_ended) {
+        note(attachment->cli, "%s has it from its next start on", attachment->vm.name);
+    } else if (!attachment->is_seen) {
+        note(attachment->cli, "its node gives it to the guest: `tccpctl vm disk list` shows what "
+                              "becomes of that");
+    }
+    return output_object(attachment->cli, object, columns);
+}
+
+/* `request` is whole but for the VM's id and the box, which go to these two fields of it. */
+static enum exit_code attachment_ask(struct attachment *attachment, Tccp__AdminRequest *request,
+                                     ProtobufCBinaryData *vm_id, ProtobufCBinaryData *box)
+{
+    struct cli *cli = attachment->cli;
+    const Tccp__VmStatus *vm = attachment->vm.status;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const enum status status = disk_key_box(&attachment->key, &attachment->vm, &attachment->box);
+    struct vm_subject subject;
+    enum exit_code exit_code;
+
+    if (status != STATUS_OK) {
+        return report_status(cli, "seal the disk's key", status);
+    }
+    *box = protobuf_data(bytes_view(&attachment->box));
+    exit_code =
+        vm_wait_for_rest(cli, attachment->session, attachment->what, vm, &attachment->has_ended);
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_change_listed(cli, attachment->session, attachment->what, vm, request, vm_id,
+                                     &subject, &response);
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "wait") && !attachment->has_ended) {
+        vm_wait_patiently(cli, attachment->session);
+        exit_code =
+            vm_wait(cli, attachment->session,
+                    &(struct vm_wait){
+                        .subject = &subject,
+                        .until = "has the disk",
+                        .hint = "it goes on: `tccpctl vm disk list` shows what becomes of it",
+                        .look = look_for_disk,
+                        .argument = attachment,
+                        .takes_end = true,
+                    });
+    }
+    return exit_code == EXIT_DONE ? attachment_show(attachment, response->done) : exit_code;
+}
+
+enum exit_code vm_disk_add(struct cli *cli)
+{
+    OWN(attachment) struct attachment attachment = {.cli = cli, .what = "add the disk"};
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmDiskAdd add = TCCP__VM_DISK_ADD__INIT;
+    const char *name = argument_at(cli, 1);
+    enum exit_code exit_code = disk_name_check(cli, "DISK", name);
+    enum status status;
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = disk_size_read(cli, "SIZE", argument_at(cli, 2), &attachment.size);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = attachment_begin(&attachment);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    status = disk_key_make(&attachment.vm, name, &attachment.key);
+    if (status != STATUS_OK) {
+        return report_status(cli, "make the disk's key", status);
+    }
+    add.deed = protobuf_data(bytes_view(&attachment.key.deed));
+    add.size = attachment.size;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_ADD;
+    request.vm_disk_add = &add;
+    return attachment_ask(&attachment, &request, &add.vm, &add.key_box);
+}
+
+enum exit_code vm_disk_attach(struct cli *cli)
+{
+    OWN(attachment) struct attachment attachment = {.cli = cli, .what = "attach the disk"};
+    OWN(admin_response) Tccp__AdminResponse *disks = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmDiskAttach attach = TCCP__VM_DISK_ATTACH__INIT;
+    const Tccp__LastingDisk *disk;
+    struct refusal refusal = {0};
+    enum exit_code exit_code = attachment_begin(&attachment);
+    enum status status;
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = disk_look_up(cli, attachment.session, argument_at(cli, 1), attachment.vm.status,
+                                 &disks, &disk);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (option_is_set(cli, "if-needed") &&
+        view_equal(protobuf_view(disk->vm), digest_view(&attachment.vm.id))) {
+        return unchanged_show(cli, "%s has the disk %s", attachment.vm.name, disk->name);
+    }
+    status = disk_key_open(&attachment.vm, disk, &attachment.key, &refusal);
+    if (status != STATUS_OK) {
+        return report_either(cli, attachment.what, status, &refusal);
+    }
+    if (!digest_is_zero(&attachment.key.stranger)) {
+        note(cli, "warning: the key %s, which is no owner of %s, has the key of the disk too",
+             hex_short(digest_view(&attachment.key.stranger)).text, attachment.vm.name);
+    }
+    attachment.size = disk->size;
+    attach.disk = disk->id;
+    attach.knows_origins = true;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_ATTACH;
+    request.vm_disk_attach = &attach;
+    return attachment_ask(&attachment, &request, &attach.vm, &attach.key_box);
+}
+
+/* --- detach --- */
+
+enum exit_code vm_disk_detach(struct cli *cli)
+{
+    static const char what[] = "detach the disk";
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmDiskDetach detach = TCCP__VM_DISK_DETACH__INIT;
+    struct vm_subject subject;
+    struct listed_disk disk;
+    const Tccp__VmStatus *vm;
+    bool has_ended;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_DETACH;
+    request.vm_disk_detach = &detach;
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "if-needed") &&
+        !listed_disk_named(vm, argument_at(cli, 1), &disk)) {
+        return unchanged_show(cli, "%s has no such disk", vm->name);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_disk_named(cli, vm, argument_at(cli, 1), &disk);
+    }
+    if (exit_code == EXIT_DONE) {
+        detach.disk = disk.status->id;
+        exit_code = vm_wait_for_rest(cli, session, what, vm, &has_ended);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            vm_change_listed(cli, session, what, vm, &request, &detach.vm, &subject, &response);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli,
+         "%s keeps what it holds, and counts in the quota until it is removed: `tccpctl vm disk "
+         "attach VM %s` gives it to a VM",
+         disk.name, disk.name);
+    return done_show(cli, response->done);
+}
+
+/* --- remove --- */
+
+/* On a connection of its own, since a question follows. */
+static enum exit_code look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
+                                   const Tccp__LastingDisk **ret_disk)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    const enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    return exit_code == EXIT_DONE
+               ? disk_look_up(cli, session, argument_at(cli, 0), NULL, ret_response, ret_disk)
+               : exit_code;
+}
+
+static enum exit_code remove_confirm(const struct cli *cli, const char *what,
+                                     const Tccp__LastingDisk *disk)
+{
+    char text[sizeof(struct name_list) + 256];
+    struct refusal refusal;
+
+    if (disk->vm.len > 0) {
+        refusal =
+            refusal_make(REFUSAL_WRONG_STATE, "%s is attached to %s", disk->name, disk->vm_name);
+        (void)snprintf(text, sizeof text,
+                       "only its owners can detach it: they stop that VM, then run `tccpctl vm "
+                       "disk detach %s %s`",
+                       disk->vm_name, disk->name);
+        return report_refusal_with(cli, what, &refusal, text);
+    }
+    (void)snprintf(text, sizeof text,
+                   "Remove the disk %s of %s? It is erased with all that was written to it%s%s; go "
+                   "on",
+                   disk->name, size_show(disk->size).text,
+                   disk->n_snapshots ? ", and with its snapshots: " : "",
+                   snapshot_names_of(disk).text);
+    return confirm(cli, text);
+}
+
+enum exit_code vm_disk_remove(struct cli *cli)
+{
+    static const char what[] = "remove the disk";
+    OWN(admin_response) Tccp__AdminResponse *disks = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__DiskRemove message = TCCP__DISK_REMOVE__INIT;
+    const Tccp__LastingDisk *disk;
+    enum exit_code exit_code = look_up_once(cli, &disks, &disk);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = remove_confirm(cli, what, disk);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    /* This disk, whichever has got the name while its owner thought about it. */
+    message.disk = disk->id;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_DISK_REMOVE;
+    request.disk_remove = &message;
+    exit_code =
+        ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli,
+         "%s is erased as soon as a node reaches its files: `tccpctl vm disk list --all` says so "
+         "until then",
+         disk->name);
+    return done_show(cli, response->done);
+}

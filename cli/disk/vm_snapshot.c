@@ -1,0 +1,428 @@
+/* `vm snapshot`: its verbs, and all of them but `restore`. */
+#include "cli/disk/vm_snapshot.h"
+
+#include "cli/commands.h"
+#include "cli/common/output.h"
+#include "cli/disk/vm_disk_text.h"
+#include "cli/perimeter/perimeter.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+
+#include <stdio.h>
+
+/* --- which one is meant --- */
+
+const Tccp__SnapshotStatus *snapshot_find(const Tccp__LastingDisk *disk, const char *name)
+{
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        if (strcmp(disk->snapshots[i]->name, name) == 0) {
+            return disk->snapshots[i];
+        }
+    }
+    return NULL;
+}
+
+struct name_list snapshot_names_of(const Tccp__LastingDisk *disk)
+{
+    struct name_list names = {""};
+
+    for (size_t i = 0; i < disk->n_snapshots; i++) {
+        name_list_add(&names, disk->snapshots[i]->name);
+    }
+    return names;
+}
+
+static enum exit_code name_check(const struct cli *cli)
+{
+    return typed_check(cli, "SNAPSHOT", TYPED_NAME, argument_at(cli, 1));
+}
+
+enum exit_code report_no_snapshot(const struct cli *cli, const struct listed_disk *disk,
+                                  const char *name)
+{
+    char hint[sizeof(struct name_list) + sizeof "it has none"];
+
+    (void)snprintf(hint, sizeof hint, "it has%s%s", disk->status->n_snapshots ? ": " : " none",
+                   snapshot_names_of(disk->status).text);
+    (void)report(cli, EXIT_NOT_FOUND, hint, "%s has no snapshot %s", listed_disk_holder(disk).text,
+                 name);
+    return EXIT_NOT_FOUND;
+}
+
+static enum exit_code disks_choose(const struct cli *cli, const char *what,
+                                   const Tccp__VmStatus *vm, struct snapshot_set *ret_set)
+{
+    const bool is_all = option_is_set(cli, "all-disks");
+
+    ret_set->count = 1;
+    if (is_all && option_is_set(cli, "disk")) {
+        return report_usage(cli, "--disk and --all-disks exclude each other");
+    }
+    for (size_t i = 0; is_all && i < vm->n_second_disks && i < SECOND_DISK_COUNT_MAX; i++) {
+        ret_set->disks[ret_set->count++] = listed_disk_second(vm, vm->second_disks[i]);
+    }
+    return vm_disk_choose(cli, what, vm, &ret_set->disks[0]);
+}
+
+enum exit_code snapshot_look_up(const struct cli *cli, const char *what, bool needs_all,
+                                Tccp__AdminResponse **ret_response, struct snapshot_set *ret_set)
+{
+    const char *name = argument_at(cli, 1);
+    const Tccp__VmStatus *vm;
+    struct snapshot_set chosen;
+    enum exit_code exit_code = name_check(cli);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up_once(cli, ret_response, &vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = disks_choose(cli, what, vm, &chosen);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    ret_set->count = 0;
+    for (size_t i = 0; i < chosen.count; i++) {
+        const Tccp__SnapshotStatus *snapshot = snapshot_find(chosen.disks[i].status, name);
+
+        if (snapshot) {
+            ret_set->disks[ret_set->count] = chosen.disks[i];
+            ret_set->snapshots[ret_set->count++] = snapshot;
+        } else if (needs_all) {
+            return report_no_snapshot(cli, &chosen.disks[i], name);
+        }
+    }
+    return ret_set->count > 0 ? EXIT_DONE : report_no_snapshot(cli, &chosen.disks[0], name);
+}
+
+/* --- list --- */
+
+static const struct column columns[] = {
+    {"NAME", "name", 0},
+    {"STATE", "state", 0},
+    {"CREATED", "created_at", 0},
+    {"SIZE", "size", COLUMN_BYTES},
+    {"WRITES", "sequence", 0},
+    {"DETAIL", "detail", 0},
+    {"NUMBER", "number", COLUMN_WIDE},
+    {NULL, NULL, 0},
+};
+
+static struct value *detail_value(const struct listed_disk *disk,
+                                  const Tccp__SnapshotStatus *snapshot)
+{
+    if (snapshot_is_in(snapshot, "taking") && disk->copy_size) {
+        return value_string(disk_copying_show(disk->copied_size, disk->copy_size).text);
+    }
+    if (strcmp(snapshot->name, disk->status->restore) == 0) {
+        return value_string("the disk goes back to it when the VM starts");
+    }
+    return *snapshot->detail ? value_string(snapshot->detail) : value_null();
+}
+
+static struct value *snapshot_value(const struct listed_disk *disk,
+                                    const Tccp__SnapshotStatus *snapshot)
+{
+    struct value *object = value_object();
+
+    value_set_string(object, "name", snapshot->name);
+    value_set_string(object, "state", snapshot->state);
+    value_set_time(object, "created_at", snapshot->created_at_s);
+    value_set_number(object, "size", snapshot->size);
+    value_set(object, "sequence",
+              snapshot_is_in(snapshot, "ready") ? value_number(snapshot->sequence) : value_null());
+    value_set(object, "detail", detail_value(disk, snapshot));
+    value_set_number(object, "number", snapshot->number);
+    return object;
+}
+
+static enum exit_code vm_snapshot_list(struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *list = value_list();
+    const Tccp__VmStatus *vm;
+    struct listed_disk disk;
+    enum exit_code exit_code = vm_look_up_once(cli, &response, &vm);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    disk = listed_disk_first(vm);
+    if (option_is_set(cli, "disk")) {
+        exit_code = vm_disk_named(cli, vm, option_value(cli, "disk"), &disk);
+    } else if (!vm->disk_lasts) {
+        note(cli, "%s has no disk that lasts, and so no snapshots", vm->name);
+    } else if (vm->n_second_disks) {
+        note(cli, "these are of its first disk; --disk shows those of: %s",
+             second_disk_names_of(vm).text);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    for (size_t i = 0; i < disk.status->n_snapshots; i++) {
+        value_add(list, snapshot_value(&disk, disk.status->snapshots[i]));
+    }
+    return output_list(cli, list, columns);
+}
+
+/* --- create --- */
+
+struct taking {
+    const struct cli *cli;
+    const struct listed_disk *disk;
+    const char *name;
+    struct value *taken; /* once it is ready */
+    uint64_t generation; /* of the VM, then */
+};
+
+static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    struct taking *taking = argument;
+    const Tccp__SnapshotStatus *snapshot;
+    struct listed_disk disk;
+
+    if (vm_disk_again(taking->cli, taking->disk, vm, &disk) != EXIT_DONE) {
+        return EXIT_FAILED;
+    }
+    snapshot = snapshot_find(disk.status, taking->name);
+    if (!snapshot) {
+        return report(taking->cli, EXIT_FAILED, "",
+                      "the snapshot %s of %s was deleted before it was ready", taking->name,
+                      listed_disk_holder(&disk).text);
+    }
+    if (snapshot_is_in(snapshot, "failed")) {
+        return report(taking->cli, EXIT_FAILED,
+                      "the disk is not harmed; the same command tries again, and `tccpctl vm "
+                      "snapshot delete` forgets it",
+                      "the snapshot %s of %s has failed: %s", taking->name,
+                      listed_disk_holder(&disk).text, snapshot->detail);
+    }
+    *ret_is_over = snapshot_is_in(snapshot, "ready");
+    if (*ret_is_over) {
+        taking->taken = snapshot_value(&disk, snapshot);
+        taking->generation = vm->generation;
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code taking_await(struct cli *cli, struct cli_session *session,
+                                   const struct vm_subject *subject, struct taking *taking)
+{
+    char until[NAME_LENGTH_MAX + 32],
+        hint[HEX_SIZE(SHA256_SIZE) + sizeof(struct disk_phrase) + 128];
+
+    (void)snprintf(until, sizeof until, "has the snapshot %s", taking->name);
+    (void)snprintf(hint, sizeof hint,
+                   "the snapshot goes on: `tccpctl vm snapshot list %s%s` shows what becomes of it",
+                   argument_at(cli, 0), listed_disk_option(taking->disk).text);
+    vm_wait_patiently(cli, session);
+    return vm_wait(cli, session,
+                   &(struct vm_wait){
+                       .subject = subject,
+                       .until = until,
+                       .hint = hint,
+                       .look = look_for_snapshot,
+                       .argument = taking,
+                       .takes_end = true,
+                       .takes_suspension = true,
+                   });
+}
+
+/* The result is that of the first disk; with --all-disks it also names the others. */
+static enum exit_code takings_await(struct cli *cli, struct cli_session *session,
+                                    const struct vm_subject *subject,
+                                    const struct snapshot_set *set)
+{
+    const Tccp__VmStatus *vm = set->disks[0].vm;
+    OWN(value) struct value *result = NULL;
+
+    for (size_t i = 0; i < set->count; i++) {
+        struct taking taking = {.cli = cli, .disk = &set->disks[i], .name = argument_at(cli, 1)};
+        const enum exit_code exit_code = taking_await(cli, session, subject, &taking);
+        OWN(value) struct value *taken = taking.taken;
+
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        if (set->count > 1 && taking.generation != vm->generation) {
+            return report(cli, EXIT_FAILED,
+                          "`tccpctl vm snapshot delete --all-disks` removes them; then try again",
+                          "%s was stopped, started or moved meanwhile, so the snapshots may not be "
+                          "of one instant",
+                          vm->name);
+        }
+        result = result ?: TAKE(taken);
+    }
+    if (option_is_set(cli, "all-disks")) {
+        value_set(result, "second_disks", second_disks_value(vm));
+    }
+    return output_object(cli, result, columns);
+}
+
+static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *session,
+                                    const char *what, const struct snapshot_set *set,
+                                    struct vm_subject *ret_subject)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotCreate one = TCCP__VM_SNAPSHOT_CREATE__INIT;
+    Tccp__VmSnapshotsCreate all = TCCP__VM_SNAPSHOTS_CREATE__INIT;
+    ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX];
+
+    one.name = all.name = protobuf_string(argument_at(cli, 1));
+    one.disk = set->disks[0].status->id;
+    all.second_disks = ids;
+    for (size_t i = 1; i < set->count; i++) {
+        ids[all.n_second_disks++] = set->disks[i].status->id;
+    }
+    if (set->count == 1) {
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
+        request.vm_snapshot_create = &one;
+    } else {
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOTS_CREATE;
+        request.vm_snapshots_create = &all;
+    }
+    return vm_change_listed(cli, session, what, set->disks[0].vm, &request,
+                            set->count == 1 ? &one.vm : &all.vm, ret_subject, &response);
+}
+
+static enum exit_code vm_snapshot_create(struct cli *cli)
+{
+    static const char what[] = "take the snapshot";
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    struct vm_subject subject;
+    struct snapshot_set set;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = name_check(cli);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = disks_choose(cli, what, vm, &set);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = snapshots_ask(cli, session, what, &set, &subject);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (set.count == 1 && !*set.disks[0].name && vm->n_second_disks) {
+        note(cli, "it has the first disk only; --all-disks takes all, and --disk one of: %s",
+             second_disk_names_of(vm).text);
+    }
+    return takings_await(cli, session, &subject, &set);
+}
+
+/* --- delete --- */
+
+static enum exit_code vm_snapshot_delete(struct cli *cli)
+{
+    static const char what[] = "delete the snapshot";
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
+    char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 128];
+    struct snapshot_set set;
+    enum exit_code exit_code = snapshot_look_up(cli, what, false, &vms, &set);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    (void)snprintf(question, sizeof question,
+                   "Delete the snapshot %s of %s%s? The disk stays as it is, and can never go back "
+                   "to it; go on",
+                   set.snapshots[0]->name, set.count > 1 ? "each disk of " : "",
+                   set.count > 1 ? set.disks[0].vm->name : listed_disk_holder(&set.disks[0]).text);
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_DELETE;
+    request.vm_snapshot_delete = &message;
+    exit_code = confirm(cli, question);
+    for (size_t i = 0; exit_code == EXIT_DONE && i < set.count; i++) {
+        /* This VM and this snapshot, whatever happens while its owner thinks about it. */
+        message.vm = set.disks[i].vm->vm;
+        message.disk = set.disks[i].status->id;
+        message.name = set.snapshots[i]->name;
+        message.number = snapshot_is_in(set.snapshots[i], "taking") ? 0 : set.snapshots[i]->number;
+        tccp__admin_response__free_unpacked(TAKE(response), NULL);
+        exit_code = ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE,
+                             &response);
+    }
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+/* --- cancel-restore --- */
+
+static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
+{
+    static const char what[] = "cancel the restore";
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
+    struct listed_disk disk;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = vm_look_up_once(cli, &vms, &vm);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_disk_choose(cli, what, vm, &disk);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    cancel.vm = vm->vm;
+    cancel.disk = disk.status->id;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_RESTORE_CANCEL;
+    request.vm_restore_cancel = &cancel;
+    exit_code =
+        ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli,
+         "`tccpctl vm start %s` goes on from the disk as it was, unless a start has replaced its "
+         "files already",
+         argument_at(cli, 0));
+    return done_show(cli, response->done);
+}
+
+/* --- the commands --- */
+
+OPTIONS(vm_snapshot_options) = {DISK_OPTION, OPTIONS_END};
+OPTIONS(vm_snapshots_options) = {
+    DISK_OPTION,
+    {"all-disks", 0, NULL, "the boot disk and all attached data disks"},
+    OPTIONS_END,
+};
+
+const struct cli_command vm_snapshot_commands[] = {
+    {"vm", "snapshot create", "NAME|ID SNAPSHOT", 2, 2, "keep a copy of a VM's disk as it is now",
+     "Of a running VM it has what a power cut would leave, and the guest goes on meanwhile.\n"
+     "Waits until it is ready, for --timeout (10m after the last progress); it goes on without\n"
+     "the client. Only its owners may ask. A disk has up to 16; each counts as much as the disk\n"
+     "in the quota, and lies beside the disk: it is no backup against the loss of those files.\n"
+     "With --all-disks each disk gets a snapshot of this name, all of the same instant.",
+     vm_snapshots_options, vm_snapshot_create},
+    {"vm", "snapshot list", "NAME|ID", 1, 1, "list the snapshots of a VM's disk",
+     "Each is taking, ready or failed. SIZE is the disk's at that time, WRITES as in `vm disk\n"
+     "list`.",
+     vm_snapshot_options, vm_snapshot_list},
+    {"vm", "snapshot restore", "NAME|ID SNAPSHOT", 2, 2, "put a VM's disk back to a snapshot",
+     "All that was written since is lost, unless another snapshot keeps it. Asks, unless --yes.\n"
+     "A running VM is stopped by force, and started again, and that is waited for. A stopped one\n"
+     "stays so, and takes the files at its next start. The snapshot stays. Only its owners may\n"
+     "ask.",
+     vm_snapshots_options, vm_snapshot_restore},
+    {"vm", "snapshot cancel-restore", "NAME|ID", 1, 1, "take back a restore before the VM starts",
+     "The disk is again what it was before. Once a start has begun to copy the snapshot's files,\n"
+     "the disk's own are gone. Only its owners may ask.",
+     vm_snapshot_options, vm_snapshot_cancel_restore},
+    {"vm", "snapshot delete", "NAME|ID SNAPSHOT", 2, 2, "delete a snapshot, or give up taking it",
+     "Asks, unless --yes. Only its owners may ask.", vm_snapshots_options, vm_snapshot_delete},
+    {0},
+};

@@ -1,0 +1,238 @@
+/*
+ * `vm snapshot restore`. The coordinator restores only what does not run, so for a running VM this
+ * is three changes: stop, restore, start. All that could refuse the last two is asked before the
+ * first, and who is left between two of them is told how to go on.
+ */
+#include "cli/commands.h"
+#include "cli/disk/vm_snapshot.h"
+#include "cli/perimeter/perimeter.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/base/time_text.h"
+
+#include <stdio.h>
+
+static const char what[] = "restore the snapshot";
+
+struct restore {
+    struct cli *cli;
+    struct snapshot_set set; /* as its owner was shown it */
+    struct listed_disk disk; /* these two are the first of the set */
+    const Tccp__SnapshotStatus *snapshot;
+    struct vm_subject subject;
+    bool stops, starts;
+};
+
+/* One that is being stopped anyway stays so. */
+static void plan(struct restore *restore, const Tccp__VmStatus *vm)
+{
+    restore->stops = !vm_has_ended(vm);
+    restore->starts = restore->stops && !vm->stop_pending;
+}
+
+static Tccp__VmSnapshotRestore message_of(const struct restore *restore, size_t index)
+{
+    Tccp__VmSnapshotRestore message = TCCP__VM_SNAPSHOT_RESTORE__INIT;
+
+    message.vm = restore->disk.vm->vm;
+    message.disk = restore->set.disks[index].status->id;
+    message.name = restore->set.snapshots[index]->name;
+    message.number = restore->set.snapshots[index]->number;
+    return message;
+}
+
+static enum exit_code restore_ask(struct restore *restore, struct cli_session *session,
+                                  Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    enum exit_code exit_code = EXIT_DONE;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE;
+    for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count; i++) {
+        Tccp__VmSnapshotRestore message = message_of(restore, i);
+
+        request.vm_snapshot_restore = &message;
+        tccp__admin_response__free_unpacked(TAKE(*ret_response), NULL);
+        exit_code = vm_change_listed(restore->cli, session, what, restore->disk.vm, &request,
+                                     &message.vm, &restore->subject, ret_response);
+        if (exit_code != EXIT_DONE && i > 0) {
+            note(restore->cli,
+                 "only %zu of its disks would go back at the next start: repeat this command, or "
+                 "take each back with `tccpctl vm snapshot cancel-restore`",
+                 i);
+        }
+    }
+    return exit_code;
+}
+
+static enum exit_code restore_check(const struct restore *restore)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    enum exit_code exit_code = EXIT_DONE;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE;
+    for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count; i++) {
+        OWN(admin_response) Tccp__AdminResponse *response = NULL;
+        Tccp__VmSnapshotRestore message = message_of(restore, i);
+
+        message.only_check = true;
+        request.vm_snapshot_restore = &message;
+        exit_code = ask_once(restore->cli, SESSION_READ, what, &request,
+                             TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    }
+    return exit_code;
+}
+
+static enum exit_code restore_confirm(const struct restore *restore)
+{
+    const char *name = restore->disk.vm->name;
+    char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 64];
+    struct cli telling = *restore->cli;
+
+    /* Nobody is asked without being told what about. */
+    telling.quiet &= telling.assume_yes;
+    note(&telling, "All that %s wrote%s%s since %s is lost.", name,
+         *restore->disk.name ? " to " : "", restore->disk.name,
+         time_show(restore->snapshot->created_at_s).text);
+    if (!telling.assume_yes) {
+        note(&telling, "To keep it, first: `tccpctl vm snapshot create %s NAME%s`.",
+             argument_at(&telling, 0),
+             restore->set.count > 1 ? " --all-disks" : listed_disk_option(&restore->disk).text);
+    }
+    if (restore->set.count > 1) {
+        note(&telling, "Its data disks go back too: %s.",
+             second_disk_names_of(restore->disk.vm).text);
+    } else if (restore->disk.vm->n_second_disks) {
+        note(&telling, "Its other disks stay as they are.");
+    }
+    if (restore->stops) {
+        note(&telling, "It is stopped by force%s.", restore->starts ? ", and started again" : "");
+    }
+    (void)snprintf(question, sizeof question, "Put %s back to %s",
+                   listed_disk_title(&restore->disk).text, restore->snapshot->name);
+    return confirm(restore->cli, question);
+}
+
+/* The question may have stood for long. Nothing is stopped or started that it did not name. */
+static enum exit_code plan_again(struct restore *restore, struct cli_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const bool was_to_start = restore->starts;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = restore_check(restore);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up(restore->cli, session, hex_digest(&restore->subject.vm).text, false,
+                               &response, &vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        plan(restore, vm);
+        restore->starts &= was_to_start;
+    }
+    return exit_code;
+}
+
+static enum exit_code stop_by_force(struct restore *restore, struct cli_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmStop stop = TCCP__VM_STOP__INIT;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_STOP;
+    request.vm_stop = &stop;
+    session_keep_refusals(session, true);
+    exit_code = vm_change_listed(restore->cli, session, "stop the VM", restore->disk.vm, &request,
+                                 &stop.vm, &restore->subject, &response);
+    session_keep_refusals(session, false);
+    /* It has ended since the last look; if not, the restore is refused. */
+    if (session_refusal(session) == REFUSAL_WRONG_STATE) {
+        return EXIT_DONE;
+    }
+    if (session_refusal(session) != REFUSAL_NONE) {
+        return report_refusal(restore->cli, "stop the VM", session_refusal_said(session));
+    }
+    return exit_code == EXIT_DONE
+               ? vm_wait_for_stop(restore->cli, session, &restore->subject,
+                                  "the stop goes on, and nothing was restored: the same command "
+                                  "again, then `tccpctl vm start`")
+               : exit_code;
+}
+
+static enum exit_code start_again(struct restore *restore, struct cli_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmStart start = TCCP__VM_START__INIT;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_START;
+    request.vm_start = &start;
+    exit_code = vm_change_listed(restore->cli, session, "start the VM", restore->disk.vm, &request,
+                                 &start.vm, &restore->subject, &response);
+    if (exit_code != EXIT_DONE) {
+        note(restore->cli, "%s is stopped, and goes back to %s at `tccpctl vm start %s`",
+             restore->disk.vm->name, restore->snapshot->name, argument_at(restore->cli, 0));
+        return exit_code;
+    }
+    return vm_wait_for_start(
+        restore->cli, session, &restore->subject,
+        "restore and start go on: `tccpctl vm get` shows what becomes of them");
+}
+
+static enum exit_code restore_run(struct restore *restore)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct cli *cli = restore->cli;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    if (exit_code == EXIT_DONE && restore->stops && !cli->assume_yes) {
+        exit_code = plan_again(restore, session);
+    }
+    if (exit_code == EXIT_DONE && restore->stops) {
+        exit_code = stop_by_force(restore, session);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    exit_code = restore_ask(restore, session, &response);
+    if (exit_code != EXIT_DONE && restore->stops) {
+        note(cli, "%s was stopped: `tccpctl vm start %s` starts it", restore->disk.vm->name,
+             argument_at(cli, 0));
+    }
+    if (exit_code == EXIT_DONE && restore->starts) {
+        exit_code = start_again(restore, session);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli,
+         restore->starts ? "%s runs from the snapshot %s"
+                         : "%s goes back to the snapshot %s at its next start",
+         restore->starts ? restore->disk.vm->name : listed_disk_holder(&restore->disk).text,
+         restore->snapshot->name);
+    return done_show(cli, response->done);
+}
+
+enum exit_code vm_snapshot_restore(struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *vms = NULL;
+    struct restore restore = {.cli = cli};
+    enum exit_code exit_code = snapshot_look_up(cli, what, true, &vms, &restore.set);
+
+    if (exit_code == EXIT_DONE) {
+        restore.disk = restore.set.disks[0];
+        restore.snapshot = restore.set.snapshots[0];
+        exit_code = vm_subject_of(cli, what, restore.disk.vm, &restore.subject);
+    }
+    if (exit_code == EXIT_DONE) {
+        plan(&restore, restore.disk.vm);
+        exit_code = restore_check(&restore);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = restore_confirm(&restore);
+    }
+    return exit_code == EXIT_DONE ? restore_run(&restore) : exit_code;
+}

@@ -1,0 +1,488 @@
+/* `vm attest`, `vm health` and `vm resume`. */
+#include "cli/commands.h"
+#include "cli/common/output.h"
+#include "cli/health/health_options.h"
+#include "cli/health/health_show.h"
+#include "cli/health/health_text.h"
+#include "cli/perimeter/perimeter.h"
+#include "cli/vm/vm_hints.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/base/time_text.h"
+#include "lib/crypto/entropy.h"
+
+#include <stdio.h>
+
+/* What the command line asks for. */
+struct question {
+    unsigned property_count; /* 0: the usual ones; with --stop, all */
+    char *properties[PROPERTY_COUNT];
+    uint64_t period_s;
+    struct digest nonce;
+};
+
+/* --- the command line --- */
+
+static void property_add(struct question *question, enum health_property property)
+{
+    char *name = protobuf_string(health_property_name(property));
+
+    for (unsigned i = 0; i < question->property_count; i++) {
+        if (strcmp(question->properties[i], name) == 0) {
+            return;
+        }
+    }
+    question->properties[question->property_count++] = name;
+}
+
+static enum exit_code properties_read(const struct cli *cli, struct question *question)
+{
+    const char *text;
+
+    for (size_t i = 0; (text = option_value_at(cli, "property", i)); i++) {
+        do {
+            const struct view word = {(const uint8_t *)text, strcspn(text, ",")};
+            enum health_property property;
+            struct refusal refusal;
+
+            if (health_property_read(word, &property, &refusal) != STATUS_OK) {
+                return report_usage(cli, "--property %s", refusal.detail);
+            }
+            property_add(question, property);
+            text += word.size;
+        } while (*text++ == ',');
+    }
+    return EXIT_DONE;
+}
+
+/* It stays as it is where none is given. */
+static enum exit_code nonce_read(const struct cli *cli, struct digest *nonce)
+{
+    const char *text = option_value(cli, "nonce");
+
+    return !text || (hex_decode(text, nonce->bytes, sizeof nonce->bytes) == STATUS_OK &&
+                     !digest_is_zero(nonce))
+               ? EXIT_DONE
+               : report_usage(cli, "--nonce takes 64 random hexadecimal digits, as from "
+                                   "`openssl rand -hex 32`");
+}
+
+static enum exit_code question_read(const struct cli *cli, struct question *question)
+{
+    enum exit_code exit_code = properties_read(cli, question);
+
+    entropy_fill(question->nonce.bytes, sizeof question->nonce.bytes);
+    if (exit_code == EXIT_DONE) {
+        exit_code = nonce_read(cli, &question->nonce);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = option_duration(cli, "every", HEALTH_PERIOD_MAX_S, &question->period_s);
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "stop") &&
+        (option_is_set(cli, "every") || option_is_set(cli, "out"))) {
+        return report_usage(cli, "--stop goes with neither --every nor --out");
+    }
+    return exit_code;
+}
+
+/* --- asking --- */
+
+static enum exit_code ask(const struct cli *cli, struct cli_session *session, const char *what,
+                          const struct owned_vm *owned, Tccp__AdminRequest *request,
+                          Tccp__AdminResponse__KindCase expected,
+                          Tccp__AdminResponse **ret_response)
+{
+    const enum exit_code exit_code =
+        vm_ask(cli, session,
+               request->kind_case == TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_WATCH ? SESSION_CHANGE
+                                                                               : SESSION_READ,
+               what, owned->status, request, ret_response);
+
+    return exit_code == EXIT_DONE && (*ret_response)->kind_case != expected
+               ? report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what)
+               : exit_code;
+}
+
+static enum exit_code subscribe(const struct cli *cli, struct cli_session *session,
+                                const struct owned_vm *owned, struct question *question,
+                                Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmHealthWatch watch = TCCP__VM_HEALTH_WATCH__INIT;
+    enum exit_code exit_code;
+
+    watch.vm = protobuf_data(digest_view(&owned->id));
+    watch.properties = question->properties;
+    watch.n_properties = question->property_count;
+    watch.nonce = protobuf_data(digest_view(&question->nonce));
+    watch.period_s = (uint32_t)question->period_s;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_WATCH;
+    request.vm_health_watch = &watch;
+    exit_code = ask(cli, session, "change how the VM is watched", owned, &request,
+                    TCCP__ADMIN_RESPONSE__KIND_DONE, ret_response);
+    if (exit_code == EXIT_DONE && question->period_s > 0) {
+        note(cli,
+             "%s is looked at every %s while it runs: `tccpctl vm health %s` shows the verdicts",
+             owned->name, duration_show(question->period_s).text, argument_at(cli, 0));
+    } else if (exit_code == EXIT_DONE) {
+        note(cli, "that has ended; what the policy of %s has a response for is still looked at",
+             owned->name);
+    }
+    return exit_code;
+}
+
+/* A kernel's integrity says little without that of its start. */
+static void add_what_goes_along(struct question *question)
+{
+    for (unsigned i = 0; i < question->property_count; i++) {
+        if (strcmp(question->properties[i], health_property_name(PROPERTY_RUNTIME)) == 0) {
+            property_add(question, PROPERTY_STARTUP);
+        }
+    }
+}
+
+static enum exit_code look(const struct cli *cli, struct cli_session *session,
+                           const struct owned_vm *owned, struct question *question, bool waits,
+                           Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmAttest attest = TCCP__VM_ATTEST__INIT;
+
+    add_what_goes_along(question);
+    attest.vm = protobuf_data(digest_view(&owned->id));
+    attest.properties = question->properties;
+    attest.n_properties = question->property_count;
+    attest.nonce = protobuf_data(digest_view(&question->nonce));
+    attest.wait = waits;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_ATTEST;
+    request.vm_attest = &attest;
+    return ask(cli, session, "have the VM looked at", owned, &request,
+               waits ? TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH : TCCP__ADMIN_RESPONSE__KIND_DONE,
+               ret_response);
+}
+
+/* --- answering --- */
+
+static enum exit_code verdict_demand(const struct cli *cli, const char *name,
+                                     enum health_verdict verdict)
+{
+    if (verdict == VERDICT_HEALTHY) {
+        return EXIT_DONE;
+    }
+    note(cli, verdict == VERDICT_UNHEALTHY ? "%s is UNHEALTHY" : "%s is not known to be healthy",
+         name);
+    return verdict == VERDICT_UNHEALTHY ? EXIT_UNTRUSTED : EXIT_NOT_READY;
+}
+
+static void warn(const struct cli *cli, const struct health_reports *reports)
+{
+    if (reports->reports[0].development) {
+        note(cli, "warning: this is a DEVELOPMENT perimeter: its PCRs protect nothing");
+    }
+}
+
+static enum exit_code keep(const struct cli *cli, const Tccp__VmStatus *vm,
+                           const struct health_reports *reports)
+{
+    const char *path = option_value(cli, "out");
+
+    if (path && reports->file.count == 0) {
+        return report(cli, EXIT_NOT_FOUND,
+                      vm_is_in(vm, "running") ? "`tccpctl vm attest --wait` makes some"
+                                              : vm_hint_to_run(vm, argument_at(cli, 0)).text,
+                      "cannot write %s: there are no reports yet", path);
+    }
+    return path ? health_reports_store(cli, path, reports) : EXIT_DONE;
+}
+
+/* The answer to a question has a report for all that was asked for. */
+static enum exit_code check_whole(const struct cli *cli, const struct question *question,
+                                  const struct health_reports *reports)
+{
+    bool is_whole = reports->file.count > 0;
+
+    for (unsigned i = 0; i < question->property_count; i++) {
+        is_whole &= health_reports_find(reports, question->properties[i]) < reports->file.count;
+    }
+    return is_whole ? EXIT_DONE
+                    : report(cli, EXIT_UNTRUSTED, "",
+                             "cannot trust the answer: it lacks a report that was asked for");
+}
+
+/* question: NULL for the last verdicts, which come with their past. */
+static enum exit_code answer_show(const struct cli *cli, struct cli_session *session,
+                                  const struct owned_vm *owned, const struct question *question,
+                                  const Tccp__VmHealth *answer)
+{
+    OWN(health_reports) struct health_reports reports = {0};
+    OWN(value) struct value *object = NULL;
+    enum exit_code exit_code = health_reports_take(cli, session, owned, answer,
+                                                   question ? &question->nonce : NULL, &reports);
+
+    if (exit_code == EXIT_DONE && question) {
+        exit_code = check_whole(cli, question, &reports);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = keep(cli, owned->status, &reports);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    warn(cli, &reports);
+    object = health_value(owned->name, &reports, answer);
+    value_set_hex(object, "vm", digest_view(&owned->id));
+    if (!question) {
+        value_set_string(object, "state", owned->status->state);
+        value_set_bool(object, "stale", health_has_stale(answer));
+        value_set_time(object, "grace_ends_at", owned->status->health_grace_ends_at_s);
+        health_value_add_past(object, answer);
+    }
+    exit_code = health_print(cli, object);
+    return exit_code == EXIT_DONE && (question || option_is_set(cli, "healthy"))
+               ? verdict_demand(cli, owned->name, health_verdict_in(&reports, answer))
+               : exit_code;
+}
+
+/* --- the verbs --- */
+
+static enum exit_code vm_attest(struct cli *cli)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(owned_vm) struct owned_vm owned = {0};
+    OWN(admin_response) Tccp__AdminResponse *subscribed = NULL;
+    OWN(admin_response) Tccp__AdminResponse *looked = NULL;
+    const bool stops = option_is_set(cli, "stop");
+    const bool waits = !stops && (option_is_set(cli, "wait") || option_is_set(cli, "out"));
+    struct question question = {0};
+    enum exit_code exit_code = question_read(cli, &question);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_owner_open(cli, session, argument_at(cli, 0), &owned);
+    }
+    if (exit_code == EXIT_DONE && (stops || question.period_s > 0)) {
+        exit_code = subscribe(cli, session, &owned, &question, &subscribed);
+    }
+    if (exit_code != EXIT_DONE || (subscribed && !waits)) {
+        return exit_code == EXIT_DONE ? done_show(cli, subscribed->done) : exit_code;
+    }
+    if (waits) {
+        vm_wait_patiently(cli, session);
+    }
+    exit_code = look(cli, session, &owned, &question, waits, &looked);
+    if (exit_code == EXIT_DONE && !waits) {
+        static const struct column columns[] = {
+            {"NAME", "name", 0}, {"VM", "vm", 0}, {NULL, NULL, 0}};
+        OWN(value) struct value *object = value_object();
+
+        value_set_string(object, "name", owned.name);
+        value_set_hex(object, "vm", digest_view(&owned.id));
+        note(cli, "%s is being looked at: `tccpctl vm health %s` shows the verdicts", owned.name,
+             argument_at(cli, 0));
+        return output_object(cli, object, columns);
+    }
+    return exit_code == EXIT_DONE ? answer_show(cli, session, &owned, &question, looked->vm_health)
+                                  : exit_code;
+}
+
+static enum exit_code health_verify(const struct cli *cli, const char *path)
+{
+    OWN(health_reports) struct health_reports reports = {0};
+    OWN(value) struct value *object = NULL;
+    struct digest nonce = {{0}};
+    enum exit_code exit_code = option_is_set(cli, "out") || option_is_set(cli, "current")
+                                   ? report_usage(cli, "--out and --current need a VM, not a file")
+                                   : nonce_read(cli, &nonce);
+    enum exit_code demanded;
+
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            health_reports_load(cli, path, digest_is_zero(&nonce) ? NULL : &nonce, &reports);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    warn(cli, &reports);
+    note(cli, "the coordinator has signed these reports about the VM %s",
+         hex_digest(&reports.reports[0].vm).text);
+    object = health_value(NULL, &reports, NULL);
+    exit_code = health_print(cli, object);
+    demanded = verdict_demand(cli, "by them, the VM", health_verdict_in(&reports, NULL));
+    return exit_code == EXIT_DONE && option_is_set(cli, "healthy") ? demanded : exit_code;
+}
+
+static enum exit_code stale_tell(const struct cli *cli, const Tccp__VmStatus *vm,
+                                 const Tccp__VmHealth *answer)
+{
+    if (!health_has_stale(answer)) {
+        return EXIT_DONE;
+    }
+    note(cli, "stale verdicts do not describe %s as it is now%s", vm->name,
+         vm_is_in(vm, "running") ? ": `tccpctl vm attest --wait` checks it again" : "");
+    return option_is_set(cli, "current") ? EXIT_NOT_READY : EXIT_DONE;
+}
+
+static enum exit_code vm_health(struct cli *cli)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(owned_vm) struct owned_vm owned = {0};
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
+    enum exit_code exit_code;
+
+    if (cli->argument_count == 2 && strcmp(argument_at(cli, 0), "verify") == 0) {
+        return health_verify(cli, argument_at(cli, 1));
+    }
+    if (cli->argument_count == 2 || option_is_set(cli, "nonce")) {
+        return report_usage(cli, "`vm health NAME` or `vm health verify FILE [--nonce HEX]` is "
+                                 "expected");
+    }
+    exit_code = cli_session_open(cli, false, &session);
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_owner_open(cli, session, argument_at(cli, 0), &owned);
+    }
+    if (exit_code == EXIT_DONE) {
+        get.vm = protobuf_data(digest_view(&owned.id));
+        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_GET;
+        request.vm_health_get = &get;
+        exit_code = ask(cli, session, "get the VM's health", &owned, &request,
+                        TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH, &response);
+    }
+    if (exit_code == EXIT_DONE && !vm_is_in(owned.status, "running")) {
+        note(cli, "%s is %s%s%s", owned.name, owned.status->state,
+             *owned.status->detail ? ": " : "", owned.status->detail);
+    }
+    if (exit_code == EXIT_DONE && owned.status->health_grace_ends_at_s) {
+        note(cli, "%s is %s", owned.name, health_remark(owned.status).text);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = answer_show(cli, session, &owned, NULL, response->vm_health);
+    }
+    return exit_code == EXIT_DONE ? stale_tell(cli, owned.status, response->vm_health) : exit_code;
+}
+
+/* Its policy may suspend it again before it is seen to run. */
+static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    const struct cli *cli = argument;
+
+    *ret_is_over = vm_is_in(vm, "running") || vm_is_in(vm, "migrating");
+    return strcmp(vm->health_response, health_response_name(HEALTH_SUSPEND)) == 0
+               ? report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, argument_at(cli, 0)).text,
+                        "%s went on, and was suspended again for its %s", vm->name,
+                        vm->health_property)
+               : EXIT_DONE;
+}
+
+/* A leader of an earlier release would ignore the grace period, and resume the VM without it. */
+static enum exit_code grace_check_level(const struct cli *cli, struct cli_session *session)
+{
+    enum { GRACE_LEVEL = 7 };
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
+    struct refusal refusal;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_STATUS;
+    request.status = &status;
+    exit_code = session_ask(session, SESSION_READ, "resume the VM", &request, &response);
+    if (exit_code != EXIT_DONE || (response->kind_case == TCCP__ADMIN_RESPONSE__KIND_STATUS &&
+                                   response->status->level >= GRACE_LEVEL)) {
+        return exit_code;
+    }
+    refusal = refusal_make(REFUSAL_LEVEL, "--for needs command level %d", GRACE_LEVEL);
+    return report_refusal_with(cli, "resume the VM", &refusal,
+                               "`tccpctl vm resume` works without it");
+}
+
+static enum exit_code vm_resume(struct cli *cli)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmResume resume = TCCP__VM_RESUME__INIT;
+    struct vm_subject subject;
+    uint64_t grace_s = 0;
+    enum exit_code exit_code = option_duration(cli, "for", HEALTH_GRACE_MAX_S, &grace_s);
+
+    resume.grace_s = (uint32_t)grace_s;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_RESUME;
+    request.vm_resume = &resume;
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE && grace_s > 0) {
+        exit_code = grace_check_level(cli, session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            vm_change(cli, session, "resume the VM", &request, &resume.vm, &subject, &response);
+    }
+    if (exit_code == EXIT_DONE && grace_s > 0) {
+        note(cli,
+             "the health policy of %s does not respond for %s; `tccpctl vm resume %s` ends "
+             "that early",
+             subject.name, duration_show(grace_s).text, argument_at(cli, 0));
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "wait")) {
+        vm_wait_patiently(cli, session);
+        exit_code = vm_wait(cli, session,
+                            &(struct vm_wait){.subject = &subject,
+                                              .until = "runs",
+                                              .hint = "`tccpctl vm get` shows what becomes of it",
+                                              .look = look_for_run,
+                                              .argument = cli});
+    }
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+/* --- the commands --- */
+
+OPTIONS(vm_attest_options) = {
+    {"property", 0, "PROPERTY", "what is looked at; may be repeated (all but cpu-covert-channel)"},
+    {"every", 0, "DURATION", "again and again, from 1s to 24h apart"},
+    {"stop", 0, NULL, "not again and again any more"},
+    {"nonce", 0, "HEX", "32 bytes that the reports are to have (fresh ones)"},
+    {"out", 0, "FILE", "wait, and keep the signed reports in this file"},
+    OPTIONS_END,
+};
+OPTIONS(vm_health_options) = {
+    {"healthy", 0, NULL, "end with 3 where a verdict is unhealthy, with 2 where it is unknown"},
+    {"current", 0, NULL, "exit with status 2 if a verdict is stale"},
+    {"out", 0, "FILE", "keep the signed reports in this file"},
+    {"nonce", 0, "HEX", "with verify: the reports have to answer this nonce"},
+    OPTIONS_END,
+};
+OPTIONS(vm_resume_options) = {
+    {"for", 0, "DURATION", "a grace period of up to 24h, in which its policy does not respond"},
+    OPTIONS_END,
+};
+
+#define PROPERTY_LINE(kind, name, is_the_hosts, version, question) "\n  " name ": " question
+const struct cli_command vm_health_commands[] = {
+    {"vm", "attest", "NAME|ID", 1, 1, "have a running VM's health looked at, once or regularly",
+     "Only its owners may ask. With --wait it verifies and shows the signed reports, and ends "
+     "with\n"
+     "3 where one is unhealthy, with 2 where one is unknown. A report on runtime-integrity comes\n"
+     "with one on startup-integrity. cpu-covert-channel takes 3 s, and is looked at only where it\n"
+     "is named. The properties:" HEALTH_PROPERTY_LIST(PROPERTY_LINE),
+     vm_attest_options, vm_attest},
+    {"vm", "health", "NAME|ID | verify FILE", 1, 2,
+     "show what was found about a VM's health, or verify reports offline",
+     "The last verdict on each property, the responses of its policy, and the last changes.\n"
+     "A verdict is stale after 5m, or after two periods of its checks if that is longer.\n"
+     "`verify` takes a file of --out, asks nobody, and ends with 3 where it is not the\n"
+     "coordinator's word.",
+     vm_health_options, vm_health},
+    {"vm", "resume", "NAME|ID", 1, 1, "let a VM go on that its policy has suspended",
+     "Only its owners may. Its policy stays: what is still unhealthy suspends it again at once.\n"
+     "--for leaves time to log in and remove the cause. During that time, this command sets\n"
+     "another end, or without --for ends the grace period. With --wait until it runs.",
+     vm_resume_options, vm_resume},
+    {0},
+};

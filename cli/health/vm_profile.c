@@ -1,0 +1,235 @@
+/* `vm profile add`: a kernel that a guest has got after its image was sealed. */
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/image/image_profile.h"
+#include "cli/image/store_client.h"
+#include "cli/vm/vm_owner.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/profile/profile_maker.h"
+#include "lib/protocol/health/health_message.h"
+
+static const char what[] = "add the kernel's profile";
+
+static const struct column columns[] = {
+    {"NAME", "name", 0},
+    {"PROFILED", "profiled_kernels", 0},
+    {"NOT COVERED", "profile_gaps", 0},
+    {"FILE", "file", 0},
+    {"PROFILE", "kernel_profile", COLUMN_WIDE},
+    {NULL, NULL, 0},
+};
+
+/* Zeroes where the VM has none. */
+static enum exit_code present_ask(const struct cli *cli, struct cli_session *session,
+                                  const struct owned_vm *owned, struct digest *ret_digest)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
+    enum exit_code exit_code;
+
+    get.vm = protobuf_data(digest_view(&owned->id));
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_GET;
+    request.vm_health_get = &get;
+    exit_code = session_ask(session, SESSION_READ, what, &request, &response);
+    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH) {
+        return report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
+    }
+    if (exit_code == EXIT_DONE &&
+        digest_of_view(protobuf_view(response->vm_health->profile), ret_digest) != STATUS_OK) {
+        *ret_digest = owned->request.manifest.kernel_profile;
+    }
+    return exit_code;
+}
+
+static void drop_last(const struct cli *cli, struct kernel_profiles *profiles)
+{
+    const struct view release = kernel_profile_release(&profiles->kernels[--profiles->count]);
+
+    note(cli, "warning: Linux %.*s is not known any more: a profile has no room for it",
+         (int)release.size, release.data);
+}
+
+/* The new kernel first, and as many of the present ones as fit. One of the same release gives way.
+ */
+static enum exit_code join(const struct cli *cli, struct view added, struct view present,
+                           struct bytes *ret_file)
+{
+    struct kernel_profiles joined, others = {.count = 0};
+    enum status status;
+
+    ASSERT(kernel_profiles_parse(added, &joined) == STATUS_OK);
+    if (present.size > 0 && (status = kernel_profiles_parse(present, &others)) != STATUS_OK) {
+        return report_status(cli, "read the VM's present profile", status);
+    }
+    for (size_t i = 0; i < others.count; i++) {
+        if (view_equal(kernel_profile_release(&others.kernels[i]),
+                       kernel_profile_release(&joined.kernels[0]))) {
+            continue;
+        }
+        if (joined.count == KERNEL_PROFILES_COUNT_MAX) {
+            drop_last(cli, &others);
+        } else {
+            joined.kernels[joined.count++] = others.kernels[i];
+        }
+    }
+    while ((status = kernel_profiles_build(&joined, ret_file)) != STATUS_OK && joined.count > 1) {
+        drop_last(cli, &joined);
+    }
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, what, status);
+}
+
+/* The files of a VM's image: in a directory of this machine, in one of the image store, or both. */
+struct profile_place {
+    const char *folder, *directory;
+    struct store_client *store;
+};
+
+static bool present_read(const struct profile_place *place, const struct digest *digest,
+                         struct bytes *ret_file)
+{
+    struct refusal refusal;
+
+    return (place->folder && image_profile_read(place->folder, digest, ret_file) == STATUS_OK) ||
+           (place->directory &&
+            store_client_load(place->store, place->directory, hex_digest(digest).text, digest,
+                              KERNEL_PROFILES_SIZE_MAX, ret_file, &refusal) == STATUS_OK);
+}
+
+static enum exit_code file_make(const struct cli *cli, const struct profile_place *place,
+                                const struct digest *present_digest, struct view added,
+                                struct bytes *ret_file)
+{
+    OWN(bytes) struct bytes present = {0};
+
+    if (!digest_is_zero(present_digest) && !present_read(place, present_digest, &present)) {
+        note(cli, "warning: %s lacks the VM's present profile, so only the new kernel is known",
+             place->folder ?: "the image store");
+    }
+    return join(cli, added, bytes_view(&present), ret_file);
+}
+
+/* ret_path: the file on this machine, or else its URL. */
+static enum exit_code file_keep(const struct cli *cli, const struct profile_place *place,
+                                const struct owned_vm *owned, struct view file,
+                                char ret_path[IMAGE_PATH_SIZE])
+{
+    const struct digest digest = sha256(file);
+    const struct hex_digest name = hex_digest(&digest);
+    struct refusal refusal;
+    enum exit_code exit_code =
+        path_in(cli, place->folder ?: owned->request.image_location, name.text, ret_path);
+
+    if (exit_code == EXIT_DONE && place->folder) {
+        exit_code = file_store(cli, ret_path, 0644, file);
+    }
+    if (exit_code != EXIT_DONE || !place->directory) {
+        return exit_code;
+    }
+    return store_client_report(
+        place->store, "upload the profile",
+        store_client_save(place->store, place->directory, name.text, file, &refusal), &refusal);
+}
+
+static enum exit_code commit(const struct cli *cli, struct cli_session *session,
+                             const struct owned_vm *owned, const struct digest *digest)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(secret) struct secret box_key = {0};
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmProfileSet set = TCCP__VM_PROFILE_SET__INIT;
+    const enum status status = vm_box_key(owned->secret.key, BOX_HEALTH, &owned->id, &box_key);
+    struct vm_subject subject;
+    struct digest mac;
+
+    if (status != STATUS_OK) {
+        return report_status(cli, what, status);
+    }
+    mac = health_profile_mac(secret_view(&box_key), digest);
+    set.profile = protobuf_data(digest_view(digest));
+    set.mac = protobuf_data(digest_view(&mac));
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_PROFILE_SET;
+    request.vm_profile_set = &set;
+    return vm_change_listed(cli, session, what, owned->status, &request, &set.vm, &subject,
+                            &response);
+}
+
+static enum exit_code add_to(const struct cli *cli, struct cli_session *session,
+                             const struct owned_vm *owned, struct view added)
+{
+    OWN(store_client) struct store_client store = {0};
+    struct profile_place place = {.folder = image_folder_of_vm(cli, owned), .store = &store};
+    OWN(bytes) struct bytes file = {0};
+    OWN(value) struct value *object = value_object();
+    char path[IMAGE_PATH_SIZE];
+    struct digest digest;
+    enum exit_code exit_code = store_client_open(cli, session, &store);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    place.directory = store_client_directory(&store, owned->request.image_location);
+    if (!place.folder && !place.directory) {
+        return report_usage(cli,
+                            "the image of %s lies at %s: name a copy of its folder with --image",
+                            owned->name, owned->request.image_location);
+    }
+    exit_code = present_ask(cli, session, owned, &digest);
+    if (exit_code == EXIT_DONE) {
+        exit_code = file_make(cli, &place, &digest, added, &file);
+    }
+    if (exit_code == EXIT_DONE) {
+        digest = sha256(bytes_view(&file));
+        exit_code = file_keep(cli, &place, owned, bytes_view(&file), path);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = commit(cli, session, owned, &digest);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (option_is_set(cli, "image") && !place.directory) {
+        note(cli,
+             "its node looks for that file at %s: until it is there, runtime-integrity is unknown",
+             owned->request.image_location);
+    }
+    value_set_string(object, "name", owned->name);
+    value_set_string(object, "file", path);
+    value_set_hex(object, "kernel_profile", digest_view(&digest));
+    image_profile_describe(bytes_view(&file), object);
+    return output_object(cli, object, columns);
+}
+
+static enum exit_code vm_profile_add(struct cli *cli)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(owned_vm) struct owned_vm owned = {0};
+    OWN(bytes) struct bytes added = {0};
+    enum exit_code exit_code = image_profile_of_kernel(cli, argument_at(cli, 1), &added);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_owner_open(cli, session, argument_at(cli, 0), &owned);
+    }
+    return exit_code == EXIT_DONE ? add_to(cli, session, &owned, bytes_view(&added)) : exit_code;
+}
+
+OPTIONS(vm_profile_add_options) = {
+    {"image", 0, "DIR", "the files of the VM's image (at the location of its launch)"},
+    OPTIONS_END,
+};
+
+const struct cli_command vm_profile_commands[] = {
+    {"vm", "profile add", "NAME|ID KERNEL", 2, 2, "have another kernel of a VM's guest checked",
+     "Makes the profile of that file, as /boot/vmlinuz-..., and puts it beside the VM's image, "
+     "with\n"
+     "those that the VM has. Take the file from your distribution, not from the guest. Only its\n"
+     "owners may ask.",
+     vm_profile_add_options, vm_profile_add},
+    {0},
+};

@@ -1,0 +1,210 @@
+#include "cli/image/image_delivery.h"
+
+#include "cli/common/files.h"
+#include "cli/disk/disk_options.h"
+
+#include "lib/profile/kernel_profile.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static const char what[] = "upload the image";
+
+void image_delivery_location(const struct store_client *client, const struct digest *image,
+                             char ret_location[IMAGE_LOCATION_SIZE])
+{
+    (void)snprintf(ret_location, IMAGE_LOCATION_SIZE, "%s/%s", client->store.url,
+                   image_store_image_path(&client->customer, image).text);
+}
+
+/* --- uploading --- */
+
+struct image_upload {
+    struct store_client *client;
+    const struct image_folder *image;
+    struct object_path directory;
+    uint64_t sent_size;
+};
+
+struct blob_reading {
+    const struct cli *cli;
+    const char *title;
+    int fd;
+    bool has_begun;
+};
+
+/* The first read shows that the store lacks the blob. */
+static enum status blob_read(void *argument, uint64_t offset, uint8_t *ret_data, size_t size)
+{
+    struct blob_reading *reading = argument;
+
+    if (!reading->has_begun) {
+        reading->has_begun = true;
+        note(reading->cli, "uploading the image's %s ...", reading->title);
+    }
+    for (size_t done = 0; done < size;) {
+        const ssize_t count =
+            pread(reading->fd, ret_data + done, size - done, (off_t)(offset + done));
+
+        if (count <= 0) {
+            return STATUS_IO;
+        }
+        done += (size_t)count;
+    }
+    return STATUS_OK;
+}
+
+static enum exit_code blob_upload(struct image_upload *upload, const char *title,
+                                  const struct image_blob *blob)
+{
+    struct store_client *client = upload->client;
+    const struct hex_digest name = hex_digest(&blob->digest);
+    struct blob_reading reading = {.cli = client->cli, .title = title};
+    char path[IMAGE_PATH_SIZE];
+    struct refusal refusal;
+    bool was_sent = false;
+    enum status status;
+
+    if (blob->size == 0) {
+        return EXIT_DONE;
+    }
+    if (path_in(client->cli, upload->image->path, name.text, path) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    reading.fd = file_open_regular(path);
+    if (reading.fd < 0) {
+        return report_errno(client->cli, "read", path);
+    }
+    status = store_client_put(client, upload->directory.text, name.text,
+                              &(struct object_source){blob->size, blob_read, &reading}, &was_sent,
+                              &refusal);
+    (void)close(reading.fd);
+    upload->sent_size += was_sent ? blob->size : 0;
+    return store_client_report(client, what, status, &refusal);
+}
+
+/* A VM runs without its kernel profile, and the directory's check has warned if that is missing. */
+static enum status profile_upload(const struct image_upload *upload, struct refusal *ret_refusal)
+{
+    const struct digest *digest = &upload->image->manifest.kernel_profile;
+    OWN(bytes) struct bytes file = {0};
+
+    return digest_is_zero(digest) ||
+                   image_profile_read(upload->image->path, digest, &file) != STATUS_OK
+               ? STATUS_OK
+               : store_client_save(upload->client, upload->directory.text, hex_digest(digest).text,
+                                   bytes_view(&file), ret_refusal);
+}
+
+/* The manifest goes first: it lets `image list` show an upload that was interrupted, and it shows
+ * before the long part whether nodes will be able to read. */
+static enum status small_files_upload(const struct image_upload *upload,
+                                      struct refusal *ret_refusal)
+{
+    char path[sizeof upload->directory.text + sizeof "/" IMAGE_MANIFEST_FILE];
+
+    (void)snprintf(path, sizeof path, "%s/" IMAGE_MANIFEST_FILE, upload->directory.text);
+    TRY(store_client_save(upload->client, NULL, path, bytes_view(&upload->image->manifest_bytes),
+                          ret_refusal));
+    TRY(objects_check_public(upload->client->objects, path, ret_refusal));
+    return profile_upload(upload, ret_refusal);
+}
+
+enum exit_code image_delivery_upload(struct store_client *client, const struct image_folder *image,
+                                     uint64_t *ret_sent_size)
+{
+    const struct image_manifest *manifest = &image->manifest;
+    struct image_upload upload = {client, image,
+                                  image_store_image_path(&client->customer, &image->image), 0};
+    struct refusal refusal;
+    enum exit_code exit_code =
+        store_client_report(client, what, small_files_upload(&upload, &refusal), &refusal);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = blob_upload(&upload, "kernel", &manifest->kernel);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = blob_upload(&upload, "initrd", &manifest->initrd);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = blob_upload(&upload, "disk", &manifest->disk);
+    }
+    for (unsigned i = 0; exit_code == EXIT_DONE && i < manifest->second_disk_count; i++) {
+        const struct image_disk *disk = &manifest->second_disks[i];
+        char title[sizeof "data disk " + sizeof disk->name];
+
+        (void)snprintf(title, sizeof title, "data disk %s", disk->name);
+        if (!disk_is_left_out(client->cli, disk->name)) {
+            exit_code = blob_upload(&upload, title, &disk->blob);
+        }
+    }
+    *ret_sent_size = upload.sent_size;
+    return exit_code;
+}
+
+/* --- for a launch --- */
+
+static enum exit_code directory_check(const struct store_client *client,
+                                      struct cli_session *session, const struct image_folder *image)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__ImageSearch search = TCCP__IMAGE_SEARCH__INIT;
+    char hint[320];
+    struct refusal refusal;
+    enum exit_code exit_code;
+
+    search.directory = protobuf_string(image->path);
+    search.blob = protobuf_data(digest_view(&image->manifest.disk.digest));
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_IMAGE_SEARCH;
+    request.image_search = &search;
+    exit_code = session_ask_if_known(client->cli, session, "launch the VM", &request, &response);
+    if (exit_code != EXIT_DONE || !response ||
+        response->kind_case != TCCP__ADMIN_RESPONSE__KIND_IMAGE_SEARCH ||
+        !response->image_search->is_missing) {
+        return exit_code;
+    }
+    refusal = refusal_make(REFUSAL_IMAGE_SOURCE, "no node can read %.200s", image->path);
+    (void)snprintf(hint, sizeof hint,
+                   "ask the operator for %s%s; or copy the files with hexadecimal names to a web "
+                   "server or to a directory that the nodes have, and name it with --location",
+                   client->objects ? "a login to the image store for the key " : "an image store",
+                   client->objects ? hex_digest(&client->customer).text : "");
+    return report_refusal_with(client->cli, "launch the VM", &refusal, hint);
+}
+
+enum exit_code image_delivery_arrange(const struct cli *cli, struct cli_session *session,
+                                      const struct image_folder *image,
+                                      char location[IMAGE_LOCATION_SIZE])
+{
+    OWN(store_client) struct store_client client = {0};
+    enum exit_code exit_code;
+    uint64_t sent_size;
+
+    if (option_is_set(cli, "location")) {
+        return EXIT_DONE;
+    }
+    exit_code = store_client_open(cli, session, &client);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (!store_client_has_login(&client)) {
+        return snprintf(location, IMAGE_LOCATION_SIZE, "file://%s", image->path) <
+                           IMAGE_LOCATION_SIZE &&
+                       protocol_text_good(location, REQUEST_LOCATION_LENGTH_MAX)
+                   ? directory_check(&client, session, image)
+                   : report_usage(
+                         cli,
+                         "the location of the image is longer than %d characters, or not ASCII",
+                         REQUEST_LOCATION_LENGTH_MAX);
+    }
+    image_delivery_location(&client, &image->image, location);
+    if (option_is_set(cli, "dry-run")) {
+        note(cli, "the launch would upload the image to %s", client.store.url);
+        return EXIT_DONE;
+    }
+    exit_code = image_delivery_upload(&client, image, &sent_size);
+    session_begin_anew(session);
+    return exit_code;
+}

@@ -1,0 +1,258 @@
+#include "cli/image/image_profile.h"
+
+#include "cli/common/files.h"
+#include "cli/image/image_kernels.h"
+
+#include "lib/base/text.h"
+#include "lib/image/image_copy.h"
+#include "lib/image/tool.h"
+#include "lib/predict/pe_image.h"
+#include "lib/profile/profile_maker.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { LINE_SIZE = 256 };
+
+static const char *const gap_texts[KERNEL_GAP_COUNT] = {
+#define X(name, text) text,
+    KERNEL_GAP_LIST(X)
+#undef X
+};
+
+static void gap_print(const struct kernel_profile *profile, enum kernel_gap gap,
+                      char ret_line[LINE_SIZE])
+{
+    const struct view release = kernel_profile_release(profile);
+
+    (void)snprintf(ret_line, LINE_SIZE, "Linux %.*s %s", (int)release.size, release.data,
+                   gap_texts[gap]);
+}
+
+/* --- one kernel --- */
+
+static struct view kernel_within(struct view file)
+{
+    struct pe_image image;
+    const bool is_pe = pe_image_parse(file, &image, NULL) == STATUS_OK;
+
+    for (size_t i = 0; is_pe && i < image.section_count; i++) {
+        if (strcmp(image.sections[i].name, ".linux") == 0) {
+            return image.sections[i].content;
+        }
+    }
+    return file;
+}
+
+/* False, and why. */
+static bool profile_of(const struct cli *cli, struct view kernel, struct bytes *ret_file,
+                       struct refusal *ret_refusal)
+{
+    const enum status status = kernel_profile_make(kernel_within(kernel), ret_file, ret_refusal);
+    struct kernel_profiles made;
+    char line[LINE_SIZE];
+
+    if (status != STATUS_OK && status != STATUS_REFUSED) {
+        *ret_refusal = refusal_make(REFUSAL_NONE, "%s", status_text(status));
+    }
+    if (status != STATUS_OK) {
+        return false;
+    }
+    ASSERT(kernel_profiles_parse(bytes_view(ret_file), &made) == STATUS_OK);
+    for (enum kernel_gap gap = 0; gap < KERNEL_GAP_COUNT; gap++) {
+        if (kernel_profile_lacks(made.kernels, gap)) {
+            gap_print(made.kernels, gap, line);
+            note(cli, "warning: %s", line);
+        }
+    }
+    return true;
+}
+
+enum exit_code image_profile_of_kernel(const struct cli *cli, const char *path,
+                                       struct bytes *ret_file)
+{
+    OWN(bytes) struct bytes kernel = {0};
+    struct refusal refusal;
+    const enum exit_code exit_code = file_load(cli, path, IMAGE_KERNEL_SIZE_MAX, &kernel);
+
+    return exit_code != EXIT_DONE || profile_of(cli, bytes_view(&kernel), ret_file, &refusal)
+               ? exit_code
+               : report(cli, EXIT_FAILED,
+                        "name the file that the guest boots, as /boot/vmlinuz-...",
+                        "cannot make a profile of %s: %s", path, refusal.detail);
+}
+
+/* --- the kernels of an image --- */
+
+struct profile_set {
+    struct kernel_profiles profiles;
+    struct bytes files[KERNEL_PROFILES_COUNT_MAX]; /* in which they lie */
+};
+
+static void profile_set_free(struct profile_set *set)
+{
+    for (size_t i = 0; i < set->profiles.count; i++) {
+        bytes_free(&set->files[i]);
+    }
+}
+DEFINE_OWN_VALUE(profile_set, profile_set_free)
+
+/* Takes the file, unless the set has its like. */
+static void set_add(struct profile_set *set, struct bytes *file)
+{
+    struct kernel_profiles one;
+
+    for (size_t i = 0; i < set->profiles.count; i++) {
+        if (view_equal(bytes_view(&set->files[i]), bytes_view(file))) {
+            return;
+        }
+    }
+    ASSERT(set->profiles.count < KERNEL_PROFILES_COUNT_MAX &&
+           kernel_profiles_parse(bytes_view(file), &one) == STATUS_OK);
+    set->profiles.kernels[set->profiles.count] = one.kernels[0];
+    set->files[set->profiles.count++] = TAKE(*file);
+}
+
+static void set_try(const struct cli *cli, struct profile_set *set, const char *name,
+                    struct view kernel)
+{
+    OWN(bytes) struct bytes file = {0};
+    struct refusal refusal;
+
+    if (profile_of(cli, kernel, &file, &refusal)) {
+        set_add(set, &file);
+    } else {
+        note(cli, "warning: no profile of %s: %s", name, refusal.detail);
+    }
+}
+
+static enum exit_code guest_kernels_add(const struct cli *cli, struct profile_set *set)
+{
+    const char *path;
+
+    for (size_t i = 0; (path = option_value_at(cli, "guest-kernel", i)); i++) {
+        OWN(bytes) struct bytes file = {0};
+        const enum exit_code exit_code =
+            set->profiles.count == KERNEL_PROFILES_COUNT_MAX
+                ? report_usage(cli, "a profile has at most %d kernels", KERNEL_PROFILES_COUNT_MAX)
+                : image_profile_of_kernel(cli, path, &file);
+
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        set_add(set, &file);
+    }
+    return EXIT_DONE;
+}
+
+static void disk_search(const struct cli *cli, int disk_fd, struct profile_set *set)
+{
+    struct disk_kernels found;
+    const enum status status = disk_kernels_find(disk_fd, &found);
+
+    if (status == STATUS_NOT_FOUND) {
+        note(cli, "warning: grub-fstest, which finds the kernels in a disk, cannot be run: install "
+                  "grub-common");
+    } else if (status != STATUS_OK && status != STATUS_CLOSED) {
+        note(cli, "warning: grub-fstest cannot read the disk");
+    }
+    for (size_t i = 0; status == STATUS_OK && i < found.count && !interruption_waits(); i++) {
+        const struct disk_kernel *kernel = &found.kernels[i];
+        OWN(bytes) struct bytes content = {0};
+
+        if (set->profiles.count == KERNEL_PROFILES_COUNT_MAX) {
+            note(cli, "warning: no profile of %s: a profile has at most %d kernels", kernel->path,
+                 KERNEL_PROFILES_COUNT_MAX);
+        } else if (disk_kernel_read(disk_fd, kernel, &content) == STATUS_OK) {
+            note(cli, "profiling %s ...", kernel->path);
+            set_try(cli, set, kernel->path, bytes_view(&content));
+        } else {
+            note(cli, "warning: no profile of %s: grub-fstest cannot read it", kernel->path);
+        }
+    }
+}
+
+enum exit_code image_profile_make(const struct cli *cli, struct view kernel, int disk_fd,
+                                  struct image_work *work, struct bytes *ret_file)
+{
+    OWN(profile_set) struct profile_set set = {.profiles.count = 0};
+    struct image_blob blob;
+    enum exit_code exit_code = EXIT_DONE;
+
+    if (kernel.size > 0) {
+        set_try(cli, &set, option_value(cli, "kernel"), kernel);
+    }
+    if (kernel.size > 0 || option_is_set(cli, "guest-kernel")) {
+        exit_code = guest_kernels_add(cli, &set);
+    } else {
+        disk_search(cli, disk_fd, &set);
+    }
+    if (exit_code != EXIT_DONE || interruption_waits()) {
+        return exit_code != EXIT_DONE ? exit_code : report_interruption(cli);
+    }
+    while (set.profiles.count > 0 && kernel_profiles_build(&set.profiles, ret_file) != STATUS_OK) {
+        note(cli, "warning: the profile has no room for its last kernel");
+        bytes_free(&set.files[--set.profiles.count]);
+    }
+    if (set.profiles.count == 0) {
+        note(cli, "warning: the image has no kernel profile, so runtime-integrity will be unknown; "
+                  "--guest-kernel names a Linux kernel for one");
+        return EXIT_DONE;
+    }
+    exit_code = image_work_store_blob(cli, work, bytes_view(ret_file), &blob);
+    work->manifest.kernel_profile = blob.digest;
+    return exit_code;
+}
+
+enum exit_code image_profile_keep(const struct cli *cli, const char *folder,
+                                  struct image_work *work)
+{
+    struct digest *digest = &work->manifest.kernel_profile;
+    OWN(bytes) struct bytes file = {0};
+
+    if (digest_is_zero(digest)) {
+        return EXIT_DONE;
+    }
+    if (image_profile_read(folder, digest, &file) == STATUS_OK) {
+        return image_work_store(cli, work, hex_digest(digest).text, bytes_view(&file));
+    }
+    note(cli, "warning: the image's kernel profile is missing or damaged, and is left out");
+    *digest = (struct digest){{0}};
+    return EXIT_DONE;
+}
+
+/* --- showing --- */
+
+void image_profile_describe(struct view file, struct value *object)
+{
+    OWN(value) struct value *gaps = NULL;
+    struct value *kernels;
+    struct kernel_profiles profiles;
+    char line[LINE_SIZE];
+
+    if (kernel_profiles_parse(file, &profiles) != STATUS_OK) {
+        return;
+    }
+    kernels = value_list();
+    gaps = value_list();
+    for (size_t i = 0; i < profiles.count; i++) {
+        const struct view release = kernel_profile_release(&profiles.kernels[i]);
+
+        (void)snprintf(line, sizeof line, "%.*s", (int)release.size, release.data);
+        value_add(kernels, value_string(line));
+        for (enum kernel_gap gap = 0; gap < KERNEL_GAP_COUNT; gap++) {
+            if (kernel_profile_lacks(&profiles.kernels[i], gap)) {
+                gap_print(&profiles.kernels[i], gap, line);
+                value_add(gaps, value_string(line));
+            }
+        }
+    }
+    value_set(object, "profiled_kernels", kernels);
+    if (value_count(gaps) > 0) {
+        value_set(object, "profile_gaps", TAKE(gaps));
+    }
+}

@@ -1,0 +1,331 @@
+/* `image push`, `image list` and `image remove`: a customer's images in the image store. */
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/image/image_users.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { ID_PREFIX_LENGTH_MIN = 4 };
+
+struct store_command {
+    struct cli_session *session;
+    struct store_client client;
+};
+
+static void store_command_free(struct store_command *command)
+{
+    store_client_free(&command->client);
+    if (command->session) {
+        cli_session_close(command->session);
+    }
+}
+DEFINE_OWN_VALUE(store_command, store_command_free)
+
+static enum exit_code command_begin(const struct cli *cli, struct store_command *command)
+{
+    const struct store_client *client = &command->client;
+    enum exit_code exit_code = cli_session_open(cli, false, &command->session);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = store_client_open(cli, command->session, &command->client);
+    }
+    if (exit_code == EXIT_DONE && !client->objects) {
+        return report(cli, EXIT_NOT_FOUND, "the operator can name one in tcd.conf",
+                      "this perimeter has no image store");
+    }
+    if (exit_code == EXIT_DONE && !store_client_has_login(client)) {
+        return report(cli, EXIT_DENIED, "ask the operator for one",
+                      "the key %s has no login to the image store",
+                      hex_digest(&client->customer).text);
+    }
+    return exit_code;
+}
+
+/* --- image push --- */
+
+/* An upload is not hashed on its way, so this is the moment to notice a damaged file. */
+static enum exit_code push_check(const struct cli *cli, const struct store_command *command,
+                                 const struct image_folder *image)
+{
+    const bool is_thorough = option_is_set(cli, "replace");
+    OWN(public_key) struct public_key *key = NULL;
+    enum exit_code exit_code;
+
+    if (private_key_public(session_identity(command->session)->key, &key) != STATUS_OK) {
+        return report_status(cli, "use the identity's key", STATUS_CRYPTO);
+    }
+    exit_code =
+        image_folder_check_signature(cli, image, &session_trust(command->session)->root.id, key);
+    if (exit_code == EXIT_DONE) {
+        exit_code = image_folder_check_blobs(cli, image, is_thorough);
+    }
+    for (unsigned i = 0; exit_code == EXIT_DONE && i < image->manifest.second_disk_count; i++) {
+        exit_code = image_folder_check_disk(cli, image, &image->manifest.second_disks[i], false);
+    }
+    return exit_code;
+}
+
+static enum exit_code image_push(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"IMAGE", "image", 0},
+        {"LOCATION", "location", 0},
+        {"UPLOADED", "uploaded_size", COLUMN_BYTES},
+        {NULL, NULL, 0},
+    };
+    OWN(image_folder) struct image_folder image = {.path = ""};
+    OWN(store_command) struct store_command command = {0};
+    OWN(value) struct value *object = value_object();
+    char location[IMAGE_LOCATION_SIZE];
+    uint64_t sent_size = 0;
+    enum exit_code exit_code = image_folder_load(cli, argument_at(cli, 0), &image);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = command_begin(cli, &command);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = push_check(cli, &command, &image);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = image_delivery_upload(&command.client, &image, &sent_size);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    image_delivery_location(&command.client, &image.image, location);
+    value_set_hex(object, "image", digest_view(&image.image));
+    value_set_string(object, "location", location);
+    value_set_number(object, "uploaded_size", sent_size);
+    return output_object(cli, object, columns);
+}
+
+/* --- image list --- */
+
+static bool entry_is_image(const struct object_entry *entry, struct digest *ret_image)
+{
+    return entry->is_directory &&
+           hex_decode(entry->name, ret_image->bytes, sizeof ret_image->bytes) == STATUS_OK &&
+           strcmp(entry->name, hex_digest(ret_image).text) == 0;
+}
+
+static enum exit_code images_list(struct store_client *client, struct object_list *list)
+{
+    struct refusal refusal;
+
+    return store_client_report(
+        client, "list the images",
+        objects_list(client->objects, hex_digest(&client->customer).text, list, &refusal),
+        &refusal);
+}
+
+static bool files_have(const struct object_list *files, const struct image_blob *blob)
+{
+    const struct hex_digest name = hex_digest(&blob->digest);
+
+    for (size_t i = 0; i < files->count; i++) {
+        if (strcmp(files->entries[i].name, name.text) == 0) {
+            return files->entries[i].size == blob->size;
+        }
+    }
+    return blob->size == 0;
+}
+
+static bool is_complete(struct store_client *client, const char *directory,
+                        const struct digest *image, const struct object_list *files)
+{
+    OWN(bytes) struct bytes document = {0};
+    struct image_manifest manifest;
+    struct refusal refusal;
+
+    if (store_client_load(client, directory, IMAGE_MANIFEST_FILE, image, IMAGE_MANIFEST_SIZE_MAX,
+                          &document, &refusal) != STATUS_OK ||
+        image_manifest_parse(bytes_view(&document), &manifest, &refusal) != STATUS_OK) {
+        return false;
+    }
+    for (unsigned i = 0; i < manifest.second_disk_count; i++) {
+        if (!files_have(files, &manifest.second_disks[i].blob)) {
+            return false;
+        }
+    }
+    return files_have(files, &manifest.disk) && files_have(files, &manifest.kernel) &&
+           files_have(files, &manifest.initrd);
+}
+
+static enum exit_code row_add(struct store_client *client, const struct digest *image,
+                              const struct value *users, struct value *rows)
+{
+    const struct object_path directory = image_store_image_path(&client->customer, image);
+    OWN(object_list) struct object_list files = {0};
+    char location[IMAGE_LOCATION_SIZE];
+    struct refusal refusal;
+    const enum status status = objects_list(client->objects, directory.text, &files, &refusal);
+    uint64_t size = 0;
+    struct value *row;
+
+    if (status != STATUS_OK || files.count == 0) {
+        return store_client_report(client, "list the images", status, &refusal);
+    }
+    for (size_t i = 0; i < files.count; i++) {
+        size += files.entries[i].size;
+    }
+    image_delivery_location(client, image, location);
+    row = value_object();
+    value_set_hex(row, "image", digest_view(image));
+    value_set_number(row, "size", size);
+    value_set_bool(row, "complete", is_complete(client, directory.text, image, &files));
+    value_set(row, "used_by", image_users_at(users, location));
+    value_set_string(row, "location", location);
+    value_add(rows, row);
+    return EXIT_DONE;
+}
+
+static enum exit_code image_list(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"IMAGE", "image", 0},
+        {"SIZE", "size", COLUMN_BYTES},
+        {"COMPLETE", "complete", 0},
+        {"USED BY", "used_by", 0},
+        {"LOCATION", "location", COLUMN_WIDE},
+        {NULL, NULL, 0},
+    };
+    OWN(store_command) struct store_command command = {0};
+    OWN(value) struct value *users = value_list(), *rows = value_list();
+    OWN(object_list) struct object_list images = {0};
+    enum exit_code exit_code = command_begin(cli, &command);
+    struct digest image;
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = image_users_find(cli, command.session, users);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = images_list(&command.client, &images);
+    }
+    for (size_t i = 0; exit_code == EXIT_DONE && i < images.count; i++) {
+        if (entry_is_image(&images.entries[i], &image)) {
+            exit_code = row_add(&command.client, &image, users, rows);
+        }
+    }
+    return exit_code == EXIT_DONE ? output_list(cli, rows, columns) : exit_code;
+}
+
+/* --- image remove --- */
+
+/* The beginning of the id that the argument stands for. */
+static enum exit_code prefix_read(const struct cli *cli, struct hex_digest *ret_prefix)
+{
+    const char *word = argument_at(cli, 0);
+    const size_t length = strlen(word);
+    OWN(image_folder) struct image_folder folder = {.path = ""};
+    enum exit_code exit_code;
+
+    if (!file_exists(word) && length >= ID_PREFIX_LENGTH_MIN && length < sizeof ret_prefix->text &&
+        strspn(word, "0123456789abcdef") == length) {
+        (void)snprintf(ret_prefix->text, sizeof ret_prefix->text, "%s", word);
+        return EXIT_DONE;
+    }
+    exit_code = image_folder_load(cli, word, &folder);
+    *ret_prefix = hex_digest(&folder.image);
+    return exit_code;
+}
+
+static enum exit_code image_find(struct store_client *client, const char *prefix,
+                                 struct digest *ret_image)
+{
+    static const char hint[] = "`tccpctl image list` shows your images there";
+    OWN(object_list) struct object_list images = {0};
+    const enum exit_code exit_code = images_list(client, &images);
+    struct digest image;
+    size_t count = 0;
+
+    for (size_t i = 0; i < images.count; i++) {
+        if (view_begins_with(view_string(images.entries[i].name), prefix) &&
+            entry_is_image(&images.entries[i], &image)) {
+            *ret_image = image;
+            count++;
+        }
+    }
+    if (exit_code != EXIT_DONE || count == 1) {
+        return exit_code;
+    }
+    return count == 0
+               ? report(client->cli, EXIT_NOT_FOUND, hint, "the store has no image %s", prefix)
+               : report(client->cli, EXIT_USAGE, hint, "%zu images begin with %s", count, prefix);
+}
+
+static enum exit_code unused_check(const struct cli *cli, struct store_command *command,
+                                   const struct digest *image)
+{
+    OWN(value) struct value *users = value_list(), *names = NULL;
+    char location[IMAGE_LOCATION_SIZE], *text;
+    enum exit_code exit_code;
+
+    session_restart_timeout(command->session);
+    exit_code = image_users_find(cli, command->session, users);
+    image_delivery_location(&command->client, image, location);
+    names = image_users_at(users, location);
+    if (exit_code != EXIT_DONE || value_count(names) == 0) {
+        return exit_code;
+    }
+    text = value_text(names);
+    exit_code = report(cli, EXIT_FAILED, "a disk holds only what differs from its image",
+                       "cannot remove the image: it is needed by %s", text);
+    free(text);
+    return exit_code;
+}
+
+static enum exit_code image_remove(struct cli *cli)
+{
+    static const struct column columns[] = {{"REMOVED", "image", 0}, {NULL, NULL, 0}};
+    OWN(store_command) struct store_command command = {0};
+    OWN(value) struct value *object = value_object();
+    struct store_client *client = &command.client;
+    struct hex_digest prefix;
+    struct refusal refusal;
+    struct digest image;
+    enum exit_code exit_code = prefix_read(cli, &prefix);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = command_begin(cli, &command);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = image_find(client, prefix.text, &image);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = unused_check(cli, &command, &image);
+    }
+    if (exit_code == EXIT_DONE) {
+        const struct object_path directory = image_store_image_path(&client->customer, &image);
+        const enum status status =
+            objects_remove_directory(client->objects, directory.text, &refusal);
+
+        exit_code = store_client_report(client, "remove the image", status, &refusal);
+        value_set_hex(object, "image", digest_view(&image));
+    }
+    return exit_code == EXIT_DONE ? output_object(cli, object, columns) : exit_code;
+}
+
+/* --- the commands --- */
+
+OPTIONS(image_push_options) = {
+    {"replace", 0, NULL, "verify the files, and upload even those that the store has"},
+    OPTIONS_END,
+};
+
+const struct cli_command image_store_commands[] = {
+    {"image", "push", "DIR", 1, 1, "upload a sealed image to the image store",
+     "`vm launch` and `vm import` do this by themselves. Uploads the manifest and the files that\n"
+     "the store lacks, and never the key or a launch record. After an interruption, run it again.",
+     image_push_options, image_push},
+    {"image", "list", "", 0, 0, "list your images in the image store",
+     "USED BY names the VMs and data disks that need an image. COMPLETE goes by the files' sizes.",
+     NULL, image_list},
+    {"image", "remove", "DIR|ID", 1, 1, "remove an image from the image store",
+     "Refuses while one of your VMs or data disks needs the image, even a stopped VM. ID may be\n"
+     "shortened to four digits. DIR itself stays as it is.",
+     NULL, image_remove},
+    {0},
+};

@@ -1,0 +1,280 @@
+#include "cli/image/image_work.h"
+
+#include "cli/common/files.h"
+#include "cli/common/meter.h"
+
+#include "lib/base/text.h"
+#include "lib/crypto/entropy.h"
+#include "lib/image/image_copy.h"
+#include "lib/image/qemu_img.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { FOLDER_MODE = 0755 };
+
+sigset_t interruptions_hold(void)
+{
+    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
+    struct sigaction action;
+    sigset_t ends, before;
+
+    (void)sigemptyset(&ends);
+    for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
+        if (sigaction(signals[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) {
+            (void)sigaddset(&ends, signals[i]);
+        }
+    }
+    (void)sigprocmask(SIG_BLOCK, &ends, &before);
+    return before;
+}
+
+enum exit_code report_interruption(const struct cli *cli)
+{
+    return report(cli, EXIT_FAILED, "", "interrupted: nothing was sealed");
+}
+
+static void folder_remove(const char *path)
+{
+    DIR *folder = opendir(path);
+    const struct dirent *entry;
+
+    while (folder && (entry = readdir(folder))) {
+        (void)unlinkat(dirfd(folder), entry->d_name, 0);
+    }
+    if (folder) {
+        (void)closedir(folder);
+    }
+    (void)rmdir(path);
+}
+
+void image_work_free(struct image_work *work)
+{
+    if (work->folder[0]) {
+        folder_remove(work->folder);
+    }
+    if (work->folder[0] && work->has_key_elsewhere) {
+        (void)unlink(work->key_path);
+    }
+    secret_free(&work->key);
+}
+
+static enum exit_code folder_begin(const struct cli *cli, const char *what, const char *out,
+                                   struct image_work *work)
+{
+    const char *key_file = option_value(cli, "key-file");
+    char parent[IMAGE_PATH_SIZE], beside[IMAGE_PATH_SIZE], *absolute, *name;
+    size_t length;
+
+    (void)snprintf(work->out, sizeof work->out, "%s", out);
+    for (length = strlen(work->out); length > 1 && work->out[length - 1] == '/'; length--) {
+        work->out[length - 1] = '\0';
+    }
+    if (file_exists(work->out)) {
+        return report(cli, EXIT_FAILED, "name a folder that does not exist yet",
+                      "cannot %s: %s exists already", what, work->out);
+    }
+    if (key_file && file_exists(key_file)) {
+        return report(cli, EXIT_FAILED, "a key is for one image; name another file",
+                      "cannot %s: %s exists already", what, key_file);
+    }
+    path_beside(work->out, ".", sizeof beside, beside);
+    absolute = realpath(beside, NULL);
+    if (!absolute) {
+        return report(cli, EXIT_NOT_FOUND, "", "cannot open the folder %s: %s", beside,
+                      strerror(errno));
+    }
+    (void)snprintf(parent, sizeof parent, "%s", absolute);
+    free(absolute);
+    name = strrchr(work->out, '/');
+    (void)snprintf(beside, sizeof beside, "%s", name ? name + 1 : work->out);
+    if (snprintf(work->out, sizeof work->out, "%s/%s", parent, beside) >= (int)sizeof work->out ||
+        snprintf(work->folder, sizeof work->folder, "%s/%s.%ld.new", parent, beside,
+                 (long)getpid()) >= (int)sizeof work->folder) {
+        work->folder[0] = '\0';
+        return report_usage(cli, "the path %s is too long", out);
+    }
+    if (mkdir(work->folder, 0700) != 0) {
+        enum exit_code exit_code = report_errno(cli, "make", work->out);
+
+        work->folder[0] = '\0';
+        return exit_code;
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code image_work_begin(const struct cli *cli, const char *what, const char *out,
+                                struct image_work *work)
+{
+    const char *key_file = option_value(cli, "key-file");
+    enum exit_code exit_code = folder_begin(cli, what, out, work);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = path_in(cli, work->folder, "disk", work->disk_path);
+    }
+    if (exit_code == EXIT_DONE && !key_file) {
+        exit_code = path_in(cli, work->out, IMAGE_KEY_FILE, work->key_path);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (key_file && snprintf(work->key_path, sizeof work->key_path, "%s", key_file) >=
+                        (int)sizeof work->key_path) {
+        return report_usage(cli, "the path %s is too long", key_file);
+    }
+    if (secret_new(VM_KEY_SIZE, &work->key) != STATUS_OK) {
+        return report_status(cli, "make a key", STATUS_NO_MEMORY);
+    }
+    entropy_fill(work->key.data, work->key.size);
+    return EXIT_DONE;
+}
+
+/* Where the file system lacks O_TMPFILE, the name is gone before the first byte comes. */
+enum status image_work_scratch(const struct image_work *work, int *ret_fd)
+{
+    char path[IMAGE_PATH_SIZE + sizeof "/scratch"];
+
+    *ret_fd = open(work->folder, O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
+    if (*ret_fd >= 0) {
+        return STATUS_OK;
+    }
+    (void)snprintf(path, sizeof path, "%s/scratch", work->folder);
+    *ret_fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return *ret_fd >= 0 && unlink(path) == 0 ? STATUS_OK : STATUS_IO;
+}
+
+/* Kernel and initrd may be the same file. */
+enum exit_code image_work_store(const struct cli *cli, const struct image_work *work,
+                                const char *name, struct view content)
+{
+    char path[IMAGE_PATH_SIZE];
+    enum exit_code exit_code = path_in(cli, work->folder, name, path);
+
+    return exit_code == EXIT_DONE ? file_store(cli, path, IMAGE_BLOB_MODE, content) : exit_code;
+}
+
+enum exit_code image_work_store_blob(const struct cli *cli, const struct image_work *work,
+                                     struct view content, struct image_blob *ret_blob)
+{
+    *ret_blob = (struct image_blob){sha256(content), content.size};
+    return image_work_store(cli, work, hex_digest(&ret_blob->digest).text, content);
+}
+
+static enum exit_code sealed_hash(const struct cli *cli, const char *path,
+                                  struct image_blob *ret_blob)
+{
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    enum exit_code exit_code = EXIT_DONE;
+    struct meter meter;
+    enum status status;
+
+    if (fd < 0) {
+        return report_errno(cli, "open", path);
+    }
+    note(cli, "hashing it ...");
+    status = image_digest_showing(fd, meter_begin(cli, &meter), &ret_blob->digest, &ret_blob->size);
+    meter_end(&meter);
+    if (status == STATUS_CLOSED) {
+        exit_code = report_interruption(cli);
+    } else if (status != STATUS_OK) {
+        exit_code = report_status(cli, "read the encrypted disk", status);
+    } else if (fsync(fd) != 0) {
+        exit_code = report_errno(cli, "write", path);
+    }
+    (void)close(fd);
+    return exit_code;
+}
+
+enum exit_code image_work_take_disk(const struct cli *cli, const struct image_work *work,
+                                    struct image_blob *ret_blob)
+{
+    char target[IMAGE_PATH_SIZE];
+    enum exit_code exit_code = sealed_hash(cli, work->disk_path, ret_blob);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = path_in(cli, work->folder, hex_digest(&ret_blob->digest).text, target);
+    }
+    if (exit_code == EXIT_DONE &&
+        (chmod(work->disk_path, IMAGE_BLOB_MODE) != 0 || rename(work->disk_path, target) != 0)) {
+        exit_code = report_errno(cli, "write", target);
+    }
+    return exit_code;
+}
+
+enum exit_code image_work_sign(const struct cli *cli, struct image_work *work,
+                               const struct private_key *key, const struct digest *perimeter_id)
+{
+    OWN(bytes) struct bytes document = {0}, signature = {0};
+    const struct signer signer = signer_of_key(key);
+    enum exit_code exit_code;
+    enum status status = image_manifest_build(&work->manifest, &document);
+
+    if (status == STATUS_OK) {
+        status = image_manifest_sign(bytes_view(&document), perimeter_id, &signer, &signature);
+    }
+    if (status != STATUS_OK) {
+        return report_status(cli, "make the image's manifest", status);
+    }
+    work->image = image_manifest_digest(bytes_view(&document));
+    exit_code = image_work_store(cli, work, IMAGE_SIGNATURE_FILE, bytes_view(&signature));
+    return exit_code == EXIT_DONE
+               ? image_work_store(cli, work, IMAGE_MANIFEST_FILE, bytes_view(&document))
+               : exit_code;
+}
+
+static enum exit_code key_write(const struct cli *cli, struct image_work *work)
+{
+    const bool is_elsewhere = option_is_set(cli, "key-file");
+    char inside[IMAGE_PATH_SIZE];
+    enum exit_code exit_code = path_in(cli, work->folder, IMAGE_KEY_FILE, inside);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            file_create(cli, is_elsewhere ? work->key_path : inside, 0600, secret_view(&work->key));
+    }
+    work->has_key_elsewhere = is_elsewhere && exit_code == EXIT_DONE;
+    return exit_code;
+}
+
+/* Its owner may delete what it was made of next. */
+static void name_sync(const char *path)
+{
+    char parent[IMAGE_PATH_SIZE];
+    int fd;
+
+    path_beside(path, ".", sizeof parent, parent);
+    fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)fsync(fd);
+        (void)close(fd);
+    }
+}
+
+enum exit_code image_work_end(const struct cli *cli, struct image_work *work)
+{
+    const enum exit_code exit_code = key_write(cli, work);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (interruption_waits()) {
+        return report_interruption(cli);
+    }
+    /* rename() would take the place of an empty folder, and of nothing else. */
+    if (chmod(work->folder, FOLDER_MODE) != 0 || rename(work->folder, work->out) != 0) {
+        return report(cli, EXIT_FAILED, "", "cannot make %s: %s", work->out, strerror(errno));
+    }
+    work->folder[0] = '\0';
+    name_sync(work->out);
+    note(cli,
+         "keep %s to yourself, and a copy of it: whoever has it can read the image; publish "
+         "the other files only",
+         work->key_path);
+    return EXIT_DONE;
+}

@@ -1,0 +1,410 @@
+/* `node`: compute nodes, as the coordinator sees them. */
+#include "cli/node/node.h"
+
+#include "cli/commands.h"
+#include "cli/common/answer.h"
+#include "cli/common/output.h"
+#include "cli/node/node_evidence.h"
+#include "cli/perimeter/effect.h"
+#include "cli/perimeter/perimeter.h"
+
+#include "lib/base/protobuf.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct column columns[] = {
+    {"NAME", "name", 0},
+    {"VERDICT", "verdict", 0},
+    {"REASON", "reason", 0},
+    {"LEASE", "lease_left", COLUMN_SECONDS},
+    {"POLICY", "policy", 0},
+    {"APPRAISED BY", "appraised_by", 0},
+    {"RENEWAL", "renewal", 0},
+    {"CORDONED", "cordoned", 0},
+    {"REGISTRATION", "registration", 0},
+    {"UNMARKED", "unmarked", 0},
+    {"MEMORY", "memory_size", COLUMN_WIDE | COLUMN_BYTES},
+    {"TAKEN", "memory_taken", COLUMN_WIDE | COLUMN_BYTES},
+    {"CPUS", "cpu_count", COLUMN_WIDE},
+    {"ACCELERATOR", "accelerator", COLUMN_WIDE},
+    {"CPU", "cpu_model", COLUMN_WIDE},
+    {"CPU LEVEL", "cpu_level", COLUMN_WIDE},
+    {"FIRMWARES", "firmwares", COLUMN_WIDE},
+    {"NETWORKS", "networks", COLUMN_WIDE},
+    {"STATE", "state", COLUMN_WIDE},
+    {"SINCE", "registered_at", COLUMN_WIDE},
+    {"EK", "ek_name", COLUMN_WIDE},
+    {"EK ENDS", "ek_not_after", COLUMN_WIDE},
+    {"STORAGE", "storage", COLUMN_WIDE},
+    {"DISK SPACE", "disk_space", COLUMN_WIDE | COLUMN_BYTES},
+    {"DISK TAKEN", "disk_taken", COLUMN_WIDE | COLUMN_BYTES},
+    {"ATTRIBUTES", "attributes", COLUMN_WIDE},
+    {NULL, NULL, 0},
+};
+static const struct column detail_columns[] = {
+    {"NAME", "name", 0},
+    {"VERDICT", "verdict", 0},
+    {"REASON", "reason", 0},
+    {"DETAIL", "detail", 0},
+    {"SINCE", "standing_since", 0},
+    {"STATE", "state", 0},
+    {"LEASE", "lease_left", COLUMN_SECONDS},
+    {"POLICY", "policy", 0},
+    {"APPRAISED BY", "appraised_by", 0},
+    {"REGISTRATION", "registration", 0},
+    {"REGISTERED", "registered_at", 0},
+    {"RENEWAL", "renewal", 0},
+    {"RENEWED", "renewed_at", 0},
+    {"CORDONED", "cordoned", 0},
+    {"VMS", "vms", 0},
+    {"MEMORY", "memory_size", COLUMN_BYTES},
+    {"TAKEN", "memory_taken", COLUMN_BYTES},
+    {"CPUS", "cpu_count", 0},
+    {"ACCELERATOR", "accelerator", 0},
+    {"CPU", "cpu_model", 0},
+    {"CPU LEVEL", "cpu_level", 0},
+    {"FIRMWARES", "firmwares", 0},
+    {"TRAITS", "traits", 0},
+    {"NETWORKS", "networks", 0},
+    {"STORAGE", "storage", 0},
+    {"UNMARKED", "unmarked", 0},
+    {"DISK SPACE", "disk_space", COLUMN_BYTES},
+    {"DISK TAKEN", "disk_taken", COLUMN_BYTES},
+    {"GUEST VERSION", "guest_version", COLUMN_WIDE},
+    {"FINDING", "finding", 0},
+    {"LAST REFUSAL", "last_refusal", 0},
+    {"STAGED SETS", "staged", 0},
+    {"EK", "ek_name", 0},
+    {"EK ENDS", "ek_not_after", 0},
+    {"POLICY DIGEST", "policy_digest", COLUMN_WIDE},
+    {"APPRAISED POLICY", "appraised_policy", COLUMN_WIDE},
+    {"ATTRIBUTES", "attributes", 0},
+    {NULL, NULL, 0},
+};
+
+static const struct answer_rule node_rules[] = {
+    {"registration_id", .key = "registration"},
+    {"reason", .show = SHOW_OR_NULL},
+    {"memory_size", .show = SHOW_OR_NULL},
+    {"cpu_count", .show = SHOW_OR_NULL},
+    {"accelerator", .show = SHOW_OR_NULL},
+    {"cpu_model", .show = SHOW_OR_NULL},
+    {"guest_version", .show = SHOW_OR_NULL},
+    {"cpu_level", .show = SHOW_OR_NULL},
+    {"storage", .show = SHOW_OR_NULL},
+    {"disk_space", .show = SHOW_OR_NULL},
+    {"appraised_policy", .show = SHOW_IF_SET},
+    {"attributes", .show = SHOW_NEVER},
+    {0},
+};
+static const struct answer_rule finding_rules[] = {
+    {"expected", .show = SHOW_OR_NULL},
+    {"seen", .show = SHOW_OR_NULL},
+    {0},
+};
+static const struct answer_rule refusal_rules[] = {
+    {"detail", .show = SHOW_OR_NULL},
+    {"finding", .show = SHOW_FLAT, .rules = finding_rules},
+    {0},
+};
+static const struct answer_rule staged_rules[] = {
+    {"set", .show = SHOW_NEVER},
+    {"reason", .show = SHOW_OR_NULL},
+    {"detail", .show = SHOW_OR_NULL},
+    {"finding", .show = SHOW_FLAT, .rules = finding_rules},
+    {0},
+};
+static const struct answer_rule detail_rules[] = {
+    {"status", .show = SHOW_NEVER},
+    {"staged", .show = SHOW_NEVER},
+    {"detail", .show = SHOW_OR_NULL},
+    {"finding", .show = SHOW_IF_SET, .rules = finding_rules},
+    {"last_refusal", .show = SHOW_IF_SET, .rules = refusal_rules},
+    {"vm_count", .key = "vms"},
+    {0},
+};
+
+const char *node_appraised_by(const Tccp__NodeStatus *node)
+{
+    if (node->appraised_policy.len == 0) {
+        return NULL;
+    }
+    return view_equal(protobuf_view(node->appraised_policy), protobuf_view(node->policy_digest))
+               ? "current"
+               : "older";
+}
+
+static struct value *node_value(const Tccp__NodeStatus *node)
+{
+    struct value *object = answer_value(&node->base, node_rules), *attributes = value_object();
+
+    value_set_string(object, "appraised_by", node_appraised_by(node));
+    for (size_t i = 0; i < node->n_attributes; i++) {
+        value_set_string(attributes, node->attributes[i]->key, node->attributes[i]->value);
+    }
+    value_set(object, "attributes", attributes);
+    return object;
+}
+
+/* What each staged set says. */
+static struct value *staged_value(const Tccp__NodeDetail *detail)
+{
+    struct value *list = value_list();
+
+    for (size_t i = 0; i < detail->n_staged; i++) {
+        const Tccp__StagedVerdict *verdict = detail->staged[i];
+        struct value *object = value_object();
+
+        /* First: for people it is one long line. */
+        value_set_hex(object, "set", protobuf_view(verdict->set));
+        value_set_string(object, "verdict", *verdict->reason ? "refused" : "accepted");
+        answer_set(object, &verdict->base, staged_rules);
+        value_add(list, object);
+    }
+    return list;
+}
+
+static struct value *detail_value(const Tccp__NodeDetail *detail)
+{
+    struct value *object = node_value(detail->status);
+
+    answer_set(object, &detail->base, detail_rules);
+    if (detail->n_staged > 0) {
+        value_set(object, "staged", staged_value(detail));
+    }
+    return object;
+}
+
+enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__NodesList list = TCCP__NODES_LIST__INIT;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODES_LIST;
+    request.nodes_list = &list;
+    return ask_once(cli, SESSION_READ, "list the nodes", &request, TCCP__ADMIN_RESPONSE__KIND_NODES,
+                    ret_response);
+}
+
+static enum exit_code node_list(struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *list = value_list();
+    enum exit_code exit_code = nodes_ask(cli, &response);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    for (size_t i = 0; i < response->nodes->n_nodes; i++) {
+        value_add(list, node_value(response->nodes->nodes[i]));
+    }
+    return output_list(cli, list, columns);
+}
+
+enum exit_code node_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__NodeGet get = TCCP__NODE_GET__INIT;
+    enum exit_code exit_code;
+
+    get.node = protobuf_string(argument_at(cli, 0));
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_GET;
+    request.node_get = &get;
+    exit_code = ask_once(cli, SESSION_READ, "look at the node", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_NODE, ret_response);
+    if (exit_code == EXIT_DONE && !(*ret_response)->node->status) {
+        tccp__admin_response__free_unpacked(*ret_response, NULL);
+        *ret_response = NULL;
+        return report(cli, EXIT_FAILED, "", "cannot look at the node: the answer is incomplete");
+    }
+    return exit_code;
+}
+
+/* --- node get --save-evidence --- */
+
+static const struct column evidence_columns[] = {
+    {"NODE", "node", 0},
+    {"FOLDER", "folder", 0},
+    {"VERDICT", "verdict", 0},
+    {"REASON", "reason", 0},
+    {"DETAIL", "detail", 0},
+    {"AT", "at", 0},
+    {"EVENT LOG", "event_log", COLUMN_WIDE | COLUMN_BYTES},
+    {"IMA LOG", "ima_log", COLUMN_WIDE | COLUMN_BYTES},
+    {NULL, NULL, 0},
+};
+
+static enum exit_code evidence_show(const struct cli *cli, const char *path,
+                                    const struct node_evidence *evidence)
+{
+    OWN(value) struct value *object = value_object();
+    bool accepted = node_evidence_is_accepted(evidence);
+
+    value_set_string(object, "node", argument_at(cli, 0));
+    value_set_string(object, "folder", path);
+    value_set_string(object, "verdict", accepted ? "accepted" : "refused");
+    value_set_string(object, "reason", accepted ? NULL : evidence->reason);
+    value_set_string(object, "detail", *evidence->detail ? evidence->detail : NULL);
+    value_set_time(object, "at", evidence->at_s);
+    value_set_number(object, "event_log", evidence->folder.event_log.size);
+    value_set_number(object, "ima_log", evidence->folder.ima_log.size);
+    return output_object(cli, object, evidence_columns);
+}
+
+/* The folder is looked at first: a node is not made to quote for nothing. */
+static enum exit_code evidence_save(const struct cli *cli, const char *path)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(node_evidence) struct node_evidence evidence = {0};
+    enum exit_code exit_code = evidence_folder_check_new(cli, path);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = node_evidence_fetch(cli, session, argument_at(cli, 0), &evidence);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = evidence_folder_store(cli, path, &evidence.folder);
+    }
+    return exit_code == EXIT_DONE ? evidence_show(cli, path, &evidence) : exit_code;
+}
+
+static enum exit_code node_get(struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *object = NULL;
+    const char *folder = option_value(cli, "save-evidence");
+    enum exit_code exit_code;
+
+    if (folder) {
+        return evidence_save(cli, folder);
+    }
+    exit_code = node_ask(cli, &response);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    object = detail_value(response->node);
+    return output_object(cli, object, detail_columns);
+}
+
+enum exit_code node_set_cordoned(struct cli_session *session, const char *node, bool cordoned,
+                                 Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__NodeCordon node_cordon_request;
+
+    tccp__node_cordon__init(&node_cordon_request);
+    node_cordon_request.node = protobuf_string(node);
+    node_cordon_request.cordoned = cordoned;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_CORDON;
+    request.node_cordon = &node_cordon_request;
+    return session_ask(session, SESSION_CHANGE, cordoned ? "cordon the node" : "uncordon the node",
+                       &request, ret_response);
+}
+
+static enum exit_code cordon(const struct cli *cli, bool cordoned)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = node_set_cordoned(session, argument_at(cli, 0), cordoned, &response);
+    }
+    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_DONE) {
+        exit_code =
+            report(cli, EXIT_FAILED, "", "cannot %s the node: the answer is of another kind",
+                   cordoned ? "cordon" : "uncordon");
+    }
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+static enum exit_code node_cordon(struct cli *cli)
+{
+    return cordon(cli, true);
+}
+
+static enum exit_code node_uncordon(struct cli *cli)
+{
+    return cordon(cli, false);
+}
+
+static enum exit_code node_revoke(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__NodeRevoke revoke;
+    const char *reason = option_value(cli, "reason");
+    char question[160];
+
+    (void)snprintf(question, sizeof question,
+                   "Revoke %s? Its VMs are paused, moved or stopped; go on", argument_at(cli, 0));
+    tccp__node_revoke__init(&revoke);
+    revoke.node = protobuf_string(argument_at(cli, 0));
+    revoke.reason = protobuf_string(reason ? reason : "");
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE;
+    request.node_revoke = &revoke;
+    return reviewed_change_run(cli, &(struct reviewed_change){
+                                        .what = "revoke the node",
+                                        .request = &request,
+                                        .preview = TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE_PREVIEW,
+                                        .question = question,
+                                    });
+}
+
+/* --- the commands --- */
+
+OPTIONS(node_get_options) = {
+    {"save-evidence", 0, "DIR", "ask the node for fresh evidence, and keep it in a new folder"},
+    OPTIONS_END,
+};
+OPTIONS(node_revoke_options) = {
+    {"reason", 0, "TEXT", "for the record"},
+    {"dry-run", 0, NULL, "show the effect, and change nothing"},
+    OPTIONS_END,
+};
+OPTIONS(node_replace_options) = {
+    {"ek", 0, "NAME", "TPM name of the new host's endorsement key"},
+    {"manifest", 0, "FILE", "the manifest's text"},
+    OPTIONS_END,
+};
+
+const struct cli_command node_commands[] = {
+    {"node", "list", "", 0, 0, "list the nodes",
+     "With -o wide also what each has for VMs, and how much of its memory is taken.", NULL,
+     node_list},
+    {"node", "get", "NAME", 1, 1, "show one node, or keep what it shows",
+     "With --save-evidence for operators and auditors: quote, keys and whole logs, as far as the\n"
+     "node's policy needs them, for `policy try` and `policy learn`. A node whose registrations "
+     "are\n"
+     "refused shows them at its next attempt. Ends with 2 where the node has no connection, with "
+     "6\n"
+     "where it showed nothing within --timeout.",
+     node_get_options, node_get},
+    {"node", "explain", "NAME", 1, 1, "why a node is not trusted, and what would make it so",
+     "Which file, event or PCR it is about, what was expected and what was seen, by which check,\n"
+     "the line of the policy that would accept it, and the steps to that. Ends with 3 where it is\n"
+     "not trusted.",
+     NULL, node_explain},
+    {"node", "cordon", "NAME", 1, 1, "give the node no more VMs", NULL, NULL, node_cordon},
+    {"node", "uncordon", "NAME", 1, 1, "give the node VMs again", NULL, NULL, node_uncordon},
+    {"node", "drain", "NAME", 1, 1, "move all VMs of a node away, before it is worked on",
+     "Cordons it, and asks for migrations, a few at a time, until the node itself reports no VM.\n"
+     "Ends with 1 where VMs are left that cannot be moved, and names them; with 6 after\n"
+     "--timeout (an hour after the last progress of a local disk). Run again, it goes on where\n"
+     "it was. `node uncordon` gives the node VMs again.",
+     NULL, node_drain},
+    {"node", "revoke", "NAME", 1, 1, "take a node out of the perimeter, now",
+     "No key goes to it any more; its VMs are paused, moved or stopped by their policies.\n"
+     "Shows the effect, with the persistent disks that become unreachable. Nothing is erased.",
+     node_revoke_options, node_revoke},
+    {"node", "replace", "NAME", 1, 1, "write new hardware under an old name into a manifest",
+     "Edits the manifest's text in place for the next version: the node's `ek`, and `replaces` "
+     "with\n"
+     "the one that it had. Nothing is replaced before enough keys have signed that and it is "
+     "applied.",
+     node_replace_options, node_replace},
+    {0},
+};

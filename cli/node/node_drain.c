@@ -1,0 +1,364 @@
+/*
+ * `node drain`: takes a node out of placement and moves its VMs away, a few at a time. Everything
+ * is asked of the coordinator anew in each round, so that it goes on where it was when it is run
+ * again. It is over when the node itself has reported the end of its last VM, not when that runs
+ * elsewhere.
+ */
+#include "cli/node/node_drain.h"
+
+#include "cli/commands.h"
+#include "cli/common/output.h"
+#include "cli/common/progress.h"
+#include "cli/node/node.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/transport/timer.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+enum {
+    MOVING_MAX = 4, /* at once */
+    PAUSE_NS = 300 * 1000 * 1000,
+    TIMEOUT_S = 60 * 60, /* without --timeout, after the last progress of a disk */
+    NAMES_SIZE = 512,
+};
+
+struct drain {
+    const struct cli *cli;
+    struct cli_session *session;
+    const char *node;
+    struct drain_vm *vms;
+    size_t count, told;
+    uint64_t held;            /* VMs and copies that the node has not reported as gone */
+    uint64_t resting;         /* its stopped and lost VMs, which it keeps and which do not move */
+    struct progress progress; /* of the local disks that are on their way */
+    char waiting[NAMES_SIZE + 128];
+};
+
+/* --- one VM --- */
+
+static bool is_state(const Tccp__VmStatus *status, const char *state)
+{
+    return strcmp(status->state, state) == 0;
+}
+
+void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char *node)
+{
+    vm->copied_size = vm->copy_size = 0;
+    if (!status || is_state(status, "stopped") || is_state(status, "lost") ||
+        is_state(status, "deleted")) {
+        vm->state = DRAIN_ENDED;
+        return;
+    }
+    if (strcmp(status->node, node) != 0) {
+        vm->state = DRAIN_MOVED;
+        return;
+    }
+    vm->copied_size = status->copied_size;
+    vm->copy_size = status->copy_size;
+    if (status->migration != 0) {
+        vm->state = DRAIN_MOVES;
+        return;
+    }
+    if (vm->migration != 0 && status->last_migration >= vm->migration) {
+        vm->migration = 0;
+        vm->failures++;
+        (void)snprintf(vm->reason, sizeof vm->reason, "%s",
+                       *status->detail ? status->detail : "its migration failed");
+    }
+    if (vm->state != DRAIN_LEFT) {
+        vm->state = vm->failures < DRAIN_FAILURE_MAX ? DRAIN_WAITS : DRAIN_LEFT;
+    }
+}
+
+static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmMigrate message = TCCP__VM_MIGRATE__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    message.vm = protobuf_data(digest_view(&vm->subject.vm));
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_MIGRATE;
+    request.vm_migrate = &message;
+    session_keep_refusals(drain->session, true);
+    exit_code = session_ask(drain->session, SESSION_CHANGE, "move a VM", &request, &response);
+    session_keep_refusals(drain->session, false);
+    if (exit_code == EXIT_DONE && response->kind_case == TCCP__ADMIN_RESPONSE__KIND_DONE) {
+        vm->migration = response->done->id;
+        vm->state = DRAIN_MOVES;
+        return EXIT_DONE;
+    }
+    if (session_refusal(drain->session) == REFUSAL_NONE) {
+        return exit_code == EXIT_DONE ? report(drain->cli, EXIT_FAILED, "",
+                                               "cannot move a VM: the answer is of another kind")
+                                      : exit_code;
+    }
+    /* In another state than a moment ago: the next look tells. */
+    if (session_refusal(drain->session) != REFUSAL_WRONG_STATE) {
+        const struct refusal *refusal = session_refusal_said(drain->session);
+
+        vm->state = DRAIN_LEFT;
+        (void)snprintf(vm->reason, sizeof vm->reason, "%s%s%.160s", refusal_sentence(refusal->code),
+                       *refusal->detail ? ": " : "", refusal->detail);
+    }
+    return EXIT_DONE;
+}
+
+/* --- all of them --- */
+
+static size_t count_of(const struct drain *drain, enum drain_state state)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < drain->count; i++) {
+        count += drain->vms[i].state == state;
+    }
+    return count;
+}
+
+/* "web (why), db" of those that are still there. */
+static void names_of(const struct drain *drain, size_t size, char *ret_names)
+{
+    size_t used = 0;
+
+    *ret_names = '\0';
+    for (size_t i = 0; i < drain->count && used < size; i++) {
+        const struct drain_vm *vm = &drain->vms[i];
+
+        if (vm->state != DRAIN_MOVED && vm->state != DRAIN_ENDED) {
+            used += (size_t)snprintf(ret_names + used, size - used, "%s%s%s%s%s", used ? ", " : "",
+                                     vm->subject.name, *vm->reason ? " (" : "", vm->reason,
+                                     *vm->reason ? ")" : "");
+        }
+    }
+}
+
+static const Tccp__VmStatus *status_of(const Tccp__VmsReply *vms, const struct digest *id)
+{
+    for (size_t i = 0; i < vms->n_vms; i++) {
+        if (view_equal(protobuf_view(vms->vms[i]->vm), digest_view(id))) {
+            return vms->vms[i];
+        }
+    }
+    return NULL;
+}
+
+static enum exit_code vm_add(struct drain *drain, const Tccp__VmStatus *status)
+{
+    struct drain_vm vm = {.state = DRAIN_WAITS}, *vms;
+
+    drain_vm_look(&vm, status, drain->node);
+    if (vm.state != DRAIN_WAITS && vm.state != DRAIN_MOVES) {
+        return EXIT_DONE;
+    }
+    if (digest_of_view(protobuf_view(status->vm), &vm.subject.vm) != STATUS_OK) {
+        return report(drain->cli, EXIT_FAILED, "", "the coordinator gives a VM no id");
+    }
+    for (size_t i = 0; i < drain->count; i++) {
+        if (digest_equal(&drain->vms[i].subject.vm, &vm.subject.vm)) {
+            return EXIT_DONE;
+        }
+    }
+    vms = reallocarray(drain->vms, drain->count + 1, sizeof *vms);
+    if (!vms) {
+        return report_status(drain->cli, "drain the node", STATUS_NO_MEMORY);
+    }
+    (void)snprintf(vm.subject.name, sizeof vm.subject.name, "%s", status->name);
+    drain->vms = vms;
+    drain->vms[drain->count++] = vm;
+    return EXIT_DONE;
+}
+
+/* How many VMs and copies of VMs the node has, by its own reports. */
+static enum exit_code node_look(struct drain *drain)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__NodeGet get = TCCP__NODE_GET__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    get.node = protobuf_string(drain->node);
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_GET;
+    request.node_get = &get;
+    exit_code = session_ask(drain->session, SESSION_READ, "look at the node", &request, &response);
+    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_NODE) {
+        exit_code = report(drain->cli, EXIT_FAILED, "",
+                           "cannot look at the node: the answer is of another kind");
+    }
+    if (exit_code == EXIT_DONE) {
+        const uint64_t count = response->node->vm_count;
+
+        drain->held = count > drain->resting ? count - drain->resting : 0;
+    }
+    return exit_code;
+}
+
+static enum exit_code look(struct drain *drain)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code = vms_ask(drain->cli, drain->session, &response);
+
+    for (size_t i = 0; exit_code == EXIT_DONE && i < drain->count; i++) {
+        struct drain_vm *vm = &drain->vms[i];
+
+        drain_vm_look(vm, status_of(response->vms, &vm->subject.vm), drain->node);
+    }
+    drain->resting = 0;
+    for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
+        const Tccp__VmStatus *status = response->vms->vms[i];
+
+        drain->resting += (is_state(status, "stopped") || is_state(status, "lost")) &&
+                          strcmp(status->node, drain->node) == 0;
+        exit_code = vm_add(drain, status);
+    }
+    return exit_code == EXIT_DONE ? node_look(drain) : exit_code;
+}
+
+static void progress_tell(struct drain *drain)
+{
+    uint64_t copied_size = 0, size = 0;
+
+    for (size_t i = 0; i < drain->count; i++) {
+        copied_size += drain->vms[i].copied_size;
+        size += drain->vms[i].copy_size;
+    }
+    progress_update(&drain->progress, drain->cli, drain->session, copied_size, size);
+}
+
+static void tell(struct drain *drain, bool is_first)
+{
+    const size_t gone = count_of(drain, DRAIN_MOVED) + count_of(drain, DRAIN_ENDED);
+    char names[NAMES_SIZE];
+
+    if (is_first) {
+        note(drain->cli, "%s gets no more VMs; %zu to be moved", drain->node, drain->count);
+    } else if (gone != drain->told) {
+        progress_hide(&drain->progress);
+        note(drain->cli, "%zu of %zu moved", gone, drain->count);
+    }
+    progress_tell(drain);
+    drain->told = gone;
+    names_of(drain, sizeof names, names);
+    (void)snprintf(drain->waiting, sizeof drain->waiting, "%s still has %s after %u s", drain->node,
+                   *names ? names : "the rest of VMs that run elsewhere by now",
+                   drain->cli->timeout_s);
+}
+
+static enum exit_code move_some(struct drain *drain)
+{
+    enum exit_code exit_code = EXIT_DONE;
+
+    for (size_t i = 0;
+         exit_code == EXIT_DONE && i < drain->count && count_of(drain, DRAIN_MOVES) < MOVING_MAX;
+         i++) {
+        if (drain->vms[i].state == DRAIN_WAITS) {
+            exit_code = vm_ask_away(drain, &drain->vms[i]);
+        }
+    }
+    return exit_code;
+}
+
+static enum exit_code drain_run(struct drain *drain)
+{
+    const struct timespec pause = {.tv_nsec = PAUSE_NS};
+    enum exit_code exit_code;
+
+    for (bool is_first = true;; is_first = false) {
+        exit_code = look(drain);
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        tell(drain, is_first);
+        exit_code = move_some(drain);
+        if (exit_code != EXIT_DONE ||
+            (count_of(drain, DRAIN_WAITS) == 0 && count_of(drain, DRAIN_MOVES) == 0 &&
+             (drain->held == 0 || count_of(drain, DRAIN_LEFT) > 0))) {
+            return exit_code;
+        }
+        (void)nanosleep(&pause, NULL);
+    }
+}
+
+/* --- the answer --- */
+
+static enum exit_code drain_show(const struct drain *drain)
+{
+    static const struct column columns[] = {
+        {"NODE", "node", 0},   {"VMS", "vms", 0},   {"MOVED", "moved", 0},
+        {"ENDED", "ended", 0}, {"LEFT", "left", 0}, {NULL, NULL, 0},
+    };
+    OWN(value) struct value *object = value_object();
+    struct value *left = value_list();
+
+    value_set_string(object, "node", drain->node);
+    value_set_number(object, "vms", drain->count);
+    value_set_number(object, "moved", count_of(drain, DRAIN_MOVED));
+    value_set_number(object, "ended", count_of(drain, DRAIN_ENDED));
+    for (size_t i = 0; i < drain->count; i++) {
+        if (drain->vms[i].state == DRAIN_LEFT) {
+            value_add(left, value_string(drain->vms[i].subject.name));
+        }
+    }
+    value_set(object, "left", left);
+    return output_object(drain->cli, object, columns);
+}
+
+static enum exit_code drain_answer(const struct drain *drain)
+{
+    char names[NAMES_SIZE], hint[2 * NAMES_SIZE];
+    enum exit_code exit_code = drain_show(drain);
+
+    if (drain->resting > 0) {
+        note(drain->cli,
+             "VMs that do not run were not moved (%" PRIu64 "); their local disks stay on %s",
+             drain->resting, drain->node);
+    }
+    if (exit_code != EXIT_DONE || count_of(drain, DRAIN_LEFT) == 0) {
+        return exit_code;
+    }
+    names_of(drain, sizeof names, names);
+    (void)snprintf(hint, sizeof hint,
+                   "have their customers stop them, or `tccpctl vm stop NAME`, which only a "
+                   "lasting disk survives; then "
+                   "`tccpctl node drain %s` again. `tccpctl node uncordon %s` gives it VMs again",
+                   drain->node, drain->node);
+    return report(drain->cli, EXIT_FAILED, hint, "%s is not empty: %s", drain->node, names);
+}
+
+enum exit_code node_drain(struct cli *cli)
+{
+    static const char hint[] =
+        "what was begun goes on: the same command again waits for it, and moves the others";
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *cordoned = NULL;
+    struct drain drain = {.cli = cli, .node = argument_at(cli, 0)};
+    enum exit_code exit_code;
+
+    if (!option_is_set(cli, "timeout")) {
+        cli->timeout_s = TIMEOUT_S;
+    }
+    exit_code = cli_session_open(cli, false, &session);
+    if (exit_code == EXIT_DONE) {
+        exit_code = node_set_cordoned(session, drain.node, true, &cordoned);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    drain.session = session;
+    session_set_waiting(session, drain.waiting, hint);
+    progress_tell_interrupt(cli, hint);
+    exit_code = drain_run(&drain);
+    progress_hide(&drain.progress);
+    progress_tell_interrupt(cli, NULL);
+    session_set_waiting(session, NULL, NULL);
+    if (exit_code == EXIT_DONE) {
+        exit_code = drain_answer(&drain);
+    }
+    free(drain.vms);
+    return exit_code;
+}

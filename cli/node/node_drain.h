@@ -1,0 +1,31 @@
+/* What becomes of the VMs of a node that is drained. Pure. */
+#ifndef TCCP_CLI_NODE_DRAIN_H
+#define TCCP_CLI_NODE_DRAIN_H
+
+#include "cli/vm/vm.h"
+
+enum drain_state {
+    DRAIN_WAITS, /* to be moved, or until it can be */
+    DRAIN_MOVES,
+    DRAIN_MOVED,
+    DRAIN_ENDED, /* stopped, lost or deleted meanwhile */
+    DRAIN_LEFT,  /* it cannot be moved: `reason` */
+};
+
+struct drain_vm {
+    struct vm_subject subject;
+    enum drain_state state;
+    uint64_t migration; /* that was begun for it; 0: none */
+    unsigned failures;  /* of migrations */
+    uint64_t copied_size,
+        copy_size; /* bytes of its disk that moves, or of a snapshot before that */
+    char reason[256];
+};
+
+/* So many migrations of one VM fail before it is left where it is. */
+enum { DRAIN_FAILURE_MAX = 3 };
+
+/* What the coordinator says of it now; NULL: there is no such VM any more. */
+void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char *node);
+
+#endif

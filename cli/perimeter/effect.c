@@ -1,0 +1,295 @@
+#include "cli/perimeter/effect.h"
+
+#include "cli/common/output.h"
+#include "cli/common/session.h"
+
+#include "lib/base/protobuf.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { LINE_SIZE = 512, HINT_SIZE_MAX = 8192 };
+
+enum exit_code accepted_read(const struct cli *cli, struct accepted *ret_accepted)
+{
+    const char *name;
+
+    ret_accepted->count = 0;
+    while ((name = option_value_at(cli, "accept", ret_accepted->count))) {
+        const enum refusal_code code = refusal_of_name(name);
+
+        if (code != REFUSAL_STRANDED_DISKS && code != REFUSAL_QUORUM_LOSS &&
+            code != REFUSAL_DISPLACED_CUSTOMERS) {
+            return report_usage(cli, "--accept takes " CONSEQUENCE_NAMES ", not %s", name);
+        }
+        ret_accepted->names[ret_accepted->count++] = protobuf_string(name);
+    }
+    return EXIT_DONE;
+}
+
+static bool is_accepted(const struct accepted *accepted, const Tccp__Consequence *consequence)
+{
+    for (size_t i = 0; i < accepted->count; i++) {
+        if (strcmp(accepted->names[i], consequence->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* --- showing it --- */
+
+static unsigned failures_tolerated(unsigned members, unsigned replicating)
+{
+    const unsigned majority = members / 2 + 1;
+
+    return replicating > majority ? replicating - majority : 0;
+}
+
+/* A line for people about each thing that changes. */
+static struct value *effect_lines(const Tccp__ChangeEffect *effect)
+{
+    struct value *lines = value_list();
+    char line[LINE_SIZE];
+
+    if (effect->members_after != effect->members_before ||
+        effect->replicating_after != effect->replicating_before) {
+        (void)snprintf(line, sizeof line,
+                       "%u of %u members count now, and %u of %u afterwards; failures "
+                       "tolerated then: %u",
+                       effect->replicating_before, effect->members_before,
+                       effect->replicating_after, effect->members_after,
+                       failures_tolerated(effect->members_after, effect->replicating_after));
+        value_add(lines, value_string(line));
+    }
+    for (size_t i = 0; i < effect->n_items; i++) {
+        const Tccp__EffectItem *item = effect->items[i];
+
+        (void)snprintf(line, sizeof line, "%s %s is %s: %s",
+                       strcmp(item->kind, "vm") == 0 ? "VM" : item->kind, item->name, item->change,
+                       item->detail);
+        value_add(lines, value_string(line));
+    }
+    if (effect->items_omitted > 0) {
+        (void)snprintf(line, sizeof line,
+                       "and %" PRIu64 " more; in all %u disks are stranded and %u VMs interrupted",
+                       effect->items_omitted, effect->disks_stranded, effect->vms_interrupted);
+        value_add(lines, value_string(line));
+    }
+    if (value_count(lines) == 0) {
+        value_add(lines, value_string("no member, node, VM, disk or user is affected"));
+    }
+    return lines;
+}
+
+static struct value *effect_value(const Tccp__ChangeEffect *effect)
+{
+    static const struct answer_rule item_rules[] = {{"id", .show = SHOW_OR_NULL}, {0}};
+    static const struct answer_rule rules[] = {{"items", .rules = item_rules}, {0}};
+    struct value *object = answer_value(&effect->base, rules);
+
+    value_set_number(object, "failures_tolerated_after",
+                     failures_tolerated(effect->members_after, effect->replicating_after));
+    return object;
+}
+
+/* `done` is NULL if nothing was changed, and `effect` if the leader did not work it out. */
+static enum exit_code show(const struct cli *cli, const Tccp__Done *done,
+                           const Tccp__ChangeEffect *effect)
+{
+    static const struct column columns[] = {
+        {"REVISION", "revision", 0},
+        {"AUDIT LEAF", "audit_leaf", 0},
+        {"EFFECT", "effect", 0},
+        {NULL, NULL, 0},
+    };
+    const bool is_structured = cli->format == FORMAT_JSON || cli->format == FORMAT_YAML;
+    OWN(value) struct value *object = value_object();
+
+    if (done) {
+        value_set_number(object, "revision", done->revision);
+        value_set_number(object, "audit_leaf", done->leaf_index);
+    }
+    value_set_bool(object, "applied", done != NULL);
+    if (effect) {
+        value_set(object, "effect", is_structured ? effect_value(effect) : effect_lines(effect));
+    }
+    return output_object(cli, object, columns);
+}
+
+/* --- refusing it --- */
+
+static void word_write(struct writer *writer, const char *word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:,=@+";
+
+    if (*word && word[strspn(word, plain)] == '\0') {
+        writer_format(writer, " %s", word);
+        return;
+    }
+    writer_format(writer, " '");
+    for (const char *at = word; *at; at++) {
+        if (*at == '\'') {
+            writer_format(writer, "'\\''");
+        } else {
+            writer_format(writer, "%c", *at);
+        }
+    }
+    writer_format(writer, "'");
+}
+
+/* The command line of this run, for a shell, with all consequences accepted. */
+static void command_write(struct writer *writer, const struct cli *cli,
+                          const struct accepted *accepted, const Tccp__ChangeEffect *effect)
+{
+    writer_format(writer, "tccpctl %s %s", cli->command->noun, cli->command->verb);
+    for (size_t i = 0; i < cli->argument_count; i++) {
+        word_write(writer, cli->arguments[i]);
+    }
+    for (size_t i = 0; i < cli->option_count; i++) {
+        if (strcmp(cli->options[i].spec->name, "dry-run") == 0) {
+            continue;
+        }
+        writer_format(writer, " --%s", cli->options[i].spec->name);
+        if (cli->options[i].value) {
+            word_write(writer, cli->options[i].value);
+        }
+    }
+    for (size_t i = 0; i < effect->n_consequences; i++) {
+        if (!is_accepted(accepted, effect->consequences[i])) {
+            writer_format(writer, " --accept");
+            word_write(writer, effect->consequences[i]->name);
+        }
+    }
+}
+
+static enum exit_code report_consequence(const struct cli *cli,
+                                         const struct reviewed_change *change,
+                                         const Tccp__ChangeEffect *effect,
+                                         const Tccp__Consequence *consequence)
+{
+    const enum refusal_code code = refusal_of_name(consequence->name);
+    const struct refusal refusal = refusal_make(code == REFUSAL_CODE_COUNT ? REFUSAL_VERSION : code,
+                                                "%s", consequence->detail);
+    OWN(writer) struct writer hint = writer_new(HINT_SIZE_MAX);
+    OWN(bytes) struct bytes text = {0};
+
+    writer_format(&hint, "%s. To go ahead anyway: ", refusal_hint(refusal.code));
+    command_write(&hint, cli, change->accepted, effect);
+    writer_u8(&hint, 0);
+    return writer_take(&hint, &text) == STATUS_OK
+               ? report_refusal_with(cli, change->what, &refusal, (const char *)text.data)
+               : report_refusal(cli, change->what, &refusal);
+}
+
+static const Tccp__Consequence *first_unaccepted(const struct accepted *accepted,
+                                                 const Tccp__ChangeEffect *effect)
+{
+    for (size_t i = 0; accepted && effect && i < effect->n_consequences; i++) {
+        if (!is_accepted(accepted, effect->consequences[i])) {
+            return effect->consequences[i];
+        }
+    }
+    return NULL;
+}
+
+/* --- asking --- */
+
+static enum exit_code ask(const struct cli *cli, struct cli_session *session,
+                          const struct reviewed_change *change, bool is_preview,
+                          Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = *change->request;
+    const Tccp__AdminResponse__KindCase expected =
+        is_preview ? TCCP__ADMIN_RESPONSE__KIND_CHANGE_EFFECT : TCCP__ADMIN_RESPONSE__KIND_DONE;
+    enum exit_code exit_code;
+
+    /* A preview is a kind of its own, because an older leader would ignore a flag and go ahead. */
+    request.kind_case = is_preview ? change->preview : request.kind_case;
+    exit_code = session_ask(session, is_preview ? SESSION_READ : SESSION_CHANGE, change->what,
+                            &request, ret_response);
+    return exit_code == EXIT_DONE && (*ret_response)->kind_case != expected
+               ? report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind",
+                        change->what)
+               : exit_code;
+}
+
+/* If the preview is refused, the request itself is sent all the same: the leader may be too old for
+ * previews, and otherwise it refuses the request too, and records that. */
+static enum exit_code preview(const struct cli *cli, struct cli_session *session,
+                              const struct reviewed_change *change,
+                              Tccp__AdminResponse **ret_response)
+{
+    const bool is_dry_run = option_is_set(cli, "dry-run");
+    enum exit_code exit_code;
+
+    session_keep_refusals(session, !is_dry_run);
+    exit_code = ask(cli, session, change, true, ret_response);
+    session_keep_refusals(session, false);
+    return !is_dry_run && session_refusal(session) != REFUSAL_NONE ? EXIT_DONE : exit_code;
+}
+
+static enum exit_code confirm_effect(const struct cli *cli, const char *question,
+                                     const Tccp__ChangeEffect *effect)
+{
+    OWN(value) struct value *lines = effect ? effect_lines(effect) : value_list();
+
+    for (size_t i = 0; i < value_count(lines); i++) {
+        char *text = value_text(value_at(lines, i));
+
+        note(cli, "%s", text);
+        free(text);
+    }
+    return confirm(cli, question);
+}
+
+static enum exit_code review(const struct cli *cli, struct cli_session *session,
+                             const struct reviewed_change *change, const Tccp__ChangeEffect *effect)
+{
+    const Tccp__Consequence *consequence = first_unaccepted(change->accepted, effect);
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code = EXIT_DONE;
+
+    if (consequence || option_is_set(cli, "dry-run")) {
+        exit_code = show(cli, NULL, effect);
+        if (!consequence) {
+            note(cli, "This was a dry run: nothing was changed.");
+        }
+        return consequence ? report_consequence(cli, change, effect, consequence) : exit_code;
+    }
+    if (change->question && can_ask(cli)) {
+        exit_code = confirm_effect(cli, change->question, effect);
+        session_restart_timeout(session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = ask(cli, session, change, false, &response);
+    }
+    if (exit_code == EXIT_DONE && !effect) {
+        note(cli, "warning: the leader did not report the effect of this change");
+    }
+    return exit_code == EXIT_DONE ? show(cli, response->done, effect) : exit_code;
+}
+
+enum exit_code reviewed_change_run(const struct cli *cli, const struct reviewed_change *change)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code = EXIT_DONE;
+
+    /* A script without --yes fails before anything is sent. A person sees the effect first. */
+    if (change->question && !can_ask(cli) && !option_is_set(cli, "dry-run")) {
+        exit_code = confirm(cli, change->question);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = preview(cli, session, change, &response);
+    }
+    return exit_code == EXIT_DONE
+               ? review(cli, session, change, response ? response->change_effect : NULL)
+               : exit_code;
+}

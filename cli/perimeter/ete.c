@@ -1,0 +1,276 @@
+/* The folder of the external trusted entity: its root, its keys. Offline. */
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/common/passphrase.h"
+#include "cli/perimeter/challenge.h"
+#include "cli/perimeter/documents.h"
+
+#include "lib/crypto/entropy.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static const struct column root_columns[] = {
+    {"PERIMETER", "perimeter", 0},
+    {"NAME", "name", 0},
+    {"SUCCESSION", "succession", 0},
+    {"THRESHOLD", "threshold", 0},
+    {"KEYS", "keys", 0},
+    {"FILE", "file", 0},
+    {NULL, NULL, 0},
+};
+
+#define KEY_PATH "%s/key-%u.pem"
+
+static void key_files_remove(const char *folder, unsigned number)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, KEY_PATH, folder, number);
+    (void)unlink(path);
+    (void)snprintf(path, sizeof path, KEY_PATH ".pub", folder, number);
+    (void)unlink(path);
+}
+
+/* ret_keys has those whose files were made, on failure too. */
+static enum exit_code keys_make(const struct cli *cli, const char *folder, unsigned count,
+                                struct private_key **ret_keys)
+{
+    const char *algorithm = option_value(cli, "algorithm");
+    bool ed25519 = algorithm && strcmp(algorithm, "ed25519") == 0;
+
+    if (algorithm && !ed25519 && strcmp(algorithm, "p256") != 0) {
+        return report_usage(cli, "--algorithm takes p256 or ed25519, not %s", algorithm);
+    }
+    for (unsigned i = 0; i < count; i++) {
+        char path[PATH_MAX];
+        enum exit_code exit_code;
+
+        if (private_key_generate(ed25519 ? KEY_ED25519 : KEY_ECDSA_P256, &ret_keys[i]) !=
+            STATUS_OK) {
+            return report_status(cli, "make a key", STATUS_CRYPTO);
+        }
+        (void)snprintf(path, sizeof path, KEY_PATH, folder, i + 1);
+        exit_code = key_store(cli, path, ret_keys[i]);
+        if (exit_code != EXIT_DONE) {
+            private_key_free(TAKE(ret_keys[i]));
+            return exit_code;
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code root_show(const struct cli *cli, const struct perimeter_root *root,
+                                const char *path)
+{
+    OWN(value) struct value *object = value_object();
+
+    root_describe(object, root);
+    value_set_string(object, "file", path);
+    return output_object(cli, object, root_columns);
+}
+
+static enum exit_code root_make(const struct cli *cli, const char *folder,
+                                struct private_key *const *keys, unsigned count, unsigned threshold)
+{
+    uint8_t salt[PERIMETER_SALT_SIZE];
+    struct view spki[PERIMETER_KEY_COUNT_MAX];
+    OWN(bytes) struct bytes bytes = {0};
+    struct perimeter_root root;
+    char path[PATH_MAX];
+    enum exit_code exit_code;
+
+    entropy_fill(salt, sizeof salt);
+    for (unsigned i = 0; i < count; i++) {
+        spki[i] = private_key_spki(keys[i]);
+    }
+    if (root_build(option_value(cli, "name"), spki, count, threshold, salt, &bytes) != STATUS_OK ||
+        root_parse(bytes_view(&bytes), &root, NULL) != STATUS_OK) {
+        return report_usage(
+            cli, "--name takes 1 to %d printable ASCII characters, without a space at either end",
+            PERIMETER_NAME_SIZE - 1);
+    }
+    (void)snprintf(path, sizeof path, "%s/perimeter.root", folder);
+    exit_code = file_create(cli, path, 0644, bytes_view(&bytes));
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli, "Give each key to another person, offline. Customers pin the perimeter's id.");
+    return root_show(cli, &root, path);
+}
+
+static enum exit_code ete_init(struct cli *cli)
+{
+    struct private_key *keys[PERIMETER_KEY_COUNT_MAX] = {NULL};
+    const char *folder = argument_at(cli, 0);
+    unsigned count = 3, threshold;
+    char path[PATH_MAX];
+    enum exit_code exit_code;
+
+    if (!option_value(cli, "name")) {
+        return report_usage(cli, "--name is missing");
+    }
+    exit_code = option_count(cli, "keys", PERIMETER_KEY_COUNT_MAX, &count);
+    threshold = count / 2 + 1;
+    if (exit_code == EXIT_DONE) {
+        exit_code = option_count(cli, "threshold", count, &threshold);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = typed_check(cli, "--name", TYPED_ASCII, option_value(cli, "name"));
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (strlen(folder) > PATH_MAX - 64) {
+        return report_usage(cli, "the path %s is too long", folder);
+    }
+    (void)snprintf(path, sizeof path, "%s/perimeter.root", folder);
+    if (file_exists(path)) {
+        return report(cli, EXIT_FAILED, "choose another folder", "%s exists already", path);
+    }
+    exit_code = folder_make(cli, folder);
+    if (exit_code == EXIT_DONE) {
+        exit_code = keys_make(cli, folder, count, keys);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = root_make(cli, folder, keys, count, threshold);
+    }
+    for (unsigned i = 0; i < count && keys[i]; i++) {
+        private_key_free(keys[i]);
+        /* Keys of no root would stand in the way of the next attempt. */
+        if (exit_code != EXIT_DONE && !file_exists(path)) {
+            key_files_remove(folder, i + 1);
+        }
+    }
+    return exit_code;
+}
+
+static enum exit_code ete_show(struct cli *cli)
+{
+    OWN(root_files) struct root_files files = {.path = ""};
+    const char *folder = argument_at(cli, 0);
+    char beside[PATH_MAX];
+    enum exit_code exit_code;
+
+    (void)snprintf(beside, sizeof beside, "%s/", folder ? folder : ".");
+    exit_code = root_files_load(cli, beside, &files);
+    return exit_code == EXIT_DONE ? root_show(cli, &files.root, files.path) : exit_code;
+}
+
+static enum exit_code ete_new_key(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"FILE", "file", 0}, {"KEY", "key_id", 0}, {NULL, NULL, 0}};
+    OWN(private_key) struct private_key *key = NULL;
+    OWN(value) struct value *object = value_object();
+    struct digest key_id;
+    enum exit_code exit_code;
+
+    if (private_key_generate(KEY_ECDSA_P256, &key) != STATUS_OK) {
+        return report_status(cli, "make a key", STATUS_CRYPTO);
+    }
+    exit_code = key_store(cli, argument_at(cli, 0), key);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    key_id = sha256(private_key_spki(key));
+    value_set_string(object, "file", argument_at(cli, 0));
+    value_set_hex(object, "key_id", digest_view(&key_id));
+    return output_object(cli, object, columns);
+}
+
+/* --- the commands --- */
+
+#define ROOT_OPTION                                                                                \
+    {                                                                                              \
+        "root", 0, "FILE", "the perimeter's root; default: perimeter.root beside the key"          \
+    }
+#define KEY_OPTION                                                                                 \
+    {                                                                                              \
+        "key", 'k', "FILE", "the key that signs"                                                   \
+    }
+OPTIONS(ete_init_options) = {
+    {"name", 0, "NAME", "the perimeter's name, for people"},
+    {"keys", 0, "NUMBER", "how many keys (3)"},
+    {"threshold", 0, "NUMBER", "how many of them must sign (a majority)"},
+    {"algorithm", 0, "NAME", "p256 or ed25519 (p256)"},
+    NO_PASSPHRASE_OPTION,
+    OPTIONS_END,
+};
+OPTIONS(ete_sign_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"previous", 0, "FILE", "the manifest in force, for showing what changes"},
+    {"with", 0, "FILE", "a reference set that it names, or its text; may be repeated"},
+    {"out", 0, "FILE", "where the signed manifest goes (FILE.signed)"},
+    OPTIONS_END,
+};
+OPTIONS(ete_endorse_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"manifest", 0, "FILE", "the signed manifest of this epoch"},
+    {"challenge", 0, "HEX", "refuse the request unless its quote covers this challenge"},
+    {"validity", 0, "DURATION", "how long the endorsement holds (30d)"},
+    {"out", 0, "FILE", "where the endorsement goes (REQUEST.endorsement)"},
+    OPTIONS_END,
+};
+OPTIONS(ete_recover_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"manifest", 0, "FILE", "the last manifest that was signed"},
+    {"era", 0, "NUMBER", "the era that begins (the one after the member's)"},
+    {"out", 0, "FILE", "where the order goes (REQUEST.order)"},
+    OPTIONS_END,
+};
+OPTIONS(ete_succeed_options) = {
+    KEY_OPTION,
+    ROOT_OPTION,
+    {"add", 0, "FILE", "a public key that joins; may be repeated"},
+    {"remove", 0, "ID", "a key that leaves, by the beginning of its id; may be repeated"},
+    {"threshold", 0, "NUMBER", "how many of the new keys must sign"},
+    {"out", 0, "FILE", "where the succession goes (succession-N.signed beside the root)"},
+    OPTIONS_END,
+};
+OPTIONS(ete_show_options) = {ROOT_OPTION, OPTIONS_END};
+OPTIONS(new_key_options) = {NO_PASSPHRASE_OPTION, OPTIONS_END};
+
+const struct cli_command ete_commands[] = {
+    {"ete", "init", "DIR", 1, 1, "make a new perimeter: its root and its keys",
+     "Writes DIR/perimeter.root and a file for each key (0600, encrypted), with the public half\n"
+     "beside it. Each key goes to another person and stays offline.",
+     ete_init_options, ete_init},
+    {"ete", "new-key", "FILE", 1, 1, "make a key for somebody who joins the ETE",
+     "Writes FILE and FILE.pub; `ete succeed --add FILE.pub` brings it in.", new_key_options,
+     ete_new_key},
+    {"ete", "show", "[DIR]", 0, 1, "show a perimeter's root and the keys in force", NULL,
+     ete_show_options, ete_show},
+    {"ete", "sign", "MANIFEST", 1, 1, "look at a manifest and sign it with one key",
+     "MANIFEST is the text, or the signed file of the key holder before. Shows what changes, "
+     "asks,\n"
+     "and adds one signature. A key never signs two manifests of one version (KEY.ledger).",
+     ete_sign_options, ete_sign},
+    {"ete", "challenge", "", 0, 0, "make a random challenge for the next endorsement request",
+     "Give it to the operator for `cluster request --challenge`, and to the other key holders for\n"
+     "`ete endorse --challenge`. The request then proves an approved boot after this moment. Make "
+     "a\n"
+     "new challenge for each endorsement.",
+     NULL, ete_challenge},
+    {"ete", "endorse", "REQUEST", 1, 1, "appraise a cluster's new seed and endorse it with one key",
+     "REQUEST comes from `cluster bootstrap`, or from `cluster request` for the next endorsement.\n"
+     "The member's quote is appraised under the signed manifest. A key never endorses two seeds\n"
+     "for one epoch (KEY.ledger). Without --challenge, the quote may be of any age.",
+     ete_endorse_options, ete_endorse},
+    {"ete", "recover", "REQUEST", 1, 1, "let one member go on alone, signed by one key",
+     "REQUEST comes from `cluster recover`, and holds for 3 days. Your signature says that the\n"
+     "other members are off, and accepts the loss of what this one has not heard of.",
+     ete_recover_options, ete_recover},
+    {"ete", "succeed", "", 0, 0, "replace keys of the ETE, signed by one of those in force",
+     "The first key holder says what changes; the others sign the same file. The perimeter's id\n"
+     "stays.",
+     ete_succeed_options, ete_succeed},
+    {0},
+};

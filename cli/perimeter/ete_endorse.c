@@ -1,0 +1,188 @@
+/* `ete endorse`: a new seed of the cluster, appraised and endorsed by one key. Offline. */
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/perimeter/challenge.h"
+#include "cli/perimeter/ledger.h"
+#include "cli/perimeter/signing.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/time_text.h"
+#include "lib/perimeter/endorsement_request.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+static const struct column columns[] = {
+    {"FILE", "file", 0},         {"SIGNATURES", "signatures", 0},   {"THRESHOLD", "threshold", 0},
+    {"COMPLETE", "complete", 0}, {"PERIMETER", "perimeter", 0},     {"EPOCH", "epoch", 0},
+    {"MEMBER", "member", 0},     {"ENDORSEMENT", "endorsement", 0}, {NULL, NULL, 0},
+};
+
+/* Clocks of members may be a little behind this one. */
+enum { CLOCK_TOLERANCE_S = 300 };
+
+/* A complete file is most likely left from the last renewal, and has that one's dates. Adding to it
+ * is refused only with a challenge, which no script for an earlier release gives. */
+static enum exit_code leftover_check(const struct cli *cli, const struct signing *signing,
+                                     const Tccp__SignedDocument *present, const char *path,
+                                     const struct endorsement *there)
+{
+    if (present->n_signatures < signing->files.root.threshold) {
+        return EXIT_DONE;
+    }
+    if (option_value(cli, "challenge")) {
+        return report(cli, EXIT_FAILED, "for a new endorsement, remove it or give another --out",
+                      "%s already holds a complete endorsement, which ends at %s", path,
+                      time_show(there->not_after_s).text);
+    }
+    note(cli,
+         "warning: %s already holds a complete endorsement, which ends at %s; for a new one, "
+         "remove it first",
+         path, time_show(there->not_after_s).text);
+    return EXIT_DONE;
+}
+
+/* The first key holder fixes the validity; the others sign the same document. */
+static enum exit_code document_of(const struct cli *cli, const struct signing *signing,
+                                  const struct endorsement *requested, const char *out_path,
+                                  struct bytes *ret_document)
+{
+    OWN(signed_document) Tccp__SignedDocument *present = NULL;
+    struct endorsement endorsement = *requested, there;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    const uint64_t longest_s = ENDORSEMENT_VALIDITY_MAX_S - CLOCK_TOLERANCE_S;
+    uint64_t validity_s = longest_s;
+    enum exit_code exit_code;
+    enum status status;
+
+    if (file_exists(out_path)) {
+        exit_code = signed_document_load(cli, out_path, &present);
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+        status = endorsement_parse(protobuf_view(present->document), &there, &refusal);
+        if (status != STATUS_OK) {
+            return report_either(cli, "add to this endorsement", status, &refusal);
+        }
+        endorsement.not_before_s = there.not_before_s;
+        endorsement.not_after_s = there.not_after_s;
+        if (now_s() > there.not_after_s) {
+            return report(cli, EXIT_FAILED, "remove it, or give another --out",
+                          "the endorsement in %s has expired", out_path);
+        }
+        exit_code = leftover_check(cli, signing, present, out_path, &there);
+        if (exit_code != EXIT_DONE) {
+            return exit_code;
+        }
+    } else {
+        if (option_duration(cli, "validity", ENDORSEMENT_VALIDITY_MAX_S, &validity_s) !=
+            EXIT_DONE) {
+            return EXIT_USAGE;
+        }
+        endorsement.not_before_s = now_s() - CLOCK_TOLERANCE_S;
+        endorsement.not_after_s = endorsement.not_before_s + CLOCK_TOLERANCE_S +
+                                  (validity_s < longest_s ? validity_s : longest_s);
+    }
+    status = endorsement_build(&endorsement, ret_document);
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "make the endorsement", status);
+}
+
+static enum exit_code answer(const struct cli *cli, const struct signing *signing,
+                             const struct signing_job *job, const char *member, size_t count)
+{
+    OWN(value) struct value *object = value_object();
+    struct endorsement endorsement;
+
+    ASSERT(endorsement_parse(job->document, &endorsement, NULL) == STATUS_OK);
+    signing_describe(object, signing, job, count);
+    value_set_perimeter(object, "perimeter", &endorsement.perimeter_id);
+    value_set_number(object, "epoch", endorsement.epoch);
+    value_set_string(object, "member", member);
+    endorsement_describe(object, &endorsement);
+    return output_object(cli, object, columns);
+}
+
+/* All but the first step: the request was appraised. */
+static enum exit_code endorse(const struct cli *cli, const struct signing *signing,
+                              const struct endorsement_request *request, const char *out_path)
+{
+    struct signing_job job = {.kind = DOCUMENT_ENDORSEMENT, .out_path = out_path};
+    OWN(signed_document) Tccp__SignedDocument *so_far = NULL;
+    OWN(bytes) struct bytes document = {0};
+    struct digest seed = sha256_two(perimeter_key_view(&request->endorsement.tc_sign),
+                                    VIEW_OF_ARRAY(request->endorsement.tc_kem));
+    char question[160];
+    enum exit_code exit_code;
+    size_t count = 0;
+
+    exit_code = document_of(cli, signing, &request->endorsement, out_path, &document);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    job.scope = (struct scope){signing->files.root.id, request->endorsement.epoch};
+    job.document = bytes_view(&document);
+    exit_code = signing_look(cli, signing, &job, &so_far);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli, "Member %s was appraised: its quote covers this seed, and its PCRs are allowed.",
+         request->member->name);
+    note(cli,
+         option_value(cli, "challenge")
+             ? "The quote covers your challenge, so it was made after that."
+             : "The quote may be of any age. For a renewal, see `tccpctl help ete challenge`.");
+    (void)snprintf(question, sizeof question, "Endorse the seed of %s for epoch %" PRIu64,
+                   request->member->name, request->endorsement.epoch);
+    exit_code = confirm(cli, question);
+    if (exit_code == EXIT_DONE) {
+        exit_code = ledger_note(cli, signing->key_path, LEDGER_ENDORSEMENT,
+                                request->endorsement.epoch, &seed);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = signing_end(cli, signing, &job, so_far, &count);
+    }
+    return exit_code == EXIT_DONE ? answer(cli, signing, &job, request->member->name, count)
+                                  : exit_code;
+}
+
+enum exit_code ete_endorse(struct cli *cli)
+{
+    const char *path = argument_at(cli, 0), *out = option_value(cli, "out");
+    OWN(signing) struct signing signing = {.key = NULL};
+    OWN(manifest) struct manifest *manifest = NULL;
+    OWN(bytes) struct bytes bytes = {0};
+    struct endorsement_request request;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    char out_path[PATH_MAX], what[PATH_MAX + 32];
+    uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
+    struct view challenge;
+    enum exit_code exit_code;
+    enum status status;
+
+    if (snprintf(out_path, sizeof out_path, "%s%s", out ? out : path, out ? "" : ".endorsement") >=
+        (int)sizeof out_path) {
+        return report_usage(cli, "the path %s is too long", path);
+    }
+    exit_code = challenge_option(cli, buffer, &challenge);
+    if (exit_code == EXIT_DONE) {
+        exit_code = file_load(cli, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = signing_begin(cli, &signing);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = signing_manifest(cli, &signing, &manifest);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    (void)snprintf(what, sizeof what, "endorse %s", path);
+    status = endorsement_request_check(bytes_view(&bytes), manifest, challenge, &request, &refusal);
+    if (status != STATUS_OK) {
+        return report_either(cli, what, status, &refusal);
+    }
+    return endorse(cli, &signing, &request, out_path);
+}

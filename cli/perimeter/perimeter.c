@@ -1,0 +1,266 @@
+/* `perimeter`, offline: bundles and manifests verified, shown, compared. */
+#include "cli/perimeter/perimeter.h"
+
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/remember.h"
+#include "cli/common/settings.h"
+#include "cli/perimeter/effect.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/perimeter/manifest_diff.h"
+#include "lib/perimeter/manifest_text.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const struct column columns[] = {
+    {"PERIMETER", "perimeter", 0},
+    {"NAME", "name", 0},
+    {"SUCCESSION", "succession", 0},
+    {"THRESHOLD", "threshold", 0},
+    {"KEYS", "keys", COLUMN_WIDE},
+    {"VERSION", "version", 0},
+    {"EPOCH", "epoch", 0},
+    {"NOT BEFORE", "not_before", 0},
+    {"NOT AFTER", "not_after", 0},
+    {"EXPIRED", "expired", 0},
+    {"LEASE", "lease", COLUMN_WIDE | COLUMN_SECONDS},
+    {"MEMBERS", "members", 0},
+    {"NODES", "nodes", 0},
+    {"OPERATORS", "operators", 0},
+    {"POLICIES", "policies", 0},
+    {"REFERENCES", "references", COLUMN_WIDE},
+    {"DEVELOPMENT", "development", 0},
+    {"DIGEST", "digest", COLUMN_WIDE},
+    {"ENDORSED", "endorsed", 0},
+    {"ENDORSEMENT", "endorsement", 0},
+    {NULL, NULL, 0},
+};
+
+enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle)
+{
+    OWN(value) struct value *object = value_object();
+    OWN(bytes) struct bytes text = {0};
+
+    if (option_is_set(cli, "text")) {
+        enum status status = manifest_print(bundle->manifest, &text);
+
+        return status == STATUS_OK ? output_text(cli, "manifest", bytes_view(&text))
+                                   : report_status(cli, "print the manifest", status);
+    }
+    root_describe(object, &bundle->root);
+    manifest_describe(object, bundle->manifest);
+    value_set_bool(object, "expired", bundle->manifest_expired);
+    value_set_bool(object, "endorsed", bundle->endorsed);
+    if (bundle->endorsed) {
+        endorsement_describe(object, &bundle->endorsement);
+    }
+    if (bundle->manifest->development) {
+        note(cli, "warning: this is a development perimeter: its PCRs protect nothing");
+    }
+    return output_object(cli, object, columns);
+}
+
+enum exit_code bundle_verify(const struct cli *cli, const char *what, struct view bytes,
+                             struct bundle **ret_bundle)
+{
+    struct bundle_expectation expectation = {
+        .now_s = now_s(),
+        .tolerate_expired_manifest = option_is_set(cli, "allow-expired"),
+        .tolerate_no_endorsement = option_is_set(cli, "allow-unendorsed"),
+    };
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    enum exit_code exit_code = setting_perimeter_id(cli, &expectation.perimeter_id);
+    enum status status;
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = remember_load(cli, &expectation.perimeter_id, &expectation.memory);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    status = bundle_check(bytes, &expectation, ret_bundle, &refusal);
+    return status == STATUS_OK ? remember(cli, &expectation.perimeter_id, &(*ret_bundle)->seen)
+                               : report_either(cli, what, status, &refusal);
+}
+
+enum exit_code perimeter_verify(struct cli *cli)
+{
+    OWN(bytes) struct bytes bytes = {0};
+    OWN(bundle) struct bundle *bundle = NULL;
+    const char *path = argument_at(cli, 0);
+    char what[PATH_MAX + 16];
+    enum exit_code exit_code = file_load(cli, path, BUNDLE_SIZE_MAX, &bytes);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    (void)snprintf(what, sizeof what, "verify %s", path);
+    exit_code = bundle_verify(cli, what, bytes_view(&bytes), &bundle);
+    return exit_code == EXIT_DONE ? bundle_show(cli, bundle) : exit_code;
+}
+
+/* --- perimeter bundle --- */
+
+static enum exit_code optional_document(const struct cli *cli, const char *option,
+                                        Tccp__SignedDocument **ret_document)
+{
+    const char *path = option_value(cli, option);
+
+    return path ? signed_document_load(cli, path, ret_document) : EXIT_DONE;
+}
+
+static enum exit_code bundle_write(const struct cli *cli, const struct root_files *files,
+                                   const Tccp__PerimeterBundle *message)
+{
+    const char *path = argument_at(cli, 0);
+    OWN(bytes) struct bytes bytes = {0};
+    OWN(bundle) struct bundle *bundle = NULL;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    const struct bundle_expectation expectation = {
+        .perimeter_id = files->root.id,
+        .now_s = now_s(),
+        .tolerate_no_endorsement = message->endorsement == NULL,
+    };
+    enum exit_code exit_code;
+    enum status status = protobuf_pack(&message->base, BUNDLE_SIZE_MAX, &bytes);
+
+    if (status == STATUS_OK) {
+        status = bundle_check(bytes_view(&bytes), &expectation, &bundle, &refusal);
+    }
+    if (status != STATUS_OK) {
+        return report_either(cli, "make this bundle", status, &refusal);
+    }
+    exit_code =
+        file_store_message(cli, path, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes));
+    return exit_code == EXIT_DONE ? bundle_show(cli, bundle) : exit_code;
+}
+
+static enum exit_code perimeter_bundle(struct cli *cli)
+{
+    OWN(root_files) struct root_files files = {.path = ""};
+    OWN(signed_document) Tccp__SignedDocument *manifest = NULL;
+    OWN(signed_document) Tccp__SignedDocument *endorsement = NULL;
+    Tccp__PerimeterBundle message = TCCP__PERIMETER_BUNDLE__INIT;
+    const char *manifest_path = option_value(cli, "manifest");
+    enum exit_code exit_code;
+
+    if (!manifest_path) {
+        return report_usage(cli, "--manifest is missing: the signed manifest");
+    }
+    exit_code = root_files_load(cli, manifest_path, &files);
+    if (exit_code == EXIT_DONE) {
+        exit_code = optional_document(cli, "manifest", &manifest);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = optional_document(cli, "endorsement", &endorsement);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    message.root = protobuf_data(bytes_view(&files.root_bytes));
+    message.successions = files.successions;
+    message.n_successions = files.succession_count;
+    message.manifest = manifest;
+    message.endorsement = endorsement;
+    return bundle_write(cli, &files, &message);
+}
+
+/* --- perimeter diff --- */
+
+static enum exit_code perimeter_diff(struct cli *cli)
+{
+    OWN(manifest_file) struct manifest_file before = {.manifest = NULL};
+    OWN(manifest_file) struct manifest_file after = {.manifest = NULL};
+    OWN(bytes) struct bytes changes = {0};
+    enum exit_code exit_code = manifest_file_load(cli, argument_at(cli, 0), &before);
+    enum status status;
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = manifest_file_load(cli, argument_at(cli, 1), &after);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    status = manifest_diff(before.manifest, after.manifest, &changes);
+    return status == STATUS_OK ? output_text(cli, "changes", bytes_view(&changes))
+                               : report_status(cli, "compare the manifests", status);
+}
+
+/* --- the commands --- */
+
+OPTIONS(perimeter_draft_options) = {
+    {"member-policy", 0, "FILE", "what good members booted"},
+    {"node-policy", 0, "FILE", "what good nodes booted"},
+    {"manufacturer-ca", 0, "FILE",
+     "certificates that the TPMs' manufacturer signs with, PEM or DER; may be repeated"},
+    {"operator", 0, "FILE", "an operator's public key, in a file NAME.key.pub; may be repeated"},
+    {"development", 0, NULL, "the TPMs are software, and protect nothing"},
+    {"out", 0, "FILE", "where the text goes (standard output)"},
+    OPTIONS_END,
+};
+OPTIONS(perimeter_bundle_options) = {
+    {"root", 0, "FILE", "the perimeter's root; default: perimeter.root beside the manifest"},
+    {"manifest", 0, "FILE", "the signed manifest"},
+    {"endorsement", 0, "FILE", "the cluster's endorsement, where there is one already"},
+    OPTIONS_END,
+};
+OPTIONS(perimeter_verify_options) = {
+    {"text", 0, NULL, "print the manifest's text"},
+    {"allow-expired", 0, NULL, "accept an expired manifest"},
+    {"allow-unendorsed", 0, NULL, "accept a bundle without a valid endorsement"},
+    OPTIONS_END,
+};
+OPTIONS(perimeter_show_options) = {
+    {"text", 0, NULL, "print the manifest's text"},
+    {"out", 0, "FILE", "keep the bundle in a file"},
+    {"allow-expired", 0, NULL, "accept an expired manifest"},
+    {"allow-unendorsed", 0, NULL, "accept a bundle without a valid endorsement"},
+    OPTIONS_END,
+};
+OPTIONS(perimeter_apply_options) = {
+    {"endorsement", 0, "FILE", "a new endorsement"},
+    {"succession", 0, "FILE", "a succession of the root; may be repeated, in order"},
+    {"with", 0, "FILE", "upload this reference set before; may be repeated"},
+    {"dry-run", 0, NULL, "show the effect, and change nothing"},
+    {"accept", 0, "CONSEQUENCE", CONSEQUENCE_NAMES "; may be repeated"},
+    OPTIONS_END,
+};
+
+const struct cli_command perimeter_commands[] = {
+    {"perimeter", "draft", "IDENTITY...", 1, ARGUMENT_COUNT_MAX,
+     "write the first manifest of what machines say of themselves",
+     "IDENTITY is what `tcd --show-identity` or `nodeagent --show-identity` printed, in a file "
+     "named\n"
+     "as its machine is reached: of tc1.example the name is tc1, and the address "
+     "tc1.example:7440.\n"
+     "A policy is a text of `policy learn --values`. Asks nobody. Read the text before you sign "
+     "it.\nmanifest(5) explains every word of it.",
+     perimeter_draft_options, perimeter_draft},
+    {"perimeter", "bundle", "FILE", 1, 1, "put root, manifest and endorsement into one file",
+     "The file is what members and nodes are given, and what others verify.",
+     perimeter_bundle_options, perimeter_bundle},
+    {"perimeter", "verify", "FILE", 1, 1, "verify a bundle against the pinned id, offline",
+     "Refuses what is older than what was seen before.", perimeter_verify_options,
+     perimeter_verify},
+    {"perimeter", "diff", "OLD NEW", 2, 2, "show what changes between two manifests",
+     "Each is a text, a signed manifest or a bundle. Signatures are not looked at.", NULL,
+     perimeter_diff},
+    {"perimeter", "show", "[FILE]", 0, 1, "show the perimeter in force, or the one in a bundle",
+     "What a member shows is verified against the pinned id like a stranger's file.",
+     perimeter_show_options, perimeter_show},
+    {"perimeter", "apply", "[MANIFEST]", 0, 1, "bring signed documents into force",
+     "A signed manifest, an endorsement, or both; with a succession all that the new keys signed.\n"
+     "A manifest takes effect only when the coordinator has all reference sets that it names.\n"
+     "Shows the effect on members, nodes, VMs, disks and users. A manifest that would cost the\n"
+     "quorum, strand disks or remove a customer is refused unless --accept names that "
+     "consequence.\n"
+     "What a running coordinator could never survive is refused, whoever signed it. A dry run\n"
+     "uploads nothing, and exits with the status that the change would.",
+     perimeter_apply_options, perimeter_apply_run},
+    {0},
+};

@@ -1,0 +1,244 @@
+/* `policy stage`, `enable` and `rollback`: which reference sets a manifest's policy names, written
+ * into the manifest's text for the people who sign it. Offline. */
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/perimeter/documents.h"
+#include "cli/policy/policy_file.h"
+#include "cli/policy/policy_review.h"
+
+#include "lib/base/text.h"
+#include "lib/base/time_text.h"
+#include "lib/perimeter/manifest_diff.h"
+#include "lib/perimeter/manifest_edit.h"
+
+#include <string.h>
+
+static const struct column columns[] = {
+    {"POLICY", "policy", 0},   {"SET", "set", 0},   {"NOW", "now", 0}, {"FILE", "file", 0},
+    {"VERSION", "version", 0}, {"NEXT", "next", 0}, {NULL, NULL, 0},
+};
+
+/* A file with a set or the text of a policy; or the digest itself. */
+static enum exit_code set_read(const struct cli *cli, const char *argument,
+                               struct digest *ret_digest)
+{
+    OWN(reference_set) struct reference_set *set = NULL;
+    enum exit_code exit_code;
+
+    if (!file_exists(argument) &&
+        hex_decode(argument, ret_digest->bytes, SHA256_SIZE) == STATUS_OK) {
+        return EXIT_DONE;
+    }
+    exit_code = reference_file_open(cli, argument, &set, NULL);
+    if (exit_code == EXIT_DONE) {
+        *ret_digest = set->digest;
+    }
+    return exit_code;
+}
+
+/* The text of a manifest while it is worked on. */
+struct draft {
+    const char *path;
+    struct bytes text; /* owned */
+    uint64_t version;  /* that it becomes */
+    bool is_edited;
+};
+
+static enum exit_code edited(const struct cli *cli, const struct draft *draft, enum status status,
+                             const struct text_error *error, const struct refusal *refusal)
+{
+    if (status == STATUS_MALFORMED) {
+        return report_text(cli, draft->path, error);
+    }
+    return status == STATUS_OK ? EXIT_DONE
+                               : report_about(cli, "edit", draft->path, status, refusal);
+}
+
+static enum exit_code draft_name(const struct cli *cli, struct draft *draft, const char *policy,
+                                 const struct digest *set, const char *value)
+{
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    OWN(bytes) struct bytes after = {0};
+    struct text_error error;
+    enum status status = manifest_edit_reference(bytes_view(&draft->text), policy, set, value,
+                                                 draft->version, &after, &error, &refusal);
+
+    if (status == STATUS_OK) {
+        bytes_free(&draft->text);
+        draft->text = TAKE(after);
+        draft->is_edited = true;
+    }
+    return edited(cli, draft, status, &error, &refusal);
+}
+
+static enum status text_open(struct view text, struct manifest **ret_manifest,
+                             struct text_error *ret_error, struct refusal *ret_refusal)
+{
+    OWN(bytes) struct bytes bytes = {0};
+
+    TRY(manifest_text_compile(text, &bytes, ret_error));
+    return manifest_parse(bytes_view(&bytes), ret_manifest, ret_refusal);
+}
+
+/* The other sets that the policy enforces get an end. One that ends earlier, or has ended, does not
+ * come back. */
+static enum exit_code others_end(const struct cli *cli, struct draft *draft, const char *policy,
+                                 const struct digest *set, uint64_t until_s)
+{
+    char until[TIME_TEXT_SIZE];
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    OWN(manifest) struct manifest *manifest = NULL;
+    struct text_error error;
+    enum status status = text_open(bytes_view(&draft->text), &manifest, &error, &refusal);
+    const struct manifest_policy *entry =
+        manifest ? manifest_policy_by_name(manifest, policy) : NULL;
+    enum exit_code exit_code = edited(cli, draft, status, &error, &refusal);
+
+    time_print(until_s, until);
+    for (size_t i = 0; exit_code == EXIT_DONE && entry && i < entry->reference_count; i++) {
+        const struct manifest_reference *other = &entry->references[i];
+
+        if (!other->staged && !digest_equal(&other->digest, set) &&
+            (other->not_after_s == 0 || other->not_after_s > until_s)) {
+            exit_code = draft_name(cli, draft, policy, &other->digest, until);
+        }
+    }
+    return exit_code;
+}
+
+/* How the manifest's policy names the set; NULL: not at all. */
+static const struct manifest_reference *reference_of(const struct manifest *manifest,
+                                                     const char *policy, const struct digest *set)
+{
+    const struct manifest_policy *entry = manifest_policy_by_name(manifest, policy);
+
+    return entry ? manifest_policy_reference(entry, set) : NULL;
+}
+
+/* Staged, it would decide nothing any more. */
+static enum exit_code report_enforced(const struct cli *cli, const char *policy)
+{
+    return report(cli, EXIT_FAILED,
+                  "`tccpctl policy rollback` takes it out; `tccpctl policy enable` of another set "
+                  "gives it an end with --others-until",
+                  "cannot stage the set: policy %s enforces it", policy);
+}
+
+/* What changed, or what would: the file is written unless --dry-run. `value`: how the set is named
+ * now; NULL: not any more. */
+static enum exit_code draft_end(const struct cli *cli, const struct draft *draft,
+                                const struct manifest *before, const char *policy,
+                                const struct digest *set, const char *value)
+{
+    OWN(manifest) struct manifest *after = NULL;
+    OWN(value) struct value *object = value_object(), *warnings = value_list();
+    OWN(bytes) struct bytes changes = {0};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    struct text_error error;
+    bool is_written = !option_is_set(cli, "dry-run"), lets_in;
+    enum status status = text_open(bytes_view(&draft->text), &after, &error, &refusal);
+    enum exit_code exit_code = edited(cli, draft, status, &error, &refusal);
+
+    if (exit_code == EXIT_DONE && manifest_diff(before, after, &changes) != STATUS_OK) {
+        exit_code = report_status(cli, "compare the manifests", STATUS_NO_MEMORY);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    note(cli, "%.*s", (int)changes.size, (const char *)changes.data);
+    lets_in = policy_end_review(after, manifest_policy_by_name(after, policy), before, draft->path,
+                                warnings);
+    warnings_note(cli, warnings);
+    if (!lets_in) {
+        return report(cli, EXIT_FAILED, "enable another set first",
+                      "cannot edit %s: all sets that policy %s enforces would have ended",
+                      draft->path, policy);
+    }
+    value_set_string(object, "policy", policy);
+    value_set_hex(object, "set", digest_view(set));
+    value_set_string(object, "now", value ? value : "gone");
+    value_set_string(object, "file", is_written ? draft->path : NULL);
+    value_set_number(object, "version", after->version);
+    value_set(object, "warnings", TAKE(warnings));
+    if (is_written) {
+        const char *file = value && file_exists(argument_at(cli, 1)) ? argument_at(cli, 1) : NULL;
+
+        value_set(object, "next", manifest_steps(draft->path, after->version, file));
+        exit_code = file_rewrite(cli, draft->path, bytes_view(&draft->text));
+    }
+    return exit_code == EXIT_DONE ? output_object(cli, object, columns) : exit_code;
+}
+
+/* One verb: the set is named in this way (NULL: not any more), the others until then (0: as
+ * before).
+ */
+static enum exit_code run(const struct cli *cli, const char *value, uint64_t others_until_s)
+{
+    const char *policy = argument_at(cli, 0);
+    OWN(manifest) struct manifest *before = NULL;
+    const struct manifest_reference *named = NULL;
+    struct draft draft = {.path = option_value(cli, "manifest")};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    struct text_error error;
+    struct digest set;
+    enum exit_code exit_code;
+
+    if (!draft.path) {
+        return report_usage(cli, "--manifest takes the manifest's text");
+    }
+    exit_code = set_read(cli, argument_at(cli, 1), &set);
+    if (exit_code == EXIT_DONE) {
+        exit_code = file_load(cli, draft.path, MANIFEST_TEXT_SIZE_MAX, &draft.text);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code =
+            edited(cli, &draft, text_open(bytes_view(&draft.text), &before, &error, &refusal),
+                   &error, &refusal);
+    }
+    if (exit_code == EXIT_DONE) {
+        draft.version = before->version + 1;
+        named = reference_of(before, policy, &set);
+        exit_code = value && strcmp(value, "staged") == 0 && named && !named->staged
+                        ? report_enforced(cli, policy)
+                        : EXIT_DONE;
+    }
+    if (exit_code == EXIT_DONE && others_until_s) {
+        exit_code = others_end(cli, &draft, policy, &set, others_until_s);
+    }
+    /* Enabled before, without an end, and now the others are to end: that is all. */
+    if (exit_code == EXIT_DONE &&
+        !(draft.is_edited && named && !named->staged && named->not_after_s == 0)) {
+        exit_code = draft_name(cli, &draft, policy, &set, value);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = draft_end(cli, &draft, before, policy, &set, value);
+    }
+    bytes_free(&draft.text);
+    return exit_code;
+}
+
+enum exit_code policy_stage(struct cli *cli)
+{
+    return run(cli, "staged", 0);
+}
+
+enum exit_code policy_enable(struct cli *cli)
+{
+    const char *until = option_value(cli, "others-until");
+    uint64_t until_s = 0;
+
+    if (until && time_parse(view_string(until), &until_s) != STATUS_OK) {
+        return report_usage(cli, "--others-until takes a time such as 2027-01-31T00:00:00Z");
+    }
+    if (until && until_s <= now_s()) {
+        return report_usage(cli, "--others-until has passed: who needs the others would be out at "
+                                 "once (`policy rollback` takes them out)");
+    }
+    return run(cli, "enforced", until_s);
+}
+
+enum exit_code policy_rollback(struct cli *cli)
+{
+    return run(cli, NULL, 0);
+}

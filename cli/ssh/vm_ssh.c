@@ -1,0 +1,202 @@
+#include "cli/ssh/vm_ssh.h"
+
+#include "cli/commands.h"
+#include "cli/ssh/ssh_host.h"
+#include "cli/ssh/ssh_wait.h"
+#include "cli/vm/vm_hints.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum {
+    WORD_COUNT_MAX = 32 + 2 * OPTION_COUNT_MAX + ARGUMENT_COUNT_MAX,
+    /* A guest that was started or rebooted so short a time ago may be booting still. */
+    BOOT_S = 600,
+};
+
+const struct option_spec vm_ssh_options[] = {
+    {"ssh-identity", 'i', "FILE", "the private key to log in with"},
+    {"login", 'l', "USER", "log in as this user"},
+    {"port", 'p', "PORT", "where the guest's sshd listens (22)"},
+    {"ipv4", '4', NULL, "take the VM's IPv4 address"},
+    {"ipv6", '6', NULL, "take its IPv6 address"},
+    {"jump", 'J', "HOST", "go through this host"},
+    {"ssh-config", 'F', "FILE", "in the place of ~/.ssh/config"},
+    {"local-forward", 'L', "SPEC", "forward a port from here"},
+    {"remote-forward", 'R', "SPEC", "forward a port from there"},
+    {"dynamic-forward", 'D', "PORT", "be a SOCKS proxy"},
+    {"stdio-forward", 'W', "HOST:PORT", "forward standard input and output"},
+    {"tunnel", 'w', "TUN", "forward a tunnel device"},
+    {"gateway-ports", 'g', NULL, "let other hosts use forwarded ports"},
+    {"no-command", 'N', NULL, "forward only"},
+    {"background", 'f', NULL, "go to the background"},
+    {"no-stdin", 'n', NULL, "do not read standard input"},
+    {"tty", 't', NULL, "ask for a terminal"},
+    {"no-tty", 'T', NULL, "ask for none"},
+    {"subsystem", 's', NULL, "the command is a subsystem"},
+    {"agent", 'A', NULL, "forward the agent"},
+    {"no-agent", 'a', NULL, "do not"},
+    {"x11", 'X', NULL, "forward X11"},
+    {"x11-trusted", 'Y', NULL, "the same, trusted"},
+    {"no-x11", 'x', NULL, "do not"},
+    {"gssapi", 'K', NULL, "use and forward GSSAPI credentials"},
+    {"no-gssapi", 'k', NULL, "do not forward them"},
+    {"compress", 'C', NULL, "compress"},
+    {"cipher", 'c', "LIST", "ciphers"},
+    {"mac", 'm', "LIST", "MAC algorithms"},
+    {"escape", 'e', "CHARACTER", "the escape character"},
+    {"bind-address", 'b', "ADDRESS", "connect from this address"},
+    {"bind-interface", 'B', "INTERFACE", "connect from this interface"},
+    {"pkcs11", 'I', "FILE", "the library of a token"},
+    {"ssh-log", 'E', "FILE", "append ssh's messages to this file"},
+    {"master", 'M', NULL, "share the connection"},
+    {"control-path", 'S', "FILE", "through this socket"},
+    {"control", 'O', "COMMAND", "command a shared connection"},
+    {"print-config", 'G', NULL, "print ssh's settings, and end"},
+    OPTIONS_END,
+};
+
+/* What ssh is told of the VM. */
+struct target {
+    char destination[REQUEST_NAME_LENGTH_MAX + HOST_NAME_LENGTH_MAX + 1]; /* [USER@]HOST */
+    char settings[SSH_SETTING_COUNT][sizeof(struct ssh_setting) + 64];    /* "-oKEYWORD=VALUE" */
+    char name[REQUEST_NAME_LENGTH_MAX + 1];
+    bool may_be_booting, is_open;
+};
+
+struct words {
+    const char *words[WORD_COUNT_MAX + 1];
+    char letters[OPTION_COUNT_MAX][3];
+    size_t count;
+};
+
+static void add(struct words *words, const char *word)
+{
+    ASSERT(words->count < WORD_COUNT_MAX);
+    words->words[words->count++] = word;
+}
+
+/* ssh takes the first value that it gets for an option: nothing that follows, and no file, can make
+ * it accept another host key, or a connection that was opened under other terms. */
+static void words_make(const struct cli *cli, const struct target *target, struct words *words)
+{
+    add(words, "ssh");
+    add(words, "-oControlPath=none");
+    for (size_t i = 0; i < SSH_SETTING_COUNT; i++) {
+        add(words, target->settings[i]);
+    }
+    for (size_t i = 0; i < cli->option_count; i++) {
+        const struct option_spec *spec = cli->options[i].spec;
+
+        if (!spec->letter || spec == option_find(NULL, spec->name, strlen(spec->name))) {
+            continue; /* tccpctl's own */
+        }
+        (void)snprintf(words->letters[i], sizeof words->letters[i], "-%c", spec->letter);
+        add(words, words->letters[i]);
+        if (cli->options[i].value) {
+            add(words, cli->options[i].value);
+        }
+    }
+    add(words, target->destination);
+    for (size_t i = 1; i < cli->argument_count; i++) {
+        add(words, cli->arguments[i]);
+    }
+}
+
+static bool may_be_booting(const Tccp__VmStatus *vm)
+{
+    return vm_is_in(vm, "launching") || vm->reboot_pending || vm->changed_at_s + BOOT_S > now_s() ||
+           vm->rebooted_at_s + BOOT_S > now_s();
+}
+
+/* user: with its '@', or empty. */
+static enum status target_fill(const struct cli *cli, const struct owned_vm *owned,
+                               struct view user, struct target *target)
+{
+    struct ssh_host host;
+    struct firewall firewall;
+
+    TRY(ssh_host_of(cli, owned, &host));
+    if (host.is_by_name) {
+        note(cli,
+             "the coordinator gave %s no such address: trying its host name; `-- -o "
+             "HostName=ADDRESS` names another",
+             owned->name);
+    }
+    (void)snprintf(target->destination, sizeof target->destination, "%.*s%s", (int)user.size,
+                   (const char *)user.data, host.address);
+    for (size_t i = 0; i < SSH_SETTING_COUNT; i++) {
+        (void)snprintf(target->settings[i], sizeof target->settings[i], "-o%s=%s",
+                       host.settings[i].keyword, host.settings[i].value);
+    }
+    (void)snprintf(target->name, sizeof target->name, "%s", owned->name);
+    target->may_be_booting = may_be_booting(owned->status);
+    target->is_open = firewall_parse(owned->status->allow, &firewall, NULL) != STATUS_OK ||
+                      firewall_opens_tcp(&firewall, SSH_PORT);
+    return STATUS_OK;
+}
+
+static enum exit_code target_find(const struct cli *cli, struct target *target)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(owned_vm) struct owned_vm owned = {0};
+    const char *word = argument_at(cli, 0), *at = strchr(word, '@');
+    const struct view user = {(const uint8_t *)word, at ? (size_t)(at + 1 - word) : 0};
+    enum exit_code exit_code;
+    enum status status;
+
+    if (word[0] == '-' || user.size == 1 || user.size > REQUEST_NAME_LENGTH_MAX) {
+        return report_usage(cli, "USER@NAME or NAME is expected first, not %s", word);
+    }
+    exit_code = cli_session_open(cli, false, &session);
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_owner_open(cli, session, word + user.size, &owned);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (owned.status->n_cards == 0) {
+        return report(cli, EXIT_FAILED,
+                      "`tccpctl vm console` needs none; `vm launch --network` gives one",
+                      "%s has no network card", owned.name);
+    }
+    if (vm_has_ended(owned.status) || vm_is_in(owned.status, "paused")) {
+        return report(cli, EXIT_FAILED, vm_hint_to_run(owned.status, word + user.size).text,
+                      "%s is %s", owned.name, owned.status->state);
+    }
+    status = target_fill(cli, &owned, user, target);
+    return status == STATUS_OK ? EXIT_DONE : report_status(cli, "find the VM's host key", status);
+}
+
+enum exit_code vm_ssh(struct cli *cli)
+{
+    struct target target = {.name = ""};
+    struct words words = {.count = 0};
+    enum exit_code exit_code = target_find(cli, &target);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    words_make(cli, &target, &words);
+    if (!target.is_open && !option_is_set(cli, "port")) {
+        note(cli, "warning: %s does not let tcp/22 in from outside: see `tccpctl vm allow`",
+             target.name);
+    } else if (target.may_be_booting && !option_is_set(cli, "timeout")) {
+        cli->timeout_s = BOOT_S;
+    }
+    if (!option_is_set(cli, "print-config") && !option_is_set(cli, "control")) {
+        exit_code = ssh_wait(cli, target.name, words.words);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    (void)signal(SIGPIPE, SIG_DFL);
+    (void)signal(SIGXFSZ, SIG_DFL);
+    /* execvp() takes them without const, and changes nothing. */
+    (void)execvp(words.words[0], (char *const *)(uintptr_t)words.words);
+    return report(cli, EXIT_FAILED, "install OpenSSH 8.5 or newer (Debian: openssh-client)",
+                  "cannot run ssh: %s", strerror(errno));
+}

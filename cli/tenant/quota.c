@@ -1,0 +1,225 @@
+/* `quota`: set, list, remove. */
+#include "cli/commands.h"
+#include "cli/common/output.h"
+#include "cli/common/session.h"
+#include "cli/common/size_text.h"
+#include "cli/perimeter/perimeter.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Each is the name of an option, of a key in JSON, and of a bound in proto/admin.proto. */
+static const char *const bound_names[] = {"vms", "memory", "vcpus", "disk", "addresses"};
+
+static bool is_size(const char *bound)
+{
+    return strcmp(bound, "memory") == 0 || strcmp(bound, "disk") == 0;
+}
+
+/* --- set, remove --- */
+
+/* "" is the default. */
+static enum exit_code customer_take(const struct cli *cli, char **ret_customer)
+{
+    const char *word = argument_at(cli, 0);
+    const size_t key_id_length = HEX_SIZE(SHA256_SIZE) - 1;
+
+    if (!word == !option_is_set(cli, "default")) {
+        return report_usage(cli, "name a customer or give --default, one of the two");
+    }
+    *ret_customer = protobuf_string(word ? word : "");
+    if (!word ||
+        (strlen(word) == key_id_length && strspn(word, "0123456789abcdef") == key_id_length)) {
+        return EXIT_DONE;
+    }
+    return typed_check(cli, "the customer", TYPED_NAME, word);
+}
+
+static enum exit_code bound_take(const struct cli *cli, const char *name, Tccp__QuotaBound *bound)
+{
+    const char *text = option_value(cli, name);
+
+    tccp__quota_bound__init(bound);
+    bound->name = protobuf_string(name);
+    bound->limited = strcmp(text, "none") != 0;
+    if (bound->limited &&
+        ((is_size(name) ? size_parse : number_parse)(text, &bound->limit) != STATUS_OK ||
+         bound->limit > INT64_MAX)) {
+        return report_usage(cli, "--%s takes %s, or `none` for no limit, not %s", name,
+                            is_size(name) ? "a size such as 64G" : "a number", text);
+    }
+    if (is_size(name) && bound->limit > 0 && bound->limit < 1024 * 1024) {
+        return report_usage(cli, "--%s %s is less than 1M: give a unit, as in 64G", name, text);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code change(const struct cli *cli, const char *what, Tccp__AdminRequest *request)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const enum exit_code exit_code =
+        ask_once(cli, SESSION_CHANGE, what, request, TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+static enum exit_code quota_set_run(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__QuotaSet set = TCCP__QUOTA_SET__INIT;
+    Tccp__QuotaBound bounds[ARRAY_SIZE(bound_names)], *pointers[ARRAY_SIZE(bound_names)];
+    enum exit_code exit_code = customer_take(cli, &set.customer);
+
+    for (size_t i = 0; i < ARRAY_SIZE(bound_names) && exit_code == EXIT_DONE; i++) {
+        if (option_is_set(cli, bound_names[i])) {
+            pointers[set.n_bounds++] = &bounds[i];
+            exit_code = bound_take(cli, bound_names[i], &bounds[i]);
+        }
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (set.n_bounds == 0) {
+        return report_usage(cli, "give a limit: --vms, --memory, --vcpus, --disk or --addresses");
+    }
+    set.bounds = pointers;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_QUOTA_SET;
+    request.quota_set = &set;
+    return change(cli, "set the quota", &request);
+}
+
+static enum exit_code quota_remove_run(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__QuotaRemove message = TCCP__QUOTA_REMOVE__INIT;
+    const enum exit_code exit_code = customer_take(cli, &message.customer);
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_QUOTA_REMOVE;
+    request.quota_remove = &message;
+    return exit_code == EXIT_DONE ? change(cli, "remove the quota", &request) : exit_code;
+}
+
+/* --- list --- */
+
+static const struct column columns[] = {
+    {"CUSTOMER", "customer", 0},
+    {"VMS", "vms", 0},
+    {"MEMORY", "memory", 0},
+    {"VCPUS", "vcpus", 0},
+    {"DISK", "disk", 0},
+    {"ADDRESSES", "addresses", 0},
+    {"KEY ID", "key_id", COLUMN_WIDE},
+    {NULL, NULL, 0},
+};
+
+static struct size_shown amount_show(const char *bound, uint64_t amount)
+{
+    struct size_shown shown;
+
+    (void)snprintf(shown.text, sizeof shown.text, "%" PRIu64, amount);
+    return is_size(bound) && amount > 0 ? size_show_rounded(amount) : shown;
+}
+
+/* "3 of 10"; of the default, which nobody uses, the limit alone. */
+static struct value *bound_text(const Tccp__QuotaBound *bound, bool is_default)
+{
+    char text[2 * sizeof(struct size_shown) + 4];
+
+    (void)snprintf(text, sizeof text, "%s%s%s",
+                   is_default ? "" : amount_show(bound->name, bound->used).text,
+                   !is_default && bound->limited ? " of " : "",
+                   bound->limited ? amount_show(bound->name, bound->limit).text : "");
+    return value_string(text);
+}
+
+static struct value *bound_object(const Tccp__QuotaBound *bound, bool is_default)
+{
+    struct value *object = value_object();
+
+    value_set(object, "used", is_default ? value_null() : value_number(bound->used));
+    value_set(object, "limit", bound->limited ? value_number(bound->limit) : value_null());
+    value_set_bool(object, "own", bound->own);
+    return object;
+}
+
+static struct value *quota_value(const struct cli *cli, const Tccp__QuotaStatus *quota)
+{
+    const bool is_for_people = cli->format != FORMAT_JSON && cli->format != FORMAT_YAML;
+    const bool is_default = quota->key_id.len == 0;
+    const char *nameless = is_default ? "(default)" : "(removed)";
+    struct value *object = value_object();
+
+    value_set_string(object, "customer",
+                     *quota->customer ? quota->customer
+                     : is_for_people  ? nameless
+                                      : NULL);
+    value_set(object, "key_id",
+              is_default ? value_null() : value_hex(protobuf_view(quota->key_id)));
+    value_set_bool(object, "default", is_default);
+    for (size_t i = 0; i < ARRAY_SIZE(bound_names); i++) {
+        for (size_t k = 0; k < quota->n_bounds; k++) {
+            if (strcmp(quota->bounds[k]->name, bound_names[i]) == 0) {
+                value_set(
+                    object, bound_names[i],
+                    (is_for_people ? bound_text : bound_object)(quota->bounds[k], is_default));
+            }
+        }
+    }
+    return object;
+}
+
+static enum exit_code quota_list_run(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__QuotasList quotas = TCCP__QUOTAS_LIST__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *list = value_list();
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_QUOTAS_LIST;
+    request.quotas_list = &quotas;
+    exit_code = ask_once(cli, SESSION_READ, "list the quotas", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_QUOTAS, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    for (size_t i = 0; i < response->quotas->n_quotas; i++) {
+        value_add(list, quota_value(cli, response->quotas->quotas[i]));
+    }
+    return output_list(cli, list, columns);
+}
+
+/* --- the commands --- */
+
+#define DEFAULT_OPTION                                                                             \
+    {                                                                                              \
+        "default", 0, NULL, "the quota of all who have none of their own"                          \
+    }
+OPTIONS(quota_set_options) = {
+    DEFAULT_OPTION,
+    {"vms", 0, "COUNT", "VMs that are not deleted"},
+    {"memory", 0, "SIZE", "memory of the VMs that are not stopped: 64G"},
+    {"vcpus", 0, "COUNT", "vCPUs of the VMs that are not stopped"},
+    {"disk", 0, "SIZE", "disks, as large as the guests see them, until they are deleted"},
+    {"addresses", 0, "COUNT", "addresses from the ranges of networks, IPv4 and IPv6 each"},
+    OPTIONS_END,
+};
+OPTIONS(quota_remove_options) = {DEFAULT_OPTION, OPTIONS_END};
+
+const struct cli_command quota_commands[] = {
+    {"quota", "set", "[CUSTOMER]", 0, 1, "bound what a customer's VMs take",
+     "Limits that are not given stay as they are; `none` lifts one, also where the default has "
+     "it.\n"
+     "A limit holds at every launch and start from now on: it ends no VM.",
+     quota_set_options, quota_set_run},
+    {"quota", "list", "", 0, 0, "show use and limits; a customer sees its own", NULL, NULL,
+     quota_list_run},
+    {"quota", "remove", "[CUSTOMER]", 0, 1, "leave a customer to the default, or lift that",
+     "The quota of a user who was removed is named by its key id: `tccpctl quota list -o wide`.",
+     quota_remove_options, quota_remove_run},
+    {0},
+};

@@ -1,0 +1,206 @@
+/* `user`: keys of people, and who they are to the coordinator. `audit note`. */
+#include "cli/commands.h"
+#include "cli/common/answer.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/common/passphrase.h"
+#include "cli/common/session.h"
+#include "cli/common/settings.h"
+#include "cli/perimeter/perimeter.h"
+#include "cli/tenant/user_remove.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/crypto/x509.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+static enum exit_code user_new(struct cli *cli)
+{
+    static const struct column columns[] = {{"FILE", "file", 0},
+                                            {"KEY ID", "key_id", 0},
+                                            {"PUBLIC KEY", "public_key", 0},
+                                            {NULL, NULL, 0}};
+    OWN(private_key) struct private_key *key = NULL;
+    OWN(value) struct value *object = value_object();
+    const char *name = argument_at(cli, 0), *out = option_value(cli, "out");
+    char path[PATH_MAX], file_name[NAME_MAX], text[BASE64_SIZE(SPKI_SIZE_MAX)];
+    struct digest key_id;
+    enum exit_code exit_code;
+
+    (void)snprintf(file_name, sizeof file_name, "%s.key", name);
+    if (out) {
+        (void)snprintf(path, sizeof path, "%s", out);
+    } else if (path_of_config(file_name, sizeof path, path)) {
+        folders_make(path);
+    } else {
+        return report_usage(cli, "there is no home folder: give --out");
+    }
+    if (private_key_generate(KEY_ECDSA_P256, &key) != STATUS_OK) {
+        return report_status(cli, "make a key", STATUS_CRYPTO);
+    }
+    exit_code = key_store(cli, path, key);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    key_id = sha256(private_key_spki(key));
+    base64_encode(private_key_spki(key), text);
+    value_set_string(object, "file", path);
+    value_set_hex(object, "key_id", digest_view(&key_id));
+    value_set_string(object, "public_key", text);
+    note(cli,
+         "The public key goes into the manifest, or to an operator: `tccpctl user add %s "
+         "--role ROLE --public-key FILE.pub`.",
+         name);
+    return output_object(cli, object, columns);
+}
+
+/* --- user enroll --- */
+
+enum exit_code user_enroll(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"NAME", "name", 0}, {"ROLE", "role", 0}, {"VALID UNTIL", "not_after", 0}, {NULL, NULL, 0}};
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(value) struct value *object = value_object();
+    OWN(bytes) struct bytes der = {0};
+    struct certificate certificate;
+    enum exit_code exit_code = cli_session_open(cli, true, &session);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = session_enroll(session, "enroll", &der, &certificate);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = identity_store_certificate(cli, session_identity(session), bytes_view(&der));
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    value_set_string(object, "name", certificate.subject);
+    value_set_string(object, "role", certificate_role_name(certificate.role));
+    value_set_time(object, "not_after", certificate.not_after_s);
+    return output_object(cli, object, columns);
+}
+
+/* --- user add, list, remove --- */
+
+static bool role_exists(const char *name)
+{
+    return strcmp(name, certificate_role_name(ROLE_CUSTOMER)) == 0 ||
+           strcmp(name, certificate_role_name(ROLE_OPERATOR)) == 0 ||
+           strcmp(name, certificate_role_name(ROLE_AUDITOR)) == 0;
+}
+
+static enum exit_code user_add(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__UserAdd add;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(public_key) struct public_key *key = NULL;
+    const char *role = option_value(cli, "role"), *path = option_value(cli, "public-key");
+    enum exit_code exit_code;
+
+    if (!role || !path) {
+        return report_usage(cli, "--role and --public-key are needed");
+    }
+    if (!role_exists(role)) {
+        return report_usage(cli, "--role takes customer, operator or auditor, not %s", role);
+    }
+    exit_code = public_key_load(cli, path, &key);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    tccp__user_add__init(&add);
+    add.name = protobuf_string(argument_at(cli, 0));
+    add.role = protobuf_string(role);
+    add.key = protobuf_data(public_key_spki(key));
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_USER_ADD;
+    request.user_add = &add;
+    exit_code = ask_once(cli, SESSION_CHANGE, "add the user", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+static enum exit_code user_list(struct cli *cli)
+{
+    static const struct column columns[] = {{"NAME", "name", 0},
+                                            {"ROLE", "role", 0},
+                                            {"FROM MANIFEST", "from_manifest", 0},
+                                            {"SPONSOR", "sponsor", 0},
+                                            {"KEY ID", "key_id", COLUMN_WIDE},
+                                            {NULL, NULL, 0}};
+    static const struct answer_rule rules[] = {{"sponsor", .show = SHOW_OR_NULL}, {0}};
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__UsersList users = TCCP__USERS_LIST__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *list = value_list();
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_USERS_LIST;
+    request.users_list = &users;
+    exit_code = ask_once(cli, SESSION_READ, "list the users", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_USERS, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    for (size_t i = 0; i < response->users->n_users; i++) {
+        value_add(list, answer_value(&response->users->users[i]->base, rules));
+    }
+    return output_list(cli, list, columns);
+}
+
+static enum exit_code audit_note(struct cli *cli)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__AuditNote message;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    tccp__audit_note__init(&message);
+    message.text = protobuf_string(argument_at(cli, 0));
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE;
+    request.audit_note = &message;
+    exit_code = ask_once(cli, SESSION_CHANGE, "write the note", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+}
+
+/* --- the commands --- */
+
+OPTIONS(user_new_options) = {
+    {"out", 0, "FILE", "where the key goes (~/.config/tccp/NAME.key)"},
+    NO_PASSPHRASE_OPTION,
+    OPTIONS_END,
+};
+OPTIONS(user_add_options) = {
+    {"role", 0, "ROLE", "customer, operator or auditor"},
+    {"public-key", 0, "FILE", "the user's public key, as `user new` wrote it"},
+    OPTIONS_END,
+};
+
+OPTIONS(user_remove_options) = {
+    {"dry-run", 0, NULL, "only list what the user owns"},
+    OPTIONS_END,
+};
+
+const struct cli_command user_commands[] = {
+    {"user", "new", "NAME", 1, 1, "make a key for a user", NULL, user_new_options, user_new},
+    {"user", "enroll", "", 0, 0, "get a certificate for the identity's key",
+     "The manifest or an operator must have named the key. It is needed once: when the "
+     "certificate\n"
+     "has expired, any command gets a new one by itself.",
+     NULL, user_enroll},
+    {"user", "add", "NAME", 1, 1, "let a user in",
+     "An operator or auditor that is added this way is removed when its sponsor leaves the\n"
+     "manifest. The sponsor is the manifest's operator who added it, directly or through others.",
+     user_add_options, user_add},
+    {"user", "list", "", 0, 0, "list the users", NULL, NULL, user_list},
+    {"user", "remove", "NAME", 1, 1, "shut a user out",
+     "First lists the VMs and data disks that the user owns, and at a terminal asks if there are\n"
+     "any. They stay as they are, but operators may delete those that have no other owner.",
+     user_remove_options, user_remove_run},
+    {"audit", "note", "TEXT", 1, 1, "write a note into the audit log", NULL, NULL, audit_note},
+    {0},
+};

@@ -1,0 +1,223 @@
+#include "cli/tenant/user_remove.h"
+
+#include "cli/common/output.h"
+#include "cli/common/size_text.h"
+#include "cli/disk/disk_find.h"
+
+#include <stdio.h>
+
+enum { LISTED_COUNT_MAX = 20 };
+
+/* What one user owns, as first or as second owner. */
+struct holdings {
+    const struct cli *cli;
+    const Tccp__UsersReply *users;
+    const Tccp__UserStatus *user;
+    struct value *list;
+    size_t abandoned_count; /* of those that no other customer owns */
+};
+
+struct holding {
+    const char *kind, *name, *state;
+    ProtobufCBinaryData id, first_owner, second_owner;
+    uint64_t disk_size;
+};
+
+static bool is_same(ProtobufCBinaryData one, ProtobufCBinaryData other)
+{
+    return view_equal(protobuf_view(one), protobuf_view(other));
+}
+
+static const char *customer_name(const Tccp__UsersReply *users, ProtobufCBinaryData key_id)
+{
+    for (size_t i = 0; i < users->n_users; i++) {
+        if (is_same(users->users[i]->key_id, key_id) &&
+            strcmp(users->users[i]->role, "customer") == 0) {
+            return users->users[i]->name;
+        }
+    }
+    return NULL;
+}
+
+static void holding_add(struct holdings *holdings, const struct holding *holding)
+{
+    const bool is_first = is_same(holding->first_owner, holdings->user->key_id);
+    const char *other;
+    struct value *object;
+
+    if (!is_first && !is_same(holding->second_owner, holdings->user->key_id)) {
+        return;
+    }
+    other = customer_name(holdings->users, is_first ? holding->second_owner : holding->first_owner);
+    object = value_object();
+    value_set_string(object, "kind", holding->kind);
+    value_set_string(object, "name", holding->name);
+    value_set_hex(object, "id", protobuf_view(holding->id));
+    value_set_string(object, "state", holding->state);
+    value_set_number(object, "disk_size", holding->disk_size);
+    value_set_string(object, "other_owner", other);
+    value_add(holdings->list, object);
+    holdings->abandoned_count += !other;
+    if (value_count(holdings->list) == 1) {
+        note(holdings->cli, "%s owns:", holdings->user->name);
+    }
+    if (value_count(holdings->list) <= LISTED_COUNT_MAX) {
+        note(holdings->cli, "  %s %s (%s, %s%s%s)%s%s", holding->kind, holding->name,
+             hex_short(protobuf_view(holding->id)).text, holding->state,
+             holding->disk_size ? ", " : "",
+             holding->disk_size ? size_show(holding->disk_size).text : "",
+             other ? ", together with " : "", other ?: "");
+    }
+}
+
+static enum exit_code vms_add(struct holdings *holdings, struct cli_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const enum exit_code exit_code = vms_ask(holdings->cli, session, &response);
+
+    for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = response->vms->vms[i];
+
+        if (!vm_is_in(vm, "deleted")) {
+            holding_add(holdings, &(struct holding){"vm", vm->name, vm->state, vm->vm, vm->customer,
+                                                    vm->second_key, vm->disk_size});
+        }
+    }
+    return exit_code;
+}
+
+static enum exit_code disks_add(struct holdings *holdings, struct cli_session *session)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    /* A coordinator that is too old to list data disks has none. */
+    session_keep_refusals(session, true);
+    exit_code = disks_ask(holdings->cli, session, "", &response);
+    session_keep_refusals(session, false);
+    if (session_refusal(session) == REFUSAL_VERSION || session_refusal(session) == REFUSAL_LEVEL) {
+        return EXIT_DONE;
+    }
+    if (session_refusal(session) != REFUSAL_NONE) {
+        return report_refusal(holdings->cli, "list the data disks", session_refusal_said(session));
+    }
+    for (size_t i = 0; exit_code == EXIT_DONE && i < response->disks->n_disks; i++) {
+        const Tccp__LastingDisk *disk = response->disks->disks[i];
+
+        if (!disk->removed) {
+            holding_add(holdings, &(struct holding){
+                                      "disk", disk->name, disk->vm.len ? "attached" : "detached",
+                                      disk->id, disk->customer, disk->second_key, disk->size});
+        }
+    }
+    return exit_code;
+}
+
+/* It uses a connection of its own, because the question that follows may outlast one. */
+static enum exit_code holdings_find(struct holdings *holdings, const char *name)
+{
+    const struct cli *cli = holdings->cli;
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__UsersList list = TCCP__USERS_LIST__INIT;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_USERS_LIST;
+    request.users_list = &list;
+    if (exit_code == EXIT_DONE) {
+        exit_code = session_ask(session, SESSION_READ, "remove the user", &request, &response);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_USERS) {
+        return report(cli, EXIT_FAILED, "", "cannot list the users: the answer is of another kind");
+    }
+    holdings->users = response->users;
+    for (size_t i = 0; i < response->users->n_users; i++) {
+        if (strcmp(response->users->users[i]->name, name) == 0) {
+            holdings->user = response->users->users[i];
+        }
+    }
+    if (!holdings->user) {
+        const struct refusal refusal = refusal_make(REFUSAL_NOT_FOUND, "no user %s", name);
+
+        return report_refusal_with(cli, "remove the user", &refusal,
+                                   "`tccpctl user list` shows the users");
+    }
+    exit_code = vms_add(holdings, session);
+    return exit_code == EXIT_DONE ? disks_add(holdings, session) : exit_code;
+}
+
+static void consequences_tell(const struct holdings *holdings, const char *name)
+{
+    const size_t count = value_count(holdings->list);
+
+    if (count == 0) {
+        note(holdings->cli, "%s owns no VM and no disk", name);
+        return;
+    }
+    if (count > LISTED_COUNT_MAX) {
+        note(holdings->cli, "  and %zu more; -o json lists all", count - LISTED_COUNT_MAX);
+    }
+    note(holdings->cli,
+         "Removing %s deletes nothing, and VMs keep running. Adding the same key again with "
+         "`tccpctl user add` restores access.",
+         name);
+    if (holdings->abandoned_count > 0) {
+        note(holdings->cli,
+             "It leaves %zu of these without an owner, and any operator can then delete them.",
+             holdings->abandoned_count);
+    }
+}
+
+static enum exit_code remove_ask(const struct cli *cli, const char *name, struct value *result)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__UserRemove removal = TCCP__USER_REMOVE__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    removal.name = protobuf_string(name);
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_USER_REMOVE;
+    request.user_remove = &removal;
+    exit_code = ask_once(cli, SESSION_CHANGE, "remove the user", &request,
+                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+    if (exit_code == EXIT_DONE) {
+        value_set_number(result, "revision", response->done->revision);
+        value_set_number(result, "audit_leaf", response->done->leaf_index);
+    }
+    return exit_code;
+}
+
+enum exit_code user_remove_run(struct cli *cli)
+{
+    static const struct column columns[] = {
+        {"REVISION", "revision", 0}, {"AUDIT LEAF", "audit_leaf", 0}, {NULL, NULL, 0}};
+    OWN(value) struct value *result = value_object();
+    OWN(value) struct value *list = value_list();
+    struct holdings holdings = {.cli = cli, .list = list};
+    const char *name = argument_at(cli, 0);
+    const bool is_dry = option_is_set(cli, "dry-run");
+    char question[NAME_LENGTH_MAX + 16];
+    enum exit_code exit_code = holdings_find(&holdings, name);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    consequences_tell(&holdings, name);
+    (void)snprintf(question, sizeof question, "Remove %s", name);
+    if (!is_dry && value_count(list) > 0 && can_ask(cli)) {
+        exit_code = confirm(cli, question);
+    }
+    if (exit_code == EXIT_DONE && !is_dry) {
+        exit_code = remove_ask(cli, name, result);
+    }
+    if (exit_code != EXIT_DONE ||
+        (is_dry && cli->format != FORMAT_JSON && cli->format != FORMAT_YAML)) {
+        return exit_code;
+    }
+    value_set(result, "owns", TAKE(list));
+    return output_object(cli, result, columns);
+}

@@ -1,0 +1,22 @@
+/* What a launch asks the coordinator before it makes a request. */
+#ifndef TCCP_CLI_LAUNCH_CHECKS_H
+#define TCCP_CLI_LAUNCH_CHECKS_H
+
+#include "cli/common/session.h"
+
+/* The caller has no VM with the name that --name gives. */
+enum exit_code launch_name_check(const struct cli *cli, struct cli_session *session);
+
+/* If --memory or --vcpu is given, every member honours it: earlier ones would silently launch a VM
+ * of the image's size. */
+enum exit_code launch_size_check(const struct cli *cli, struct cli_session *session);
+
+/*
+ * Makes room for a new launch record at `path` if the VM of the one that is there has been deleted.
+ * The old record and its proof are renamed, not removed: with the image's key they still verify,
+ * and open copies of that VM's disk.
+ */
+enum exit_code launch_record_retire(const struct cli *cli, struct cli_session *session,
+                                    const char *path);
+
+#endif

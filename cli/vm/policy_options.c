@@ -1,0 +1,257 @@
+#include "cli/vm/policy_options.h"
+
+#include "cli/health/health_options.h"
+
+#include "lib/daemon/config_file.h"
+
+#include <string.h>
+#include <strings.h>
+
+static const struct config_key keys[] = {
+    {.name = "require", .type = CONFIG_STRINGS},
+    {.name = "on-lost-lease", .type = CONFIG_STRING},
+    {.name = "on-quarantine", .type = CONFIG_STRING},
+    {.name = "after", .type = CONFIG_STRING},
+    {.name = "may-migrate", .type = CONFIG_FLAG},
+    {.name = "may-restart", .type = CONFIG_FLAG},
+    {.name = "may-revert", .type = CONFIG_FLAG},
+    {.name = "needs-host-profile", .type = CONFIG_FLAG},
+    {.name = "on-unhealthy", .type = CONFIG_STRINGS},
+    {.name = "attest-every", .type = CONFIG_STRING},
+    {.name = "cpu-share", .type = CONFIG_STRING},
+    {.name = "forbid-tracing", .type = CONFIG_FLAG},
+    {.name = "unknown-is-bad", .type = CONFIG_FLAG},
+};
+#define X(type, name, max) +1
+_Static_assert(ARRAY_SIZE(keys) == 3 /* require, on-... */ + 5 /* health */ POLICY_SETTING_LIST(X),
+               "each setting of a policy needs a key here, and an option of vm launch");
+#undef X
+
+/* `length` characters as a text of the protocol, without spaces around it: no attribute has any. */
+static bool text_copy(char target[POLICY_TEXT_LENGTH_MAX + 1], const char *text, size_t length)
+{
+    for (; length && *text == ' '; length--) {
+        text++;
+    }
+    while (length && text[length - 1] == ' ') {
+        length--;
+    }
+    if (length > POLICY_TEXT_LENGTH_MAX) {
+        return false;
+    }
+    memcpy(target, text, length);
+    target[length] = '\0';
+    return protocol_text_good(target, POLICY_TEXT_LENGTH_MAX);
+}
+
+enum status policy_require(struct launch_policy *policy, const char *text,
+                           struct refusal *ret_refusal)
+{
+    struct policy_rule rule = {.value_count = 0};
+    const char *at = strchr(text, '=');
+    struct typed_fault fault;
+
+    if (!typed_is_valid(TYPED_ASCII, text, &fault)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s", fault.text);
+    }
+    for (enum host_trait trait = 0; trait < TRAIT_COUNT; trait++) {
+        if (strcasecmp(text, host_trait_name(trait)) == 0) {
+            policy->health.host_traits |= 1U << trait;
+            return STATUS_OK;
+        }
+    }
+    if (policy->rule_count == POLICY_RULE_COUNT_MAX) {
+        return refuse(ret_refusal, REFUSAL_LIMIT, "more than %d requirements",
+                      POLICY_RULE_COUNT_MAX);
+    }
+    if (!at || !text_copy(rule.key, text, (size_t)(at - text))) {
+        return refuse(
+            ret_refusal, REFUSAL_MALFORMED,
+            "key=value is expected, not %.100s (or secure-boot, hardware-tpm, memory-isolation)",
+            text);
+    }
+    do {
+        size_t length = strcspn(++at, ",");
+
+        if (rule.value_count == POLICY_VALUE_COUNT_MAX) {
+            return refuse(ret_refusal, REFUSAL_LIMIT, "more than %d values of %s",
+                          POLICY_VALUE_COUNT_MAX, rule.key);
+        }
+        if (!text_copy(rule.values[rule.value_count++], at, length)) {
+            return refuse(ret_refusal, REFUSAL_MALFORMED, "a value of %s is empty or too long",
+                          rule.key);
+        }
+        at += length;
+    } while (*at == ',');
+    policy->rules[policy->rule_count++] = rule;
+    return STATUS_OK;
+}
+
+static enum status lost_lease_set(struct launch_policy *policy, const char *text,
+                                  struct refusal *ret_refusal)
+{
+    bool stops = strcasecmp(text, "stop") == 0;
+
+    if (!stops && strcasecmp(text, "pause") != 0) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "is pause or stop, not %s", text);
+    }
+    policy->on_lost_lease = stops ? ON_LOST_LEASE_STOP : ON_LOST_LEASE_PAUSE;
+    return STATUS_OK;
+}
+
+static enum status quarantine_set(struct launch_policy *policy, const char *text,
+                                  struct refusal *ret_refusal)
+{
+    static const char *const words[] = {
+        [ON_QUARANTINE_FENCE] = "fence",
+        [ON_QUARANTINE_PAUSE] = "pause",
+        [ON_QUARANTINE_STOP] = "stop",
+        [ON_QUARANTINE_MIGRATE] = "migrate",
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        if (strcasecmp(text, words[i]) == 0) {
+            policy->on_quarantine = (enum on_quarantine)i;
+            return STATUS_OK;
+        }
+    }
+    return refuse(ret_refusal, REFUSAL_MALFORMED, "is fence, pause, stop or migrate, not %s", text);
+}
+
+static enum status after_set(struct launch_policy *policy, const char *text,
+                             struct refusal *ret_refusal)
+{
+    struct typed_fault fault;
+    uint64_t after_s;
+
+    if (!typed_duration(text, 0, AFTER_MAX_S, &after_s, &fault)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s", fault.text);
+    }
+    policy->after_ms = after_s * 1000;
+    return STATUS_OK;
+}
+
+/* The words that have a value, in a file and as options alike. */
+static const struct setter {
+    const char *name, *subject; /* of the sentence that says what is wrong */
+    bool is_list;
+    enum status (*set)(struct launch_policy *policy, const char *text, struct refusal *ret_refusal);
+} setters[] = {
+    {"require", "a requirement is malformed:", true, policy_require},
+    {"on-lost-lease", "on-lost-lease", false, lost_lease_set},
+    {"on-quarantine", "on-quarantine", false, quarantine_set},
+    {"after", "after", false, after_set},
+    {"on-unhealthy", "on-unhealthy", true, health_rule_add},
+    {"attest-every", "attest-every", false, health_period_set},
+    {"cpu-share", "cpu-share", false, health_cpu_set},
+};
+
+/* Of the file, or of the options where that is NULL. NULL: there are no more. */
+static const char *text_at(const struct cli *cli, const struct config_file *file,
+                           const struct setter *setter, size_t index)
+{
+    if (!file) {
+        return option_value_at(cli, setter->name, index);
+    }
+    if (setter->is_list) {
+        return index < config_list_size(file, setter->name)
+                   ? config_list_item(file, setter->name, index)
+                   : NULL;
+    }
+    return index == 0 && config_has(file, setter->name) ? config_string(file, setter->name) : NULL;
+}
+
+static enum exit_code values_set(const struct cli *cli, const struct config_file *file,
+                                 struct launch_policy *policy)
+{
+    char error[CONFIG_ERROR_SIZE];
+    struct refusal refusal;
+    const char *text;
+
+    for (const struct setter *setter = setters; setter < setters + ARRAY_SIZE(setters); setter++) {
+        for (size_t i = 0; (text = text_at(cli, file, setter, i)); i++) {
+            if (setter->set(policy, text, &refusal) == STATUS_OK) {
+                continue;
+            }
+            if (!file) {
+                return report_usage(cli, "%s %s", setter->subject, refusal.detail);
+            }
+            (void)!config_error(file, setter->name, error, "%s", refusal.detail);
+            return report_usage(cli, "%s", error);
+        }
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code file_read(const struct cli *cli, const char *path,
+                                struct launch_policy *policy, bool *ret_names_restart)
+{
+    OWN(config_file) struct config_file *file = NULL;
+    char error[CONFIG_ERROR_SIZE] = "";
+    bool says_something = false;
+    enum status status = config_file_read(path, keys, ARRAY_SIZE(keys), &file, error);
+
+    if (status != STATUS_OK) {
+        return report(cli, status == STATUS_NOT_FOUND ? EXIT_NOT_FOUND : EXIT_FAILED, "",
+                      "cannot read the policy: %s", error);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        says_something |= config_has(file, keys[i].name);
+    }
+    if (!says_something) {
+        note(cli, "warning: the policy %s says nothing", path);
+    }
+    policy->may_migrate = config_flag(file, "may-migrate");
+    policy->may_restart = config_flag(file, "may-restart");
+    *ret_names_restart = config_has(file, "may-restart");
+    policy->may_revert = config_flag(file, "may-revert");
+    policy->needs_host_profile = config_flag(file, "needs-host-profile");
+    policy->health.forbids_tracing = config_flag(file, "forbid-tracing");
+    policy->health.counts_unknown = config_flag(file, "unknown-is-bad");
+    return values_set(cli, file, policy);
+}
+
+enum exit_code policy_read(const struct cli *cli, const struct launch_policy *former,
+                           struct launch_policy *ret_policy, bool *ret_names_restart)
+{
+    struct launch_policy policy = {.after_ms = POLICY_AFTER_MS_DEFAULT};
+    const char *path = option_value(cli, "policy");
+    const bool restarts = option_is_set(cli, "may-restart");
+    const bool stays_down = option_is_set(cli, "no-restart");
+    bool file_names_restart = false;
+    enum exit_code exit_code =
+        path ? file_read(cli, path, &policy, &file_names_restart) : EXIT_DONE;
+
+    if (former && !path) {
+        policy = *former;
+        /* It was said of a disk that lasts. */
+        file_names_restart = !option_is_set(cli, "ephemeral");
+    }
+    if (exit_code == EXIT_DONE && restarts && stays_down) {
+        return report_usage(cli, "--may-restart and --no-restart: take one of the two");
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = values_set(cli, NULL, &policy);
+    }
+    policy.may_migrate |= option_is_set(cli, "may-migrate");
+    policy.may_restart = restarts || (policy.may_restart && !stays_down);
+    policy.may_revert |= option_is_set(cli, "may-revert");
+    policy.needs_host_profile |= option_is_set(cli, "needs-host-profile");
+    policy.health.forbids_tracing |= option_is_set(cli, "forbid-tracing");
+    policy.health.counts_unknown |= option_is_set(cli, "unknown-is-bad");
+    if (exit_code == EXIT_DONE && policy.on_quarantine == ON_QUARANTINE_MIGRATE &&
+        !policy.may_migrate) {
+        return report_usage(cli, "on-quarantine migrate needs may-migrate");
+    }
+    if (exit_code == EXIT_DONE && launch_policy_contradiction(&policy)) {
+        return report_usage(cli, "on-unhealthy: %s", launch_policy_contradiction(&policy));
+    }
+    if (exit_code == EXIT_DONE && policy.health.rule_count == 0 &&
+        (policy.health.period_s || policy.health.counts_unknown)) {
+        return report_usage(cli, "attest-every and unknown-is-bad need a rule of on-unhealthy; "
+                                 "`tccpctl vm attest --every` watches a VM without one");
+    }
+    *ret_policy = policy;
+    *ret_names_restart = restarts || stays_down || file_names_restart;
+    return exit_code;
+}

@@ -1,0 +1,396 @@
+/* `vm`: its verbs, and the two that show VMs. */
+#include "cli/vm/vm.h"
+
+#include "cli/commands.h"
+#include "cli/common/answer.h"
+#include "cli/common/output.h"
+#include "cli/console/last_lines.h"
+#include "cli/disk/vm_disk_text.h"
+#include "cli/health/health_text.h"
+#include "cli/ssh/vm_ssh.h"
+#include "cli/vm/vm_launch.h"
+#include "cli/vm/vm_owner.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { QUOTED_LINE_COUNT = 12, PANIC_LINE_COUNT = 40 /* its cause stands above its trace */ };
+#define LINUX_PANIC "Kernel panic - "
+
+static const struct column columns[] = {
+    {"NAME", "name", 0},
+    {"STATE", "state", 0},
+    {"GENERATION", "generation", 0},
+    {"VCPU", "vcpu_count", 0},
+    {"MEMORY", "memory_size", COLUMN_BYTES},
+    {"ADDRESS", "addresses", 0},
+    {"HEALTH", "health", 0},
+    {"GRACE ENDS", "health_grace_ends_at", COLUMN_ALONE},
+    {"SINCE", "changed_at", 0},
+    {"DETAIL", "detail", 0},
+    {"NEXT", "next", COLUMN_ALONE},
+    {"RESTORE", "restore", COLUMN_ALONE},
+    {"NODE", "node", COLUMN_WIDE},
+    {"PSEUDONYM", "pseudonym", COLUMN_WIDE},
+    {"OWNER", "customer_name", COLUMN_WIDE},
+    {"CUSTOMER", "customer", COLUMN_WIDE},
+    {"VM", "vm", COLUMN_WIDE},
+    {"MIGRATION", "migration", COLUMN_WIDE},
+    {"LAST MIGRATION", "last_migration", COLUMN_WIDE},
+    {"MOVED", "last_migration_done", COLUMN_WIDE},
+    {"NETWORK", "networks", COLUMN_WIDE},
+    {"ALLOW", "allow", COLUMN_WIDE},
+    {"PANICKED", "panicked_at", COLUMN_WIDE},
+    {"HEALTH AT", "health_at", COLUMN_WIDE},
+    {"SECOND KEY", "second_key", COLUMN_WIDE},
+    {"DISK", "disk_size", COLUMN_WIDE | COLUMN_ALONE | COLUMN_BYTES},
+    {"DISK LASTS", "disk_lasts", COLUMN_WIDE | COLUMN_ALONE},
+    {"SECOND DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
+    {NULL, NULL, 0},
+};
+
+static const struct answer_rule card_rules[] = {
+    {"address", .show = SHOW_OR_NULL},
+    {"address6", .show = SHOW_OR_NULL},
+    {0},
+};
+
+static const struct answer_rule vm_rules[] = {
+    {"node", .show = SHOW_OR_NULL},
+    {"detail", .show = SHOW_OR_NULL},
+    {"migration", .show = SHOW_OR_NULL},
+    {"last_migration", .show = SHOW_OR_NULL},
+    {"last_migration_done", .show = SHOW_OR_NULL, .set_with = "last_migration"},
+    {"cards", .rules = card_rules},
+    {"allow", .show = SHOW_OR_NULL},
+    {"network_problem", .show = SHOW_OR_NULL},
+    {"boot_condition", .show = SHOW_OR_NULL},
+    {"second_key", .show = SHOW_OR_NULL},
+    {"customer_name", .show = SHOW_OR_NULL},
+    {"disk_size", .show = SHOW_OR_NULL},
+    {"disk_condition", .show = SHOW_OR_NULL},
+    {"disk_problem", .show = SHOW_NEVER},
+    {"disk", .show = SHOW_NEVER},
+    {"second_disks", .show = SHOW_NEVER},
+    {"disk_name", .show = SHOW_OR_NULL},
+    {"copied_size", .show = SHOW_IF_SET, .set_with = "copy_size"},
+    {"copy_size", .show = SHOW_IF_SET},
+    {"health", .show = SHOW_OR_NULL},
+    {"health_response", .show = SHOW_OR_NULL},
+    {"health_property", .show = SHOW_OR_NULL},
+    {"actions", .show = SHOW_NEVER},
+    {"request", .show = SHOW_NEVER},
+    {"last_words", .show = SHOW_NEVER},
+    {0},
+};
+
+/* Its cards' addresses and networks, and its second disks, as plain lists. */
+static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStatus *vm)
+{
+    struct value *object = answer_plan_value(plan, &vm->base);
+    struct value *addresses = value_list(), *networks = value_list();
+
+    for (size_t i = 0; i < vm->n_cards; i++) {
+        const char *const both[] = {vm->cards[i]->address, vm->cards[i]->address6};
+
+        value_add(networks, value_string(vm->cards[i]->network));
+        for (size_t family = 0; family < ARRAY_SIZE(both); family++) {
+            if (*both[family]) {
+                value_add(addresses, value_string(both[family]));
+            }
+        }
+    }
+    value_set(object, "addresses", addresses);
+    value_set(object, "networks", networks);
+    value_set(object, "second_disks", second_disks_value(vm));
+    return object;
+}
+
+/* What matters most of a VM that the state has nothing to say about; NULL: nothing does. */
+static const char *remark_on(const Tccp__VmStatus *vm)
+{
+    if (vm->stop_pending || vm->reboot_pending) {
+        return vm->stop_pending ? "is being stopped" : "is being rebooted";
+    }
+    if (vm->panicked_at_s > vm->rebooted_at_s) {
+        return "its kernel has panicked: see `tccpctl vm get`";
+    }
+    if (strcmp(vm->boot_condition, "reset-loop") == 0) {
+        return "the guest resets in a loop: see `tccpctl vm log`";
+    }
+    if (strcmp(vm->boot_condition, "silent") == 0 && !*vm->network_problem) {
+        return "the guest has printed nothing: it does not boot, or uses no serial console";
+    }
+    return *vm->network_problem ? vm->network_problem : NULL;
+}
+
+static struct value *vm_shown(const struct cli *cli, const struct answer_plan *plan,
+                              const Tccp__VmStatus *vm)
+{
+    struct value *object = vm_value(plan, vm);
+    const struct health_text health = health_remark(vm);
+    struct disk_text remark;
+    /* A failed snapshot may stay for long, and must not hide what happens now. */
+    const bool yields = strcmp(vm->disk_condition, "snapshot-failed") == 0 && remark_on(vm);
+
+    if (!yields && vm_disk_remark(vm, &remark)) {
+        value_set_string(object, "detail", remark.text);
+    } else if (*vm->health_response ||
+               (*health.text && vm_is_in(vm, "running") && !remark_on(vm))) {
+        value_set_string(object, "detail", health.text);
+    } else if (!*vm->detail && remark_on(vm)) {
+        value_set_string(object, "detail", remark_on(vm));
+    }
+    if (*vm->health && (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE)) {
+        value_set_string(object, "health", health_verdict_show(vm, now_s()).text);
+    }
+    return object;
+}
+
+enum exit_code vm_list(struct cli *cli)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct answer_plan plan;
+    struct output_rows rows;
+    struct name_scope scope;
+    const bool has_deleted = option_is_set(cli, "all");
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vms_ask(cli, session, &response);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = name_scope_read(cli, session, &scope);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    rows = output_rows_begin(cli, columns);
+    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
+    output_rows_narrow(&rows, &plan);
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = response->vms->vms[i];
+
+        if ((has_deleted || !vm_is_in(vm, "deleted")) &&
+            name_scope_lists(&scope, vm_listed_owner(vm))) {
+            OWN(value) struct value *object = vm_shown(cli, &plan, vm);
+
+            name_scope_mark(cli, &scope, vm->name, vm_listed_owner(vm), object);
+            output_rows_add(&rows, object);
+        }
+    }
+    return output_rows_end(&rows);
+}
+
+/* For its owners; an empty list for everybody else. */
+static struct value *last_lines_of(const struct cli_session *session, const Tccp__VmStatus *vm)
+{
+    OWN(owned_vm) struct owned_vm owned = {0};
+
+    if (vm->last_words.len == 0 || owned_vm_take(session, vm, &owned, NULL) != STATUS_OK) {
+        return value_list();
+    }
+    return vm->panicked_at_s
+               ? last_lines(bytes_view(&owned.last_words), PANIC_LINE_COUNT, LINUX_PANIC)
+               : last_lines(bytes_view(&owned.last_words), QUOTED_LINE_COUNT, NULL);
+}
+
+static enum exit_code last_lines_print(const struct cli *cli, const struct value *lines)
+{
+    (void)printf("\nThe last lines of its console:\n");
+    for (size_t i = 0; i < value_count(lines); i++) {
+        char *line = value_text(value_at(lines, i));
+
+        (void)printf("  | %s\n", line);
+        free(line);
+    }
+    return output_end(cli);
+}
+
+static struct value *actions_of(const Tccp__VmStatus *vm)
+{
+    static const struct answer_rule rules[] = {
+        {"user", .show = SHOW_OR_NULL},
+        {"role", .show = SHOW_OR_NULL},
+        {"key_id", .show = SHOW_OR_NULL},
+        {0},
+    };
+    struct value *list = value_list();
+
+    for (size_t i = 0; i < vm->n_actions; i++) {
+        value_add(list, answer_value(&vm->actions[i]->base, rules));
+    }
+    return list;
+}
+
+static enum exit_code actions_print(const struct cli *cli, const struct value *actions)
+{
+    static const struct column action_columns[] = {
+        {"LAST", "action", 0},
+        {"AT", "at", 0},
+        {"ASKED BY", "user", 0},
+        {"ROLE", "role", 0},
+        {"KEY ID", "key_id", COLUMN_WIDE},
+        {NULL, NULL, 0},
+    };
+
+    (void)printf("\n");
+    return output_list(cli, actions, action_columns);
+}
+
+/* The coordinator's own account takes the place of the advice that a list has room for; but it has
+ * none for files that cannot be accepted. */
+static void next_set(struct value *object, const Tccp__VmStatus *vm)
+{
+    const struct listed_disk disk = listed_disk_remarked(vm);
+    struct refusal refusal;
+    const bool has_next =
+        vm->disk && *vm->disk->next && (disk.status->found || !disk_refusal(&disk, &refusal));
+
+    if (has_next) {
+        value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
+    }
+    value_set_string(object, "next", has_next ? vm->disk->next : NULL);
+}
+
+enum exit_code vm_get(struct cli *cli)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(value) struct value *object = NULL;
+    const Tccp__VmStatus *vm;
+    const struct value *lines;
+    struct answer_plan plan;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_look_up(cli, session, argument_at(cli, 0), true, &response, &vm);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
+    object = vm_shown(cli, &plan, vm);
+    next_set(object, vm);
+    value_set_string(object, "restore", vm->disk && *vm->disk->restore ? vm->disk->restore : NULL);
+    value_set(object, "last_lines", last_lines_of(session, vm));
+    value_set(object, "actions", actions_of(vm));
+    lines = value_get(object, "last_lines");
+    exit_code = output_object(cli, object, columns);
+    if (cli->format != FORMAT_TABLE && cli->format != FORMAT_WIDE) {
+        return exit_code;
+    }
+    if (exit_code == EXIT_DONE && vm->n_actions > 0) {
+        exit_code = actions_print(cli, value_get(object, "actions"));
+    }
+    if (exit_code == EXIT_DONE && value_count(lines) > 0) {
+        exit_code = last_lines_print(cli, lines);
+    }
+    return exit_code;
+}
+
+/* --- the commands --- */
+
+OPTIONS(vm_launch_options) = {
+    NAME_OPTION, LAUNCH_OPTIONS, DRY_RUN_OPTION, AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
+};
+OPTIONS(vm_proof_options) = {KEY_FILE_OPTION, OPTIONS_END};
+OPTIONS(vm_migrate_options) = {
+    {"node", 0, "NODE", "to this node; without it the coordinator picks one"},
+    OPTIONS_END,
+};
+OPTIONS(vm_start_options) = {
+    {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
+    IF_NEEDED_OPTION,
+    OPTIONS_END,
+};
+/* clang-format off */
+#define POWER_OPTIONS \
+    {"grace", 0, "DURATION", \
+     "so long the guest has to shut down, up to 1h (1m, or half of --wait's --timeout if less)"}, \
+    {"force", 0, NULL, "at once, without asking the guest"}
+/* clang-format on */
+OPTIONS(vm_reboot_options) = {POWER_OPTIONS, OPTIONS_END};
+OPTIONS(vm_stop_options) = {POWER_OPTIONS, IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_delete_options) = {IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_resize_options) = {
+    {"memory", 0, "SIZE", "its memory, in whole MiB (512M, 4G)"},
+    {"vcpu", 0, "NUMBER", "its virtual processors"},
+    OPTIONS_END,
+};
+OPTIONS(vm_list_options) = {{"all", 'a', NULL, "deleted ones too"}, OPTIONS_END};
+
+const struct cli_command vm_commands[] = {
+    {"vm", "launch", "DIR", 1, 1, "launch a VM from a sealed image",
+     "Verifies the perimeter against the pinned id, seals the VM's key and policy to its endorsed\n"
+     "coordinator, and asks for the launch. With --wait until the VM runs and that was proved;\n"
+     "writes DIR/NAME.launch and DIR/NAME.proof. Each VM has a key of its own; only its node and\n"
+     "its owners can read its host name, SSH keys and user data. Its disk lasts until `vm "
+     "delete`,\n"
+     "unless --ephemeral; where it cannot, a warning says so. The image is uploaded to the image\n"
+     "store, if the operator has named one; otherwise nodes have to reach DIR or --location.",
+     vm_launch_options, vm_launch_run},
+    {"vm", "proof", "get|verify FILE...", 2, ARGUMENT_COUNT_MAX,
+     "get the proof of the node where a VM runs, or verify offline",
+     "FILE is the NAME.launch or NAME.proof that `vm launch` wrote. `verify` asks nobody, and "
+     "ends\n"
+     "with 3 where anything does not hold. `get` also takes a VM's name, and then keeps nothing.",
+     vm_proof_options, vm_proof},
+    {"vm", "list", "", 0, 0, "list the VMs; a customer sees its own", NULL, vm_list_options,
+     vm_list},
+    {"vm", "get", "NAME|ID", 1, 1, "show one VM",
+     "Also shows who last started, stopped, rebooted, migrated and deleted it, and when; no user "
+     "is\n"
+     "named where the guest, its node or its policy did it. Of a VM that ended or panicked, its\n"
+     "owners also see the last lines of its console.",
+     NULL, vm_get},
+    {"vm", "ssh", "[USER@]NAME|ID [-- [SSH-OPTION...] COMMAND...]", 1, ARGUMENT_COUNT_MAX,
+     "log in to a VM, whose host key is known beforehand",
+     "Runs ssh(1), which accepts no other host key than the VM's own, and ends as ssh does. Waits\n"
+     "for a guest that still boots. Takes the options of ssh; those that tccpctl has itself (-o, "
+     "-q,\n"
+     "-v, -y, -V) stand behind the --.",
+     vm_ssh_options, vm_ssh},
+    {"vm", "allow", "NAME|ID RULES...", 2, ARGUMENT_COUNT_MAX, "say who reaches a VM from outside",
+     "The rules replace all that it had: tcp/443, udp/5000-5010, icmp or all, each for anybody "
+     "or,\n"
+     "as in tcp/22@192.0.2.0/24, for some; or none. Only its owners may ask. With --wait until "
+     "its\n"
+     "node has them in force.",
+     NULL, vm_allow},
+    {"vm", "resize", "NAME|ID", 1, 1, "change the memory or CPUs of a stopped VM",
+     "For its next starts; what is not named stays. The start checks the quota, and needs a node\n"
+     "with room. Only its owners may ask. `vm disk resize` makes its disk larger.",
+     vm_resize_options, vm_resize},
+    {"vm", "reboot", "NAME|ID", 1, 1, "reboot a VM; it keeps what it wrote",
+     "Presses its power button, and resets it when it has shut down or the grace is over. With\n"
+     "--wait until it was reset.",
+     vm_reboot_options, vm_reboot},
+    {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
+     "Its policy must allow it; its owner and operators may ask. Local disks and their snapshots\n"
+     "are copied while the guest goes on. With --wait until it runs there; ends with 1 where it\n"
+     "was not moved, with 6 where that is not decided within --timeout (10m after the last\n"
+     "progress).",
+     vm_migrate_options, vm_migrate},
+    {"vm", "stop", "NAME|ID", 1, 1, "stop a VM; a disk that lasts keeps what it wrote",
+     "Presses its power button, and ends it when the grace is over. A VM whose disk does not last\n"
+     "(--ephemeral) loses what it wrote since its start: for that one it asks at a terminal, "
+     "unless\n"
+     "--yes. With --wait until it has ended.",
+     vm_stop_options, vm_stop},
+    {"vm", "start", "NAME|ID", 1, 1, "start a VM that is stopped or lost",
+     "From its disk where that lasts, else anew from its image. Its owner may always ask,\n"
+     "operators too, but for a VM that was lost only where its policy has may-restart. With\n"
+     "--wait until it runs; ends with 3 where its disk is refused as older, newer or changed. A\n"
+     "stop that is under way is waited for first.",
+     vm_start_options, vm_start},
+    {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, and its disk, for good",
+     "Its snapshots go with it; its second disks stay, detached. Says what is lost and asks,\n"
+     "unless --yes. Only its owners may delete it. Operators may delete a VM whose owners were "
+     "all\n"
+     "removed, and one that the coordinator does not know (`unknown`).",
+     vm_delete_options, vm_delete_run},
+    {0},
+};

@@ -1,0 +1,209 @@
+/* Asking for VMs, and which one a word means. */
+#include "cli/vm/vm.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* --- asking --- */
+
+/* Those that come after a VM, or all: as many as one answer has. */
+static enum exit_code vms_ask_after(const struct cli *cli, struct cli_session *session,
+                                    Tccp__VmsList list, ProtobufCBinaryData after,
+                                    Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    enum exit_code exit_code;
+
+    list.after = after;
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VMS_LIST;
+    request.vms_list = &list;
+    exit_code = session_ask(session, SESSION_READ, "list the VMs", &request, ret_response);
+    if (exit_code == EXIT_DONE && (*ret_response)->kind_case != TCCP__ADMIN_RESPONSE__KIND_VMS) {
+        exit_code = report(cli, EXIT_FAILED, "",
+                           "cannot list the VMs: the answer is of another "
+                           "kind");
+    }
+    return exit_code;
+}
+
+/* Moves the VMs of `more` to the end of `vms`. */
+static enum exit_code vms_append(const struct cli *cli, Tccp__VmsReply *vms, Tccp__VmsReply *more)
+{
+    Tccp__VmStatus **all =
+        reallocarray(vms->vms, vms->n_vms + more->n_vms, sizeof(Tccp__VmStatus *));
+
+    if (!all) {
+        return report_status(cli, "list the VMs", STATUS_NO_MEMORY);
+    }
+    memcpy(all + vms->n_vms, more->vms, more->n_vms * sizeof(Tccp__VmStatus *));
+    vms->vms = all;
+    vms->n_vms += more->n_vms;
+    vms->has_more = more->has_more;
+    more->n_vms = 0;
+    return EXIT_DONE;
+}
+
+enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session, const char *word,
+                             bool whole, Tccp__AdminResponse **ret_response)
+{
+    const Tccp__VmsList list = {.base = PROTOBUF_C_MESSAGE_INIT(&tccp__vms_list__descriptor),
+                                .word = protobuf_string(word),
+                                .whole = whole,
+                                .knows_owners = true};
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code =
+        vms_ask_after(cli, session, list, (ProtobufCBinaryData){0}, &response);
+
+    while (exit_code == EXIT_DONE && response->vms->has_more && response->vms->n_vms > 0) {
+        OWN(admin_response) Tccp__AdminResponse *more = NULL;
+
+        exit_code = vms_ask_after(cli, session, list,
+                                  response->vms->vms[response->vms->n_vms - 1]->vm, &more);
+        if (exit_code == EXIT_DONE) {
+            exit_code = vms_append(cli, response->vms, more->vms);
+        }
+    }
+    *ret_response = TAKE(response);
+    return exit_code;
+}
+
+enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
+                       Tccp__AdminResponse **ret_response)
+{
+    return vms_ask_about(cli, session, "", false, ret_response);
+}
+
+/* --- which one is meant --- */
+
+bool word_may_name(const char *word)
+{
+    return typed_is_valid(TYPED_ASCII, word, NULL) && *word && strlen(word) < HEX_SIZE(SHA256_SIZE);
+}
+
+/* The lower, the sooner it is meant. Among a customer's matches its own VM comes first even if it
+ * was deleted, so that no other VM can take its place. */
+static unsigned rank_of(const Tccp__VmStatus *vm, const struct name_scope *scope)
+{
+    const unsigned is_deleted = vm_is_in(vm, "deleted");
+    const unsigned is_foreign = !name_scope_prefers(scope, vm_listed_owner(vm));
+
+    return scope->reach == REACH_ALL ? 2 * is_deleted + is_foreign : 2 * is_foreign + is_deleted;
+}
+
+/* Of the deleted VMs that a customer had under one name, the name means the last. */
+static bool are_one_history(const Tccp__VmStatus *one, const Tccp__VmStatus *other)
+{
+    return vm_is_in(one, "deleted") && strcmp(one->name, other->name) == 0 &&
+           view_equal(protobuf_view(one->customer), protobuf_view(other->customer));
+}
+
+const Tccp__VmStatus *vm_find(const Tccp__VmsReply *vms, const char *word,
+                              const struct name_scope *scope, size_t *ret_matches)
+{
+    const Tccp__VmStatus *found = NULL;
+
+    *ret_matches = 0;
+    for (size_t i = 0; i < vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = vms->vms[i];
+
+        if (!name_scope_matches(scope, word, vm->name, protobuf_view(vm->vm),
+                                vm_listed_owner(vm))) {
+            continue;
+        }
+        if (!found || rank_of(vm, scope) < rank_of(found, scope)) {
+            found = vm;
+            *ret_matches = 1;
+        } else if (rank_of(vm, scope) == rank_of(found, scope) && are_one_history(vm, found)) {
+            found = vm->changed_at_s >= found->changed_at_s ? vm : found;
+        } else if (rank_of(vm, scope) == rank_of(found, scope)) {
+            ++*ret_matches;
+        }
+    }
+    return *ret_matches == 1 ? found : NULL;
+}
+
+static enum exit_code report_not_found(const struct cli *cli, const Tccp__VmsReply *vms,
+                                       const char *word)
+{
+    for (size_t i = 0; vms && i < vms->n_vms; i++) {
+        if (strcmp(vms->vms[i]->name, word) == 0 && !vm_is_in(vms->vms[i], "deleted")) {
+            return name_scope_report_other(cli, "VM", word, vm_listed_owner(vms->vms[i]));
+        }
+    }
+    (void)report(cli, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs", "there is no VM %s", word);
+    return EXIT_NOT_FOUND;
+}
+
+/* Hints name a VM by its name alone, which for this caller means another VM or none. */
+static void note_second_owner(const struct cli *cli, const struct cli_session *session,
+                              const Tccp__VmStatus *vm)
+{
+    const struct digest caller = session_caller(session);
+    const struct listed_owner owner = vm_listed_owner(vm);
+
+    if (!session_is_staff(session) && !view_equal(owner.key_id, digest_view(&caller))) {
+        note(cli,
+             "%s belongs to %s, and yours is its second key: commands find it by name only "
+             "with --owner %s",
+             vm->name, listed_owner_text(owner).text, hex_short(owner.key_id).text);
+    }
+}
+
+enum exit_code vm_look_up_if_any(const struct cli *cli, struct cli_session *session,
+                                 const char *word, bool whole, Tccp__AdminResponse **ret_response,
+                                 const Tccp__VmStatus **ret_vm)
+{
+    struct name_scope scope;
+    size_t matches = 0;
+    enum exit_code exit_code;
+
+    *ret_vm = NULL;
+    if (!word_may_name(word)) {
+        return EXIT_DONE;
+    }
+    exit_code = vms_ask_about(cli, session, word, whole, ret_response);
+    if (exit_code == EXIT_DONE) {
+        exit_code = name_scope_read(cli, session, &scope);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    *ret_vm = vm_find((*ret_response)->vms, word, &scope, &matches);
+    if (*ret_vm) {
+        note_second_owner(cli, session, *ret_vm);
+        return EXIT_DONE;
+    }
+    if (matches > 0) {
+        (void)report(cli, EXIT_USAGE, "`tccpctl vm list --all -o wide` shows ids and owners",
+                     "%zu VMs are named %s: give the id of one", matches, word);
+        return EXIT_USAGE;
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, const char *word,
+                          bool whole, Tccp__AdminResponse **ret_response,
+                          const Tccp__VmStatus **ret_vm)
+{
+    const enum exit_code exit_code =
+        vm_look_up_if_any(cli, session, word, whole, ret_response, ret_vm);
+
+    return exit_code != EXIT_DONE || *ret_vm
+               ? exit_code
+               : report_not_found(cli, word_may_name(word) ? (*ret_response)->vms : NULL, word);
+}
+
+enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
+                               const Tccp__VmStatus **ret_vm)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    const enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    return exit_code == EXIT_DONE
+               ? vm_look_up(cli, session, argument_at(cli, 0), false, ret_response, ret_vm)
+               : exit_code;
+}

@@ -1,0 +1,173 @@
+#include "cli/vm/vm_hints.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#define ASKED(kind) TCCP__ADMIN_REQUEST__KIND_VM_##kind
+
+/* What a request needs of the VM's state. */
+enum need { NEED_NOTHING, NEED_RUNNING, NEED_STOPPED, NEED_RUNNING_OR_STOPPED };
+
+static const struct {
+    Tccp__AdminRequest__KindCase asked;
+    enum need need;
+} needs[] = {
+    {ASKED(ATTEST), NEED_RUNNING},
+    {ASKED(MIGRATE), NEED_RUNNING},
+    {ASKED(REBOOT), NEED_RUNNING},
+    /* Whoever asks for these two wants it to run, and may have picked the wrong one. */
+    {ASKED(RESUME), NEED_RUNNING},
+    {ASKED(START), NEED_RUNNING},
+    {ASKED(DELETE), NEED_STOPPED},
+    {ASKED(DISK_DETACH), NEED_STOPPED},
+    {ASKED(RESIZE), NEED_STOPPED},
+    {ASKED(DISK_ADD), NEED_RUNNING_OR_STOPPED},
+    {ASKED(DISK_ATTACH), NEED_RUNNING_OR_STOPPED},
+};
+
+static const struct vm_hint no_hint;
+
+PRINTF_LIKE(1, 2) static struct vm_hint hint_make(const char *format, ...)
+{
+    struct vm_hint hint;
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(hint.text, sizeof hint.text, format, arguments);
+    va_end(arguments);
+    return hint;
+}
+
+bool vm_is_suspended(const Tccp__VmStatus *vm)
+{
+    return strcmp(vm->health_response, "suspend") == 0 && !vm_has_ended(vm) && !vm->stop_pending;
+}
+
+/* Its files were refused, or no node reaches them. */
+static bool disk_prevents_start(const Tccp__VmStatus *vm)
+{
+    return view_begins_with(view_string(vm->disk_condition), "disk-") ||
+           strcmp(vm->disk_condition, "waits-for-node") == 0 ||
+           strcmp(vm->disk_condition, "node-gone") == 0;
+}
+
+struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
+{
+    if (vm_is_in(vm, "deleted")) {
+        return no_hint;
+    }
+    if (vm_is_suspended(vm)) {
+        return hint_make("its health policy has suspended it: `tccpctl vm health %s` tells its "
+                         "owner why, and `tccpctl vm resume %s` lets it run (--for 10m leaves "
+                         "time to remove the cause)",
+                         word, word);
+    }
+    if (disk_prevents_start(vm)) {
+        return hint_make("it cannot start yet: `tccpctl vm get %s` says what its disk needs", word);
+    }
+    if (vm_has_ended(vm) || vm->stop_pending) {
+        return hint_make("`tccpctl vm start %s` starts it", word);
+    }
+    if (vm_is_in(vm, "paused")) {
+        return hint_make("it runs again when an operator has brought its node back; `tccpctl vm "
+                         "get %s` says why it is paused",
+                         word);
+    }
+    return vm_is_in(vm, "running")
+               ? no_hint
+               : hint_make("wait until `tccpctl vm get %s` shows it as running", word);
+}
+
+struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word)
+{
+    if (vm_is_in(vm, "stopped") || vm_is_in(vm, "deleted")) {
+        return no_hint;
+    }
+    /* A lost VM accepts a stop only if it has a disk to keep. */
+    if (vm_is_in(vm, "lost") && !vm->disk_lasts) {
+        return hint_make("start it with `tccpctl vm start %s`, then stop it", word);
+    }
+    return hint_make("stop it first: `tccpctl vm stop %s --wait`%s", word,
+                     !vm->disk_lasts          ? "; that discards all that it has written"
+                     : vm_is_in(vm, "paused") ? "; that discards its memory"
+                                              : "");
+}
+
+static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
+                                    Tccp__AdminRequest__KindCase asked)
+{
+    enum need need = NEED_NOTHING;
+
+    for (size_t i = 0; i < ARRAY_SIZE(needs); i++) {
+        need = needs[i].asked == asked ? needs[i].need : need;
+    }
+    /* These two accept a VM that has ended, so they were refused for another reason. */
+    if (vm_has_ended(vm) && (asked == ASKED(START) || asked == ASKED(DELETE))) {
+        return no_hint;
+    }
+    switch (need) {
+    case NEED_RUNNING:
+        return vm_hint_to_run(vm, word);
+    case NEED_STOPPED:
+        return vm_hint_to_stop(vm, word);
+    case NEED_RUNNING_OR_STOPPED:
+        return vm_is_in(vm, "stopped") ? no_hint : vm_hint_to_run(vm, word);
+    case NEED_NOTHING:
+        break;
+    }
+    return vm_is_in(vm, "migrating") ? vm_hint_to_run(vm, word) : no_hint;
+}
+
+/* The leader looks for a node before it looks at the VM's state. */
+static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *word,
+                                        Tccp__AdminRequest__KindCase asked, const char *detail)
+{
+    const struct vm_hint of_state = hint_of_state(vm, word, asked);
+
+    if (strcmp(detail, "its policy forbids migration") == 0) {
+        return hint_make("only a VM that was launched with --may-migrate can move, and a policy "
+                         "cannot be changed after the launch");
+    }
+    if (strcmp(detail, "its policy does not allow a new start after a loss") == 0) {
+        return hint_make("its owner can start it");
+    }
+    if (asked != ASKED(START) && asked != ASKED(MIGRATE)) {
+        return no_hint;
+    }
+    if (*of_state.text && !vm->stop_pending) {
+        return of_state;
+    }
+    if (disk_prevents_start(vm)) {
+        return vm_hint_to_run(vm, word);
+    }
+    return hint_make("try again when there is such a node");
+}
+
+struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
+                                  Tccp__AdminRequest__KindCase asked, const struct refusal *refusal)
+{
+    if (refusal->code == REFUSAL_WRONG_STATE) {
+        return hint_of_state(vm, word, asked);
+    }
+    if (refusal->code == REFUSAL_NO_PLACEMENT) {
+        return hint_of_placement(vm, word, asked, refusal->detail);
+    }
+    return hint_make("%s", refusal_hint(refusal->code));
+}
+
+enum exit_code vm_ask(const struct cli *cli, struct cli_session *session, enum session_kind kind,
+                      const char *what, const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
+                      Tccp__AdminResponse **ret_response)
+{
+    const bool caller_reports = session_keep_refusals(session, true);
+    const enum exit_code exit_code = session_ask(session, kind, what, request, ret_response);
+    const struct refusal *refusal = session_refusal_said(session);
+
+    session_keep_refusals(session, caller_reports);
+    if (caller_reports || session_refusal(session) == REFUSAL_NONE) {
+        return exit_code;
+    }
+    return report_refusal_with(
+        cli, what, refusal,
+        vm_hint_of_refusal(vm, argument_at(cli, 0), request->kind_case, refusal).text);
+}

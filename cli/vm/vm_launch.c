@@ -1,0 +1,646 @@
+/*
+ * `vm launch`: the customer's side of docs/internals/protocol.md, section 4, steps 1, 2 and 6. K_VM
+ * goes nowhere but into the ticket, sealed to the key that the perimeter's ETE endorsed, and to the
+ * VM's owners.
+ */
+#include "cli/vm/vm_launch.h"
+
+#include "cli/backup/backup_gap.h"
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/disk/launch_disks.h"
+#include "cli/image/image_delivery.h"
+#include "cli/image/image_platform.h"
+#include "cli/perimeter/perimeter.h"
+#include "cli/vm/guest_options.h"
+#include "cli/vm/launch_checks.h"
+#include "cli/vm/policy_options.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/crypto/entropy.h"
+#include "lib/protocol/vm/vm_keys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define TICKET_VALIDITY_DEFAULT_S (UINT64_C(24) * 3600)
+
+struct vm_launch {
+    struct image_folder image;
+    struct secret image_key, key; /* K_VM */
+    struct guest_options guest;
+    unsigned guest_version;
+    struct disk_options disk;
+    struct launch_policy policy;
+    bool names_restart;  /* else may_restart follows the disk */
+    uint32_t vcpu_count; /* these two are 0 for the image's */
+    uint64_t memory_size;
+    uint64_t validity_s;
+    char location[REQUEST_LOCATION_LENGTH_MAX + 1];
+    char record_path[IMAGE_PATH_SIZE];
+    struct launch_record record;
+    struct cli_session *session, *own_session; /* the second: NULL where it is the caller's */
+    struct bundle *bundle;
+};
+
+static void vm_launch_free(struct vm_launch *launch)
+{
+    image_folder_free(&launch->image);
+    secret_free(&launch->image_key);
+    secret_free(&launch->key);
+    guest_options_free(&launch->guest);
+    launch_record_free(&launch->record);
+    if (launch->own_session) {
+        cli_session_close(launch->own_session);
+    }
+    if (launch->bundle) {
+        bundle_free(launch->bundle);
+    }
+}
+DEFINE_OWN_VALUE(vm_launch, vm_launch_free)
+
+/* --- before anybody is asked --- */
+
+static enum exit_code location_read(const struct cli *cli, struct vm_launch *launch)
+{
+    const char *given = option_value(cli, "location");
+    OWN(bytes) struct bytes absolute = {0};
+    int length;
+
+    if (!given) {
+        return EXIT_DONE;
+    }
+    if (given[0] == '/' || strstr(given, "://")) {
+        length = snprintf(launch->location, sizeof launch->location, "%s%s",
+                          given[0] == '/' ? "file://" : "", given);
+    } else {
+        return report_usage(cli, "--location takes a URL or an absolute path, not %s", given);
+    }
+    return length < (int)sizeof launch->location &&
+                   protocol_text_good(launch->location, REQUEST_LOCATION_LENGTH_MAX)
+               ? EXIT_DONE
+               : report_usage(cli,
+                              "the location of the image is longer than %d characters, or "
+                              "not ASCII",
+                              REQUEST_LOCATION_LENGTH_MAX);
+}
+
+static enum exit_code options_read(const struct cli *cli, const struct backup_settings *former,
+                                   struct vm_launch *launch)
+{
+    const char *name = option_value(cli, "name");
+    enum exit_code exit_code;
+
+    if (!name) {
+        return report_usage(cli, "--name is needed");
+    }
+    launch->validity_s = TICKET_VALIDITY_DEFAULT_S;
+    if (typed_check(cli, "--name", TYPED_NAME, name) != EXIT_DONE ||
+        option_duration(cli, "validity", TICKET_VALIDITY_MAX_S, &launch->validity_s) != EXIT_DONE ||
+        machine_size_read(cli, &launch->vcpu_count, &launch->memory_size) != EXIT_DONE) {
+        return EXIT_USAGE;
+    }
+    if (!launch_name_good(name)) {
+        return report_usage(cli, "--name: character 1 is '.', which would hide the VM's files");
+    }
+    exit_code =
+        policy_read(cli, former ? &former->policy : NULL, &launch->policy, &launch->names_restart);
+    if (exit_code == EXIT_DONE) {
+        exit_code = guest_options_read(cli, former, &launch->guest);
+    }
+    return exit_code == EXIT_DONE ? location_read(cli, launch) : exit_code;
+}
+
+static enum exit_code former_read(const struct cli *cli, struct vm_launch *launch,
+                                  struct backup_settings *ret_settings)
+{
+    OWN(bytes) struct bytes box = {0};
+    char path[IMAGE_PATH_SIZE];
+    enum exit_code exit_code = path_in(cli, launch->image.path, IMAGE_SETTINGS_FILE, path);
+
+    if (exit_code == EXIT_DONE && !file_exists(path)) {
+        return report(cli, EXIT_NOT_FOUND, "`tccpctl vm launch` launches any image",
+                      "%s is no backup of `tccpctl vm export`: it has no file `%s`",
+                      argument_at(cli, 0), IMAGE_SETTINGS_FILE);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = file_load(cli, path, BACKUP_SETTINGS_SIZE_MAX, &box);
+    }
+    if (exit_code == EXIT_DONE &&
+        backup_settings_open(bytes_view(&box), secret_view(&launch->image_key),
+                             &launch->image.image, ret_settings) != STATUS_OK) {
+        return report(cli, EXIT_UNTRUSTED,
+                      "with the right key, `tccpctl vm launch` launches the image without them",
+                      "cannot trust the backup's settings: %s or the manifest was changed, or the "
+                      "key is another image's",
+                      path);
+    }
+    return exit_code;
+}
+
+static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_launch *launch)
+{
+    char file[REQUEST_NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];
+    struct backup_settings former;
+    enum exit_code exit_code = image_folder_load(cli, argument_at(cli, 0), &launch->image);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_key_load(cli, launch->image.path, &launch->image_key);
+    }
+    if (exit_code == EXIT_DONE && is_backup) {
+        exit_code = former_read(cli, launch, &former);
+    }
+    if (exit_code == EXIT_DONE && is_backup) {
+        exit_code = backup_gap_tell(cli, &launch->image, secret_view(&launch->image_key));
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = options_read(cli, is_backup ? &former : NULL, launch);
+    }
+    if (exit_code == EXIT_DONE) {
+        (void)snprintf(file, sizeof file, "%s%s", option_value(cli, "name"), LAUNCH_RECORD_SUFFIX);
+        exit_code = path_in(cli, launch->image.path, file, launch->record_path);
+    }
+    if (exit_code == EXIT_DONE && !option_is_set(cli, "location")) {
+        exit_code = image_folder_check_blobs(cli, &launch->image, false);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = disk_options_read(cli, image_folder_disk_size(&launch->image), &launch->disk);
+    }
+    return exit_code == EXIT_DONE ? launch_disks_check(cli, &launch->image, launch->disk.lasts)
+                                  : exit_code;
+}
+
+/* --- the perimeter in force, verified against the pinned id --- */
+
+static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
+{
+    const struct identity *identity;
+    OWN(public_key) struct public_key *cust_sign = NULL;
+    enum exit_code exit_code =
+        launch->session ? EXIT_DONE : cli_session_open(cli, false, &launch->own_session);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    launch->session = launch->session ?: launch->own_session;
+    identity = session_identity(launch->session);
+    if (!identity->key) {
+        return report_usage(cli, "a VM is launched by a customer: give a member's address with "
+                                 "--addr, not its local socket");
+    }
+    if (private_key_public(identity->key, &cust_sign) != STATUS_OK) {
+        return report_status(cli, "use the identity's key", STATUS_CRYPTO);
+    }
+    exit_code = launch_size_check(cli, launch->session);
+    if (exit_code == EXIT_DONE) {
+        exit_code = bundle_ask(cli, launch->session, &launch->record.bundle);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = bundle_verify(cli, "trust the coordinator with the VM's key",
+                                  bytes_view(&launch->record.bundle), &launch->bundle);
+    }
+    if (exit_code == EXIT_DONE && launch->guest.second_key &&
+        view_equal(public_key_spki(launch->guest.second_key), public_key_spki(cust_sign))) {
+        exit_code = report_usage(cli, "--second-key is your own key: name another one");
+    }
+    return exit_code == EXIT_DONE ? image_folder_check_signature(
+                                        cli, &launch->image, &launch->bundle->root.id, cust_sign)
+                                  : exit_code;
+}
+
+/* --- the ticket and the request --- */
+
+static enum status ticket_make(struct vm_launch *launch, struct view cust_sign,
+                               struct bytes *ret_ticket)
+{
+    OWN(bytes) struct bytes policy = {0};
+    const struct scope scope = bundle_scope(launch->bundle);
+    uint8_t entropy[HPKE_ENTROPY_SIZE];
+    enum status status;
+
+    if (!launch->names_restart) {
+        launch->policy.may_restart = launch->disk.lasts;
+    }
+    TRY(launch_policy_build(&launch->policy, &policy));
+    entropy_fill(entropy, sizeof entropy);
+    status = ticket_seal(
+        &(struct ticket_content){
+            .nonce = VIEW_OF_ARRAY(launch->record.nonce),
+            .key = secret_view(&launch->key),
+            .policy = bytes_view(&policy),
+            .cust_sign = cust_sign,
+            .expiry_s = launch->record.sealed_at_s + launch->validity_s,
+        },
+        &scope, VIEW_OF_ARRAY(launch->bundle->endorsement.tc_kem), &launch->image.image, entropy,
+        ret_ticket);
+    secret_wipe(entropy, sizeof entropy);
+    return status;
+}
+
+/* K_VM, as the record says. */
+static enum status key_make(struct vm_launch *launch)
+{
+    secret_free(&launch->key);
+    return vm_key_derive(secret_view(&launch->image_key), bytes_view(&launch->record.key_salt),
+                         &launch->key);
+}
+
+static enum status setup_make(const struct vm_launch *launch, const struct scope *scope,
+                              struct guest_setup **ret_setup)
+{
+    const struct guest_options *guest = &launch->guest;
+    OWN(guest_setup) struct guest_setup *setup = calloc(1, sizeof *setup);
+    OWN(public_key) struct public_key *cust_sign = NULL;
+    OWN(secret) struct secret passphrase = {0};
+    struct guest_entropy entropy;
+    enum status status;
+
+    if (!setup) {
+        return STATUS_NO_MEMORY;
+    }
+    setup->network_count = guest->network_count;
+    memcpy(setup->networks, guest->networks, sizeof setup->networks);
+    memcpy(setup->allow, firewall_show(&guest->firewall).text, sizeof setup->allow);
+    setup->disk_size = launch->disk.size;
+    setup->disk_lasts = launch->disk.lasts;
+    TRY(private_key_public(session_identity(launch->session)->key, &cust_sign));
+    TRY(vm_image_key(secret_view(&launch->image_key), &passphrase));
+    entropy_fill(&entropy, sizeof entropy);
+    status = guest_setup_seal(setup,
+                              &(struct guest_secrets){
+                                  .vm = launch->record.vm,
+                                  .nonce = VIEW_OF_ARRAY(launch->record.nonce),
+                                  .key = secret_view(&launch->key),
+                                  .image_key = secret_view(&passphrase),
+                                  .boot_data = bytes_view(&guest->boot_data),
+                                  .owner_count = guest->second_key ? 2 : 1,
+                                  .owners = {cust_sign, guest->second_key},
+                              },
+                              scope, &entropy);
+    secret_wipe(&entropy, sizeof entropy);
+    TRY(status);
+    *ret_setup = TAKE(setup);
+    return STATUS_OK;
+}
+
+/* In the place of what the record had, but for its bundle. */
+static enum status record_make(const struct cli *cli, struct vm_launch *launch)
+{
+    const struct private_key *key = session_identity(launch->session)->key;
+    const struct signer signer = signer_of_key(key);
+    const struct scope scope = bundle_scope(launch->bundle);
+    struct launch_record *record = &launch->record;
+    OWN(bytes) struct bytes ticket = {0};
+    OWN(guest_setup) struct guest_setup *setup = NULL;
+    const struct bytes bundle = TAKE(record->bundle);
+    uint8_t salt[VM_KEY_SALT_SIZE];
+
+    launch_record_free(record);
+    record->bundle = bundle;
+    (void)snprintf(record->name, sizeof record->name, "%s", option_value(cli, "name"));
+    record->sealed_at_s = now_s();
+    entropy_fill(record->nonce, sizeof record->nonce);
+    record->vm = vm_id_make(&scope.perimeter_id, private_key_spki(key),
+                            VIEW_OF_ARRAY(record->nonce), &launch->image.image);
+    TRY(bytes_copy(private_key_spki(key), &record->cust_sign));
+    TRY(bytes_copy(bytes_view(&launch->image.manifest_bytes), &record->image_manifest));
+    if (launch->guest_version == GUEST_VERSION_SETUP) {
+        entropy_fill(salt, sizeof salt);
+        TRY(bytes_copy(VIEW_OF_ARRAY(salt), &record->key_salt));
+    }
+    TRY(key_make(launch));
+    if (launch->guest_version == GUEST_VERSION_SETUP) {
+        TRY(setup_make(launch, &scope, &setup));
+    }
+    TRY(ticket_make(launch, private_key_spki(key), &ticket));
+    return launch_request_make(
+        &(struct launch_request_content){
+            .name = record->name,
+            .image_manifest = bytes_view(&launch->image.manifest_bytes),
+            .image_signature = bytes_view(&launch->image.signature),
+            .ticket = bytes_view(&ticket),
+            .image_location = launch->location,
+            .guest = setup,
+        },
+        &scope, &signer, &record->request);
+}
+
+/* The name comes first, so that nobody waits for an upload in vain. */
+static enum exit_code place_prepare(const struct cli *cli, struct vm_launch *launch)
+{
+    const enum exit_code exit_code = launch_name_check(cli, launch->session);
+
+    return exit_code == EXIT_DONE
+               ? image_delivery_arrange(cli, launch->session, &launch->image, launch->location)
+               : exit_code;
+}
+
+static enum exit_code record_keep(const struct cli *cli, struct vm_launch *launch)
+{
+    enum status status = record_make(cli, launch);
+
+    return status == STATUS_OK
+               ? launch_record_store(cli, launch->record_path, true, &launch->record)
+               : report_status(cli, "seal the ticket", status);
+}
+
+/* What may have been carried out is asked again as it was, and never made anew. */
+static enum exit_code record_begin(const struct cli *cli, struct vm_launch *launch)
+{
+    enum exit_code exit_code;
+
+    if (option_is_set(cli, "again")) {
+        bytes_free(&launch->record.bundle);
+        exit_code = launch_record_load(cli, launch->record_path, &launch->record);
+        return exit_code == EXIT_DONE && key_make(launch) != STATUS_OK
+                   ? report_status(cli, "derive the VM's key", STATUS_NO_MEMORY)
+                   : exit_code;
+    }
+    exit_code = file_exists(launch->record_path)
+                    ? launch_record_retire(cli, launch->session, launch->record_path)
+                    : EXIT_DONE;
+    if (exit_code == EXIT_DONE) {
+        exit_code = place_prepare(cli, launch);
+    }
+    return exit_code == EXIT_DONE ? record_keep(cli, launch) : exit_code;
+}
+
+/* *message points into *disks, which begins as zeroes. */
+static enum exit_code message_make(const struct cli *cli, const struct vm_launch *launch,
+                                   struct launch_disks *disks, Tccp__VmLaunch *message)
+{
+    tccp__vm_launch__init(message);
+    message->request = protobuf_data(bytes_view(&launch->record.request));
+    message->vcpu_count = launch->vcpu_count;
+    message->memory_size = launch->memory_size;
+    message->guest_version_max = GUEST_VERSION_LATEST;
+    message->node = protobuf_string(option_value(cli, "node") ?: "");
+    return launch->image.manifest.second_disk_count == 0
+               ? EXIT_DONE
+               : launch_disks_make(cli, launch->session, &launch->record,
+                                   secret_view(&launch->image_key), disks, message);
+}
+
+static enum exit_code send(const struct cli *cli, struct vm_launch *launch,
+                           Tccp__AdminResponse **ret_response)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    OWN(launch_disks) struct launch_disks disks = {0};
+    Tccp__VmLaunch message;
+    enum exit_code exit_code = message_make(cli, launch, &disks, &message);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH;
+    request.vm_launch = &message;
+    exit_code =
+        session_ask(launch->session, SESSION_CHANGE, "launch the VM", &request, ret_response);
+    if (exit_code == EXIT_DONE && (*ret_response)->kind_case != TCCP__ADMIN_RESPONSE__KIND_DONE) {
+        exit_code = report(cli, EXIT_FAILED, "",
+                           "cannot launch the VM: the answer is of another "
+                           "kind");
+    }
+    /* A refusal is certain: there is no such VM, and nothing to be kept. */
+    if (exit_code != EXIT_DONE && session_refusal(launch->session) != REFUSAL_NONE &&
+        !option_is_set(cli, "again")) {
+        (void)unlink(launch->record_path);
+    }
+    return exit_code;
+}
+
+/* Members of earlier releases do not know a GuestSetup, and find it malformed or too large. */
+static bool is_for_age(enum refusal_code code)
+{
+    return code == REFUSAL_LEVEL || code == REFUSAL_NODES_TOO_OLD || code == REFUSAL_MALFORMED ||
+           code == REFUSAL_TOO_LARGE;
+}
+
+/* So they refuse a policy with a field that they do not know. */
+static bool is_for_unread_policy(const struct refusal *refusal)
+{
+    return refusal->code == REFUSAL_TICKET && strcmp(refusal->detail, "policy") == 0;
+}
+
+/* A perimeter that is not upgraded yet runs the VM as guest version 1, where that is all that was
+ * asked for. */
+static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
+                          Tccp__AdminResponse **ret_response)
+{
+    const struct refusal *refusal = session_refusal_said(launch->session);
+    enum exit_code exit_code;
+
+    session_keep_refusals(launch->session, true);
+    exit_code = send(cli, launch, ret_response);
+    session_keep_refusals(launch->session, false);
+    if (exit_code == EXIT_DONE || session_refusal(launch->session) == REFUSAL_NONE) {
+        return exit_code;
+    }
+    if (!health_policy_is_empty(&launch->policy.health) &&
+        (is_for_age(refusal->code) || is_for_unread_policy(refusal))) {
+        return report_refusal_with(cli, "launch the VM", refusal,
+                                   "a policy on health needs members and nodes of this release: "
+                                   "ask the operator");
+    }
+    if (launch->image.manifest.second_disk_count > 0 && is_for_age(refusal->code)) {
+        return report_refusal_with(cli, "launch the VM", refusal,
+                                   "a backup with second disks needs members and nodes of this "
+                                   "release: ask the operator");
+    }
+    if (!is_for_age(refusal->code) || option_is_set(cli, "again")) {
+        return report_refusal(cli, "launch the VM", refusal);
+    }
+    if (launch->guest.is_asked_for || option_is_set(cli, "disk-size") || launch->vcpu_count ||
+        launch->memory_size || !guest_platform_is_first(&launch->image.manifest.platform)) {
+        return report_refusal_with(
+            cli, "launch the VM", refusal,
+            "disks that last, networks, boot data, second keys, UEFI and CPU "
+            "levels need members and nodes of this release: ask the operator");
+    }
+    launch->guest_version = GUEST_VERSION_FIRST;
+    launch->disk.lasts = false;
+    exit_code = record_keep(cli, launch);
+    if (exit_code == EXIT_DONE) {
+        exit_code = send(cli, launch, ret_response);
+    }
+    if (exit_code == EXIT_DONE) {
+        note(cli,
+             "warning: the perimeter is not upgraded yet: %s has no console, and its node gets "
+             "the key of the whole image",
+             launch->record.name);
+    }
+    return exit_code;
+}
+
+/* Nobody finds out at the first stop that the disk is not what the default promises. */
+static void disk_warn(const struct cli *cli, const struct vm_launch *launch)
+{
+    const char *cause = "the image's disk is not in the folder, so its size is not known";
+
+    if (option_is_set(cli, "ephemeral") || launch_record_disk_lasts(&launch->record)) {
+        return;
+    }
+    if (option_is_set(cli, "again")) {
+        cause = "so it was asked for the first time";
+    } else if (launch->guest_version == GUEST_VERSION_FIRST) {
+        cause = "that needs members and nodes of this release";
+    }
+    note(cli, "warning: the disk of %s does NOT last, and what it writes is lost at each stop: %s",
+         launch->record.name, cause);
+}
+
+static enum exit_code launched_show(const struct cli *cli, const struct vm_launch *launch,
+                                    const Tccp__Done *done)
+{
+    static const struct column columns[] = {
+        {"NAME", "name", 0},
+        {"VM", "vm", 0},
+        {"IMAGE", "image", COLUMN_WIDE},
+        {"STATE", "state", 0},
+        {"DISK LASTS", "disk_lasts", 0},
+        {"AUDIT LEAF", "audit_leaf", 0},
+        {"REVISION", "revision", COLUMN_WIDE},
+        {"RECORD", "record", COLUMN_WIDE},
+        {NULL, NULL, 0},
+    };
+    const struct digest image = image_manifest_digest(bytes_view(&launch->record.image_manifest));
+    OWN(value) struct value *object = value_object();
+
+    value_set_string(object, "name", launch->record.name);
+    value_set_hex(object, "vm", digest_view(&launch->record.vm));
+    value_set_hex(object, "image", digest_view(&image));
+    value_set_string(object, "state", "launching");
+    value_set_bool(object, "disk_lasts", launch_record_disk_lasts(&launch->record));
+    value_set_number(object, "audit_leaf", done->leaf_index);
+    value_set_number(object, "revision", done->revision);
+    value_set_string(object, "record", launch->record_path);
+    note(cli, "nothing is proved yet: `tccpctl vm proof get %s --wait`", launch->record_path);
+    return output_object(cli, object, columns);
+}
+
+/* --- a dry run: the same ticket and request, of which nothing is kept --- */
+
+static enum exit_code places_show(const struct cli *cli, const Tccp__LaunchPlaces *places)
+{
+    static const struct column columns[] = {
+        {"NODES", "node_count", 0},
+        {"WOULD DO", "would_do", 0},
+        {"WHY NOT", "reason", 0},
+        {NULL, NULL, 0},
+    };
+    OWN(value) struct value *list = value_list();
+    enum exit_code exit_code;
+
+    for (size_t i = 0; i <= places->n_objections; i++) {
+        const Tccp__LaunchObjection *objection = i > 0 ? places->objections[i - 1] : NULL;
+        struct value *row = value_object();
+
+        value_set_number(row, "node_count", objection ? objection->node_count : places->node_count);
+        value_set_bool(row, "would_do", !objection);
+        value_set_string(row, "reason", objection ? objection->reason : NULL);
+        value_add(list, row);
+    }
+    exit_code = output_list(cli, list, columns);
+    note(cli, "nothing was launched%s", places->node_count ? "" : ", and no node would take it");
+    return exit_code == EXIT_DONE && places->node_count == 0 ? EXIT_FAILED : exit_code;
+}
+
+static enum exit_code dry_run(const struct cli *cli, struct vm_launch *launch)
+{
+    static const char what[] = "try the launch";
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    OWN(launch_disks) struct launch_disks disks = {0};
+    Tccp__VmLaunch message;
+    enum exit_code exit_code = place_prepare(cli, launch);
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    status = record_make(cli, launch);
+    if (status != STATUS_OK) {
+        return report_status(cli, "seal the ticket", status);
+    }
+    exit_code = message_make(cli, launch, &disks, &message);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH_CHECK;
+    request.vm_launch_check = &message;
+    exit_code = session_ask(launch->session, SESSION_READ, what, &request, &response);
+    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_LAUNCH_PLACES) {
+        return report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
+    }
+    return exit_code == EXIT_DONE ? places_show(cli, response->launch_places) : exit_code;
+}
+
+static enum exit_code launch_run(struct cli *cli, struct cli_session *session, bool is_backup)
+{
+    OWN(vm_launch)
+    struct vm_launch launch = {.guest_version = GUEST_VERSION_SETUP, .session = session};
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(bytes) struct bytes proof = {0};
+    enum exit_code exit_code = prepare(cli, is_backup, &launch);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = begin(cli, &launch);
+    }
+    if (exit_code == EXIT_DONE && option_is_set(cli, "dry-run")) {
+        return dry_run(cli, &launch);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = record_begin(cli, &launch);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = ask(cli, &launch, &response);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    disk_warn(cli, &launch);
+    if (launch.guest_version == GUEST_VERSION_SETUP &&
+        response->done->guest_version < GUEST_VERSION_DISPLAY &&
+        launch.image.manifest.kernel.size == 0) {
+        note(cli,
+             "warning: %s has no display device, because members or nodes are not upgraded yet. "
+             "Some images, such as Debian 13, do not boot without one",
+             launch.record.name);
+    }
+    if (!option_is_set(cli, "wait")) {
+        return launched_show(cli, &launch, response->done);
+    }
+    vm_wait_patiently(cli, launch.session);
+    exit_code = proof_ask(cli, launch.session, &launch.record, true, &proof);
+    return exit_code == EXIT_DONE ? proof_accept(cli, launch.record_path, &launch.record,
+                                                 secret_view(&launch.key), bytes_view(&proof))
+                                  : exit_code;
+}
+
+enum exit_code vm_launch_run(struct cli *cli)
+{
+    return launch_run(cli, NULL, false);
+}
+
+enum exit_code vm_launch_backup(struct cli *cli, struct cli_session *session)
+{
+    return launch_run(cli, session, true);
+}
+
+enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *session,
+                                 const struct backup_settings *former, uint64_t disk_size)
+{
+    OWN(vm_launch) struct vm_launch launch = {.session = session};
+    enum exit_code exit_code = options_read(cli, former, &launch);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = disk_options_read(cli, disk_size, &launch.disk);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = launch_size_check(cli, session);
+    }
+    return exit_code == EXIT_DONE ? launch_name_check(cli, session) : exit_code;
+}

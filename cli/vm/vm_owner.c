@@ -1,0 +1,95 @@
+#include "cli/vm/vm_owner.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+
+void owned_vm_free(struct owned_vm *owned)
+{
+    launch_request_free(&owned->request);
+    vm_secret_free(&owned->secret);
+    bytes_free(&owned->last_words);
+    admin_response_cleanup(&owned->response);
+}
+
+enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *owned,
+                            struct refusal *refusal)
+{
+    const struct cluster_trust *trust = session_trust(session);
+    const struct launch_request *request = &owned->request;
+
+    if (!request->guest) {
+        return refuse(refusal, REFUSAL_MALFORMED, "its launch request names no owners");
+    }
+    owned->scope = (struct scope){trust->root.id, trust->endorsement.epoch};
+    owned->owner = session_identity(session)->key;
+    owned->name = request->name;
+    TRY(guest_setup_open(request->guest, &owned->scope, &owned->id, owned->owner, &owned->secret,
+                         refusal));
+    return launch_request_authenticate(request, &owned->scope, &owned->id, owned->secret.nonce,
+                                       refusal);
+}
+
+enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
+                          struct owned_vm *owned, struct refusal *refusal)
+{
+    struct launch_request *request = &owned->request;
+    struct digest customer;
+
+    if (!session_trust(session) || vm->request.len == 0) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "only the owners of %s may", vm->name);
+    }
+    owned->status = vm;
+    TRY(digest_of_view(protobuf_view(vm->vm), &owned->id));
+    TRY(launch_request_parse(protobuf_view(vm->request), request, refusal));
+    TRY(owned_vm_unlock(session, owned, refusal));
+    customer = sha256(bytes_view(&request->guest->owners[0].key));
+    if (strcmp(request->name, vm->name) != 0 ||
+        !view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
+        return refuse(refusal, REFUSAL_PROOF,
+                      "it was launched under another name, or by another key");
+    }
+    /* Words that do not open are none: they must not lock the owner out. */
+    (void)!vm_box_open(owned->secret.key, BOX_LAST_WORDS, &owned->id, protobuf_view(vm->last_words),
+                       &owned->last_words);
+    return STATUS_OK;
+}
+
+enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session, const char *word,
+                             struct owned_vm *owned)
+{
+    struct refusal refusal = {0};
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code = vm_look_up(cli, session, word, true, &owned->response, &vm);
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (vm_is_in(vm, "deleted")) {
+        return report(cli, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs", "%s was deleted",
+                      vm->name);
+    }
+    if (vm->guest_version < GUEST_VERSION_SETUP) {
+        refusal = refusal_make(REFUSAL_NO_CONSOLE,
+                               "%s was launched by an earlier release, without console, network or "
+                               "a key of its own",
+                               vm->name);
+        return report_refusal_with(cli, "open the VM", &refusal,
+                                   "launch it anew once the perimeter is upgraded");
+    }
+    status = owned_vm_take(session, vm, owned, &refusal);
+    return status == STATUS_OK ? EXIT_DONE : report_either(cli, "open the VM", status, &refusal);
+}
+
+const char *location_folder(const char *location)
+{
+    static const char scheme[] = "file://";
+
+    location += view_begins_with(view_string(location), scheme) ? strlen(scheme) : 0;
+    return location[0] == '/' ? location : NULL;
+}
+
+const char *image_folder_of_vm(const struct cli *cli, const struct owned_vm *vm)
+{
+    return option_value(cli, "image") ?: location_folder(vm->request.image_location);
+}

@@ -1,0 +1,39 @@
+/* A VM as its owners have it: the coordinator keeps its launch request, and in it K_VM, sealed to
+ * each of them. So a name and an identity are all that an owner needs, on any machine. */
+#ifndef TCCP_CLI_VM_OWNER_H
+#define TCCP_CLI_VM_OWNER_H
+
+#include "cli/vm/vm.h"
+
+struct owned_vm {
+    struct digest id;
+    const char *name;              /* as its customer signed it */
+    struct launch_request request; /* authenticated; has a GuestSetup */
+    struct vm_secret secret;       /* .key is K_VM */
+    struct bytes last_words;       /* opened; empty where there are none */
+    struct scope scope;
+    const struct private_key *owner; /* the caller's, as long as the session lasts */
+    const Tccp__VmStatus *status;
+    Tccp__AdminResponse *response; /* of vm_owner_open(): what `status` points into */
+};
+void owned_vm_free(struct owned_vm *owned);
+DEFINE_OWN_VALUE(owned_vm, owned_vm_free)
+
+/* Of the VM that the word names, or why not is reported. *owned: zeroes, and to be freed in either
+ * case. */
+enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session, const char *word,
+                             struct owned_vm *owned);
+/* The same of a VM that was listed whole. Reports nothing. */
+WARN_UNUSED enum status owned_vm_take(const struct cli_session *session, const Tccp__VmStatus *vm,
+                                      struct owned_vm *owned, struct refusal *refusal);
+/* Of one that has only its id and its request, not yet authenticated. Reports nothing. */
+WARN_UNUSED enum status owned_vm_unlock(const struct cli_session *session, struct owned_vm *owned,
+                                        struct refusal *refusal);
+
+/* The folder that an image's location names; NULL where that is a server. */
+const char *location_folder(const char *location);
+/* Where its image's files are on this machine: --image, or the location of its launch. NULL where
+ * that is a server. */
+const char *image_folder_of_vm(const struct cli *cli, const struct owned_vm *vm);
+
+#endif

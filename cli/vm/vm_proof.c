@@ -1,0 +1,433 @@
+/* `vm proof`: proofs of launches, fetched, verified offline, shown. */
+#include "cli/commands.h"
+#include "cli/common/files.h"
+#include "cli/common/output.h"
+#include "cli/common/settings.h"
+#include "cli/image/image_folder.h"
+#include "cli/vm/vm.h"
+#include "cli/vm/vm_owner.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/protocol/vm/vm_keys.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct column columns[] = {
+    {"NAME", "name", 0},
+    {"VM", "vm", 0},
+    {"PSEUDONYM", "pseudonym", 0},
+    {"GENERATION", "generation", 0},
+    {"IMAGE", "image", 0},
+    {"DISK LASTS", "disk_lasts", 0},
+    {"HOST PROFILE", "host_profile", 0},
+    {"DEVELOPMENT", "development", 0},
+    {"AUDIT LEAF", "audit_leaf", 0},
+    {"TREE SIZE", "tree_size", 0},
+    {"TREE HEAD", "tree_root", 0},
+    {"CONFIGURATION", "configuration", COLUMN_WIDE},
+    {"PROOF", "proof", COLUMN_WIDE},
+    {NULL, NULL, 0},
+};
+
+static struct value *verdict_value(const struct launch_record *record, const char *path,
+                                   const struct launch_verdict *verdict)
+{
+    const struct launch_report *report = &verdict->report;
+    struct value *object = value_object();
+
+    value_set_string(object, "name", record->name);
+    value_set_hex(object, "vm", digest_view(&report->fields.vm));
+    value_set_hex(object, "pseudonym", VIEW_OF_ARRAY(report->fields.pseudonym));
+    value_set_number(object, "generation", report->fields.generation);
+    value_set_hex(object, "image", digest_view(&report->fields.image));
+    value_set_bool(object, "disk_lasts", launch_record_disk_lasts(record));
+    /* Earlier coordinators signed the manifest's word for it, which nothing had checked. */
+    value_set_bool(object, "host_profile", false);
+    value_set_bool(object, "development", report->development);
+    value_set_number(object, "audit_leaf", report->leaf_index);
+    value_set_number(object, "tree_size", report->tree_size);
+    value_set_hex(object, "tree_root", digest_view(&report->root));
+    value_set_hex(object, "configuration", digest_view(&verdict->measurement.configuration));
+    value_set_string(object, "proof", path);
+    return object;
+}
+
+static void warn(const struct cli *cli, const struct launch_record *record,
+                 const struct launch_verdict *verdict)
+{
+    /* The first generation is the launch: nothing ran before it. */
+    if (verdict->report.fields.generation > 1 && launch_record_disk_lasts(record)) {
+        note(cli,
+             "the proof names the image that %s was launched from, not what it has written to its "
+             "disk since",
+             record->name);
+    }
+    if (verdict->report.development) {
+        note(cli, "warning: %s runs in a DEVELOPMENT perimeter: its PCRs protect nothing",
+             record->name);
+    }
+    note(cli,
+         "warning: nothing shows that the node of %s has the hardened host profile: its root can "
+         "read the VM",
+         record->name);
+}
+
+/* Of the ending that a record's or a proof's file has; 0 for any other word. */
+static size_t suffix_length(const char *path)
+{
+    static const char *const suffixes[] = {LAUNCH_RECORD_SUFFIX, LAUNCH_PROOF_SUFFIX};
+    size_t length = strlen(path);
+
+    for (size_t i = 0; i < ARRAY_SIZE(suffixes); i++) {
+        size_t end = strlen(suffixes[i]);
+
+        if (length > end && strcmp(path + length - end, suffixes[i]) == 0) {
+            return end;
+        }
+    }
+    return 0;
+}
+
+enum exit_code proof_path(const struct cli *cli, const char *path, const char *suffix, size_t size,
+                          char *ret_path)
+{
+    const size_t end = suffix_length(path);
+
+    if (end == 0) {
+        return report_usage(cli, "a file NAME%s or NAME%s is expected, not %s", LAUNCH_PROOF_SUFFIX,
+                            LAUNCH_RECORD_SUFFIX, path);
+    }
+    return snprintf(ret_path, size, "%.*s%s", (int)(strlen(path) - end), path, suffix) < (int)size
+               ? EXIT_DONE
+               : report_usage(cli, "the path %s is too long", path);
+}
+
+static enum exit_code prove(const struct cli *cli, const struct launch_record *record,
+                            struct view key, struct view proof, struct launch_verdict *ret_verdict)
+{
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    struct digest perimeter_id;
+    char what[128];
+    enum exit_code exit_code = setting_perimeter_id(cli, &perimeter_id);
+    enum status status;
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    (void)snprintf(what, sizeof what, "trust the proof of %s", record->name);
+    status = launch_record_prove(record, &perimeter_id, key, proof, ret_verdict, &refusal);
+    if (status == STATUS_OK) {
+        return EXIT_DONE;
+    }
+    /* Whatever does not hold, and be it that it is no proof: it is not trusted. */
+    (void)report_either(cli, what, status, &refusal);
+    return EXIT_UNTRUSTED;
+}
+
+/* --- from the coordinator --- */
+
+enum exit_code bundle_ask(const struct cli *cli, struct cli_session *session,
+                          struct bytes *ret_bytes)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET;
+    request.perimeter_get = &get;
+    exit_code = session_ask(session, SESSION_READ, "read the perimeter", &request, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_PERIMETER) {
+        return report(cli, EXIT_FAILED, "",
+                      "cannot read the perimeter: the answer is of another kind");
+    }
+    if (protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, ret_bytes) != STATUS_OK) {
+        return report_status(cli, "read the perimeter", STATUS_TOO_LARGE);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code fetch(const struct cli *cli, struct cli_session *session,
+                            const struct launch_record *record, struct bytes *ret_proof)
+{
+    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
+    Tccp__VmProofGet get = TCCP__VM_PROOF_GET__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    get.vm = protobuf_data(digest_view(&record->vm));
+    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_PROOF_GET;
+    request.vm_proof_get = &get;
+    exit_code = session_ask(session, SESSION_READ, "get the proof", &request, &response);
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_VM_PROOF ||
+        response->vm_proof->proof.len > LAUNCH_PROOF_SIZE_MAX) {
+        return report(cli, EXIT_FAILED, "", "cannot get the proof: the answer is of another kind");
+    }
+    return bytes_copy(protobuf_view(response->vm_proof->proof), ret_proof) == STATUS_OK
+               ? EXIT_DONE
+               : report_status(cli, "get the proof", STATUS_NO_MEMORY);
+}
+
+struct proof_question {
+    const struct cli *cli;
+    struct cli_session *session;
+    const struct launch_record *record;
+    struct bytes *ret_proof;
+};
+
+static enum exit_code look(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    const struct proof_question *question = argument;
+    enum exit_code exit_code;
+
+    if (strcmp(vm->state, "launching") == 0) {
+        return EXIT_DONE;
+    }
+    exit_code = fetch(question->cli, question->session, question->record, question->ret_proof);
+    *ret_is_over = exit_code == EXIT_DONE;
+    return session_refusal(question->session) == REFUSAL_NOT_READY ? EXIT_DONE : exit_code;
+}
+
+/* After a migration or a change of leader, the first question makes the node prove the VM again.
+ * That takes only a moment, so it is waited for even without --wait. */
+static enum exit_code fetch_or_await(const struct cli *cli, struct cli_session *session,
+                                     const struct launch_record *record, struct bytes *ret_proof,
+                                     bool *ret_is_coming)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct refusal refusal;
+    enum exit_code exit_code;
+
+    session_keep_refusals(session, true);
+    exit_code = fetch(cli, session, record, ret_proof);
+    session_keep_refusals(session, false);
+    if (session_refusal(session) == REFUSAL_NONE) {
+        return exit_code;
+    }
+    refusal = *session_refusal_said(session);
+    if (refusal.code == REFUSAL_NOT_READY) {
+        exit_code = vms_ask_about(cli, session, hex_digest(&record->vm).text, false, &response);
+        *ret_is_coming = exit_code == EXIT_DONE && response->vms->n_vms == 1 &&
+                         vm_is_in(response->vms->vms[0], "running");
+        if (exit_code != EXIT_DONE || *ret_is_coming) {
+            return exit_code;
+        }
+    }
+    return report_refusal(cli, "get the proof", &refusal);
+}
+
+enum exit_code proof_ask(const struct cli *cli, struct cli_session *session,
+                         const struct launch_record *record, bool wait, struct bytes *ret_proof)
+{
+    struct proof_question question = {cli, session, record, ret_proof};
+    struct vm_subject subject = {.vm = record->vm};
+
+    if (!wait) {
+        const enum exit_code exit_code = fetch_or_await(cli, session, record, ret_proof, &wait);
+
+        if (!wait) {
+            return exit_code;
+        }
+    }
+    (void)snprintf(subject.name, sizeof subject.name, "%s", record->name);
+    return vm_wait(cli, session,
+                   &(struct vm_wait){
+                       .subject = &subject,
+                       .until = "runs",
+                       .hint = "`tccpctl vm proof get` goes on waiting with --wait",
+                       .look = look,
+                       .argument = &question,
+                   });
+}
+
+enum exit_code proof_accept(const struct cli *cli, const char *record_path,
+                            struct launch_record *record, struct view key, struct view proof)
+{
+    OWN(value) struct value *object = NULL;
+    struct launch_verdict verdict;
+    char path[IMAGE_PATH_SIZE];
+    enum exit_code exit_code = proof_path(cli, record_path, LAUNCH_PROOF_SUFFIX, sizeof path, path);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = prove(cli, record, key, proof, &verdict);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = file_store(cli, path, 0644, proof);
+    }
+    /* From now on an older generation is no proof. */
+    if (exit_code == EXIT_DONE && verdict.report.fields.generation > record->generation) {
+        record->generation = verdict.report.fields.generation;
+        exit_code = launch_record_store(cli, record_path, false, record);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    warn(cli, record, &verdict);
+    object = verdict_value(record, path, &verdict);
+    return output_object(cli, object, columns);
+}
+
+/* --- the verbs --- */
+
+/* K_VM, of the image's key: that lies beside the record, unless --key-file says otherwise. */
+static enum exit_code key_of(const struct cli *cli, const char *record_path,
+                             const struct launch_record *record, struct secret *ret_key)
+{
+    OWN(secret) struct secret image_key = {0};
+    char folder[IMAGE_PATH_SIZE];
+    enum exit_code exit_code;
+
+    path_beside(record_path, ".", sizeof folder, folder);
+    exit_code = vm_key_load(cli, folder, &image_key);
+    if (exit_code == EXIT_DONE &&
+        vm_key_derive(secret_view(&image_key), bytes_view(&record->key_salt), ret_key) !=
+            STATUS_OK) {
+        return report_status(cli, "derive the VM's key", STATUS_NO_MEMORY);
+    }
+    return exit_code;
+}
+
+/* What `vm launch` would have kept, from what the coordinator keeps for a VM's owners. */
+static enum status record_of_owned(const struct owned_vm *owned, struct launch_record *record)
+{
+    (void)snprintf(record->name, sizeof record->name, "%s", owned->name);
+    record->vm = owned->id;
+    memcpy(record->nonce, owned->secret.nonce.data, sizeof record->nonce);
+    record->sealed_at_s = now_s();
+    TRY(bytes_copy(protobuf_view(owned->status->request), &record->request));
+    TRY(bytes_copy(bytes_view(&owned->request.guest->owners[0].key), &record->cust_sign));
+    return bytes_copy(bytes_view(&owned->request.manifest_bytes), &record->image_manifest);
+}
+
+/* For an owner who has no files. */
+static enum exit_code proof_get_by_name(struct cli *cli)
+{
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(owned_vm) struct owned_vm owned = {0};
+    OWN(launch_record) struct launch_record record = {.name = ""};
+    OWN(bytes) struct bytes proof = {0};
+    OWN(value) struct value *object = NULL;
+    struct launch_verdict verdict;
+    enum exit_code exit_code = cli_session_open(cli, false, &session);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_owner_open(cli, session, argument_at(cli, 1), &owned);
+    }
+    if (exit_code == EXIT_DONE && record_of_owned(&owned, &record) != STATUS_OK) {
+        exit_code = report_status(cli, "get the proof", STATUS_NO_MEMORY);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = bundle_ask(cli, session, &record.bundle);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = prove(cli, &record, owned.secret.key, bytes_view(&proof), &verdict);
+    }
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    warn(cli, &record, &verdict);
+    object = verdict_value(&record, NULL, &verdict);
+    return output_object(cli, object, columns);
+}
+
+static enum exit_code proof_get(struct cli *cli)
+{
+    OWN(launch_record) struct launch_record record = {.name = ""};
+    OWN(cli_session) struct cli_session *session = NULL;
+    OWN(secret) struct secret key = {0};
+    OWN(bytes) struct bytes proof = {0};
+    char path[IMAGE_PATH_SIZE];
+    enum exit_code exit_code =
+        proof_path(cli, argument_at(cli, 1), LAUNCH_RECORD_SUFFIX, sizeof path, path);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = launch_record_load(cli, path, &record);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = key_of(cli, path, &record, &key);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = cli_session_open(cli, false, &session);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof);
+    }
+    return exit_code == EXIT_DONE
+               ? proof_accept(cli, path, &record, secret_view(&key), bytes_view(&proof))
+               : exit_code;
+}
+
+static enum exit_code verify_one(const struct cli *cli, const char *file, struct value *list)
+{
+    OWN(launch_record) struct launch_record record = {.name = ""};
+    OWN(secret) struct secret key = {0};
+    OWN(bytes) struct bytes proof = {0};
+    struct launch_verdict verdict;
+    char record_path[IMAGE_PATH_SIZE], path[IMAGE_PATH_SIZE];
+    enum exit_code exit_code =
+        proof_path(cli, file, LAUNCH_RECORD_SUFFIX, sizeof record_path, record_path);
+
+    if (exit_code == EXIT_DONE) {
+        exit_code = proof_path(cli, file, LAUNCH_PROOF_SUFFIX, sizeof path, path);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = file_load(cli, path, LAUNCH_PROOF_SIZE_MAX, &proof);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = launch_record_load(cli, record_path, &record);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = key_of(cli, record_path, &record, &key);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = prove(cli, &record, secret_view(&key), bytes_view(&proof), &verdict);
+    }
+    if (exit_code == EXIT_DONE) {
+        warn(cli, &record, &verdict);
+        value_add(list, verdict_value(&record, path, &verdict));
+    }
+    return exit_code;
+}
+
+/* All are looked at; one that does not hold outweighs one that is not there. */
+static enum exit_code proof_verify(const struct cli *cli)
+{
+    OWN(value) struct value *list = value_list();
+    enum exit_code worst = EXIT_DONE, exit_code;
+
+    for (size_t i = 1; i < cli->argument_count; i++) {
+        exit_code = verify_one(cli, argument_at(cli, i), list);
+        if (exit_code == EXIT_UNTRUSTED || (exit_code != EXIT_DONE && worst == EXIT_DONE)) {
+            worst = exit_code;
+        }
+    }
+    exit_code = value_count(list) ? output_list(cli, list, columns) : EXIT_DONE;
+    return worst != EXIT_DONE ? worst : exit_code;
+}
+
+enum exit_code vm_proof(struct cli *cli)
+{
+    const char *verb = argument_at(cli, 0);
+
+    if (strcmp(verb, "verify") == 0) {
+        return proof_verify(cli);
+    }
+    if (strcmp(verb, "get") == 0 && cli->argument_count == 2) {
+        const char *word = argument_at(cli, 1);
+
+        return suffix_length(word) == 0 && typed_is_valid(TYPED_NAME, word, NULL)
+                   ? proof_get_by_name(cli)
+                   : proof_get(cli);
+    }
+    return report_usage(cli, "`vm proof verify FILE...` or `vm proof get FILE|NAME` is expected");
+}

@@ -1,0 +1,241 @@
+/* Waiting for what becomes of a VM. */
+#include "cli/vm/vm.h"
+
+#include "cli/common/progress.h"
+#include "cli/disk/vm_disk_text.h"
+#include "cli/vm/vm_hints.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/transport/timer.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+/*
+ * Whoever has waited long does not mind to wait a little longer: the pause between two questions
+ * grows with what has passed, so that a short wait ends soon after what was waited for, and a long
+ * one asks seldom. A question is not free: the coordinator makes sure of a majority before it
+ * answers.
+ */
+enum {
+    PAUSE_MIN_MS = 20,
+    PAUSE_MAX_MS = 300,
+    PASSED_PER_PAUSE = 16,
+    PAUSE_PER_ANSWER = 4,
+    PATIENCE_S = 600,
+    STATE_SIZE = 32,
+    DETAIL_SIZE = sizeof(struct disk_text) + sizeof ": ",
+};
+
+/* What the coordinator said last. */
+struct sight {
+    char state[STATE_SIZE];
+    char detail[DETAIL_SIZE]; /* ": why", or "" */
+    struct progress progress;
+};
+
+static const Tccp__VmStatus *vm_in(const Tccp__VmsReply *vms, const struct digest *id)
+{
+    for (size_t i = 0; i < vms->n_vms; i++) {
+        if (view_equal(protobuf_view(vms->vms[i]->vm), digest_view(id))) {
+            return vms->vms[i];
+        }
+    }
+    return NULL;
+}
+
+static void sight_update(const struct cli *cli, const struct vm_wait *wait,
+                         const Tccp__VmStatus *vm, struct sight *sight)
+{
+    bool is_new = strcmp(sight->state, vm->state) != 0;
+    struct disk_text remark;
+    const char *detail = vm_disk_remark(vm, &remark) ? remark.text : vm->detail;
+
+    if (vm->stop_pending && vm->disk_condition[0] == '\0') {
+        detail = "it is being stopped";
+    }
+    (void)snprintf(sight->state, sizeof sight->state, "%s", vm->state);
+    (void)snprintf(sight->detail, sizeof sight->detail, "%s%s", *detail ? ": " : "", detail);
+    if (is_new && isatty(STDERR_FILENO)) {
+        progress_hide(&sight->progress);
+        note(cli, "%s is %s%s", wait->subject->name, sight->state, sight->detail);
+    }
+}
+
+static enum exit_code end_report(const struct cli *cli, const char *name, const Tccp__VmStatus *vm,
+                                 const struct sight *sight)
+{
+    const struct listed_disk disk = listed_disk_remarked(vm);
+    char what[REQUEST_NAME_LENGTH_MAX + sizeof "run "];
+    struct refusal refusal;
+
+    if (!disk_refusal(&disk, &refusal)) {
+        return report(cli, EXIT_FAILED, "", "%s is %s%s", name, sight->state, sight->detail);
+    }
+    (void)snprintf(what, sizeof what, "run %s", name);
+    return report_refusal_with(cli, what, &refusal, disk_refusal_hint(&disk, refusal.code).text);
+}
+
+static enum exit_code look(const struct cli *cli, struct cli_session *session,
+                           const struct vm_wait *wait, struct sight *sight, bool *ret_is_over)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const char *name = wait->subject->name;
+    const Tccp__VmStatus *vm;
+    enum exit_code exit_code =
+        vms_ask_about(cli, session, hex_digest(&wait->subject->vm).text, false, &response);
+
+    if (exit_code != EXIT_DONE) {
+        return exit_code;
+    }
+    vm = vm_in(response->vms, &wait->subject->vm);
+    if (!vm) {
+        return report(cli, EXIT_NOT_FOUND, "", "there is no VM %s any more", name);
+    }
+    sight_update(cli, wait, vm, sight);
+    progress_update(&sight->progress, cli, session, vm->copied_size, vm->copy_size);
+    if (vm_has_ended(vm) && !wait->takes_end) {
+        return end_report(cli, name, vm, sight);
+    }
+    exit_code = wait->look(wait->argument, vm, ret_is_over);
+    /* Nothing but its owner ends a suspension, and that is who waits here. */
+    if (exit_code == EXIT_DONE && !*ret_is_over && vm_is_suspended(vm) && !wait->takes_suspension) {
+        progress_hide(&sight->progress);
+        return report(cli, EXIT_FAILED, vm_hint_to_run(vm, name).text,
+                      "cannot wait until %s %s: it is suspended", name, wait->until);
+    }
+    return exit_code;
+}
+
+static uint64_t larger(uint64_t one, uint64_t other)
+{
+    return one > other ? one : other;
+}
+
+static void rest(uint64_t passed_ms, uint64_t answer_ms)
+{
+    uint64_t pause_ms =
+        larger(PAUSE_MIN_MS, larger(passed_ms / PASSED_PER_PAUSE, answer_ms * PAUSE_PER_ANSWER));
+    struct timespec pause = {0};
+
+    pause.tv_nsec = (long)(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS) * 1000 * 1000;
+    (void)nanosleep(&pause, NULL);
+}
+
+void vm_wait_patiently(struct cli *cli, struct cli_session *session)
+{
+    if (!option_is_set(cli, "timeout")) {
+        cli->timeout_s = PATIENCE_S;
+        session_restart_timeout(session);
+    }
+}
+
+enum exit_code vm_wait(const struct cli *cli, struct cli_session *session,
+                       const struct vm_wait *wait)
+{
+    const uint64_t begun_ms = time_boot_ms();
+    char message[DETAIL_SIZE + STATE_SIZE + 2 * sizeof wait->subject->name];
+    struct sight sight = {.state = ""};
+    bool is_over = false;
+    enum exit_code exit_code;
+
+    note(cli, "waiting until %s %s ...", wait->subject->name, wait->until);
+    (void)snprintf(message, sizeof message, "nobody said in %u s what became of %s", cli->timeout_s,
+                   wait->subject->name);
+    session_set_waiting(session, message, wait->hint);
+    progress_tell_interrupt(cli, wait->hint);
+    for (;;) {
+        const uint64_t asked_ms = time_boot_ms();
+        uint64_t now_ms;
+
+        exit_code = look(cli, session, wait, &sight, &is_over);
+        if (exit_code != EXIT_DONE || is_over) {
+            break;
+        }
+        (void)snprintf(message, sizeof message, "%s is still %s after %u s%s", wait->subject->name,
+                       sight.state, cli->timeout_s, sight.detail);
+        now_ms = time_boot_ms();
+        rest(now_ms - begun_ms, now_ms - asked_ms);
+    }
+    progress_hide(&sight.progress);
+    progress_tell_interrupt(cli, NULL);
+    session_set_waiting(session, NULL, NULL);
+    return exit_code;
+}
+
+/* Somebody else may have started it between two looks. */
+static enum exit_code look_for_stop(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    (void)argument;
+    *ret_is_over = vm_has_ended(vm) || !vm->stop_pending;
+    return EXIT_DONE;
+}
+
+enum exit_code vm_wait_for_stop(struct cli *cli, struct cli_session *session,
+                                const struct vm_subject *subject, const char *hint)
+{
+    vm_wait_patiently(cli, session);
+    return vm_wait(cli, session,
+                   &(struct vm_wait){
+                       .subject = subject,
+                       .until = "has ended",
+                       .hint = hint,
+                       .look = look_for_stop,
+                       .takes_end = true,
+                   });
+}
+
+static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    (void)argument;
+    *ret_is_over = !vm_is_in(vm, "launching");
+    return EXIT_DONE;
+}
+
+enum exit_code vm_wait_for_start(struct cli *cli, struct cli_session *session,
+                                 const struct vm_subject *subject, const char *hint)
+{
+    vm_wait_patiently(cli, session);
+    return vm_wait(
+        cli, session,
+        &(struct vm_wait){.subject = subject, .until = "runs", .hint = hint, .look = look_for_run});
+}
+
+static bool is_at_rest(const Tccp__VmStatus *vm)
+{
+    return vm_has_ended(vm) || (!vm->stop_pending && !vm_is_in(vm, "launching"));
+}
+
+static enum exit_code look_for_rest(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    bool *has_ended = argument;
+
+    *has_ended = vm_has_ended(vm);
+    *ret_is_over = is_at_rest(vm);
+    return EXIT_DONE;
+}
+
+enum exit_code vm_wait_for_rest(struct cli *cli, struct cli_session *session, const char *what,
+                                const Tccp__VmStatus *vm, bool *ret_has_ended)
+{
+    struct vm_subject subject;
+    const enum exit_code exit_code = vm_subject_of(cli, what, vm, &subject);
+
+    *ret_has_ended = vm_has_ended(vm);
+    if (exit_code != EXIT_DONE || is_at_rest(vm)) {
+        return exit_code;
+    }
+    vm_wait_patiently(cli, session);
+    return vm_wait(cli, session,
+                   &(struct vm_wait){
+                       .subject = &subject,
+                       .until = vm->stop_pending ? "has ended" : "runs",
+                       .hint = "nothing was asked for yet: the same command again",
+                       .look = look_for_rest,
+                       .argument = ret_has_ended,
+                       .takes_end = true,
+                   });
+}

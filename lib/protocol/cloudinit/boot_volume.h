@@ -1,0 +1,33 @@
+/*
+ * The disk from which a guest's cloud-init reads who it is: NoCloud's volume CIDATA, in ISO 9660.
+ * The same input gives the same bytes in every release, as both ends of a migration need. So what
+ * is written for a guest version never changes.
+ *
+ *     meta-data       the VM's id, its host name, the SSH keys
+ *     network-config  each card by its MAC: the coordinator's addresses, or DHCP
+ *     user-data       the owner's bytes, as they are
+ *     vendor-data     the SSH host key; from version 3 on, the routes of further NICs
+ */
+#ifndef TCCP_PROTOCOL_BOOT_VOLUME_H
+#define TCCP_PROTOCOL_BOOT_VOLUME_H
+
+#include "lib/base/sha256.h"
+#include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/net/guest_card.h"
+
+enum { BOOT_VOLUME_SIZE = 128 * 1024 };
+
+struct boot_volume_content {
+    struct digest vm;
+    struct view key;       /* K_VM */
+    struct boot_data data; /* of boot_data_parse() */
+    const struct guest_card *cards;
+    unsigned card_count;
+    unsigned version; /* the guest version; 0 means 2 */
+};
+
+/* Into BOOT_VOLUME_SIZE bytes of zeroes; no copy of anything secret is left elsewhere. */
+WARN_UNUSED enum status boot_volume_make(const struct boot_volume_content *content,
+                                         uint8_t *volume);
+
+#endif

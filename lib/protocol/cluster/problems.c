@@ -1,0 +1,420 @@
+#include "lib/protocol/cluster/problems.h"
+
+#include "lib/attest/ek_certificate.h"
+#include "lib/base/refusal.h"
+#include "lib/base/time_text.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+struct finder {
+    const Tccp__StatusReply *status;
+    void (*found)(void *argument, const struct problem *problem);
+    void *argument;
+};
+
+/* `next` is written as it is. */
+PRINTF_LIKE(5, 6)
+static void tell(const struct finder *finder, const char *code, const char *subject,
+                 const char *next, const char *format, ...)
+{
+    struct problem problem = {.code = code, .subject = subject};
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(problem.text, sizeof problem.text, format, arguments);
+    va_end(arguments);
+    (void)snprintf(problem.next, sizeof problem.next, "%s", next);
+    finder->found(finder->argument, &problem);
+}
+
+/* Of a time that a member said. */
+static void time_said_print(uint64_t time_s, char ret_text[TIME_TEXT_SIZE])
+{
+    time_print(time_s <= TIME_TEXT_MAX_S ? time_s : 0, ret_text);
+}
+
+/* --- members --- */
+
+struct quorum quorum_of(const Tccp__MembersReply *members)
+{
+    struct quorum quorum = {0};
+    unsigned majority;
+
+    for (size_t i = 0; members && i < members->n_members; i++) {
+        const Tccp__MemberStatus *member = members->members[i];
+
+        if (strcmp(member->role, "voter") == 0) {
+            quorum.voters++;
+            quorum.answering +=
+                strcmp(member->contact, "silent") != 0 && strcmp(member->contact, "behind") != 0;
+        }
+    }
+    majority = quorum.voters / 2 + 1;
+    quorum.tolerance = quorum.answering > majority ? quorum.answering - majority : 0;
+    return quorum;
+}
+
+/* "40 days", for people. */
+static void duration_print(uint64_t duration_s, char *ret_text, size_t size)
+{
+    static const struct {
+        const char *name;
+        unsigned length_s;
+    } units[] = {{"days", 86400}, {"hours", 3600}, {"minutes", 60}, {"seconds", 1}};
+    size_t i = 0;
+
+    while (i + 1 < ARRAY_SIZE(units) && duration_s < 2 * (uint64_t)units[i].length_s) {
+        i++;
+    }
+    (void)snprintf(ret_text, size, "%llu %s",
+                   (unsigned long long)((duration_s + units[i].length_s / 2) / units[i].length_s),
+                   units[i].name);
+}
+
+static void look_at_condition(const struct finder *finder, const Tccp__MemberStatus *member)
+{
+    uint64_t ahead_s = (uint64_t)member->clock_ahead_s;
+    uint64_t off_s = member->clock_ahead_s < 0 ? 0 - ahead_s : ahead_s;
+    char duration[32], end[TIME_TEXT_SIZE];
+
+    if (strcmp(member->contact, "behind") == 0) {
+        tell(finder, "member-behind", member->name,
+             "check its disk, and that the leader can reach its `raft_address`",
+             "member %s answers but does not replicate, so it does not count", member->name);
+    }
+    if (member->address_unbound) {
+        tell(finder, "member-address-unbound", member->name,
+             "give the machine that address before tcd restarts; `journalctl -u tcd` there has the "
+             "error",
+             "member %s cannot listen on its address in the manifest", member->name);
+    }
+    if (member->disk_low) {
+        tell(finder, "disk-low", member->name,
+             "make room where its state folder is; `df -h /var/lib/tccp`",
+             "member %s cannot lead: %llu MiB are left on its disk", member->name,
+             (unsigned long long)(member->disk_free >> 20));
+    }
+    if (member->clock_wrong) {
+        duration_print(off_s, duration, sizeof duration);
+        tell(finder, "clock-wrong", member->name, "set it there: `timedatectl`",
+             "the clock of member %s is %s %s", member->name, duration,
+             member->clock_ahead_s < 0 ? "behind" : "ahead");
+    }
+    if (member->reported && !member->tpm_well) {
+        tell(finder, "tpm-unavailable", member->name, "there `journalctl -u tcd` says why",
+             "the TPM of member %s does not work: it registers nobody", member->name);
+    }
+    if (member->ek_needs_decision) {
+        time_said_print(member->ek_not_after_s, end);
+        tell(finder, "member-ek-ends", member->name, EK_EXPIRED_REMEDY,
+             "the EK certificate of member %s %s at %s: from then on it cannot join again",
+             member->name, member->ek_not_after_s <= finder->status->now_s ? "ended" : "ends", end);
+    }
+}
+
+static void look_at_members(const struct finder *finder, const Tccp__MembersReply *members)
+{
+    struct quorum quorum = quorum_of(members);
+    char since[TIME_TEXT_SIZE];
+
+    for (size_t i = 0; i < members->n_members; i++) {
+        const Tccp__MemberStatus *member = members->members[i];
+
+        if (member->leaving) {
+            tell(finder, "member-leaving", member->name,
+                 "keep it running: it is removed as soon as a majority of the others replicates",
+                 "member %s is no longer in the manifest, but still votes", member->name);
+        } else if (strcmp(member->contact, "silent") == 0) {
+            time_said_print(member->silent_since_s, since);
+            tell(finder, "member-silent", member->name,
+                 "there `systemctl status tcd`; where its disk is lost it joins again by itself",
+                 "member %s has not answered since %s", member->name, since);
+        } else if (strcmp(member->role, "absent") == 0) {
+            tell(finder, "member-absent", member->name, "start tcd there, with the same bundle",
+                 "member %s has not joined", member->name);
+        } else {
+            look_at_condition(finder, member);
+        }
+    }
+    if (members->clocks_differ) {
+        tell(finder, "clocks-differ", "", "look at each: `timedatectl`",
+             "the members' clocks differ, and too few agree to tell whose is wrong");
+    }
+    if (quorum.voters >= 3 && quorum.tolerance == 0 && *finder->status->leader) {
+        tell(finder, "no-failure-tolerated", "", "bring back who does not answer",
+             "%u of %u members answer: where one more fails, nothing is decided any more",
+             quorum.answering, quorum.voters);
+    }
+}
+
+/* --- the perimeter's documents --- */
+
+static bool is_past(const Tccp__StatusReply *status, uint64_t time_s)
+{
+    return time_s != 0 && time_s < status->now_s;
+}
+
+static bool is_waiting(const Tccp__StatusReply *status)
+{
+    return strcmp(status->phase, "endorsement-expired") == 0;
+}
+
+/* Has the endorsement that the member shows expired? Then nobody reaches it over the network. */
+static bool is_cut_off(const Tccp__StatusReply *status)
+{
+    return is_past(status, status->endorsement_not_after_s) &&
+           (!status->own || status->own->endorsement_not_after_s < status->now_s);
+}
+
+static void look_at_endorsement(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+    char end[TIME_TEXT_SIZE];
+
+    time_said_print(status->endorsement_not_after_s, end);
+    if (is_waiting(status) && !is_cut_off(status)) {
+        tell(finder, "clock-wrong", status->member, "set it there: `timedatectl`",
+             "by the clock of member %s, its endorsement is not valid yet", status->member);
+    } else if (is_cut_off(status)) {
+        tell(finder, "endorsement-ended", "",
+             "check the clock, then " ENDORSEMENT_EXPIRED_REMEDY ". If the others were renewed "
+             "already, this member only needs their bundle (`tccpctl perimeter show --out`)",
+             "the endorsement ended at %s", end);
+    } else if (is_past(status, status->endorsement_not_after_s)) {
+        tell(finder, "endorsement-ended", "",
+             "give a majority of the members that bundle, then run "
+             "`tccpctl perimeter apply --endorsement FILE`, with the next manifest if that has "
+             "expired too",
+             "the endorsement ended at %s; the next one is in this member's bundle, but nodes "
+             "cannot register until it is applied",
+             end);
+    } else if (status->endorsement_not_after_s &&
+               status->endorsement_not_after_s < status->now_s + DOCUMENT_ENDS_SOON_S) {
+        tell(finder, "endorsement-ends", "",
+             "`tccpctl cluster request`, then the key holders (`tccpctl ete endorse`), then "
+             "`tccpctl perimeter apply --endorsement`",
+             "the endorsement ends at %s", end);
+    }
+}
+
+static void look_at_documents(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+    uint64_t soon_s = status->now_s + DOCUMENT_ENDS_SOON_S;
+    char end[TIME_TEXT_SIZE];
+
+    if (status->manifest_version < status->manifest_version_min) {
+        tell(
+            finder, "manifest-behind", "", "`tccpctl perimeter apply` that one, or a newer one",
+            "nobody can register: the member that was recovered lacks version %llu of the manifest",
+            (unsigned long long)status->manifest_version_min);
+    } else if (status->manifest_expired || is_past(status, status->manifest_not_after_s)) {
+        tell(finder, "manifest-expired", "",
+             is_cut_off(status)
+                 ? "sign a newer one (`tccpctl ete sign`), and use it in each step that renews the "
+                   "endorsement"
+                 : "sign a newer one (`tccpctl ete sign`), then `tccpctl perimeter apply`",
+             "the manifest has expired: no new node, launch, restart or migration");
+    } else if (status->manifest_not_after_s && status->manifest_not_after_s < soon_s) {
+        time_print(status->manifest_not_after_s, end);
+        tell(finder, "manifest-ends", "",
+             "sign a newer one (`tccpctl ete sign`), then `tccpctl perimeter apply`",
+             "the manifest ends at %s", end);
+    }
+    look_at_endorsement(finder);
+}
+
+/* A recovery loses data, so it is named only where nothing else explains the missing leader. */
+static void look_at_leader(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+    const Tccp__OwnState *own = status->own;
+    const bool is_rejoining = own && *own->rejoin_reason;
+
+    if (is_rejoining && own->seed_locked) {
+        tell(finder, "seed-locked", status->member,
+             "keep its state directory, and reboot it into the approved boot that it last ran in; "
+             "the coordinator resumes when a majority is back (docs/operate/emergencies.md)",
+             "the state of member %s is intact, but %s", status->member, own->rejoin_reason);
+    } else if (is_rejoining) {
+        tell(finder, "member-rejoining", status->member,
+             "it rejoins by itself while another member leads; `journalctl -u tcd` shows its "
+             "attempts",
+             "member %s cannot continue from its state: %s", status->member, own->rejoin_reason);
+    }
+    if (*status->leader) {
+        return;
+    }
+    if (is_rejoining || is_cut_off(status) || is_waiting(status)) {
+        tell(finder, "no-leader", "",
+             "`tccpctl cluster status` on each other member shows its state",
+             "this member cannot take part in the coordinator, so it knows no leader");
+    } else {
+        tell(finder, "no-leader", "",
+             "a majority has to run and to reach each other: `tccpctl cluster status` on each says "
+             "what it needs; only if a majority is lost for good, `tccpctl cluster recover`",
+             "no member leads");
+    }
+}
+
+/* --- nodes and VMs --- */
+
+static void look_at_guests(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+
+    if (status->nodes_untrusted) {
+        tell(finder, "nodes-untrusted", "",
+             "`tccpctl node list` names them, `tccpctl node explain NAME` says why",
+             "nodes are not trusted (%u)", status->nodes_untrusted);
+    }
+    if (status->nodes_expired) {
+        tell(finder, "nodes-expired", "",
+             "`tccpctl node list` names them; there `systemctl status tccp-launcher nodeagent`",
+             "nodes have lost their leases (%u)", status->nodes_expired);
+    }
+    if (status->nodes_unmarked) {
+        tell(finder, "nodes-unmarked", "",
+             "for operators, `tccpctl node list` names the keys in nodeagent.conf; mount that "
+             "directory, and only if it is new, run `nodeagent --mark-storage PATH` as the agent's "
+             "user",
+             "nodes have storage that is not mounted or not marked (%u)", status->nodes_unmarked);
+    }
+    if (status->nodes_revoked) {
+        tell(finder, "nodes-revoked", "",
+             "take them out of the manifest, or `tccpctl node replace NAME`",
+             "the manifest names nodes that were revoked (%u)", status->nodes_revoked);
+    }
+    if (status->nodes_ek_ending) {
+        char end[TIME_TEXT_SIZE];
+
+        time_said_print(status->nodes_ek_first_end_s, end);
+        tell(finder, "nodes-ek-end", "",
+             "`tccpctl node list -o wide` has the dates; " EK_EXPIRED_REMEDY,
+             "EK certificates of nodes end (%u), the first %sat %s: from then on they cannot "
+             "register again",
+             status->nodes_ek_ending, status->nodes_ek_first_end_s <= status->now_s ? "did " : "",
+             end);
+    }
+    if (status->vms_lost) {
+        tell(finder, "vms-lost", "",
+             "`tccpctl vm list` says why, `tccpctl vm start NAME` starts one", "VMs are lost (%u)",
+             status->vms_lost);
+    }
+    if (status->vms_panicked) {
+        tell(finder, "vms-panicked", "",
+             "`tccpctl vm list` names them; to an owner `tccpctl vm get NAME` quotes the log",
+             "the kernels of VMs have panicked (%u)", status->vms_panicked);
+    }
+    if (status->vms_unhealthy) {
+        tell(finder, "vms-unhealthy", "",
+             "`tccpctl vm list` names them; to an owner `tccpctl vm health NAME` says why",
+             "VMs are unhealthy (%u)", status->vms_unhealthy);
+    }
+    if (status->vms_held) {
+        tell(
+            finder, "vms-held", "",
+            "an owner reads `tccpctl vm health NAME`, and may `tccpctl vm resume NAME` or start it",
+            "VMs are held for their health (%u)", status->vms_held);
+    }
+    if (status->vms_network_problem) {
+        tell(finder, "vms-network-problem", "",
+             "`tccpctl vm list` names them, `tccpctl vm get NAME` says what it is",
+             "the cards of VMs are not as they should be (%u)", status->vms_network_problem);
+    }
+    if (status->vms_sought) {
+        tell(
+            finder, "vms-sought", "", "`tccpctl node list` says which nodes are not back",
+            "since the recovery VMs wait for all nodes, at most for a lease and their --after (%u)",
+            status->vms_sought);
+    }
+    if (status->vms_unknown) {
+        tell(finder, "vms-unknown", "",
+             "`tccpctl vm list` names them; only the coordinator that launched them can resume "
+             "them. If it is gone for good, ask their owners before `tccpctl vm delete NAME`",
+             "nodes hold VMs, frozen, that this coordinator does not know (%u)",
+             status->vms_unknown);
+    }
+}
+
+static void look_at_disks(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+
+    if (status->vms_disk_refused) {
+        tell(finder, "vms-disk-refused", "",
+             "`tccpctl vm list` says why; an operator brings back the last files. Only if there "
+             "are none, an owner goes on with `tccpctl vm disk accept NAME`",
+             "the disks of VMs were refused (%u)", status->vms_disk_refused);
+    }
+    if (status->vms_disk_waiting) {
+        tell(finder, "vms-disk-waiting", "",
+             "`tccpctl vm list` says why; where a folder is full an operator makes room, and they "
+             "go on by themselves",
+             "guests stand still and wait for their disks (%u)", status->vms_disk_waiting);
+    }
+    if (status->vms_waiting_for_node) {
+        tell(
+            finder, "vms-waiting-for-node", "",
+            "an operator brings it back; to operators `tccpctl vm disk list NAME -o wide` names it",
+            "lost VMs wait for a node that reaches their disks (%u)", status->vms_waiting_for_node);
+    }
+    if (status->vms_not_erased) {
+        tell(finder, "vms-not-erased", "",
+             "`tccpctl vm list --all -o wide` names them; bring back their nodes, or `tccpctl node "
+             "revoke NAME` one that is gone for good",
+             "the disks of deleted VMs cannot be erased yet (%u)", status->vms_not_erased);
+    }
+    if (status->second_disks_not_erased) {
+        tell(finder, "disks-not-erased", "",
+             "`tccpctl vm disk list --all -o wide` names them; bring back their nodes, or `tccpctl "
+             "node revoke NAME` one that is gone for good",
+             "removed disks cannot be erased yet (%u)", status->second_disks_not_erased);
+    }
+    if (status->snapshots_failed) {
+        tell(
+            finder, "snapshots-failed", "",
+            "`tccpctl vm list` names the VMs, and `tccpctl vm snapshot list NAME` says why; create "
+            "them again, or delete them",
+            "snapshots have failed (%u)", status->snapshots_failed);
+    }
+}
+
+static void look_at_networks(const struct finder *finder)
+{
+    const Tccp__StatusReply *status = finder->status;
+
+    for (size_t i = 0; i < status->n_networks_without_node; i++) {
+        tell(finder, "network-without-node", status->networks_without_node[i],
+             "name its bridge under `networks` in launcher.conf of the nodes, or `tccpctl network "
+             "remove NAME`",
+             "no live node has the network %s", status->networks_without_node[i]);
+    }
+    for (size_t i = 0; i < status->n_networks_nearly_full; i++) {
+        tell(finder, "network-nearly-full", status->networks_nearly_full[i],
+             "`tccpctl network list` shows what is left; add another network",
+             "a tenth or less of the addresses of network %s is free",
+             status->networks_nearly_full[i]);
+    }
+}
+
+void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *members,
+                   void (*found)(void *argument, const struct problem *problem), void *argument)
+{
+    const struct finder finder = {status, found, argument};
+
+    if (status->development) {
+        tell(&finder, "development", "", "for real VMs sign a manifest without `development`",
+             "this is a development perimeter: its PCRs protect nothing");
+    }
+    look_at_leader(&finder);
+    if (members) {
+        look_at_members(&finder, members);
+    }
+    look_at_documents(&finder);
+    look_at_guests(&finder);
+    look_at_disks(&finder);
+    look_at_networks(&finder);
+}

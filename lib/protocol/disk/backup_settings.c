@@ -1,0 +1,72 @@
+#include "lib/protocol/disk/backup_settings.h"
+
+#include <string.h>
+
+enum { FORMAT = 1 };
+
+enum status backup_settings_seal(const struct backup_settings *settings, struct view image_key,
+                                 const struct digest *image, const uint8_t nonce[AEAD_NONCE_SIZE],
+                                 struct bytes *ret_box)
+{
+    OWN(writer) struct writer writer = writer_new(BACKUP_SETTINGS_SIZE_MAX - VM_BOX_OVERHEAD);
+    OWN(bytes) struct bytes policy = {0}, plaintext = {0};
+    OWN(secret) struct secret key = {0};
+
+    TRY(launch_policy_build(&settings->policy, &policy));
+    writer_u8(&writer, FORMAT);
+    writer_sized16(&writer, bytes_view(&policy));
+    writer_sized16(&writer, view_string(firewall_show(&settings->firewall).text));
+    writer_u8(&writer, (uint8_t)settings->network_count);
+    for (unsigned i = 0; i < settings->network_count; i++) {
+        writer_sized16(&writer, view_string(settings->networks[i]));
+    }
+    TRY(writer_take(&writer, &plaintext));
+    TRY(vm_box_key(image_key, BOX_BACKUP, image, &key));
+    return vm_box_seal(secret_view(&key), nonce, bytes_view(&plaintext), ret_box);
+}
+
+static void text_read(struct reader *reader, char *ret_text, size_t length_max)
+{
+    const struct view text = reader_sized16(reader, length_max);
+
+    if (text.size > 0) {
+        memcpy(ret_text, text.data, text.size);
+    }
+    ret_text[text.size] = '\0';
+    reader_require(reader, strlen(ret_text) == text.size);
+}
+
+enum status backup_settings_parse(struct view bytes, struct backup_settings *ret_settings)
+{
+    struct reader reader = reader_of(bytes);
+    struct backup_settings settings = {.network_count = 0};
+    char allow[FIREWALL_TEXT_LENGTH_MAX + 1];
+    struct refusal refusal;
+    struct view policy;
+
+    reader_require(&reader, reader_u8(&reader) == FORMAT);
+    policy = reader_sized16(&reader, POLICY_SIZE_MAX);
+    text_read(&reader, allow, FIREWALL_TEXT_LENGTH_MAX);
+    settings.network_count = reader_u8(&reader);
+    reader_require(&reader, settings.network_count <= GUEST_CARD_COUNT_MAX);
+    for (unsigned i = 0; !reader.bad && i < settings.network_count; i++) {
+        text_read(&reader, settings.networks[i], NAME_LENGTH_MAX);
+        reader_require(&reader, typed_is_valid(TYPED_NAME, settings.networks[i], NULL));
+    }
+    if (!reader_done(&reader) ||
+        launch_policy_parse(policy, &settings.policy, &refusal) != STATUS_OK ||
+        firewall_parse(allow, &settings.firewall, &refusal) != STATUS_OK) {
+        return STATUS_MALFORMED;
+    }
+    *ret_settings = settings;
+    return STATUS_OK;
+}
+
+enum status backup_settings_open(struct view box, struct view image_key, const struct digest *image,
+                                 struct backup_settings *ret_settings)
+{
+    OWN(bytes) struct bytes plaintext = {0};
+
+    TRY(vm_box_open(image_key, BOX_BACKUP, image, box, &plaintext));
+    return backup_settings_parse(bytes_view(&plaintext), ret_settings);
+}

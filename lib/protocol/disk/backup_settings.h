@@ -1,0 +1,36 @@
+/*
+ * What a backup keeps of its VM besides the image (docs/guide/backups.md). It is a box (vm_box.h)
+ * under the image's own key, which no node gets, and for the digest of the image's manifest:
+ *
+ *     format (u8) = 1 | LaunchPolicy | firewall | count (u8) | networks    each behind its size
+ * (u16)
+ */
+#ifndef TCCP_PROTOCOL_BACKUP_SETTINGS_H
+#define TCCP_PROTOCOL_BACKUP_SETTINGS_H
+
+#include "lib/protocol/vm/guest_setup.h"
+#include "lib/protocol/vm/launch_policy.h"
+
+enum { BACKUP_SETTINGS_SIZE_MAX = 16 * 1024 }; /* bytes, of the box */
+
+struct backup_settings {
+    struct launch_policy policy;
+    struct firewall firewall;
+    unsigned network_count;
+    char networks[GUEST_CARD_COUNT_MAX][NAME_LENGTH_MAX + 1];
+};
+
+/* nonce: fresh. */
+WARN_UNUSED enum status backup_settings_seal(const struct backup_settings *settings,
+                                             struct view image_key, const struct digest *image,
+                                             const uint8_t nonce[AEAD_NONCE_SIZE],
+                                             struct bytes *ret_box);
+/* STATUS_UNTRUSTED: it was changed, or is of another image or key. STATUS_MALFORMED. */
+WARN_UNUSED enum status backup_settings_open(struct view box, struct view image_key,
+                                             const struct digest *image,
+                                             struct backup_settings *ret_settings);
+/* Of what is in the box. STATUS_MALFORMED. */
+WARN_UNUSED enum status backup_settings_parse(struct view bytes,
+                                              struct backup_settings *ret_settings);
+
+#endif

@@ -1,0 +1,197 @@
+#include "lib/protocol/vm/guest_setup.h"
+
+#include "lib/protocol/cloudinit/boot_data.h"
+#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/image/image_manifest.h"
+#include "lib/protocol/vm/guest_setup_message.h"
+#include "lib/protocol/vm/vm_keys.h"
+#include "lib/protocol/wire/message.h"
+#include "lib/protocol/wire/sealing.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { ENVELOPE_SIZE_MAX = HPKE_OVERHEAD + VM_SECRET_HEADER_SIZE };
+
+void guest_setup_free(struct guest_setup *setup)
+{
+    if (!setup) {
+        return;
+    }
+    for (unsigned i = 0; i < GUEST_OWNER_COUNT_MAX; i++) {
+        bytes_free(&setup->owners[i].key);
+        bytes_free(&setup->owners[i].envelope);
+    }
+    bytes_free(&setup->image_key);
+    bytes_free(&setup->boot_data);
+    free(setup);
+}
+
+/* --- what is sealed --- */
+
+static enum status box_make(const struct guest_secrets *secrets, enum vm_box kind,
+                            const uint8_t nonce[AEAD_NONCE_SIZE], struct view plaintext,
+                            struct bytes *ret_box)
+{
+    OWN(secret) struct secret box_key = {0};
+
+    TRY(vm_box_key(secrets->key, kind, &secrets->vm, &box_key));
+    return vm_box_seal(secret_view(&box_key), nonce, plaintext, ret_box);
+}
+
+enum status guest_setup_seal(struct guest_setup *setup, const struct guest_secrets *secrets,
+                             const struct scope *scope, const struct guest_entropy *entropy)
+{
+    OWN(vm_secret) struct vm_secret secret = {.plaintext = {0}};
+    OWN(bytes) struct bytes info = {0};
+
+    ASSERT(setup->owner_count == 0 && secrets->owner_count <= GUEST_OWNER_COUNT_MAX);
+    TRY(vm_secret_make(secrets->nonce, secrets->key, (struct view){0}, &secret));
+    TRY(sealing_info(SEALING_OWNER, scope, &info));
+    for (unsigned i = 0; i < secrets->owner_count; i++) {
+        TRY(bytes_copy(public_key_spki(secrets->owners[i]), &setup->owners[i].key));
+        TRY(hpke_seal_to_identity(secrets->owners[i], bytes_view(&info), digest_view(&secrets->vm),
+                                  secret_view(&secret.plaintext), entropy->envelopes[i],
+                                  &setup->owners[i].envelope));
+    }
+    setup->owner_count = secrets->owner_count;
+    TRY(box_make(secrets, BOX_IMAGE_KEY, entropy->image_key, secrets->image_key,
+                 &setup->image_key));
+    return box_make(secrets, BOX_BOOT_DATA, entropy->boot_data, secrets->boot_data,
+                    &setup->boot_data);
+}
+
+enum status guest_setup_open(const struct guest_setup *setup, const struct scope *scope,
+                             const struct digest *vm, const struct private_key *owner,
+                             struct vm_secret *ret_secret, struct refusal *refusal)
+{
+    OWN(secret) struct secret plaintext = {0};
+    OWN(bytes) struct bytes info = {0};
+
+    TRY(sealing_info(SEALING_OWNER, scope, &info));
+    for (unsigned i = 0; i < setup->owner_count; i++) {
+        if (!view_equal(bytes_view(&setup->owners[i].key), private_key_spki(owner))) {
+            continue;
+        }
+        if (hpke_open_by_identity(owner, bytes_view(&info), digest_view(vm),
+                                  bytes_view(&setup->owners[i].envelope),
+                                  &plaintext) != STATUS_OK ||
+            vm_secret_parse(&plaintext, ret_secret) != STATUS_OK) {
+            return refuse(refusal, REFUSAL_TICKET,
+                          "the owner's copy of the VM's key does not open");
+        }
+        return STATUS_OK;
+    }
+    return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "this key is not one of the VM's owners");
+}
+
+/* --- the message --- */
+
+Tccp__GuestSetup *guest_setup_to_message(const struct guest_setup *setup,
+                                         struct guest_setup_message *room)
+{
+    Tccp__GuestSetup *message = &room->message;
+
+    ASSERT(setup->owner_count <= GUEST_OWNER_COUNT_MAX &&
+           setup->network_count <= GUEST_CARD_COUNT_MAX);
+    tccp__guest_setup__init(message);
+    for (unsigned i = 0; i < setup->owner_count; i++) {
+        tccp__owner__init(&room->owners[i]);
+        room->owners[i].key = protobuf_data(bytes_view(&setup->owners[i].key));
+        room->owners[i].envelope = protobuf_data(bytes_view(&setup->owners[i].envelope));
+        room->owner_pointers[i] = &room->owners[i];
+    }
+    for (unsigned i = 0; i < setup->network_count; i++) {
+        room->networks[i] = message_string(setup->networks[i]);
+    }
+    message->owners = room->owner_pointers;
+    message->n_owners = setup->owner_count;
+    message->image_key = protobuf_data(bytes_view(&setup->image_key));
+    message->boot_data = protobuf_data(bytes_view(&setup->boot_data));
+    message->networks = room->networks;
+    message->n_networks = setup->network_count;
+    message->allow = message_string(setup->allow);
+    message->disk_size = setup->disk_size;
+    message->disk_lasts = setup->disk_lasts;
+    return message;
+}
+
+static bool owner_is_good(const Tccp__Owner *owner)
+{
+    OWN(public_key) struct public_key *key = NULL;
+
+    return owner->envelope.len > 0 && owner->envelope.len <= ENVELOPE_SIZE_MAX &&
+           public_key_parse(protobuf_view(owner->key), &key) == STATUS_OK;
+}
+
+static bool owners_are_good(const Tccp__GuestSetup *message)
+{
+    Tccp__Owner *const *owners = message->owners;
+
+    return (message->n_owners == 1 && owner_is_good(owners[0])) ||
+           (message->n_owners == 2 && owner_is_good(owners[0]) && owner_is_good(owners[1]) &&
+            !view_equal(protobuf_view(owners[0]->key), protobuf_view(owners[1]->key)));
+}
+
+/* The field that is wrong, or NULL. */
+static const char *find_fault(const Tccp__GuestSetup *message)
+{
+    struct firewall firewall;
+
+    if (!owners_are_good(message)) {
+        return "owners";
+    }
+    if (message->image_key.len != VM_PASSPHRASE_SIZE + VM_BOX_OVERHEAD) {
+        return "image_key";
+    }
+    if (message->boot_data.len <= VM_BOX_OVERHEAD ||
+        message->boot_data.len > BOOT_DATA_SIZE_MAX + VM_BOX_OVERHEAD) {
+        return "boot_data";
+    }
+    for (size_t i = 0; i < message->n_networks; i++) {
+        if (i == GUEST_CARD_COUNT_MAX || !typed_is_valid(TYPED_NAME, message->networks[i], NULL)) {
+            return "networks";
+        }
+    }
+    if (firewall_parse(message->allow, &firewall, NULL) != STATUS_OK ||
+        strcmp(firewall_show(&firewall).text, message->allow) != 0) {
+        return "allow";
+    }
+    if (message->disk_size > IMAGE_BLOB_SIZE_MAX ||
+        (message->disk_lasts && !disk_size_is_good(message->disk_size))) {
+        return "disk_size";
+    }
+    return NULL;
+}
+
+enum status guest_setup_of_message(const Tccp__GuestSetup *message, struct guest_setup **ret_setup,
+                                   struct refusal *refusal)
+{
+    OWN(guest_setup) struct guest_setup *setup = NULL;
+    const char *wrong = find_fault(message);
+
+    if (wrong) {
+        return refuse(refusal, REFUSAL_MALFORMED, "launch request: %s", wrong);
+    }
+    setup = calloc(1, sizeof *setup);
+    if (!setup) {
+        return STATUS_NO_MEMORY;
+    }
+    for (; setup->owner_count < message->n_owners; setup->owner_count++) {
+        const Tccp__Owner *from = message->owners[setup->owner_count];
+        struct guest_owner *owner = &setup->owners[setup->owner_count];
+
+        TRY(bytes_copy(protobuf_view(from->key), &owner->key));
+        TRY(bytes_copy(protobuf_view(from->envelope), &owner->envelope));
+    }
+    for (; setup->network_count < message->n_networks; setup->network_count++) {
+        strcpy(setup->networks[setup->network_count], message->networks[setup->network_count]);
+    }
+    TRY(bytes_copy(protobuf_view(message->image_key), &setup->image_key));
+    TRY(bytes_copy(protobuf_view(message->boot_data), &setup->boot_data));
+    strcpy(setup->allow, message->allow);
+    setup->disk_size = message->disk_size;
+    setup->disk_lasts = message->disk_lasts;
+    *ret_setup = TAKE(setup);
+    return STATUS_OK;
+}

@@ -1,0 +1,310 @@
+#include "lib/protocol/vm/launch_order.h"
+
+#include "lib/protocol/disk/second_disk_message.h"
+#include "lib/protocol/wire/message.h"
+#include "lib/protocol/wire/sealing.h"
+
+#include "proto/vm.pb-c.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { ORDER_HEADER_SIZE_MAX = 512, ORDER_DOCUMENT_SIZE_MAX = SIGNED_DOCUMENT_BYTES_MAX };
+
+static Tccp__OrderPurpose purpose_to_message(enum order_purpose purpose)
+{
+    switch (purpose) {
+    case ORDER_LAUNCH:
+        return TCCP__ORDER_PURPOSE__ORDER_PURPOSE_LAUNCH;
+    case ORDER_READOPT:
+        return TCCP__ORDER_PURPOSE__ORDER_PURPOSE_READOPT;
+    case ORDER_MIGRATE:
+        return TCCP__ORDER_PURPOSE__ORDER_PURPOSE_MIGRATE;
+    }
+    ASSERT(!"a purpose");
+}
+
+static bool purpose_of_message(Tccp__OrderPurpose message, enum order_purpose *ret_purpose)
+{
+    for (enum order_purpose purpose = ORDER_LAUNCH; purpose <= ORDER_MIGRATE; purpose++) {
+        if (purpose_to_message(purpose) == message) {
+            *ret_purpose = purpose;
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum status header_build(const struct order_header *header, struct bytes *ret_bytes)
+{
+    Tccp__OrderHeader message = TCCP__ORDER_HEADER__INIT;
+
+    message.order = protobuf_data(VIEW_OF_ARRAY(header->order));
+    message.vm = protobuf_data(digest_view(&header->vm));
+    message.node = protobuf_data((struct view){header->node, header->node_size});
+    message.registration = header->registration;
+    message.generation = header->generation;
+    message.image = protobuf_data(digest_view(&header->image));
+    message.pseudonym = protobuf_data(VIEW_OF_ARRAY(header->pseudonym));
+    message.purpose = purpose_to_message(header->purpose);
+    message.migration = header->migration;
+    message.start_generation = header->start_generation;
+    return protobuf_pack(&message.base, ORDER_HEADER_SIZE_MAX, ret_bytes);
+}
+
+static bool header_parse(struct view bytes, struct order_header *header)
+{
+    OWN(message)
+    Tccp__OrderHeader *message = (Tccp__OrderHeader *)protobuf_unpack_strict(
+        &tccp__order_header__descriptor, bytes, ORDER_HEADER_SIZE_MAX);
+
+    if (!message || !message_copy(message->order, header->order, sizeof header->order) ||
+        !message_digest(message->vm, &header->vm) || message->node.len == 0 ||
+        message->node.len > sizeof header->node ||
+        !message_digest(message->image, &header->image) ||
+        !message_copy(message->pseudonym, header->pseudonym, sizeof header->pseudonym) ||
+        !purpose_of_message(message->purpose, &header->purpose) || message->registration == 0 ||
+        message->generation == 0 ||
+        (message->migration != 0) != (header->purpose == ORDER_MIGRATE) ||
+        message->start_generation == 0 || message->start_generation > message->generation) {
+        return false;
+    }
+    memcpy(header->node, message->node.data, message->node.len);
+    header->node_size = message->node.len;
+    header->registration = message->registration;
+    header->generation = message->generation;
+    header->migration = message->migration;
+    header->start_generation = message->start_generation;
+    return true;
+}
+
+/* What is sealed, and under which info. */
+static enum status seal(const struct order_content *content, const struct scope *scope,
+                        struct view header, struct view tk_kem,
+                        const uint8_t entropy[HPKE_ENTROPY_SIZE], struct bytes *ret_sealed)
+{
+    OWN(bytes) struct bytes info = {0};
+    OWN(vm_secret) struct vm_secret secret = {.plaintext = {0}};
+
+    TRY(sealing_info(SEALING_ORDER, scope, &info));
+    TRY(vm_secret_make(content->nonce, content->key, content->policy, &secret));
+    return hpke_seal(tk_kem, bytes_view(&info), header, secret_view(&secret.plaintext), entropy,
+                     ret_sealed);
+}
+
+struct guest_message {
+    Tccp__GuestOrder message;
+    struct bytes cards[GUEST_CARD_COUNT_MAX];
+    ProtobufCBinaryData card_data[GUEST_CARD_COUNT_MAX];
+    struct disk_order_message disk;
+    struct second_disk_orders_message second_disks;
+};
+
+static void guest_message_free(struct guest_message *guest)
+{
+    for (unsigned i = 0; i < GUEST_CARD_COUNT_MAX; i++) {
+        bytes_free(&guest->cards[i]);
+    }
+}
+DEFINE_OWN_VALUE(guest_message, guest_message_free)
+
+static enum status guest_message_fill(const struct guest_order *order, struct guest_message *guest)
+{
+    ASSERT(order->card_count <= GUEST_CARD_COUNT_MAX);
+    for (unsigned i = 0; i < order->card_count; i++) {
+        TRY(guest_card_build(&order->cards[i], &guest->cards[i]));
+        guest->card_data[i] = protobuf_data(bytes_view(&guest->cards[i]));
+    }
+    guest->message.request = protobuf_data(order->request);
+    guest->message.cards = guest->card_data;
+    guest->message.n_cards = order->card_count;
+    guest->message.allow = message_string(order->allow);
+    guest->message.allow_number = order->allow_number;
+    guest->message.guest_version = guest_version_to_field(order->version);
+    guest->message.vcpu_count = order->vcpu_count;
+    guest->message.memory_size = order->memory_size;
+    if (order->disk) {
+        guest->message.disk = disk_order_to_message(order->disk, &guest->disk);
+    }
+    guest->message.second_disks =
+        second_disk_orders_to_message(&order->second_disks, &guest->second_disks);
+    guest->message.n_second_disks = order->second_disks.count;
+    return STATUS_OK;
+}
+
+enum status launch_order_make(const struct order_content *content, const struct scope *scope,
+                              struct view tk_kem, const struct signer *tc_sign,
+                              const uint8_t entropy[HPKE_ENTROPY_SIZE], struct bytes *ret_order)
+{
+    Tccp__LaunchOrder message;
+    OWN(bytes) struct bytes header = {0};
+    OWN(bytes) struct bytes sealed = {0};
+    OWN(bytes) struct bytes document = {0};
+    OWN(guest_message) struct guest_message guest = {.message = TCCP__GUEST_ORDER__INIT};
+    struct order_header again;
+
+    TRY(header_build(&content->header, &header));
+    if (!header_parse(bytes_view(&header), &again)) {
+        return STATUS_MALFORMED;
+    }
+    TRY(seal(content, scope, bytes_view(&header), tk_kem, entropy, &sealed));
+    tccp__launch_order__init(&message);
+    message.header = protobuf_data(bytes_view(&header));
+    message.sealed = protobuf_data(bytes_view(&sealed));
+    message.image_manifest = protobuf_data(content->image_manifest);
+    message.image_location = message_string(content->image_location);
+    if (content->guest) {
+        TRY(guest_message_fill(content->guest, &guest));
+        message.guest = &guest.message;
+    }
+    TRY(protobuf_pack(&message.base, ORDER_DOCUMENT_SIZE_MAX, &document));
+    return signed_message_make(SIGNED_LAUNCH_ORDER, scope, bytes_view(&document), tc_sign,
+                               ret_order);
+}
+
+void launch_order_free(struct launch_order *order)
+{
+    bytes_free(&order->header_bytes);
+    bytes_free(&order->sealed);
+    bytes_free(&order->manifest_bytes);
+    if (order->guest) {
+        launch_request_free(&order->guest->request);
+        free(TAKE(order->guest));
+    }
+}
+
+static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_guest *guest,
+                              struct refusal *refusal)
+{
+    const struct guest_setup *setup;
+
+    TRY(launch_request_parse(protobuf_view(message->request), &guest->request, refusal));
+    setup = guest->request.guest;
+    if (!setup || message->n_cards != setup->network_count) {
+        return refuse(refusal, REFUSAL_ORDER, "the cards are not those of the request");
+    }
+    for (; guest->card_count < setup->network_count; guest->card_count++) {
+        struct guest_card *card = &guest->cards[guest->card_count];
+
+        if (guest_card_parse(protobuf_view(message->cards[guest->card_count]), card) != STATUS_OK) {
+            return refuse(refusal, REFUSAL_MALFORMED, "launch order: a card");
+        }
+        if (strcmp(card->network, setup->networks[guest->card_count]) != 0) {
+            return refuse(refusal, REFUSAL_ORDER, "the cards are not those of the request");
+        }
+    }
+    if ((message->disk != NULL) != setup->disk_lasts) {
+        return refuse(refusal, REFUSAL_ORDER, "the disk is not that of the request");
+    }
+    if (message->disk && !disk_order_of_message(message->disk, &guest->disk)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the disk");
+    }
+    if ((message->n_second_disks > 0 && !message->disk) ||
+        !second_disk_orders_of_message(message->second_disks, message->n_second_disks,
+                                       &guest->second_disks)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the second disks");
+    }
+    guest->version = guest_version_of_field(message->guest_version);
+    if (guest->version > GUEST_VERSION_LATEST ||
+        message->guest_version != guest_version_to_field(guest->version)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "launch order: the guest version");
+    }
+    guest->allow_number = message->allow_number;
+    return firewall_parse(message->allow, &guest->firewall, refusal);
+}
+
+static enum status read_size(const Tccp__GuestOrder *message, struct image_manifest *manifest,
+                             struct refusal *refusal)
+{
+    const char *field = image_manifest_set_size(
+        manifest, message->vcpu_count ? message->vcpu_count : manifest->vcpu_count,
+        message->memory_size ? message->memory_size : manifest->memory_size);
+
+    return field ? refuse(refusal, REFUSAL_MALFORMED, "launch order: %s", field) : STATUS_OK;
+}
+
+static enum status read_document(struct view document, struct launch_order *order,
+                                 struct refusal *refusal)
+{
+    OWN(message)
+    Tccp__LaunchOrder *message = (Tccp__LaunchOrder *)protobuf_unpack_strict(
+        &tccp__launch_order__descriptor, document, ORDER_DOCUMENT_SIZE_MAX);
+
+    if (!message || !header_parse(protobuf_view(message->header), &order->header) ||
+        message->sealed.len > HPKE_SEALED_SIZE_MAX ||
+        !protocol_text_good(message->image_location, REQUEST_LOCATION_LENGTH_MAX)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "launch order");
+    }
+    strcpy(order->image_location, message->image_location);
+    TRY(bytes_copy(protobuf_view(message->header), &order->header_bytes));
+    TRY(bytes_copy(protobuf_view(message->sealed), &order->sealed));
+    TRY(bytes_copy(protobuf_view(message->image_manifest), &order->manifest_bytes));
+    TRY(image_manifest_parse(bytes_view(&order->manifest_bytes), &order->manifest, refusal));
+    order->digest = sha256(document);
+    if (!message->guest) {
+        return STATUS_OK;
+    }
+    TRY(read_size(message->guest, &order->manifest, refusal));
+    order->guest = calloc(1, sizeof *order->guest);
+    return order->guest ? read_guest(message->guest, order->guest, refusal) : STATUS_NO_MEMORY;
+}
+
+enum status launch_order_check(struct view bytes, const struct order_expectation *expectation,
+                               struct launch_order *ret_order, struct refusal *refusal)
+{
+    OWN(launch_order) struct launch_order order = {.image_location = ""};
+    OWN(bytes) struct bytes document = {0};
+    struct digest image;
+
+    TRY(signed_message_check(SIGNED_LAUNCH_ORDER, bytes, &expectation->scope, expectation->tc_sign,
+                             &document, refusal));
+    TRY(read_document(bytes_view(&document), &order, refusal));
+    if (!view_equal((struct view){order.header.node, order.header.node_size}, expectation->node)) {
+        return refuse(refusal, REFUSAL_ORDER, "the order is for another node");
+    }
+    if (order.header.registration != expectation->registration) {
+        return refuse(refusal, REFUSAL_REGISTRATION, "order for %" PRIu64 ", we are %" PRIu64,
+                      order.header.registration, expectation->registration);
+    }
+    image = image_manifest_digest(bytes_view(&order.manifest_bytes));
+    if (!digest_equal(&image, &order.header.image) ||
+        (order.guest && !digest_equal(&image, &order.guest->request.image))) {
+        return refuse(refusal, REFUSAL_ORDER, "the image manifest is not the one of the order");
+    }
+    *ret_order = TAKE(order);
+    return STATUS_OK;
+}
+
+enum status launch_order_open(const struct launch_order *order, const struct scope *scope,
+                              uint64_t generation_seen, const struct private_key *tk_kem,
+                              struct vm_secret *ret_secret, struct launch_policy *ret_policy,
+                              struct refusal *refusal)
+{
+    OWN(bytes) struct bytes info = {0};
+    OWN(secret) struct secret plaintext = {0};
+    OWN(vm_secret) struct vm_secret secret = {.plaintext = {0}};
+    enum status status;
+
+    if (order->header.generation < generation_seen) {
+        return refuse(refusal, REFUSAL_GENERATION, "order of %" PRIu64 ", seen %" PRIu64,
+                      order->header.generation, generation_seen);
+    }
+    TRY(sealing_info(SEALING_ORDER, scope, &info));
+    status = hpke_open(tk_kem, bytes_view(&info), bytes_view(&order->header_bytes),
+                       bytes_view(&order->sealed), &plaintext);
+    if (status == STATUS_UNTRUSTED || status == STATUS_MALFORMED || status == STATUS_TOO_LARGE) {
+        return refuse(refusal, REFUSAL_ORDER, "the key does not open");
+    }
+    TRY(status);
+    if (vm_secret_parse(&plaintext, &secret) != STATUS_OK) {
+        return refuse(refusal, REFUSAL_ORDER, "its contents");
+    }
+    if (order->guest) {
+        TRY(launch_request_authenticate(&order->guest->request, scope, &order->header.vm,
+                                        secret.nonce, refusal));
+    }
+    TRY(launch_policy_parse(secret.body, ret_policy, refusal));
+    *ret_secret = TAKE(secret);
+    return STATUS_OK;
+}

@@ -1,0 +1,80 @@
+/* The customer's policy for a VM, which travels sealed (policy-sealed data;
+ * docs/internals/protocol.md, section 4). The replicated state keeps it too: a field or a wider
+ * limit needs a command level (tcd/core/codec/level.c). */
+#ifndef TCCP_PROTOCOL_LAUNCH_POLICY_H
+#define TCCP_PROTOCOL_LAUNCH_POLICY_H
+
+#include "lib/base/refusal.h"
+#include "lib/base/sha256.h"
+#include "lib/base/typed.h"
+#include "lib/health/health_policy.h"
+
+enum {
+    POLICY_SIZE_MAX = 3584, /* bytes: fits into a ticket with all else */
+    POLICY_RULE_COUNT_MAX = 8,
+    POLICY_VALUE_COUNT_MAX = 8,
+    POLICY_TEXT_LENGTH_MAX = 63,
+};
+#define POLICY_AFTER_MS_MAX (UINT64_C(1000) * AFTER_MAX_S)
+/* Unless the customer says otherwise. */
+#define POLICY_AFTER_MS_DEFAULT (UINT64_C(5) * 60 * 1000)
+
+struct policy_rule {
+    char key[POLICY_TEXT_LENGTH_MAX + 1];
+    unsigned value_count; /* at least one; any of them satisfies the rule */
+    char values[POLICY_VALUE_COUNT_MAX][POLICY_TEXT_LENGTH_MAX + 1];
+};
+
+enum on_lost_lease { ON_LOST_LEASE_PAUSE, ON_LOST_LEASE_STOP };
+
+/* When the VM's node is quarantined or revoked. */
+enum on_quarantine {
+    ON_QUARANTINE_FENCE, /* nothing before lease and D are over: on_lost_lease */
+    ON_QUARANTINE_PAUSE, /* at once, until the node is good again */
+    ON_QUARANTINE_STOP,
+    ON_QUARANTINE_MIGRATE, /* to another node that the policy allows; else as pause */
+};
+
+/*
+ * The flags, numbers and enums that are the same in the struct, in LaunchPolicy (proto/vm.proto)
+ * and in VmPolicy (proto/command.proto): type, name in all three, highest value. A row is all that
+ * it takes to build, parse, replicate and restore one.
+ */
+#define POLICY_SETTING_LIST(X)                                                                     \
+    X(uint64_t, after_ms, POLICY_AFTER_MS_MAX) /* D */                                             \
+    X(bool, may_migrate, true)                                                                     \
+    X(bool, may_revert, true)                                                                      \
+    X(bool, may_restart, true)                                                                     \
+    X(bool, needs_host_profile, true)
+
+struct launch_policy {
+    unsigned rule_count; /* a node satisfies all of them */
+    struct policy_rule rules[POLICY_RULE_COUNT_MAX];
+    enum on_lost_lease on_lost_lease;
+#define X(type, name, max) type name;
+    POLICY_SETTING_LIST(X)
+#undef X
+    enum on_quarantine on_quarantine;
+    struct health_policy health;
+};
+
+/* How its fields contradict each other; NULL where they do not. Inline: the pure core asks too. */
+static inline const char *launch_policy_contradiction(const struct launch_policy *policy)
+{
+    if (policy->on_quarantine == ON_QUARANTINE_MIGRATE && !policy->may_migrate) {
+        return "on_quarantine migrate needs may_migrate";
+    }
+    return health_policy_fault(&policy->health, policy->may_migrate);
+}
+
+/* STATUS_MALFORMED where launch_policy_parse() would refuse it; STATUS_TOO_LARGE. */
+WARN_UNUSED enum status launch_policy_build(const struct launch_policy *policy,
+                                            struct bytes *ret_bytes);
+/* REFUSAL_MALFORMED, REFUSAL_TOO_LARGE. */
+WARN_UNUSED enum status launch_policy_parse(struct view bytes, struct launch_policy *ret_policy,
+                                            struct refusal *refusal);
+
+/* 1 to size_max bytes of printable ASCII: what names and values in these messages consist of. */
+bool protocol_text_good(const char *text, size_t length_max);
+
+#endif

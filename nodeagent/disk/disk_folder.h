@@ -1,0 +1,78 @@
+/*
+ * The files of a disk that lasts: `<64 hexadecimal digits of the disk's id>/0.data` and so on, and
+ * those of its snapshots under their numbers, in the node's own folder of disks or in the shared
+ * one. Others may be able to write there, so nothing is followed and nothing but a regular file is
+ * taken; what is in the files is the store's to judge. Blocks: for a worker's thread.
+ *
+ * Besides the refusals that they name, all functions refuse with STORAGE_UNAVAILABLE if the
+ * directory of all disks cannot be opened (storage_mark.h).
+ */
+#ifndef TCCP_NODEAGENT_DISK_FOLDER_H
+#define TCCP_NODEAGENT_DISK_FOLDER_H
+
+#include "lib/disk/store.h"
+
+#include <stdatomic.h>
+#include <time.h>
+
+struct disk_place {
+    const char *folder; /* its marked path, if it needs a mark */
+    struct digest disk; /* its id; that of a VM's first disk is the VM's */
+};
+
+/* What is made has its name for good when the call returns. */
+enum disk_opening {
+    DISK_FILES_EXISTING,
+    DISK_FILES_ANY,   /* what is missing is made */
+    DISK_FILES_EMPTY, /* likewise, and what is there is emptied */
+    DISK_FILES_NEW,   /* none is there yet */
+};
+
+/* To read and write. number: of a snapshot; 0: the disk itself. Refusals: DISK_MISSING. */
+WARN_UNUSED enum status disk_folder_open(const struct disk_place *place, uint64_t number,
+                                         enum disk_opening opening, int ret_files[STORE_FILE_COUNT],
+                                         struct refusal *ret_refusal);
+
+/* Fine where nothing is there. Files that are not the disk's stay, and their folder with them.
+ * Refusals: DISK_MISSING. */
+WARN_UNUSED enum status disk_folder_erase(const struct disk_place *place,
+                                          struct refusal *ret_refusal);
+/* Likewise, of the snapshots below `bound` that are not those of `kept`. */
+WARN_UNUSED enum status disk_folder_tidy(const struct disk_place *place, uint64_t bound,
+                                         const struct disk_order *kept,
+                                         struct refusal *ret_refusal);
+
+/* Between the thread that copies and another. */
+struct disk_copying {
+    const atomic_bool *is_cancelled;
+    atomic_uint_least64_t copied_size, size; /* bytes; zero at first */
+};
+
+/*
+ * Copies the files of a disk that nobody writes to, durably. A snapshot that is whole already is
+ * left as it is: the disk may have gone on since. STATUS_CLOSED: cancelled; STATUS_FULL, STATUS_IO.
+ * Refusals: DISK_MISSING.
+ */
+WARN_UNUSED enum status disk_folder_snapshot(const struct disk_place *place, uint64_t number,
+                                             struct disk_copying *copying,
+                                             struct refusal *ret_refusal);
+/* The same, the other way and in any case. The disk's files stay if the snapshot's are missing. */
+WARN_UNUSED enum status disk_folder_restore(const struct disk_place *place, uint64_t number,
+                                            struct disk_copying *copying,
+                                            struct refusal *ret_refusal);
+
+/* The same of a snapshot, to the folder `exports` (lib/protocol/disk/disk_export.h), in the place
+ * of any other of that disk. One that is whole there is left as it is; one that fails leaves
+ * nothing. */
+WARN_UNUSED enum status disk_folder_export(const struct disk_place *place, uint64_t number,
+                                           const char *exports, struct disk_copying *copying,
+                                           struct refusal *ret_refusal);
+/* Removes the disk's export if its number is from `first` to `last`, and no snapshot's of `kept`,
+ * which may be NULL. Refusals: DISK_MISSING. */
+WARN_UNUSED enum status disk_folder_unexport(const struct disk_place *exports, uint64_t first,
+                                             uint64_t last, const struct disk_order *kept,
+                                             struct refusal *ret_refusal);
+/* Removes, as far as it can, those of all disks that were last asked for before that time. */
+void disk_folder_sweep_exports(const char *exports, time_t before_s);
+
+#endif

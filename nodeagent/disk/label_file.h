@@ -1,0 +1,30 @@
+/*
+ * The file `label` in a disk's directory: the generation at which the coordinator made the label
+ * (8 bytes, big-endian), then the label, which the agent does not read. Others may be able to write
+ * there, so no link is followed and only a small regular file is read. These functions block: call
+ * them on a worker's thread.
+ */
+#ifndef TCCP_NODEAGENT_LABEL_FILE_H
+#define TCCP_NODEAGENT_LABEL_FILE_H
+
+#include "nodeagent/disk/disk_folder.h"
+
+enum { LABEL_SIZE_MAX = 16 * 1024 }; /* bytes */
+
+struct stored_label {
+    struct digest disk;
+    uint64_t generation;
+    time_t written_s;
+    struct bytes label;
+};
+
+/* Replaces the label whole and durably. STATUS_NOT_FOUND: the disk has no files. STATUS_IO. */
+WARN_UNUSED enum status label_file_write(const struct disk_place *place, uint64_t generation,
+                                         struct view label);
+void label_file_remove(const struct disk_place *place);
+/* Calls `found` with the label of each disk that has files in the directory. It may take the
+ * label's bytes. */
+void label_files_read(const char *directory,
+                      void (*found)(void *argument, struct stored_label *stored), void *argument);
+
+#endif

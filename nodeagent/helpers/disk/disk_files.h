@@ -1,0 +1,60 @@
+/*
+ * A store's files, by descriptors, and past the page cache where the file system allows it: the
+ * cache forgets pages whose writing failed, and on a shared folder it would write those of a fenced
+ * store when another node has the disk.
+ */
+#ifndef TCCP_NODEAGENT_DISK_FILES_H
+#define TCCP_NODEAGENT_DISK_FILES_H
+
+#include "nodeagent/helpers/disk/disk_queue.h"
+
+struct disk_files {
+    int fds[STORE_FILE_COUNT];
+    bool is_direct; /* all of them have O_DIRECT */
+    /* Of the last call that failed; 0 once somebody has told of it. */
+    int error;
+    enum store_file failed_file;
+    /* Since disk_files_settle(): */
+    uint64_t unsynced_size; /* bytes */
+    bool is_written[STORE_FILE_COUNT];
+    /* After disk_files_overlap(): */
+    struct disk_queue *queue;
+    bool has_room;                         /* the folder had plenty */
+    uint64_t room_until_ms;                /* until when that is believed */
+    uint64_t known_ends[STORE_FILE_COUNT]; /* bytes; the files are no shorter */
+};
+
+/* Bytes of a file, in whole blocks. */
+struct disk_range {
+    uint64_t from, to;
+};
+
+/* Takes the descriptors, and neither reads nor writes. The result refers to `files`. */
+struct store_files disk_files_take(struct disk_files *files, const int fds[STORE_FILE_COUNT]);
+/* That result again. */
+struct store_files disk_files_calls(struct disk_files *files);
+/*
+ * From now on reads may be ahead of their calls; and writes behind theirs while the folder has so
+ * much room that they should not fail. Where the kernel cannot do that, this changes nothing.
+ */
+void disk_files_overlap(struct disk_files *files);
+/* As disk_queue_submit(). */
+void disk_files_submit(struct disk_files *files);
+void disk_files_close(struct disk_files *files);
+
+/* --- for copies --- */
+
+/* Syncs those that were written. After a failure nobody knows what they hold. */
+WARN_UNUSED enum status disk_files_settle(struct disk_files *files);
+/* STATUS_EXISTS. */
+WARN_UNUSED enum status disk_files_check_empty(struct disk_files *files);
+/* The file's length, up to whole blocks. */
+WARN_UNUSED enum status disk_files_end(struct disk_files *files, enum store_file file,
+                                       uint64_t *ret_end);
+/* The first run in `within` that is no hole; where there is none, an empty one at its end. */
+WARN_UNUSED enum status disk_files_next_data(struct disk_files *files, enum store_file file,
+                                             struct disk_range within, struct disk_range *ret_data);
+/* About how many bytes of data they hold. */
+uint64_t disk_files_used_size(const struct disk_files *files);
+
+#endif

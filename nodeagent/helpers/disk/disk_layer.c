@@ -1,0 +1,412 @@
+#include "nodeagent/helpers/disk/disk_layer.h"
+
+#include "lib/image/qcow2.h"
+#include "lib/protocol/disk/disk_layer_key.h"
+#include "nodeagent/helpers/disk/disk_variables.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { LIMIT_SPARE_DIVISOR = 16, LIMIT_SPARE_SIZE = 64 << 20 };
+
+enum access { ACCESS_READ, ACCESS_WRITE, ACCESS_FLUSH };
+
+struct problem {
+    const char *text; /* NULL: there is none */
+    enum access access;
+    uint64_t offset;
+    bool is_told;
+};
+
+struct disk_layer {
+    struct store_files files;
+    struct secret key;
+    struct store *store; /* NULL: a migration brings the VM, and has not ended */
+    /* The start of the qcow2 that is shown in the store's place; none once the store has one. */
+    struct bytes empty_image;
+    struct disk_variables variables;
+    uint64_t limit;  /* bytes, of the qcow2 */
+    uint64_t writer; /* as which the store has begun; 0: it has not */
+    bool is_closed;  /* the store is */
+    bool may_write;  /* QEMU */
+    struct problem problem;
+};
+
+uint64_t disk_layer_limit(uint64_t size)
+{
+    return size + size / LIMIT_SPARE_DIVISOR + LIMIT_SPARE_SIZE;
+}
+
+/* --- problems --- */
+
+static const char *problem_text(enum access access, enum status status)
+{
+    if (status == STATUS_FULL) {
+        return "the folder of the disk is full";
+    }
+    if (status == STATUS_UNTRUSTED) {
+        return "a block of the disk was changed or damaged";
+    }
+    if (status == STATUS_NO_MEMORY) {
+        return "the node is out of memory";
+    }
+    return access == ACCESS_READ ? "the disk's files cannot be read"
+                                 : "the disk's files cannot be written";
+}
+
+/* Returns `status`. */
+static enum status outcome_keep(struct disk_layer *layer, enum access access, uint64_t offset,
+                                enum status status)
+{
+    struct problem *problem = &layer->problem;
+
+    if (status != STATUS_OK) {
+        *problem = (struct problem){problem_text(access, status), access, offset, false};
+    } else if (problem->access == access && (problem->is_told || problem->offset == offset)) {
+        problem->text = NULL;
+    }
+    return status;
+}
+
+static enum status write_refuse(struct disk_layer *layer, uint64_t offset, enum status status,
+                                const char *text)
+{
+    layer->problem = (struct problem){text, ACCESS_WRITE, offset, false};
+    return status;
+}
+
+const char *disk_layer_tell_problem(struct disk_layer *layer)
+{
+    layer->problem.is_told = true;
+    return layer->problem.text ? layer->problem.text : "";
+}
+
+bool disk_layer_is_broken(const struct disk_layer *layer)
+{
+    return layer->store && store_is_broken(layer->store);
+}
+
+/* --- QEMU's side --- */
+
+static enum status export_read(void *argument, uint64_t offset, void *ret_data, size_t size)
+{
+    struct disk_layer *layer = argument;
+    const struct bytes *image = &layer->empty_image;
+
+    if (!image->data) {
+        return outcome_keep(layer, ACCESS_READ, offset,
+                            store_read(layer->store, DISK_IMAGE_OFFSET + offset, ret_data, size));
+    }
+    memset(ret_data, 0, size);
+    if (offset < image->size) {
+        const size_t left = image->size - (size_t)offset;
+
+        memcpy(ret_data, image->data + offset, left < size ? left : size);
+    }
+    return STATUS_OK;
+}
+
+static void export_foresee(void *argument, uint64_t offset, size_t size)
+{
+    struct disk_layer *layer = argument;
+
+    if (!layer->empty_image.data) {
+        store_foresee(layer->store, DISK_IMAGE_OFFSET + offset, size);
+    }
+}
+
+static enum status export_write(void *argument, uint64_t offset, struct view data)
+{
+    struct disk_layer *layer = argument;
+    enum status status;
+
+    if (!layer->may_write) {
+        return write_refuse(layer, offset, STATUS_DENIED, "this node may not write to the disk");
+    }
+    if (offset + data.size > layer->limit) {
+        return write_refuse(layer, offset, STATUS_FULL,
+                            "the disk takes all the space that its size allows");
+    }
+    /* The disk is never ahead of the variables. */
+    status = disk_variables_save(&layer->variables, layer->store);
+    if (status == STATUS_OK) {
+        status = store_write(layer->store, DISK_IMAGE_OFFSET + offset, data);
+    }
+    return outcome_keep(layer, ACCESS_WRITE, offset, status);
+}
+
+/* What the store has is flushed even if it cannot take the variables. */
+static enum status all_flush(struct disk_layer *layer)
+{
+    const enum status saved =
+        layer->may_write ? disk_variables_save(&layer->variables, layer->store) : STATUS_OK;
+
+    TRY(store_flush(layer->store));
+    return saved;
+}
+
+static enum status export_flush(void *argument)
+{
+    struct disk_layer *layer = argument;
+
+    if (layer->writer == 0 || layer->is_closed) {
+        return STATUS_OK;
+    }
+    return outcome_keep(layer, ACCESS_FLUSH, 0, all_flush(layer));
+}
+
+struct nbd_export disk_layer_export(struct disk_layer *layer)
+{
+    return (struct nbd_export){.read = export_read,
+                               .write = export_write,
+                               .flush = export_flush,
+                               .argument = layer,
+                               .size = STORE_SIZE_MAX - DISK_IMAGE_OFFSET,
+                               .block_size = STORE_BLOCK_SIZE,
+                               .foresee = export_foresee};
+}
+
+static enum status variables_read(void *argument, uint64_t offset, void *ret_data, size_t size)
+{
+    const struct disk_layer *layer = argument;
+
+    memcpy(ret_data, disk_variables_flash(&layer->variables).data + offset, size);
+    return STATUS_OK;
+}
+
+/* Firmware writes byte by byte, and QEMU never flushes a flash. */
+static enum status variables_write(void *argument, uint64_t offset, struct view data)
+{
+    struct disk_layer *layer = argument;
+    const bool is_decisive = disk_variables_change(&layer->variables, offset, data);
+
+    if (!layer->may_write) {
+        return STATUS_DENIED;
+    }
+    return is_decisive ? all_flush(layer) : STATUS_OK;
+}
+
+struct nbd_export disk_layer_export_variables(struct disk_layer *layer)
+{
+    return (struct nbd_export){.read = variables_read,
+                               .write = variables_write,
+                               .flush = export_flush,
+                               .argument = layer,
+                               .size = disk_variables_flash(&layer->variables).size,
+                               .block_size = DISK_VARIABLES_SECTOR_SIZE};
+}
+
+/* --- the agent's side --- */
+
+/* The store that it had stays unless this succeeds. */
+static enum status files_open(struct disk_layer *layer, const struct disk_state *remembered,
+                              struct disk_reply *reply)
+{
+    const struct store_config config = {
+        .files = layer->files, .key = secret_view(&layer->key), .remembered = *remembered};
+    struct store *store;
+
+    TRY(store_open(&config, &store, &reply->state, &reply->refusal));
+    store_free(layer->store);
+    layer->store = store;
+    layer->writer = 0;
+    layer->is_closed = false;
+    return STATUS_OK;
+}
+
+enum status disk_layer_setup(const struct disk_request *setup, const struct store_files *files,
+                             struct view initial_variables, struct disk_layer **ret_layer,
+                             struct disk_reply *reply)
+{
+    OWN(disk_layer) struct disk_layer *layer = calloc(1, sizeof *layer);
+    uint64_t image_size;
+
+    if (!layer) {
+        return STATUS_NO_MEMORY;
+    }
+    layer->files = *files;
+    layer->limit = disk_layer_limit(setup->size);
+    TRY(disk_layer_key(setup->key, &layer->key));
+    if (initial_variables.size > 0) {
+        TRY(disk_variables_new(initial_variables, &layer->variables));
+    }
+    if (!setup->is_incoming) {
+        TRY(files_open(layer, &setup->state, reply));
+        TRY(disk_variables_load(&layer->variables, layer->store, &reply->refusal));
+        reply->state = store_state(layer->store);
+    }
+    if (setup->is_incoming || reply->state.sequence == 0) {
+        TRY(qcow2_lay_out(setup->size, (struct view){0}, &layer->empty_image, &image_size));
+    }
+    *ret_layer = TAKE(layer);
+    return STATUS_OK;
+}
+
+void disk_layer_free(struct disk_layer *layer)
+{
+    if (layer) {
+        store_free(layer->store);
+        bytes_free(&layer->empty_image);
+        disk_variables_free(&layer->variables);
+        secret_free(&layer->key);
+        free(layer);
+    }
+}
+
+static enum status opened_check(const struct disk_layer *layer, const struct disk_state *committed,
+                                struct disk_reply *reply)
+{
+    const struct disk_state opened = store_state(layer->store);
+
+    if (opened.sequence != committed->sequence) {
+        return refuse(&reply->refusal,
+                      opened.sequence < committed->sequence ? REFUSAL_DISK_OLDER
+                                                            : REFUSAL_DISK_NEWER,
+                      "it was opened at write %" PRIu64 ", and is to run at %" PRIu64,
+                      opened.sequence, committed->sequence);
+    }
+    if (!digest_equal(&opened.chain, &committed->chain)) {
+        return refuse(&reply->refusal, REFUSAL_DISK_CHANGED,
+                      "it was opened with other writes up to %" PRIu64, opened.sequence);
+    }
+    return STATUS_OK;
+}
+
+static enum status writer_begin(struct disk_layer *layer, const struct disk_state *committed,
+                                const uint8_t salt[STORE_SALT_SIZE], struct disk_reply *reply)
+{
+    /* The old writer's last writes count when the files are judged. */
+    layer->may_write = false;
+    TRY(export_flush(layer));
+    if (!layer->store || layer->writer != 0) {
+        struct disk_state exactly = *committed;
+
+        exactly.closed = true;
+        TRY(files_open(layer, &exactly, reply));
+    }
+    TRY(opened_check(layer, committed, reply));
+    TRY(disk_variables_load(&layer->variables, layer->store, &reply->refusal));
+    TRY(store_begin(layer->store, committed->writer, salt));
+    layer->writer = committed->writer;
+    return STATUS_OK;
+}
+
+/* The very bytes that QEMU may have read, in one write: a crash leaves all of them or none. */
+static enum status empty_image_write(struct disk_layer *layer)
+{
+    if (layer->empty_image.data && store_state(layer->store).sequence == 0) {
+        TRY(store_write(layer->store, DISK_IMAGE_OFFSET, bytes_view(&layer->empty_image)));
+        TRY(store_flush(layer->store));
+    }
+    bytes_free(&layer->empty_image);
+    return STATUS_OK;
+}
+
+/* After a recovery of the cluster another node may have taken the files since the release. */
+static enum status released_go_on(struct disk_layer *layer, struct disk_reply *reply)
+{
+    const struct store_config config = {.files = layer->files,
+                                        .key = secret_view(&layer->key),
+                                        .remembered = store_state(layer->store)};
+    OWN(store) struct store *as_left = NULL;
+
+    TRY(store_open(&config, &as_left, &reply->state, &reply->refusal));
+    store_go_on(layer->store);
+    layer->is_closed = false;
+    return STATUS_OK;
+}
+
+static enum status run_do(struct disk_layer *layer, const struct disk_state *committed,
+                          const uint8_t salt[STORE_SALT_SIZE], struct disk_reply *reply)
+{
+    if (layer->writer < committed->writer) {
+        TRY(writer_begin(layer, committed, salt, reply));
+    } else if (layer->is_closed) {
+        TRY(released_go_on(layer, reply));
+    }
+    return empty_image_write(layer);
+}
+
+enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *run,
+                           const uint8_t salt[STORE_SALT_SIZE], struct disk_reply *reply)
+{
+    enum status status;
+
+    if (run->state.writer == 0) {
+        return STATUS_MALFORMED;
+    }
+    status = run_do(layer, &run->state, salt, reply);
+    if (status == STATUS_FULL || status == STATUS_IO) {
+        return outcome_keep(layer, ACCESS_WRITE, 0, status);
+    }
+    TRY(status);
+    if (disk_layer_limit(run->size) > layer->limit) {
+        layer->limit = disk_layer_limit(run->size);
+    }
+    layer->may_write = true;
+    layer->problem.text = NULL;
+    reply->state = store_state(layer->store);
+    return STATUS_OK;
+}
+
+enum status disk_layer_note(struct disk_layer *layer, struct disk_reply *reply)
+{
+    enum status status;
+
+    if (layer->writer == 0) {
+        return STATUS_NOT_READY;
+    }
+    /* The state covers only what is durable, so it holds whatever became of this flush. */
+    status = export_flush(layer);
+    if (disk_layer_is_broken(layer)) {
+        return status;
+    }
+    reply->state = store_state(layer->store);
+    return STATUS_OK;
+}
+
+enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *reply)
+{
+    if (layer->writer == 0) {
+        return STATUS_NOT_READY;
+    }
+    if (TAKE(layer->may_write)) {
+        /* A full folder must not keep a VM from leaving it: a migration brings the flash along. */
+        (void)outcome_keep(layer, ACCESS_FLUSH, 0,
+                           disk_variables_save(&layer->variables, layer->store));
+    }
+    if (!layer->is_closed) {
+        TRY(outcome_keep(layer, ACCESS_FLUSH, 0, store_close(layer->store)));
+        layer->is_closed = true;
+    }
+    reply->state = store_state(layer->store);
+    return STATUS_OK;
+}
+
+bool disk_layer_is_incoming(const struct disk_layer *layer)
+{
+    return !layer->store;
+}
+
+uint64_t disk_layer_present_limit(const struct disk_layer *layer)
+{
+    return DISK_IMAGE_OFFSET + layer->limit;
+}
+
+bool disk_layer_has_begun(const struct disk_layer *layer)
+{
+    return layer->writer != 0;
+}
+
+enum status disk_layer_cut(struct disk_layer *layer, struct disk_state *ret_state)
+{
+    if (!layer->is_closed) {
+        TRY(outcome_keep(layer, ACCESS_FLUSH, 0, store_close(layer->store)));
+    }
+    *ret_state = store_state(layer->store);
+    if (!layer->is_closed) {
+        store_go_on(layer->store);
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,54 @@
+/*
+ * SANS-IO. One VM's disk as tccp-disk holds it: a store, when QEMU may write to it, and what QEMU
+ * sees while there is nothing in it. disk_client.h says what setup, run, note and release do.
+ */
+#ifndef TCCP_NODEAGENT_DISK_LAYER_H
+#define TCCP_NODEAGENT_DISK_LAYER_H
+
+#include "nodeagent/disk/disk_control.h"
+#include "nodeagent/helpers/disk/nbd_session.h"
+
+struct disk_layer;
+
+/* These four fill in the reply's state and refusal, whatever they return. initial_variables: the
+ * template of the VM's UEFI; empty where it has none. */
+WARN_UNUSED enum status disk_layer_setup(const struct disk_request *setup,
+                                         const struct store_files *files,
+                                         struct view initial_variables,
+                                         struct disk_layer **ret_layer, struct disk_reply *reply);
+/* salt: fresh. */
+WARN_UNUSED enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *run,
+                                       const uint8_t salt[STORE_SALT_SIZE],
+                                       struct disk_reply *reply);
+WARN_UNUSED enum status disk_layer_note(struct disk_layer *layer, struct disk_reply *reply);
+WARN_UNUSED enum status disk_layer_release(struct disk_layer *layer, struct disk_reply *reply);
+
+/* It was set up for a migration, and has not opened the files. */
+bool disk_layer_is_incoming(const struct disk_layer *layer);
+/* Where the store ends, at the largest size that it was told. */
+uint64_t disk_layer_present_limit(const struct disk_layer *layer);
+/* The store has begun to write, whether or not it was released since. */
+bool disk_layer_has_begun(const struct disk_layer *layer);
+/* Of one that has. Until the next write, the files open in just this closed state. */
+WARN_UNUSED enum status disk_layer_cut(struct disk_layer *layer, struct disk_state *ret_state);
+
+/* Writes nothing. NULL is fine. */
+void disk_layer_free(struct disk_layer *layer);
+DEFINE_OWN_POINTER(disk_layer, disk_layer_free)
+
+/* What QEMU reads and writes. */
+struct nbd_export disk_layer_export(struct disk_layer *layer);
+/* The flash of a VM with UEFI. A write that makes a variable valid or deletes one is durable when
+ * it succeeds. One that fails is kept, and the disk takes no write or flush until the store has it.
+ */
+struct nbd_export disk_layer_export_variables(struct disk_layer *layer);
+/* Bytes that the qcow2 of a guest's disk of this size may have: it needs tables besides. */
+uint64_t disk_layer_limit(uint64_t size);
+
+/* Why QEMU's requests fail; "": they do not. A cause stays until the request that met it succeeds,
+ * or another of its kind after this call, or a run: others that were under way do not hide it. */
+const char *disk_layer_tell_problem(struct disk_layer *layer);
+/* A sync has failed: nothing more can be promised. */
+bool disk_layer_is_broken(const struct disk_layer *layer);
+
+#endif

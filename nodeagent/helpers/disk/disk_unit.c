@@ -1,0 +1,341 @@
+#include "nodeagent/helpers/disk/disk_unit.h"
+
+#include "lib/base/log.h"
+#include "lib/crypto/entropy.h"
+#include "nodeagent/helpers/disk/disk_copier.h"
+#include "nodeagent/helpers/disk/disk_layer.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Calls on QEMU's socket between two looks at the others: a request takes two or more. */
+enum { NBD_STEPS_MAX = 16 };
+
+enum { LINK_DISK, LINK_VARIABLES, LINK_COUNT };
+enum { END_COPY = LINK_COUNT };
+_Static_assert(END_COPY + 1 == DISK_UNIT_END_COUNT, "the links, then the copy");
+
+/* One connection to QEMU. */
+struct nbd_link {
+    struct nbd_session *session; /* NULL: there is none, or QEMU is gone */
+    int fd;
+};
+
+struct disk_unit {
+    char name[DISK_UNIT_NAME_SIZE];
+    struct disk_files files;
+    struct disk_copier copier;
+    enum disk_copy_state logged_copy;
+    struct disk_state cut; /* closed: in which the last copy opens, until the agent has heard it */
+    struct disk_layer *layer;
+    struct nbd_link links[LINK_COUNT];
+};
+
+bool disk_unit_is_broken(const struct disk_unit *unit)
+{
+    return disk_layer_is_broken(unit->layer);
+}
+
+/* --- QEMU --- */
+
+static void nbd_end(struct nbd_link *link)
+{
+    if (link->session) {
+        nbd_session_free(TAKE(link->session));
+        (void)close(link->fd);
+    }
+    link->fd = -1;
+}
+
+/* Reads that wait in the socket go to the drive now. False: nothing has come. */
+static bool nbd_look_ahead(struct nbd_link *link)
+{
+    uint8_t input[NBD_FORESEEN_INPUT_SIZE];
+    const ssize_t count = recv(link->fd, input, sizeof input, MSG_DONTWAIT | MSG_PEEK);
+
+    if (count > 0) {
+        nbd_session_foresee(link->session, (struct view){input, (size_t)count});
+    }
+    return count >= 0 || errno != EAGAIN;
+}
+
+/* STATUS_BUSY: the socket is not ready. */
+static enum status nbd_step(struct nbd_link *link)
+{
+    const struct view output = nbd_session_output(link->session);
+    ssize_t count;
+
+    if (output.size > 0) {
+        count = send(link->fd, output.data, output.size, MSG_DONTWAIT | MSG_NOSIGNAL);
+    } else if (nbd_session_may_foresee(link->session) && !nbd_look_ahead(link)) {
+        return STATUS_BUSY;
+    } else {
+        size_t size;
+        uint8_t *room = nbd_session_room(link->session, &size);
+
+        count = recv(link->fd, room, size, MSG_DONTWAIT);
+    }
+    if (count <= 0) {
+        return count < 0 && (errno == EAGAIN || errno == EINTR) ? STATUS_BUSY : STATUS_CLOSED;
+    }
+    if (output.size > 0) {
+        nbd_session_sent(link->session, (size_t)count);
+        return STATUS_OK;
+    }
+    return nbd_session_received(link->session, (size_t)count);
+}
+
+/* What QEMU is owed goes out in any case. */
+static bool nbd_is_served(const struct disk_unit *unit, const struct nbd_link *link)
+{
+    return link->session && !disk_unit_is_broken(unit) &&
+           (nbd_session_output(link->session).size > 0 || !disk_copier_is_behind(&unit->copier));
+}
+
+static void nbd_serve(struct disk_unit *unit, struct nbd_link *link)
+{
+    enum status status = STATUS_OK;
+
+    for (unsigned i = 0; i < NBD_STEPS_MAX && status == STATUS_OK && nbd_is_served(unit, link);
+         i++) {
+        status = nbd_step(link);
+        /* Before the answer: what QEMU takes for written outlasts this process. */
+        disk_files_submit(&unit->files);
+    }
+    if (status == STATUS_MALFORMED) {
+        log_event(LOG_WARNING, "disk-qemu-misbehaved", "%s", unit->name);
+    }
+    if (status != STATUS_OK && status != STATUS_BUSY) {
+        nbd_end(link);
+    }
+}
+
+static struct pollfd nbd_watch(const struct disk_unit *unit, const struct nbd_link *link)
+{
+    if (!nbd_is_served(unit, link)) {
+        return (struct pollfd){.fd = -1};
+    }
+    return (struct pollfd){.fd = link->fd,
+                           .events = nbd_session_output(link->session).size > 0 ? POLLOUT : POLLIN};
+}
+
+/* --- the agent --- */
+
+static enum status run_do(struct disk_unit *unit, const struct disk_request *request,
+                          struct disk_reply *reply)
+{
+    uint8_t salt[STORE_SALT_SIZE];
+
+    /* An opening reads too little of the files to see that some of their data is missing. */
+    if (unit->copier.is_partial) {
+        return refuse(&reply->refusal, REFUSAL_DISK_CHANGED, "only a part of it has arrived");
+    }
+    entropy_fill(salt, sizeof salt);
+    return disk_layer_run(unit->layer, request, salt, reply);
+}
+
+static enum status copy_begin(struct disk_unit *unit, const struct disk_request *request,
+                              const int *fds)
+{
+    struct disk_copier *copier = &unit->copier;
+
+    unit->cut = (struct disk_state){0};
+    if (request->kind == DISK_REQUEST_ADD) {
+        return disk_copier_add(copier, request->number, fds);
+    }
+    if (request->kind == DISK_REQUEST_RECEIVE) {
+        return disk_layer_is_incoming(unit->layer)
+                   ? disk_copier_receive(copier, fds[0], request->key,
+                                         disk_layer_present_limit(unit->layer))
+                   : STATUS_CONFLICT;
+    }
+    if (!disk_layer_has_begun(unit->layer)) {
+        return STATUS_NOT_READY;
+    }
+    return request->kind == DISK_REQUEST_SEND ? disk_copier_send(copier, fds[0], request->key)
+                                              : disk_copier_copy(copier, fds);
+}
+
+enum status disk_unit_cut(struct disk_unit *unit)
+{
+    struct disk_state state;
+
+    if (disk_copier_may_cut(&unit->copier)) {
+        TRY(disk_layer_cut(unit->layer, &state));
+        TRY(disk_copier_cut(&unit->copier));
+        unit->cut = state;
+    }
+    return STATUS_OK;
+}
+
+static enum status cut_do(struct disk_unit *unit, struct disk_reply *reply)
+{
+    TRY(disk_unit_cut(unit));
+    if (!unit->cut.closed) {
+        return STATUS_NOT_READY;
+    }
+    reply->state = TAKE(unit->cut);
+    return STATUS_OK;
+}
+
+enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *request, const int *fds,
+                         struct disk_reply *reply)
+{
+    switch (request->kind) {
+    case DISK_REQUEST_RUN:
+        return run_do(unit, request, reply);
+    case DISK_REQUEST_NOTE:
+        return disk_layer_note(unit->layer, reply);
+    case DISK_REQUEST_RELEASE:
+        TRY(disk_layer_release(unit->layer, reply));
+        disk_copier_release(&unit->copier);
+        return STATUS_OK;
+    case DISK_REQUEST_COPY:
+    case DISK_REQUEST_ADD:
+    case DISK_REQUEST_SEND:
+    case DISK_REQUEST_RECEIVE:
+        return copy_begin(unit, request, fds);
+    case DISK_REQUEST_LOOK:
+        return STATUS_OK;
+    case DISK_REQUEST_CUT:
+        return cut_do(unit, reply);
+    case DISK_REQUEST_CANCEL:
+        unit->cut = (struct disk_state){0};
+        disk_copier_cancel(&unit->copier);
+        return STATUS_OK;
+    case DISK_REQUEST_SETUP:
+    case DISK_REQUEST_LIST:
+    case DISK_REQUEST_DROP:
+    case DISK_REQUEST_CUT_ALL:
+        break;
+    }
+    return STATUS_MALFORMED;
+}
+
+bool disk_unit_is_releasing(const struct disk_unit *unit)
+{
+    return disk_copier_is_releasing(&unit->copier);
+}
+
+void disk_unit_tell(struct disk_unit *unit, struct disk_reply *reply)
+{
+    reply->copy = unit->copier.copy;
+    (void)snprintf(reply->problem, sizeof reply->problem, "%s",
+                   disk_layer_tell_problem(unit->layer));
+}
+
+/* --- the loop --- */
+
+static void file_error_log(struct disk_unit *unit)
+{
+    if (unit->files.error != 0) {
+        log_event(LOG_WARNING, "disk-file-failed", "%s file=%s error=\"%s\"", unit->name,
+                  store_file_name(unit->files.failed_file), strerror(TAKE(unit->files.error)));
+    }
+}
+
+static void copy_failure_log(struct disk_unit *unit)
+{
+    const struct disk_copy *copy = &unit->copier.copy;
+
+    if (copy->state == DISK_COPY_FAILED && unit->logged_copy != DISK_COPY_FAILED) {
+        log_event(LOG_WARNING, "disk-copy-failed", "%s error=\"%s\"", unit->name,
+                  status_text(copy->failure));
+    }
+    unit->logged_copy = copy->state;
+}
+
+int disk_unit_watch(struct disk_unit *unit, struct pollfd *ret_ends)
+{
+    disk_files_submit(&unit->files);
+    for (unsigned i = 0; i < LINK_COUNT; i++) {
+        ret_ends[i] = nbd_watch(unit, &unit->links[i]);
+    }
+    return disk_copier_watch(&unit->copier, &ret_ends[END_COPY]);
+}
+
+void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends)
+{
+    for (unsigned i = 0; i < LINK_COUNT; i++) {
+        if (ends[i].revents) {
+            nbd_serve(unit, &unit->links[i]);
+        }
+    }
+    disk_copier_step(&unit->copier);
+    copy_failure_log(unit);
+    file_error_log(unit);
+}
+
+/* --- its beginning and its end --- */
+
+static enum status layer_open(struct disk_unit *unit, const struct disk_request *setup,
+                              struct view initial_variables, struct disk_reply *reply)
+{
+    const struct store_files files = disk_copier_init(&unit->copier, &unit->files);
+    OWN(disk_layer) struct disk_layer *layer = NULL;
+    OWN(nbd_session) struct nbd_session *of_disk = NULL;
+    struct nbd_export export;
+
+    TRY(disk_layer_setup(setup, &files, initial_variables, &layer, reply));
+    export = disk_layer_export(layer);
+    TRY(nbd_session_new(&export, &of_disk));
+    if (initial_variables.size > 0) {
+        export = disk_layer_export_variables(layer);
+        TRY(nbd_session_new(&export, &unit->links[LINK_VARIABLES].session));
+    }
+    unit->links[LINK_DISK].session = TAKE(of_disk);
+    unit->layer = TAKE(layer);
+    return STATUS_OK;
+}
+
+enum status disk_unit_new(const struct disk_unit_config *config, const struct disk_request *setup,
+                          const int fds[DISK_SETUP_FD_COUNT], struct disk_unit **ret_unit,
+                          struct disk_reply *reply)
+{
+    struct disk_unit *unit = calloc(1, sizeof *unit);
+    enum status status;
+
+    if (!unit) {
+        return STATUS_NO_MEMORY;
+    }
+    (void)snprintf(unit->name, sizeof unit->name, "%s", config->name);
+    (void)disk_files_take(&unit->files, fds);
+    status = layer_open(unit, setup, config->initial_variables, reply);
+    if (status != STATUS_OK) {
+        file_error_log(unit);
+        free(unit);
+        return status;
+    }
+    disk_files_overlap(&unit->files);
+    unit->links[LINK_DISK].fd = fds[DISK_SETUP_FD_NBD];
+    unit->links[LINK_VARIABLES].fd = config->variables_fd;
+    /* Another node that shares cached files may see a write too late. */
+    log_event(unit->files.is_direct ? LOG_INFO : LOG_WARNING, "disk-set-up",
+              "%s sequence=%" PRIu64 " incoming=%d direct=%d overlap=%d", unit->name,
+              reply->state.sequence, setup->is_incoming, unit->files.is_direct,
+              unit->files.queue != NULL);
+    *ret_unit = unit;
+    return STATUS_OK;
+}
+
+enum status disk_unit_end(struct disk_unit *unit)
+{
+    const struct nbd_export export = disk_layer_export(unit->layer);
+    enum status status;
+
+    nbd_end(&unit->links[LINK_DISK]);
+    nbd_end(&unit->links[LINK_VARIABLES]);
+    disk_copier_cancel(&unit->copier);
+    status = disk_unit_is_broken(unit) ? STATUS_IO : export.flush(export.argument);
+    file_error_log(unit);
+    disk_layer_free(unit->layer);
+    disk_files_close(&unit->files);
+    free(unit);
+    return status;
+}

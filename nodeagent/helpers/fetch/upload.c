@@ -1,0 +1,204 @@
+#include "nodeagent/helpers/fetch/upload.h"
+
+#include "lib/disk/store_archive.h"
+#include "lib/objects/objects.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { STORE_FD = FETCH_INPUT_FD, FIRST_FILE_FD = FETCH_INPUT_FD + 1, EXTENT_STEP_COUNT = 4096 };
+
+struct placed_extent {
+    struct store_extent extent;
+    uint64_t position; /* of its head in the archive */
+};
+
+struct archive_upload {
+    const struct download_order *order;
+    struct placed_extent *extents;
+    size_t count;
+    uint64_t size; /* of the archive */
+};
+
+static void upload_free(struct archive_upload *upload)
+{
+    free(upload->extents);
+}
+DEFINE_OWN_VALUE(archive_upload, upload_free)
+
+/* --- the archive --- */
+
+static enum status extent_add(struct archive_upload *upload, struct store_extent extent)
+{
+    if (upload->count % EXTENT_STEP_COUNT == 0) {
+        struct placed_extent *more =
+            reallocarray(upload->extents, upload->count + EXTENT_STEP_COUNT, sizeof *more);
+
+        if (!more) {
+            return STATUS_NO_MEMORY;
+        }
+        upload->extents = more;
+    }
+    upload->extents[upload->count++] = (struct placed_extent){extent, upload->size};
+    upload->size += STORE_ARCHIVE_HEAD_SIZE + extent.size;
+    return STATUS_OK;
+}
+
+static enum status extents_find(struct archive_upload *upload, enum store_file file)
+{
+    const off_t block = STORE_ARCHIVE_BLOCK_SIZE;
+    const int fd = FIRST_FILE_FD + (int)file;
+    off_t start, end = 0;
+
+    while ((start = lseek(fd, end, SEEK_DATA)) >= 0) {
+        end = lseek(fd, start, SEEK_HOLE);
+        if (end <= start) {
+            return STATUS_IO;
+        }
+        start -= start % block;
+        end += (block - end % block) % block;
+        TRY(extent_add(upload,
+                       (struct store_extent){file, (uint64_t)start, (uint64_t)(end - start)}));
+    }
+    return errno == ENXIO ? STATUS_OK : STATUS_IO;
+}
+
+/* position: beyond the magic. */
+static const struct placed_extent *extent_at(const struct archive_upload *upload, uint64_t position)
+{
+    size_t low = 0, high = upload->count;
+
+    while (high - low > 1) {
+        const size_t middle = low + (high - low) / 2;
+
+        *(upload->extents[middle].position <= position ? &low : &high) = middle;
+    }
+    return &upload->extents[low];
+}
+
+static size_t size_within(size_t size, uint64_t limit)
+{
+    return size < limit ? size : (size_t)limit;
+}
+
+/* Reads up to the end of the magic, head or extent at that position. Returns -1 on failure. */
+static ssize_t piece_read(const struct archive_upload *upload, uint64_t position, uint8_t *data,
+                          size_t size)
+{
+    uint8_t head[STORE_ARCHIVE_HEAD_SIZE];
+    const struct placed_extent *placed;
+    ssize_t count;
+
+    if (position < STORE_ARCHIVE_MAGIC_SIZE) {
+        size = size_within(size, STORE_ARCHIVE_MAGIC_SIZE - position);
+        memcpy(data, &STORE_ARCHIVE_MAGIC[position], size);
+        return (ssize_t)size;
+    }
+    placed = extent_at(upload, position);
+    position -= placed->position;
+    if (position < sizeof head) {
+        store_archive_head(&placed->extent, head);
+        size = size_within(size, sizeof head - position);
+        memcpy(data, head + position, size);
+        return (ssize_t)size;
+    }
+    position -= sizeof head;
+    size = size_within(size, placed->extent.size - position);
+    count = pread(FIRST_FILE_FD + (int)placed->extent.file, data, size,
+                  (off_t)(placed->extent.offset + position));
+    if (count == 0) { /* The file ends within its last block. */
+        memset(data, 0, size);
+        return (ssize_t)size;
+    }
+    return count;
+}
+
+static enum status archive_read(void *argument, uint64_t offset, uint8_t *ret_data, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        const ssize_t count = piece_read(argument, offset + done, ret_data + done, size - done);
+
+        if (count < 0) {
+            return STATUS_IO;
+        }
+        done += (size_t)count;
+    }
+    return STATUS_OK;
+}
+
+/* --- the store --- */
+
+static bool store_read_lines(struct image_store *ret_store)
+{
+    char text[sizeof *ret_store + 1] = "", *rest = text;
+    const char *url, *region, *login;
+
+    if (pread(STORE_FD, text, sizeof text - 1, 0) <= 0) {
+        return false;
+    }
+    url = strsep(&rest, "\n");
+    region = strsep(&rest, "\n");
+    login = strsep(&rest, "\n");
+    return login && image_store_set_url(ret_store, view_string(url)) &&
+           image_store_set_region(ret_store, view_string(region)) &&
+           image_store_set_login(ret_store, view_string(login));
+}
+
+static bool may_connect(void *argument, const struct sockaddr *address)
+{
+    const struct archive_upload *upload = argument;
+
+    return download_may_connect(&upload->order->reach, address);
+}
+
+static bool on_progress(void *argument, uint64_t done, uint64_t total)
+{
+    const struct archive_upload *upload = argument;
+    const struct fetch_progress progress = {done, total};
+
+    return total == 0 || (lseek(upload->order->fd, 0, SEEK_SET) == 0 &&
+                          write(upload->order->fd, &progress, sizeof progress) == sizeof progress);
+}
+
+static enum status archive_send(struct archive_upload *upload, struct objects *objects,
+                                struct refusal *ret_refusal)
+{
+    bool was_sent;
+
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        TRY(extents_find(upload, (enum store_file)i));
+    }
+    TRY(objects_put(objects, upload->order->name,
+                    &(struct object_source){upload->size, archive_read, upload}, &was_sent,
+                    ret_refusal));
+    return on_progress(upload, upload->size, upload->size) ? STATUS_OK : STATUS_IO;
+}
+
+enum fetch_exit upload_run(const struct download_order *order, bool removes,
+                           char ret_why[DOWNLOAD_WHY_SIZE])
+{
+    OWN(archive_upload)
+    struct archive_upload upload = {.order = order, .size = STORE_ARCHIVE_MAGIC_SIZE};
+    OWN(objects) struct objects *objects = NULL;
+    struct image_store store = {.url = ""};
+    const struct objects_config config = {.store = &store,
+                                          .ca_path = order->ca_path,
+                                          .patience_s = order->patience_s,
+                                          .may_connect = may_connect,
+                                          .on_progress = on_progress,
+                                          .argument = &upload};
+    struct refusal refusal = {0};
+    enum status status =
+        store_read_lines(&store) ? objects_open(&config, &objects) : STATUS_MALFORMED;
+
+    if (status == STATUS_OK) {
+        status = removes ? objects_remove(objects, order->name, &refusal)
+                         : archive_send(&upload, objects, &refusal);
+    }
+    (void)snprintf(ret_why, DOWNLOAD_WHY_SIZE, "the image store: %.170s",
+                   status == STATUS_REFUSED ? refusal.detail : status_text(status));
+    return status == STATUS_OK ? FETCH_WHOLE : FETCH_FAILED;
+}

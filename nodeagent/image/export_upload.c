@@ -1,0 +1,107 @@
+#include "nodeagent/image/export_upload.h"
+
+#include "nodeagent/image/fetch_call.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+/* The descriptors of tccp-fetch; -1 where one is not open. */
+struct upload_files {
+    int progress;
+    int inputs[FETCH_INPUT_COUNT];
+    struct disk_copying *copying;
+};
+_Static_assert(FETCH_INPUT_COUNT == 1 + STORE_FILE_COUNT, "the store, and a snapshot's files");
+
+static void upload_files_free(struct upload_files *files)
+{
+    for (unsigned i = 0; i <= FETCH_INPUT_COUNT; i++) {
+        const int fd = i < FETCH_INPUT_COUNT ? files->inputs[i] : files->progress;
+
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+    }
+}
+DEFINE_OWN_VALUE(upload_files, upload_files_free)
+
+static enum status files_open(const struct image_store *store, struct upload_files *files)
+{
+    files->progress = memfd_create("progress", MFD_CLOEXEC);
+    files->inputs[0] = memfd_create("store", MFD_CLOEXEC);
+    return files->progress >= 0 && files->inputs[0] >= 0 &&
+                   dprintf(files->inputs[0], "%s\n%s\n%s\n", store->url, store->region,
+                           store->login) > 0
+               ? STATUS_OK
+               : STATUS_IO;
+}
+
+/* tccp-fetch talks to a server, so it gets no descriptor that can write to the snapshot. */
+static enum status snapshot_open(const struct export_target *target, struct upload_files *files,
+                                 struct refusal *ret_refusal)
+{
+    enum status status = STATUS_OK;
+    int writable[STORE_FILE_COUNT];
+
+    TRY(disk_folder_open(&target->place, target->number, DISK_FILES_EXISTING, writable,
+                         ret_refusal));
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        char path[32];
+
+        (void)snprintf(path, sizeof path, "/proc/self/fd/%d", writable[i]);
+        files->inputs[1 + i] = open(path, O_RDONLY | O_CLOEXEC);
+        status = files->inputs[1 + i] < 0 ? STATUS_IO : status;
+        (void)close(writable[i]);
+    }
+    return status;
+}
+
+static bool progress_take(void *argument)
+{
+    const struct upload_files *files = argument;
+    struct fetch_progress progress;
+
+    if (pread(files->progress, &progress, sizeof progress, 0) == sizeof progress) {
+        atomic_store(&files->copying->copied_size, progress.done);
+        atomic_store(&files->copying->size, progress.total);
+    }
+    return !atomic_load(files->copying->is_cancelled);
+}
+
+static enum status helper_run(const struct export_target *target, const char *mode,
+                              struct upload_files *files, size_t input_count,
+                              struct refusal *ret_refusal)
+{
+    const struct object_path path = image_store_export_path(&target->place.disk, target->number);
+    const struct image_interest interest = {progress_take, files};
+    const struct fetcher_call call = {.name = path.text,
+                                      .mode = mode,
+                                      .output_fd = files->progress,
+                                      .input_fds = files->inputs,
+                                      .input_count = input_count,
+                                      .interest = &interest};
+
+    return image_source_call(target->settings, &call, ret_refusal);
+}
+
+enum status export_upload(const struct export_target *target, struct disk_copying *copying,
+                          struct refusal *ret_refusal)
+{
+    OWN(upload_files) struct upload_files files = {-1, {-1, -1, -1, -1, -1}, copying};
+
+    TRY(files_open(target->store, &files));
+    TRY(snapshot_open(target, &files, ret_refusal));
+    TRY(helper_run(target, "--export", &files, FETCH_INPUT_COUNT, ret_refusal));
+    return progress_take(&files) ? STATUS_OK : STATUS_CLOSED;
+}
+
+enum status export_upload_remove(const struct export_target *target, struct disk_copying *copying,
+                                 struct refusal *ret_refusal)
+{
+    OWN(upload_files) struct upload_files files = {-1, {-1, -1, -1, -1, -1}, copying};
+
+    TRY(files_open(target->store, &files));
+    return helper_run(target, "--unexport", &files, 1, ret_refusal);
+}

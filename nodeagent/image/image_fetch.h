@@ -1,0 +1,57 @@
+/*
+ * Everything that a VM is started from: its blobs, brought from where the customer says they lie
+ * into the node's cache, and the overlay or the lasting disk that it writes to. Blocks:
+ * image_jobs.h has it for the loop.
+ */
+#ifndef TCCP_NODEAGENT_IMAGE_FETCH_H
+#define TCCP_NODEAGENT_IMAGE_FETCH_H
+
+#include "nodeagent/disk/disk_folder.h"
+#include "nodeagent/image/image_cache.h"
+#include "nodeagent/image/image_overlay.h"
+
+/* Descriptors; -1: none. */
+struct image_set {
+    int kernel, initrd; /* sealed memory; only with a kernel */
+    int disk;           /* only to be read */
+    int overlay;
+    int profile;                 /* only to be read; see image_order */
+    int store[STORE_FILE_COUNT]; /* of a disk that lasts, instead of an overlay */
+};
+#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, -1, {-1, -1, -1, -1}})
+void image_set_close(struct image_set *set);
+
+struct image_order {
+    /* NULL: only the files of a disk that lasts, whose id `vm` is. */
+    const struct image_manifest *manifest;
+    const struct image_blob *origin; /* and then what it began as, if anything */
+    const char
+        *location; /* "/folder", or a URL of file, http or https; blobs are named by digest */
+    struct view image_key; /* see image_cache.h */
+    struct image_cache *cache;
+    const atomic_bool *is_cancelled; /* by another thread; may be NULL */
+    const char *folder;              /* of the agent's own, for a private overlay */
+    uint64_t disk_size;              /* as the guest sees it, by the launch's word; 0: not stated */
+    struct digest vm;
+    enum overlay_mode overlay_mode;
+    const char *shared_folder; /* for the overlay; NULL with OVERLAY_PRIVATE, and with no other */
+    uint64_t start_generation; /* in the name of a shared overlay */
+    struct view overlay_key;   /* text; not for one that exists */
+    const char *disk_folder;   /* of a disk that lasts; NULL: it has an overlay */
+    enum disk_opening disk_opening;
+    uint64_t restore; /* the snapshot whose files take the disk's place first; 0: none */
+    struct disk_copying *restoring; /* of that */
+    /* Not NULL: only the kernel profile with this digest is fetched, by location and image_key. */
+    const struct digest *profile;
+};
+
+/*
+ * STATUS_CLOSED: cancelled. Refusals say which blob: those of image_cache_get(), and MALFORMED;
+ * those of the overlay see image_overlay.h, of a lasting disk disk_folder.h. On failure nothing is
+ * left but an overlay that was there, OVERLAY_SHARED_NEW's forerunner excepted. A shared overlay
+ * outlives the set: image_overlay_remove().
+ */
+WARN_UNUSED enum status image_fetch(const struct image_order *order, struct image_set *ret_set,
+                                    struct refusal *ret_refusal);
+
+#endif

@@ -1,0 +1,269 @@
+#include "nodeagent/image/image_source.h"
+
+#include "nodeagent/image/fetch_call.h"
+
+#include "lib/base/log.h"
+#include "lib/base/text.h"
+#include "lib/protocol/vm/launch_request.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/sendfile.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { COPY_STEP_SIZE = 4 << 20, INTEREST_POLL_MS = 100, WORDS_SIZE = 200 };
+
+const char *image_location_folder(const char *location)
+{
+    static const char scheme[] = "file://";
+
+    if (strncmp(location, scheme, strlen(scheme)) == 0) {
+        location += strlen(scheme);
+    }
+    return location[0] == '/' ? location : NULL;
+}
+
+bool image_location_is_url(const char *location)
+{
+    return strncasecmp(location, "http://", strlen("http://")) == 0 ||
+           strncasecmp(location, "https://", strlen("https://")) == 0;
+}
+
+/* --- a folder --- */
+
+static enum status file_append(int source_fd, const char *path, const struct image_blob *blob,
+                               int fd, const struct image_interest *interest,
+                               struct refusal *ret_refusal)
+{
+    off_t offset = lseek(fd, 0, SEEK_END);
+    struct stat info;
+    uint64_t size;
+
+    if (fstat(source_fd, &info) != 0 || !S_ISREG(info.st_mode)) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s is no regular file", path);
+    }
+    size = (uint64_t)info.st_size;
+    if (size < blob->size || size > image_blob_size_max(blob)) {
+        return refuse(ret_refusal, REFUSAL_IMAGE_DIGEST,
+                      "the image is %s than the %" PRIu64 " bytes of its manifest",
+                      size < blob->size ? "shorter" : "longer", image_blob_size_max(blob));
+    }
+    while ((uint64_t)offset < size) {
+        const uint64_t left = size - (uint64_t)offset;
+        const ssize_t sent =
+            sendfile(fd, source_fd, &offset, left < COPY_STEP_SIZE ? left : COPY_STEP_SIZE);
+
+        if (sent == 0 || (sent < 0 && errno != EINTR)) {
+            return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the image cannot be copied: %s",
+                          sent ? strerror(errno) : "it has become shorter");
+        }
+        if (!interest->lasts(interest->argument)) {
+            return STATUS_CLOSED;
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status folder_read(const char *folder, const struct image_blob *blob, int fd,
+                               const struct image_interest *interest, struct refusal *ret_refusal)
+{
+    char path[PATH_MAX];
+    enum status status;
+    int source_fd;
+
+    if (snprintf(path, sizeof path, "%s/%s", folder, hex_digest(&blob->digest).text) >=
+        (int)sizeof path) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the image's folder has too long a name");
+    }
+    /* A pipe or a device with that name would hold us up. */
+    source_fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    if (source_fd < 0) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s: %s", path, strerror(errno));
+    }
+    status = file_append(source_fd, path, blob, fd, interest, ret_refusal);
+    (void)close(source_fd);
+    return status;
+}
+
+/* --- a server --- */
+
+/* Each input goes first to a number above all that are involved, so that none overwrites another.
+ * An errno. */
+static int inputs_place(const struct fetcher_call *call, posix_spawn_file_actions_t *actions)
+{
+    const int count = (int)call->input_count;
+    int spare = FETCH_INPUT_FD + count, error = 0;
+
+    for (int i = 0; i < count; i++) {
+        spare = call->input_fds[i] >= spare ? call->input_fds[i] + 1 : spare;
+    }
+    for (int i = 0; i < count; i++) {
+        error = error ?: posix_spawn_file_actions_adddup2(actions, call->input_fds[i], spare + i);
+    }
+    for (int i = 0; i < count; i++) {
+        error = error ?: posix_spawn_file_actions_adddup2(actions, spare + i, FETCH_INPUT_FD + i);
+    }
+    return error ?: posix_spawn_file_actions_addclosefrom_np(actions, FETCH_INPUT_FD + count);
+}
+
+/* It gets the call's descriptors and environment, and nothing else of the agent's. An errno. */
+static int fetcher_start(const char *const *arguments, const struct fetcher_call *call,
+                         int words_fd, pid_t *ret_pid)
+{
+    const int output_fd = call->output_fd >= 0 ? call->output_fd : words_fd;
+    char *const environment[] = {call->variable, NULL};
+    posix_spawn_file_actions_t actions;
+    int error = posix_spawn_file_actions_init(&actions);
+
+    if (error != 0) {
+        return error;
+    }
+    error = posix_spawn_file_actions_adddup2(&actions, output_fd, STDOUT_FILENO);
+    error = error ?: posix_spawn_file_actions_adddup2(&actions, words_fd, STDERR_FILENO);
+    error =
+        error ?: posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    error = error ?: inputs_place(call, &actions);
+    error = error
+                ?: posix_spawn(ret_pid, arguments[0], &actions, NULL,
+                               (char *const *)(uintptr_t)arguments, environment);
+    (void)posix_spawn_file_actions_destroy(&actions);
+    return error;
+}
+
+/* Keeps the first line, made printable, until the pipe is closed; false if the interest ends. */
+static bool fetcher_listen(int fd, const struct image_interest *interest,
+                           char ret_words[WORDS_SIZE])
+{
+    bool is_line_over = false;
+    size_t length = 0;
+
+    while (!interest || interest->lasts(interest->argument)) {
+        char chunk[WORDS_SIZE];
+        ssize_t size;
+
+        if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, INTEREST_POLL_MS) <= 0) {
+            continue;
+        }
+        size = read(fd, chunk, sizeof chunk);
+        if (size <= 0) {
+            return true;
+        }
+        for (ssize_t i = 0; i < size && !is_line_over; i++) {
+            is_line_over = chunk[i] == '\n' || length == WORDS_SIZE - 1;
+            if (!is_line_over) {
+                ret_words[length++] = (char)(chunk[i] >= ' ' && chunk[i] <= '~' ? chunk[i] : '?');
+                ret_words[length] = '\0';
+            }
+        }
+    }
+    return false;
+}
+
+/* With an output_fd of -1, the output goes with its words. */
+static enum status fetcher_run(const char *const *arguments, const struct fetcher_call *call,
+                               struct refusal *ret_refusal)
+{
+    char words[WORDS_SIZE] = FETCH_PROGRAM " has ended without a word";
+    int ends[2], error, wait_status = -1;
+    bool has_ended;
+    pid_t pid = 0;
+
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return STATUS_IO;
+    }
+    error = fetcher_start(arguments, call, ends[1], &pid);
+    (void)close(ends[1]);
+    if (error != 0) {
+        (void)close(ends[0]);
+        return refuse(ret_refusal, REFUSAL_IMAGE_SOURCE, "this node cannot run %.120s: %s",
+                      arguments[0], strerror(error));
+    }
+    has_ended = fetcher_listen(ends[0], call->interest, words);
+    (void)close(ends[0]);
+    /* One that is on its way out has its status already; one that has only closed the pipe must
+     * not keep us waiting, nor write when the file has been hashed. */
+    (void)kill(pid, SIGKILL);
+    while (waitpid(pid, &wait_status, 0) < 0 && errno == EINTR) {
+    }
+    if (!has_ended || wait_status == 0) {
+        return has_ended ? STATUS_OK : STATUS_CLOSED;
+    }
+    return refuse(ret_refusal,
+                  WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == FETCH_OTHER_SIZE
+                      ? REFUSAL_IMAGE_DIGEST
+                      : REFUSAL_IMAGE_SOURCE,
+                  "%s", words);
+}
+
+enum status image_source_call(const struct download_settings *settings,
+                              const struct fetcher_call *call, struct refusal *ret_refusal)
+{
+    char patience[32];
+    const char *const arguments[] = {
+        settings->program,
+        call->name,
+        call->mode,
+        patience,
+        "--networks",
+        settings->networks,
+        settings->ca_path ? "--ca" : NULL,
+        settings->ca_path,
+        NULL,
+    };
+
+    if (settings->networks[0] == '\0') {
+        return refuse(ret_refusal, REFUSAL_IMAGE_SOURCE,
+                      "this node fetches from no server: its image-networks is empty");
+    }
+    (void)snprintf(patience, sizeof patience, "--patience=%u", settings->patience_s);
+    return fetcher_run(arguments, call, ret_refusal);
+}
+
+static enum status server_read(const struct download_settings *settings, const char *location,
+                               const struct image_blob *blob, int fd,
+                               const struct image_interest *interest, struct refusal *ret_refusal)
+{
+    const struct hex_digest name = hex_digest(&blob->digest);
+    char size[40];
+    char variable[sizeof FETCH_LOCATION_ENVIRONMENT "=" + REQUEST_LOCATION_LENGTH_MAX];
+    const struct fetcher_call call = {name.text, size, variable, fd, .interest = interest};
+
+    if (lseek(fd, 0, SEEK_END) < 0) {
+        return STATUS_IO;
+    }
+    (void)snprintf(size, sizeof size, "--%s=%" PRIu64, blob->size != 0 ? "size" : "size-max",
+                   image_blob_size_max(blob));
+    (void)snprintf(variable, sizeof variable, FETCH_LOCATION_ENVIRONMENT "=%s", location);
+    return image_source_call(settings, &call, ret_refusal);
+}
+
+enum status image_source_read(const struct download_settings *settings, const char *location,
+                              const struct image_blob *blob, int fd,
+                              const struct image_interest *interest, struct refusal *ret_refusal)
+{
+    const char *folder = image_location_folder(location);
+
+    return folder ? folder_read(folder, blob, fd, interest, ret_refusal)
+                  : server_read(settings, location, blob, fd, interest, ret_refusal);
+}
+
+void image_source_rehearse(const struct download_settings *settings)
+{
+    struct refusal refusal = {.code = REFUSAL_NONE};
+
+    if (settings->networks[0] != '\0' &&
+        fetcher_run((const char *const[]){settings->program, "--version", NULL},
+                    &(struct fetcher_call){.output_fd = -1}, &refusal) != STATUS_OK) {
+        log_event(LOG_WARNING, "no-downloads", "detail=\"%s\"", refusal.detail);
+    }
+}

@@ -1,0 +1,579 @@
+/*
+ * Commands: what is proposed, replicated and applied (docs/internals/protocol.md, sections 3 to 7).
+ *
+ * A command is a verdict that the proposer reached outside, with the digests of what it looked at
+ * and the versions that it rests on. Applying it decides once more, from the state alone, whether
+ * that still holds.
+ *
+ * Wire form: proto/command.proto, `Command`. Every field is bounded once, in schema.c.
+ */
+#ifndef TCCP_CORE_COMMAND_H
+#define TCCP_CORE_COMMAND_H
+
+#include "lib/attest/tpm_structures.h"
+#include "lib/base/firewall.h"
+#include "lib/base/ip_range.h"
+#include "lib/base/refusal.h"
+#include "lib/health/verdict.h"
+#include "lib/protocol/disk/disk_state.h"
+#include "lib/protocol/disk/storage_role.h"
+#include "lib/protocol/migration/migration_side.h"
+#include "lib/protocol/net/guest_card.h"
+#include "lib/protocol/vm/guest_platform.h"
+#include "lib/protocol/vm/launch_policy.h"
+#include "tcd/core/limits.h"
+
+#include <stdbool.h>
+
+/* kind, stable name (audit log, metrics), what it rests on, who may ask for it (0: nobody but the
+ * coordinator itself) */
+#define COMMAND_LIST(X)                                                                            \
+    X(PERIMETER_ADOPTED, "perimeter-adopted", 0, 0)                                                \
+    X(MANIFEST_APPLIED, "manifest-applied", RESTS_MANIFEST | RESTS_SUCCESSION, BY_OPERATOR)        \
+    X(ENDORSEMENT_APPLIED, "endorsement-applied", RESTS_MANIFEST | RESTS_SUCCESSION, BY_OPERATOR)  \
+    X(SUCCESSION_APPLIED, "succession-applied", RESTS_MANIFEST | RESTS_SUCCESSION, BY_OPERATOR)    \
+    X(MANIFEST_EXPIRED, "manifest-expired", RESTS_MANIFEST, 0)                                     \
+    X(MEMBER_JOINED, "member-joined", RESTS_MANIFEST | RESTS_EPOCH | RESTS_POLICY, 0)              \
+    X(MEMBER_REMOVED, "member-removed", RESTS_MANIFEST, BY_OPERATOR)                               \
+    X(SESSION_OPENED, "session-opened", 0, BY_ANYONE)                                              \
+    X(AUDIT_NOTE, "audit-note", 0, BY_ANYONE)                                                      \
+    X(USER_ADDED, "user-added", RESTS_MANIFEST, BY_OPERATOR)                                       \
+    X(USER_REMOVED, "user-removed", RESTS_MANIFEST, BY_OPERATOR)                                   \
+    X(NODE_CORDONED, "node-cordoned", RESTS_MANIFEST, BY_OPERATOR)                                 \
+    X(NODE_REVOKED, "node-revoked", RESTS_MANIFEST, BY_OPERATOR)                                   \
+    X(REFERENCE_CHUNK, "reference-chunk", 0, BY_OPERATOR)                                          \
+    X(LEVEL_RAISED, "level-raised", 0, BY_OPERATOR)                                                \
+    X(RECOVERED, "recovered", 0, 0)                                                                \
+    X(NETWORK_ADDED, "network-added", 0, BY_OPERATOR)                                              \
+    X(NETWORK_REMOVED, "network-removed", 0, BY_OPERATOR)                                          \
+    X(QUOTA_SET, "quota-set", 0, BY_OPERATOR)                                                      \
+    X(QUOTA_REMOVED, "quota-removed", 0, BY_OPERATOR)                                              \
+    X(NODE_REGISTERED, "node-registered", RESTS_MANIFEST | RESTS_EPOCH | RESTS_POLICY, 0)          \
+    X(RENEWAL_BATCH, "renewal-batch", RESTS_EPOCH, 0)                                              \
+    X(LEASE_EXPIRED, "lease-expired", RESTS_REGISTRATION | RESTS_RENEWAL, 0)                       \
+    X(NODE_QUARANTINED, "node-quarantined", RESTS_REGISTRATION, BY_OPERATOR)                       \
+    X(HOST_REPORTED, "host-reported", RESTS_REGISTRATION, 0)                                       \
+    X(LAUNCH_AUTHORIZED, "launch-authorized", RESTS_RELEASE, BY_CUSTOMER)                          \
+    X(RESTART_AUTHORIZED, "restart-authorized", RESTS_RELEASE | RESTS_GENERATION, BY_USER)         \
+    X(KEY_REISSUED, "key-reissued", RESTS_RELEASE | RESTS_GENERATION, 0)                           \
+    X(LAUNCHED, "launched", RESTS_REGISTRATION | RESTS_GENERATION, 0)                              \
+    X(VM_STOP_REQUESTED, "vm-stop-requested", RESTS_GENERATION, BY_USER)                           \
+    X(VM_STOPPED, "vm-stopped", RESTS_REGISTRATION | RESTS_GENERATION, 0)                          \
+    X(VM_FENCED, "vm-fenced", RESTS_REGISTRATION | RESTS_RENEWAL | RESTS_GENERATION, 0)            \
+    X(VM_DELETED, "vm-deleted", RESTS_GENERATION, BY_USER)                                         \
+    X(VM_READOPTED, "vm-readopted", RESTS_RELEASE | RESTS_GENERATION, 0)                           \
+    X(GRANT_ISSUED, "grant-issued", RESTS_REGISTRATION | RESTS_RENEWAL | RESTS_GENERATION, 0)      \
+    X(GRANT_WITHDRAWN, "grant-withdrawn", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
+    X(VM_LOCATED, "vm-located", RESTS_GENERATION, 0)                                               \
+    X(VM_REBOOT_REQUESTED, "vm-reboot-requested", RESTS_GENERATION, BY_USER)                       \
+    X(VM_REBOOTED, "vm-rebooted", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
+    X(VM_ALLOWED, "vm-allowed", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(COPY_DESTROYED, "copy-destroyed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
+    X(TOMBSTONES_PURGED, "tombstones-purged", 0, 0)                                                \
+    X(MIGRATION_AUTHORIZED, "migration-authorized",                                                \
+      RESTS_MANIFEST | RESTS_EPOCH | RESTS_REGISTRATION | RESTS_RENEWAL | RESTS_GENERATION |       \
+          RESTS_PEER,                                                                              \
+      BY_USER)                                                                                     \
+    X(MIGRATION_REPORTED, "migration-reported", RESTS_REGISTRATION | RESTS_GENERATION, 0)          \
+    X(MIGRATION_DONE, "migration-done",                                                            \
+      RESTS_MANIFEST | RESTS_EPOCH | RESTS_GENERATION | RESTS_PEER, 0)                             \
+    X(MIGRATION_ABORTED, "migration-aborted", RESTS_GENERATION, BY_USER)                           \
+    X(RESUMED, "resumed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                                \
+    X(OWNERSHIP_REVERTED, "ownership-reverted",                                                    \
+      RESTS_MANIFEST | RESTS_EPOCH | RESTS_GENERATION | RESTS_PEER, BY_USER)                       \
+    X(DISKS_OPENED, "disks-opened", RESTS_REGISTRATION | RESTS_GENERATION, 0)                      \
+    X(DISKS_NOTED, "disks-noted", 0, 0)                                                            \
+    X(DISK_ACCEPTED, "disk-accepted", RESTS_GENERATION, BY_CUSTOMER)                               \
+    X(DISK_RESIZED, "disk-resized", RESTS_GENERATION, BY_CUSTOMER)                                 \
+    X(DISK_ERASED, "disk-erased", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
+    X(SNAPSHOT_REQUESTED, "snapshot-requested", RESTS_GENERATION, BY_CUSTOMER)                     \
+    X(SNAPSHOT_ASSIGNED, "snapshot-assigned", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
+    X(SNAPSHOT_TAKEN, "snapshot-taken", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
+    X(SNAPSHOT_FAILED, "snapshot-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
+    X(SNAPSHOT_DELETED, "snapshot-deleted", RESTS_GENERATION, BY_CUSTOMER)                         \
+    X(SNAPSHOT_RESTORED, "snapshot-restored", RESTS_GENERATION, BY_CUSTOMER)                       \
+    X(RESTORE_CANCELLED, "restore-cancelled", RESTS_GENERATION, BY_CUSTOMER)                       \
+    X(DISK_TIDIED, "disk-tidied", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
+    X(DISK_ADDED, "disk-added", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(DISK_ATTACHED, "disk-attached", RESTS_GENERATION, BY_CUSTOMER)                               \
+    X(ATTACH_FAILED, "attach-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                    \
+    X(DISK_DETACHED, "disk-detached", RESTS_GENERATION, BY_CUSTOMER)                               \
+    X(DISK_REMOVED, "disk-removed", 0, BY_USER)                                                    \
+    X(SECOND_DISK_ERASED, "second-disk-erased", RESTS_REGISTRATION, 0)                             \
+    X(SNAPSHOTS_REQUESTED, "snapshots-requested", RESTS_GENERATION, BY_CUSTOMER)                   \
+    X(DISK_INHERITED, "disk-inherited", RESTS_REGISTRATION, 0)                                     \
+    X(DISK_FOUND, "disk-found", RESTS_REGISTRATION, 0)                                             \
+    X(HEALTH_WATCHED, "health-watched", RESTS_GENERATION, BY_CUSTOMER)                             \
+    X(HEALTH_JUDGED, "health-judged", RESTS_GENERATION, 0)                                         \
+    X(HEALTH_RESUMED, "health-resumed", RESTS_GENERATION, BY_CUSTOMER)                             \
+    X(HEALTH_PROFILED, "health-profiled", RESTS_GENERATION, BY_CUSTOMER)
+
+enum command_kind {
+#define X(kind, name, rests, roles) COMMAND_##kind,
+    COMMAND_LIST(X)
+#undef X
+        COMMAND_KIND_COUNT
+};
+
+/* The versions of struct rests that a command carries, and that must not have moved. */
+enum {
+    RESTS_MANIFEST = 1 << 0,
+    RESTS_SUCCESSION = 1 << 1,
+    RESTS_EPOCH = 1 << 2,
+    RESTS_REGISTRATION = 1 << 3,
+    RESTS_RENEWAL = 1 << 4,
+    RESTS_POLICY = 1 << 5,
+    RESTS_GENERATION = 1 << 6,
+    RESTS_PEER_REGISTRATION = 1 << 7,
+    RESTS_PEER_RENEWAL = 1 << 8,
+    RESTS_PEER_POLICY = 1 << 9,
+    /* A key goes to the node of `registration`, or to the peer. */
+    RESTS_RELEASE =
+        RESTS_MANIFEST | RESTS_EPOCH | RESTS_REGISTRATION | RESTS_RENEWAL | RESTS_POLICY,
+    RESTS_PEER = RESTS_PEER_REGISTRATION | RESTS_PEER_RENEWAL | RESTS_PEER_POLICY,
+};
+
+/* Roles, as bits: who may ask. */
+enum {
+    BY_OPERATOR = 1 << 0,
+    BY_CUSTOMER = 1 << 1,
+    BY_AUDITOR = 1 << 2,
+    BY_USER = BY_OPERATOR | BY_CUSTOMER, /* a customer only for VMs of its own */
+    BY_ANYONE = BY_OPERATOR | BY_CUSTOMER | BY_AUDITOR,
+};
+
+const char *command_kind_name(enum command_kind kind);
+/* RESTS_... bits, BY_... bits. */
+unsigned command_kind_rests(enum command_kind kind);
+unsigned command_kind_roles(enum command_kind kind);
+
+struct core_name {
+    char text[CORE_NAME_LENGTH_MAX + 1];
+};
+
+/* What the proposer saw. Only the fields that the kind's RESTS_... bits name are looked at. */
+struct rests {
+    uint64_t manifest_version; /* 0: none yet */
+    uint64_t succession;       /* number of the last one; 0: none yet */
+    uint64_t epoch;            /* of the endorsement in force; 0: none yet */
+    uint64_t registration;
+    uint64_t renewal;
+    struct digest policy;
+    uint64_t generation;
+    uint64_t peer_registration;
+    uint64_t peer_renewal;
+    struct digest peer_policy;
+};
+
+enum user_role { USER_OPERATOR, USER_CUSTOMER, USER_AUDITOR, USER_ROLE_COUNT };
+const char *user_role_name(enum user_role role); /* "operator", "customer", "auditor" */
+
+/* The TPM's counters in a quote. */
+struct boot_counters {
+    uint32_t reset_count, restart_count;
+    uint64_t clock_ms;
+};
+
+/* What the next appraisal of the same boot goes on from. */
+struct appraisal_progress {
+    uint64_t ima_count;          /* entries of the log that led to the quoted PCR 10 */
+    struct digest ima_aggregate; /* that PCR */
+    struct digest boot_pcrs;     /* SHA-256 over the values of all other quoted PCRs */
+    struct digest references;    /* names the reference sets that judged it; zero: none */
+    uint32_t boot_pcr_mask;      /* those other PCRs */
+};
+
+struct core_attribute {
+    char key[CORE_NAME_LENGTH_MAX + 1];
+    char value[CORE_VALUE_LENGTH_MAX + 1];
+};
+
+/* What a node says that it has for VMs. 0 and "": not known. */
+struct host_resources {
+    uint64_t memory_size; /* bytes that all VMs together may take */
+    uint32_t cpu_count;
+    char accelerator[CORE_NAME_LENGTH_MAX + 1]; /* "kvm", "tcg"; "none": no VM runs there */
+    char cpu_model[CORE_VALUE_LENGTH_MAX + 1];
+    /* From LEVEL_GUESTS on. Here 0 means that it has none of it. */
+    uint32_t guest_version;
+    enum cpu_level cpu_level;
+    uint32_t firmwares; /* bit n: enum guest_firmware n */
+    unsigned network_count;
+    struct core_name *networks;
+    char storage[NAME_LENGTH_MAX + 1]; /* the name of its shared folder */
+    uint64_t disk_space;               /* bytes for its local disks together; 0: not counted */
+    bool second_disks;                 /* from LEVEL_SECOND_DISKS on: it runs VMs that have some */
+    bool disk_backups;                 /* from LEVEL_DISK_BACKUPS on: it imports and exports them */
+    uint32_t health_version;           /* from LEVEL_HEALTH on */
+    uint32_t unmarked;                 /* from LEVEL_STORAGE_MARKS on; bit n: enum storage_role n */
+};
+
+enum ip_family { FAMILY_IP4, FAMILY_IP6, FAMILY_COUNT };
+
+struct subnet {
+    struct ip_range range; /* none: the coordinator gives out no address of this family */
+    struct ip_address gateway;
+};
+
+/* What an operator says of a network; it stays so until the network is removed. */
+struct network_settings {
+    struct core_name name;
+    struct subnet subnets[FAMILY_COUNT];
+    unsigned dns_count;
+    struct ip_address dns[CARD_DNS_COUNT_MAX];
+    uint64_t rate; /* these three as in struct guest_card */
+    uint32_t mtu;
+    bool is_open;
+    unsigned customer_count;                                  /* 0: it is for all */
+    struct digest customers[CORE_NETWORK_CUSTOMER_COUNT_MAX]; /* key ids */
+};
+
+enum quota_bound { BOUND_VMS, BOUND_MEMORY, BOUND_VCPUS, BOUND_DISK, BOUND_ADDRESSES, BOUND_COUNT };
+const char *quota_bound_name(enum quota_bound bound); /* "vms", "memory", ... */
+
+#define QUOTA_UNLIMITED UINT64_MAX
+struct quota_limit {
+    bool is_set; /* else the default's holds */
+    uint64_t most;
+};
+struct quota {
+    struct digest customer; /* key id; zero: the default */
+    struct quota_limit limits[BOUND_COUNT];
+};
+
+/* What stays for the life of a VM of guest version 2; but a disk that lasts may grow. */
+struct guest_traits {
+    struct guest_platform platform;
+    struct digest second_key; /* key id; zero: none */
+    uint64_t disk_size;       /* bytes; 0: not known */
+    bool disk_lasts;          /* then disk_size_is_good(disk_size) */
+    bool image_has_disks;     /* its manifest names second disks, whether or not it has them */
+    uint32_t version;         /* of guest_version_to_field() */
+};
+
+/* Without a firewall's text there is none: the VM is of guest version 1. */
+struct guest_launch {
+    struct guest_traits traits;
+    unsigned network_count;
+    struct core_name networks[GUEST_CARD_COUNT_MAX];
+    struct firewall_text allow;
+};
+static inline bool guest_launch_is_present(const struct guest_launch *guest)
+{
+    return guest->allow.text[0] != '\0';
+}
+static inline unsigned guest_launch_version(const struct guest_launch *guest)
+{
+    return guest_launch_is_present(guest) ? guest_version_of_field(guest->traits.version)
+                                          : GUEST_VERSION_FIRST;
+}
+
+/* A second disk that is to be made. */
+struct new_disk {
+    struct digest id;
+    struct core_name name;
+    uint64_t size; /* bytes */
+    struct view deed, key_box;
+    struct view origin; /* empty: it begins empty */
+};
+
+struct disk_attachment {
+    struct digest id;
+    uint32_t slot;
+    uint64_t writer;
+    uint8_t key_box[CORE_KEY_BOX_SIZE];
+};
+
+/* What a VM consists of at one generation. All zeroes: not known. */
+struct vm_hardware {
+    uint64_t generation;
+    uint32_t vcpu_count;
+    uint64_t memory_size; /* bytes */
+    unsigned disk_count;
+    struct disk_attachment disks[SECOND_DISK_COUNT_MAX]; /* its open data disks */
+};
+
+struct label_snapshot {
+    struct core_name name;
+    uint64_t number;
+    struct disk_state state;
+    uint64_t size, time_s;
+};
+
+/* What the state knew of a disk at one of its generations (disk_labels.h). */
+struct disk_label {
+    struct digest id;
+    uint64_t generation, size;
+    struct disk_state state;
+    char storage[NAME_LENGTH_MAX + 1];
+    unsigned snapshot_count;
+    struct label_snapshot snapshots[DISK_SNAPSHOT_COUNT_MAX];
+    struct vm_hardware hardware; /* A boot disk has this, and a data disk the rest. */
+    struct core_name name;
+    struct digest customer, second_key;
+    struct view deed, origin;
+};
+
+enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };
+
+struct manifest_facts;
+struct endorsement_facts;
+
+/* Documents that take effect together. Views are of the bytes of SignedDocument messages. */
+struct perimeter_change {
+    unsigned succession_count;
+    struct view successions[CORE_SUCCESSION_COUNT_MAX];
+    uint64_t succession_number; /* of the last of them; they are consecutive */
+    struct digest perimeter_id; /* that all the documents name */
+    struct view manifest;       /* empty where there is none */
+    struct manifest_facts *manifest_facts;
+    struct view endorsement;
+    struct endorsement_facts *endorsement_facts;
+};
+
+struct renewal {
+    uint64_t registration;
+    uint64_t number;      /* one more than the last */
+    struct digest policy; /* zero: by an older one, or older sets, and nothing new begins there */
+    struct boot_counters boot;
+    struct appraisal_progress progress;
+};
+
+struct disk_note {
+    struct digest disk;    /* id */
+    uint64_t registration; /* that said so */
+    struct disk_state state;
+};
+
+struct health_subscription {
+    struct digest vm;    /* first, as in all commands about a VM */
+    uint32_t properties; /* bit n: enum health_property n */
+    uint32_t period_s;   /* 0: it ends */
+    struct digest nonce;
+};
+
+/* What a report says of one property. */
+struct health_result {
+    enum health_verdict verdict;
+    struct finding_names findings;
+    struct digest details; /* of what they are about; zero: there is nothing */
+    uint32_t cpu_percent;
+    struct digest nonce; /* of the subscription, when the look began; zero: there was none */
+    uint32_t period_s;
+};
+
+struct health_item {
+    enum health_property property;
+    struct health_result result;
+    struct view details; /* sealed under K_VM */
+};
+
+struct health_judgement {
+    struct digest vm; /* first */
+    unsigned count;
+    struct health_item items[PROPERTY_COUNT];
+    struct digest measurement; /* zero: no node was heard */
+    uint64_t registration;     /* that signed it */
+    struct kernel_baseline baseline;
+};
+
+struct command {
+    enum command_kind kind;
+    uint64_t time_s;
+    uint64_t session, number; /* 0, 0: nobody's request */
+    struct digest actor;      /* key id of the user who asked; zero: the coordinator itself */
+    struct rests rests;
+    struct digest digest; /* SHA-256 of the command's bytes; command_decode() sets it */
+    uint32_t level;       /* the lowest at which all of it exists; command_decode() sets it */
+    union {
+        struct {
+            struct view root;
+        } perimeter_adopted;
+        /* also of ENDORSEMENT_APPLIED and SUCCESSION_APPLIED */
+        struct perimeter_change manifest_applied;
+        struct {
+            struct core_name name;
+            struct tpm_name ek_name, ak_name;
+            struct digest key;   /* SHA-256 of tk_sign and tk_kem */
+            struct digest nonce; /* zero for the first member, which nobody challenged */
+            struct boot_counters boot;
+        } member_joined;
+        struct {
+            uint64_t raft_id;
+            char reason[CORE_DETAIL_LENGTH_MAX + 1];
+        } member_removed;
+        struct {
+            char text[AUDIT_NOTE_LENGTH_MAX + 1];
+        } audit_note;
+        struct {
+            struct core_name name;
+            enum user_role role;
+            struct view key;
+        } user_added;
+        struct {
+            struct core_name name;
+        } user_removed;
+        struct {
+            struct core_name node;
+            bool cordoned;
+        } node_cordoned;
+        struct {
+            struct core_name node;
+            char reason[CORE_DETAIL_LENGTH_MAX + 1];
+        } node_revoked;
+        struct {
+            struct digest digest;  /* of the whole set */
+            uint64_t size, offset; /* offset + data.size <= size */
+            struct view data;
+        } reference_chunk;
+        struct {
+            uint32_t level; /* one more than that of the state */
+        } level_raised;
+        struct {
+            uint64_t era, manifest_version;
+            struct core_name member;
+            struct digest order;
+        } recovered;
+        struct network_settings network_added;
+        struct {
+            struct core_name name;
+        } network_removed;
+        struct quota quota; /* QUOTA_SET, QUOTA_REMOVED */
+        struct {
+            struct core_name node;
+            struct tpm_name ek_name, ak_name;
+            struct view tk_sign; /* SubjectPublicKeyInfo */
+            struct view tk_kem;  /* CORE_KEM_KEY_SIZE bytes */
+            struct digest nonce; /* n_TC */
+            struct boot_counters boot;
+            uint64_t firmware_version;
+            uint64_t ek_not_after_s; /* 0: not known */
+            uint32_t traits;         /* that its evidence has shown: bits of enum host_trait */
+            struct appraisal_progress progress;
+            struct digest evidence;
+        } node_registered;
+        struct {
+            unsigned count;
+            struct renewal *items;
+        } renewal_batch;
+        struct {
+            char reason[CORE_REASON_LENGTH_MAX + 1];
+            char detail[CORE_DETAIL_LENGTH_MAX + 1];
+            struct finding finding;
+        } node_quarantined;
+        struct host_resources host_reported;
+        struct {
+            struct digest vm;
+            struct core_name name;
+            struct digest customer;
+            struct view request;
+            struct digest image;
+            struct launch_policy policy;
+            uint8_t pseudonym[PSEUDONYM_SIZE];
+            uint64_t ticket_expiry_s;
+            uint32_t vcpu_count;
+            uint64_t memory_size;
+            struct guest_launch guest;
+            unsigned disk_count;
+            struct new_disk disks[SECOND_DISK_COUNT_MAX]; /* each has an origin */
+        } launch_authorized;
+        /* All the others that concern one VM or one disk; each uses what it needs. The vm stands
+         * first here and in launch_authorized. */
+        struct {
+            struct digest vm;
+            uint8_t pseudonym[PSEUDONYM_SIZE];       /* RESTART, READOPTED, MIGRATION, REVERTED */
+            bool destination;                        /* KEY_REISSUED */
+            struct digest measurement, proof;        /* LAUNCHED */
+            enum stop_cause cause;                   /* VM_STOPPED */
+            char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* STOPPED, MIGRATION, ..._FAILED */
+            struct digest source_nonce, destination_nonce; /* MIGRATION_AUTHORIZED */
+            uint64_t lifetime_ms;
+            uint64_t node, start_generation; /* VM_LOCATED */
+            struct vm_hardware hardware;     /* VM_LOCATED */
+            uint64_t grace_ms;               /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
+            uint64_t reboot_number;          /* VM_REBOOTED */
+            struct view last_words;          /* VM_STOPPED */
+            struct firewall_text allow;      /* VM_ALLOWED */
+            uint32_t vcpu_count;             /* VM_RESIZED; 0: as it is */
+            uint64_t memory_size;            /* VM_RESIZED; likewise */
+            struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */
+            struct disk_state found;         /* DISK_ACCEPTED; closed: VM_STOPPED */
+            uint64_t disk_size;              /* DISK_RESIZED, DISK_ADDED; bytes */
+            struct core_name snapshot;       /* SNAPSHOT_REQUESTED, _DELETED, _RESTORED */
+            uint64_t snapshot_number;        /* SNAPSHOT_ASSIGNED, _TAKEN, _FAILED; DISK_TIDIED */
+            /* The second disk that is meant, by VM_STOPPED with `found`; zero: the first. */
+            struct digest disk_id;
+            uint64_t disk_generation;          /* DISKS_OPENED, ATTACH_FAILED, SECOND_DISK_ERASED */
+            struct second_disk_states seconds; /* beside `disk`: DISKS_OPENED, VM_STOPPED */
+            struct core_name disk_name;        /* DISK_ADDED */
+            struct view deed;                  /* DISK_ADDED */
+            struct view key_box;               /* DISK_ADDED, DISK_ATTACHED */
+            unsigned disk_count; /* SNAPSHOTS_REQUESTED, with `snapshot`: beside the first */
+            struct digest disk_ids[SECOND_DISK_COUNT_MAX];
+        } vm;
+        struct {
+            uint64_t migration;
+            enum migration_side side;                /* REPORTED */
+            struct digest session, configuration;    /* REPORTED */
+            char reason[CORE_DETAIL_LENGTH_MAX + 1]; /* ABORTED */
+            struct disk_state disk;                  /* REPORTED by a source whose disk lasts */
+            struct second_disk_states seconds;       /* likewise */
+        } migration;
+        struct {
+            unsigned count;
+            struct disk_note *items;
+        } disks_noted;
+        struct disk_label disk_found;
+        struct health_subscription health_watched;
+        struct health_judgement health_judged;
+        struct {
+            struct digest vm; /* first */
+            struct added_profile profile;
+        } health_profiled;
+        struct {
+            uint64_t horizon_s;
+        } tombstones_purged;
+    };
+    void *message; /* What views and pointers above point into, if the command owns that. */
+};
+
+/*
+ * Parses and checks one command; the caller frees it with command_free(). It owns all that it
+ * points to: `bytes` may go away.
+ *
+ * STATUS_TOO_LARGE, STATUS_MALFORMED; STATUS_UNSUPPORTED for a kind or a field that this version
+ * does not know (a member that meets one in its log halts); STATUS_NO_MEMORY.
+ */
+WARN_UNUSED enum status command_decode(struct view bytes, struct command **ret_command);
+void command_free(struct command *command);
+DEFINE_OWN_POINTER(command, command_free)
+
+/*
+ * command_decode() in two steps, for who reads the same bytes twice: the first takes most of the
+ * time, and what it yields is small. The second fills a command that is all zeros, which then
+ * points into the first's, and is cleaned up whether it succeeds or not.
+ */
+struct unpacked_command {
+    void *message;
+    struct digest digest;
+    uint32_t level;
+};
+WARN_UNUSED enum status command_unpack(struct view bytes, struct unpacked_command *ret_unpacked);
+void unpacked_command_cleanup(struct unpacked_command *unpacked);
+WARN_UNUSED enum status command_read(const struct unpacked_command *unpacked,
+                                     struct command *command);
+void read_command_cleanup(struct command *command);
+
+/* Whether the bytes hold a command that ends trust in somebody, or says who votes: one that a
+ * member must never forget. False for anything that is no command. Cheap. */
+bool command_takes_trust(struct view command);
+
+/*
+ * Serialises a command, which may be one on the stack whose views point anywhere; `digest`,
+ * `message`, and the facts of documents are not looked at, only the documents. STATUS_TOO_LARGE,
+ * STATUS_NO_MEMORY. What it yields command_decode() accepts, or the caller filled a field wrongly.
+ */
+WARN_UNUSED enum status command_encode(const struct command *command, struct bytes *ret_bytes);
+
+#endif

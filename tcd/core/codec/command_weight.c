@@ -1,0 +1,33 @@
+#include "tcd/core/codec/command.h"
+
+#include "lib/base/envelope.h"
+#include "proto/command.pb-c.h"
+
+enum { ACTOR_FIELD = 4, KIND_FIELD_MIN = 10 };
+
+/* Only the heads of the outermost fields are looked at: the command is unpacked when it is applied.
+ */
+bool command_takes_trust(struct view command)
+{
+    struct reader reader = reader_of(command);
+    bool has_actor = false;
+    struct view content;
+    uint32_t field;
+
+    while ((field = envelope_next_field(&reader, &content)) != 0) {
+        if (field == ACTOR_FIELD) {
+            has_actor = content.size > 0;
+        } else if (field >= KIND_FIELD_MIN) {
+            return field == TCCP__LOG__COMMAND__KIND_MANIFEST_APPLIED ||
+                   field == TCCP__LOG__COMMAND__KIND_ENDORSEMENT_APPLIED ||
+                   field == TCCP__LOG__COMMAND__KIND_SUCCESSION_APPLIED ||
+                   field == TCCP__LOG__COMMAND__KIND_MEMBER_JOINED ||
+                   field == TCCP__LOG__COMMAND__KIND_MEMBER_REMOVED ||
+                   field == TCCP__LOG__COMMAND__KIND_RECOVERED ||
+                   field == TCCP__LOG__COMMAND__KIND_USER_REMOVED ||
+                   field == TCCP__LOG__COMMAND__KIND_NODE_REVOKED ||
+                   (field == TCCP__LOG__COMMAND__KIND_NODE_QUARANTINED && has_actor);
+        }
+    }
+    return false;
+}

@@ -1,0 +1,336 @@
+#include "tcd/core/codec/level.h"
+
+#include "lib/base/envelope.h"
+#include "lib/health/property.h"
+#include "proto/command.pb-c.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#define LATER(name, ...)                                                                           \
+    {                                                                                              \
+        &tccp__log__##name##__descriptor, (const uint8_t[]){__VA_ARGS__},                          \
+            sizeof((uint8_t[]){__VA_ARGS__})                                                       \
+    }
+
+/* What came after LEVEL_FIRST: the levels of a message's fields by their numbers (kinds of commands
+ * are fields of Command), and those of an enum's values. */
+static const struct later {
+    const void *descriptor;
+    const uint8_t *levels;
+    size_t count;
+} laters[] = {
+    // clang-format off
+    LATER(command,
+          [TCCP__LOG__COMMAND__KIND_LEVEL_RAISED] = 2,
+          [TCCP__LOG__COMMAND__KIND_HOST_REPORTED] = 2,
+          [TCCP__LOG__COMMAND__KIND_RECOVERED] = 3,
+          [TCCP__LOG__COMMAND__KIND_VM_LOCATED] = 3,
+          [TCCP__LOG__COMMAND__KIND_NETWORK_ADDED] = 4,
+          [TCCP__LOG__COMMAND__KIND_NETWORK_REMOVED] = 4,
+          [TCCP__LOG__COMMAND__KIND_QUOTA_SET] = 4,
+          [TCCP__LOG__COMMAND__KIND_QUOTA_REMOVED] = 4,
+          [TCCP__LOG__COMMAND__KIND_VM_REBOOT_REQUESTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_VM_REBOOTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_VM_ALLOWED] = 4,
+          [TCCP__LOG__COMMAND__KIND_VM_RESIZED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISKS_OPENED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISKS_NOTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_ACCEPTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_RESIZED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_ERASED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_REQUESTED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_ASSIGNED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_TAKEN] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_FAILED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_DELETED] = 4,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOT_RESTORED] = 4,
+          [TCCP__LOG__COMMAND__KIND_RESTORE_CANCELLED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_TIDIED] = 4,
+          [TCCP__LOG__COMMAND__KIND_DISK_ADDED] = 5,
+          [TCCP__LOG__COMMAND__KIND_DISK_ATTACHED] = 5,
+          [TCCP__LOG__COMMAND__KIND_ATTACH_FAILED] = 5,
+          [TCCP__LOG__COMMAND__KIND_DISK_DETACHED] = 5,
+          [TCCP__LOG__COMMAND__KIND_DISK_REMOVED] = 5,
+          [TCCP__LOG__COMMAND__KIND_SECOND_DISK_ERASED] = 5,
+          [TCCP__LOG__COMMAND__KIND_HEALTH_WATCHED] = 5,
+          [TCCP__LOG__COMMAND__KIND_HEALTH_JUDGED] = 5,
+          [TCCP__LOG__COMMAND__KIND_HEALTH_RESUMED] = 5,
+          [TCCP__LOG__COMMAND__KIND_HEALTH_PROFILED] = 5,
+          [TCCP__LOG__COMMAND__KIND_DISK_INHERITED] = 7,
+          [TCCP__LOG__COMMAND__KIND_DISK_FOUND] = 7,
+          [TCCP__LOG__COMMAND__KIND_SNAPSHOTS_REQUESTED] = 6),
+    LATER(snapshot_header,
+          [16 /* level */] = 2,
+          [17 /* network_turn */] = 4),
+    LATER(node_record,
+          [39 /* host */] = 2,
+          [50 /* ek_not_after_s */] = 3,
+          [60 /* traits */] = 5,
+          [61 /* failed_isolation */] = 5),
+    LATER(vm_record,
+          [41 /* lost_with_node */] = 2,
+          [42 /* missed_generation */] = 3,
+          [43 /* guest */] = 4,
+          [44 /* disk */] = 4,
+          [45 /* snapshots */] = 4,
+          [50 /* health */] = 5,
+          [51 /* actions */] = 7),
+    LATER(user_record, [6 /* sponsor */] = 7),
+    LATER(perimeter_record,
+          [6 /* era */] = 3,
+          [7 /* manifest_version_min */] = 3),
+    LATER(node_registered,
+          [11 /* ek_not_after_s */] = 3,
+          [20 /* traits */] = 5),
+    LATER(host_resources,
+          [5 /* guest_version */] = 4,
+          [6 /* cpu_level */] = 4,
+          [7 /* firmwares */] = 4,
+          [8 /* networks */] = 4,
+          [9 /* storage */] = 4,
+          [10 /* disk_space */] = 4,
+          [11 /* second_disks */] = 5,
+          [20 /* health_version */] = 5,
+          [12 /* disk_backups */] = 6,
+          [85 /* unmarked */] = 7),
+    LATER(launch_authorized,
+          [11 /* guest */] = 4,
+          [12 /* second_disks */] = 6),
+    LATER(vm_stop_requested, [2 /* grace_ms */] = 4),
+    LATER(vm_stopped,
+          [4 /* last_words */] = 4,
+          [5 /* disk */] = 4,
+          [6 /* found */] = 4,
+          [7 /* second_disks */] = 5,
+          [8 /* disk_id */] = 5),
+    LATER(snapshot_record,
+          [12 /* network */] = 4,
+          [13 /* quota */] = 4,
+          [14 /* second_disk */] = 5),
+    LATER(migration_reported,
+          [5 /* disk */] = 4,
+          [6 /* second_disks */] = 5),
+    LATER(disks_opened,
+          [3 /* second_disks */] = 5,
+          [4 /* disk_id */] = 5,
+          [5 /* disk_generation */] = 5),
+    LATER(disk_accepted, [3 /* disk_id */] = 5),
+    LATER(disk_resized, [3 /* disk_id */] = 5),
+    LATER(snapshot_named, [3 /* disk_id */] = 5),
+    LATER(restore_cancelled, [2 /* disk_id */] = 5),
+    LATER(snapshot_numbered, [3 /* disk_id */] = 5),
+    LATER(snapshot_taken, [4 /* disk_id */] = 5),
+    LATER(snapshot_failed, [4 /* disk_id */] = 5),
+    LATER(guest_traits, [7 /* image_has_disks */] = 6, [100 /* guest_version */] = 7),
+    LATER(second_disk_record,
+          [16 /* origin */] = 6,
+          [80 /* shares_name */] = 7),
+    LATER(vm_located, [80 /* hardware */] = 7),
+    LATER(vm_policy, [10 /* health */] = 5),
+    LATER(health_resumed, [120 /* grace_ms */] = 7),
+    LATER(health_record, [120 /* grace_until_s */] = 7),
+    // clang-format on
+};
+
+/* NULL: all of it is of LEVEL_FIRST. */
+static const struct later *later_of(const void *descriptor)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(laters); i++) {
+        if (laters[i].descriptor == descriptor) {
+            return &laters[i];
+        }
+    }
+    return NULL;
+}
+
+static uint32_t level_in(const struct later *later, uint32_t number)
+{
+    return later && number < later->count && later->levels[number] ? later->levels[number]
+                                                                   : LEVEL_FIRST;
+}
+
+uint32_t level_of(const void *descriptor, uint32_t number)
+{
+    return level_in(later_of(descriptor), number);
+}
+
+uint32_t level_of_after(uint64_t after_ms)
+{
+    return after_ms > UINT64_C(24) * 3600 * 1000 ? 3 : LEVEL_FIRST;
+}
+
+uint32_t level_of_property(uint32_t property)
+{
+    return property >= PROPERTY_COVERT ? LEVEL_COVERT_CHANNEL : LEVEL_HEALTH;
+}
+
+/* The highest property that the message itself names, or that its list has to; -1: none. */
+static int64_t last_property(const ProtobufCMessage *message)
+{
+    const ProtobufCMessageDescriptor *descriptor = message->descriptor;
+
+    if (descriptor == &tccp__log__health_rule__descriptor) {
+        return ((const Tccp__Log__HealthRule *)message)->property;
+    }
+    if (descriptor == &tccp__log__health_item__descriptor) {
+        return ((const Tccp__Log__HealthItem *)message)->property;
+    }
+    if (descriptor == &tccp__log__health_watch__descriptor) {
+        return ((const Tccp__Log__HealthWatch *)message)->property;
+    }
+    if (descriptor == &tccp__log__health_event__descriptor) {
+        return ((const Tccp__Log__HealthEvent *)message)->property;
+    }
+    if (descriptor == &tccp__log__health_record__descriptor) {
+        return ((const Tccp__Log__HealthRecord *)message)->cause;
+    }
+    if (descriptor == &tccp__log__health_judged__descriptor) {
+        return (int64_t)((const Tccp__Log__HealthJudged *)message)->n_items - 1;
+    }
+    if (descriptor == &tccp__log__health_watched__descriptor) {
+        const uint32_t bits = ((const Tccp__Log__HealthWatched *)message)->properties;
+
+        return bits ? 31 - __builtin_clz(bits) : -1;
+    }
+    return -1;
+}
+
+/* Of values beyond a limit that has widened. */
+static uint32_t limits_level(const ProtobufCMessage *message)
+{
+    const int64_t property = last_property(message);
+
+    if (message->descriptor == &tccp__log__vm_policy__descriptor) {
+        return level_of_after(((const Tccp__Log__VmPolicy *)message)->after_ms);
+    }
+    return property < 0 ? LEVEL_FIRST : level_of_property((uint32_t)property);
+}
+
+static const void *at(const ProtobufCMessage *message, unsigned offset)
+{
+    return (const uint8_t *)message + offset;
+}
+
+static uint32_t higher(uint32_t one, uint32_t other)
+{
+    return one > other ? one : other;
+}
+
+static size_t repeated_count(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+{
+    size_t count;
+
+    memcpy(&count, at(message, field->quantifier_offset), sizeof count);
+    return count;
+}
+
+/* As on the wire: a field of proto3 that has its default is not there. */
+static bool is_present(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+{
+    static const uint8_t zero[8];
+    const void *value = at(message, field->offset);
+    ProtobufCBinaryData data;
+    const char *text;
+    uint32_t chosen;
+
+    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+        return repeated_count(message, field) > 0;
+    }
+    if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
+        memcpy(&chosen, at(message, field->quantifier_offset), sizeof chosen);
+        return chosen == field->id;
+    }
+    switch (field->type) {
+    case PROTOBUF_C_TYPE_MESSAGE:
+        return memcmp(value, zero, sizeof(void *)) != 0;
+    case PROTOBUF_C_TYPE_STRING:
+        memcpy(&text, value, sizeof text);
+        return text && text[0] != '\0';
+    case PROTOBUF_C_TYPE_BYTES:
+        memcpy(&data, value, sizeof data);
+        return data.len > 0;
+    case PROTOBUF_C_TYPE_INT64:
+    case PROTOBUF_C_TYPE_SINT64:
+    case PROTOBUF_C_TYPE_SFIXED64:
+    case PROTOBUF_C_TYPE_UINT64:
+    case PROTOBUF_C_TYPE_FIXED64:
+    case PROTOBUF_C_TYPE_DOUBLE:
+        return memcmp(value, zero, 8) != 0;
+    case PROTOBUF_C_TYPE_INT32:
+    case PROTOBUF_C_TYPE_SINT32:
+    case PROTOBUF_C_TYPE_SFIXED32:
+    case PROTOBUF_C_TYPE_UINT32:
+    case PROTOBUF_C_TYPE_FIXED32:
+    case PROTOBUF_C_TYPE_FLOAT:
+    case PROTOBUF_C_TYPE_BOOL:
+    case PROTOBUF_C_TYPE_ENUM:
+        break;
+    }
+    return memcmp(value, zero, 4) != 0;
+}
+
+/* Of what the field holds; 0: not known. */
+static uint32_t content_level(const ProtobufCMessage *message,
+                              const ProtobufCFieldDescriptor *field)
+{
+    bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
+    size_t count = repeated ? repeated_count(message, field) : 1;
+    size_t size = field->type == PROTOBUF_C_TYPE_MESSAGE ? sizeof(void *) : sizeof(uint32_t);
+    const uint8_t *items = at(message, field->offset);
+    uint32_t level = LEVEL_FIRST;
+
+    if (field->type != PROTOBUF_C_TYPE_MESSAGE && field->type != PROTOBUF_C_TYPE_ENUM) {
+        return level;
+    }
+    if (repeated) {
+        memcpy(&items, items, sizeof items);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const ProtobufCMessage *item;
+        uint32_t value, item_level;
+
+        if (field->type == PROTOBUF_C_TYPE_ENUM) {
+            memcpy(&value, items + i * size, sizeof value);
+            item_level = level_of(field->descriptor, value);
+        } else {
+            memcpy(&item, items + i * size, sizeof item);
+            item_level = message_level(item);
+        }
+        if (item_level == 0) {
+            return 0;
+        }
+        level = higher(level, item_level);
+    }
+    return level;
+}
+
+/* The level so far and that of the field, if it is there; 0 stays 0. */
+static uint32_t with_field(uint32_t level, const struct later *later,
+                           const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+{
+    uint32_t content;
+
+    if (level == 0 || !field || !is_present(message, field)) {
+        return level;
+    }
+    content = content_level(message, field);
+    return content == 0 ? 0 : higher(higher(level, content), level_in(later, field->id));
+}
+
+uint32_t message_level(const ProtobufCMessage *message)
+{
+    const ProtobufCMessageDescriptor *descriptor = message->descriptor;
+    const struct later *later = later_of(descriptor);
+    uint32_t level = message->n_unknown_fields > 0 ? 0 : limits_level(message);
+    unsigned count = descriptor->n_fields;
+
+    if (descriptor == &tccp__log__command__descriptor) {
+        level = with_field(level, later, message, envelope_kind(message));
+        count = envelope_head_count(descriptor);
+    }
+    for (unsigned i = 0; i < count; i++) {
+        level = with_field(level, later, message, &descriptor->fields[i]);
+    }
+    return level;
+}

@@ -1,0 +1,43 @@
+/*
+ * Command levels: which part of proto/command.proto a perimeter's log and state may use
+ * (docs/internals/protocol.md, section 11). The state holds the level in use, and all that applying
+ * a command does depends on it; it rises by LEVEL_RAISED, once every member knows the next one.
+ */
+#ifndef TCCP_CORE_LEVEL_H
+#define TCCP_CORE_LEVEL_H
+
+#include <protobuf-c/protobuf-c.h>
+#include <stdint.h>
+
+enum {
+    LEVEL_FIRST = 1,
+    LEVEL_GUESTS = 4, /* networks, quotas, and VMs of guest version 2 */
+    LEVEL_SECOND_DISKS = 5,
+    LEVEL_HEALTH = 5, /* the health of VMs */
+    LEVEL_COVERT_CHANNEL = 6,
+    LEVEL_DISK_BACKUPS = 6,  /* second disks in backups */
+    LEVEL_OWNER_RIGHTS = 7,  /* limits on operators and on records of deleted VMs; VM actions */
+    LEVEL_CRASH_RESTART = 7, /* a VM is restarted when its QEMU or its disk engine dies */
+    LEVEL_EXPIRED_READOPTION = 7, /* nodes keep their VMs under an expired manifest */
+    LEVEL_DISK_RESCUE = 7,        /* disks outlive a node's TPM, and what a recovery forgets */
+    LEVEL_RENUMBERING = 7,        /* members follow each other to new addresses */
+    LEVEL_MEMBER_PCRS = 7,   /* members report their PCRs; older ones refuse a report that long */
+    LEVEL_STORAGE_MARKS = 7, /* nodes report directories that lack their mark */
+    LEVEL_DISPLAY = 7,       /* VMs of guest version 3 */
+    LEVEL_EXAMINATION = 7,   /* snapshots of suspended VMs, and grace periods */
+    LEVEL_LATEST = 7,        /* that this version knows */
+};
+
+/*
+ * The lowest level at which all that the message holds exists: kinds of commands, fields and values
+ * of enums, at any depth. 0 where it holds what this version does not know.
+ */
+uint32_t message_level(const ProtobufCMessage *message);
+/* The level of one field of a message, or of one value of an enum. */
+uint32_t level_of(const void *descriptor, uint32_t number);
+/* The level from which a VM's policy may have this `after`. */
+uint32_t level_of_after(uint64_t after_ms);
+/* The level from which the state may name the property of this number (lib/health/property.h). */
+uint32_t level_of_property(uint32_t property);
+
+#endif

@@ -1,0 +1,937 @@
+/*
+ * Every field of a command or a record, with its member and its bounds: here, and nowhere else.
+ * What holds between fields is checked in command_wire.c and records_restore.c. What is new since a
+ * release has its level in level.c.
+ */
+#include "tcd/core/codec/schema.h"
+
+#include "lib/perimeter/era.h"
+#include "tcd/core/codec/layout_rows.h"
+#include "tcd/core/tenant/sessions.h"
+
+static const uint32_t user_roles[] = {
+    [USER_OPERATOR] = TCCP__LOG__USER_ROLE__USER_ROLE_OPERATOR,
+    [USER_CUSTOMER] = TCCP__LOG__USER_ROLE__USER_ROLE_CUSTOMER,
+    [USER_AUDITOR] = TCCP__LOG__USER_ROLE__USER_ROLE_AUDITOR,
+};
+static const uint32_t lost_lease_actions[] = {
+    [ON_LOST_LEASE_PAUSE] = TCCP__LOG__LOST_LEASE_ACTION__LOST_LEASE_PAUSE,
+    [ON_LOST_LEASE_STOP] = TCCP__LOG__LOST_LEASE_ACTION__LOST_LEASE_STOP,
+};
+static const uint32_t quarantine_responses[] = {
+    [ON_QUARANTINE_FENCE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_UNSPECIFIED,
+    [ON_QUARANTINE_PAUSE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_PAUSE,
+    [ON_QUARANTINE_STOP] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_STOP,
+    [ON_QUARANTINE_MIGRATE] = TCCP__LOG__QUARANTINE_RESPONSE__QUARANTINE_RESPONSE_MIGRATE,
+};
+static const uint32_t stop_causes[] = {
+    [STOP_ENDED] = TCCP__LOG__STOP_CAUSE__STOP_CAUSE_ENDED,
+    [STOP_LOST] = TCCP__LOG__STOP_CAUSE__STOP_CAUSE_LOST,
+    [STOP_FAILED] = TCCP__LOG__STOP_CAUSE__STOP_CAUSE_FAILED,
+};
+static const uint32_t sides[] = {
+    [SIDE_SOURCE] = TCCP__LOG__MIGRATION_ROLE__MIGRATION_ROLE_SOURCE,
+    [SIDE_DESTINATION] = TCCP__LOG__MIGRATION_ROLE__MIGRATION_ROLE_DESTINATION,
+};
+static const uint32_t node_standings[] = {
+    [NODE_GOOD] = TCCP__LOG__NODE_STANDING__NODE_STANDING_GOOD,
+    [NODE_QUARANTINED] = TCCP__LOG__NODE_STANDING__NODE_STANDING_QUARANTINED,
+    [NODE_REVOKED] = TCCP__LOG__NODE_STANDING__NODE_STANDING_REVOKED,
+};
+static const uint32_t vm_states[] = {
+    [VM_LAUNCHING] = TCCP__LOG__VM_STATE__VM_STATE_LAUNCHING,
+    [VM_RUNNING] = TCCP__LOG__VM_STATE__VM_STATE_RUNNING,
+    [VM_MIGRATING] = TCCP__LOG__VM_STATE__VM_STATE_MIGRATING,
+    [VM_PAUSED] = TCCP__LOG__VM_STATE__VM_STATE_PAUSED,
+    [VM_RESUMING] = TCCP__LOG__VM_STATE__VM_STATE_RESUMING,
+    [VM_STOPPED] = TCCP__LOG__VM_STATE__VM_STATE_STOPPED,
+    [VM_LOST] = TCCP__LOG__VM_STATE__VM_STATE_LOST,
+    [VM_DELETED] = TCCP__LOG__VM_STATE__VM_STATE_DELETED,
+};
+static const uint32_t action_kinds[] = {
+    [ACTION_START] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_START,
+    [ACTION_STOP] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_STOP,
+    [ACTION_REBOOT] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_REBOOT,
+    [ACTION_MIGRATE] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_MIGRATE,
+    [ACTION_DELETE] = TCCP__LOG__VM_ACTION_KIND__VM_ACTION_KIND_DELETE,
+};
+static const uint32_t snapshot_statuses[] = {
+    [SNAPSHOT_WANTED] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_WANTED,
+    [SNAPSHOT_READY] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_READY,
+    [SNAPSHOT_FAILED] = TCCP__LOG__DISK_SNAPSHOT_STATUS__DISK_SNAPSHOT_STATUS_FAILED,
+};
+
+static bool finding_is_empty(const void *finding)
+{
+    return ((const struct finding *)finding)->subject[0] == '\0';
+}
+
+static bool host_is_empty(const void *part)
+{
+    const struct host_resources *host = part;
+
+    return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
+           !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
+           !host->storage[0] && !host->disk_space && !host->second_disks && !host->disk_backups &&
+           !host->health_version && !host->unmarked;
+}
+
+static bool subnet_is_empty(const void *part)
+{
+    const struct subnet *subnet = part;
+
+    return subnet->range.first.size == 0 && subnet->gateway.size == 0;
+}
+
+static bool limit_is_empty(const void *limit)
+{
+    return !((const struct quota_limit *)limit)->is_set;
+}
+
+static bool guest_launch_is_empty(const void *guest)
+{
+    return !guest_launch_is_present(guest);
+}
+
+static bool guest_is_empty(const void *guest)
+{
+    return !((const struct vm_guest *)guest)->allow;
+}
+
+static bool disk_state_is_empty(const void *part)
+{
+    const struct disk_state *state = part;
+
+    return !state->writer && !state->sequence && digest_is_zero(&state->chain) && !state->closed;
+}
+
+static bool disk_is_empty(const void *part)
+{
+    const struct disk *disk = part;
+
+    return !disk->storage[0] && !disk->node;
+}
+
+static bool snapshots_are_empty(const void *snapshots)
+{
+    return ((const struct vm_snapshots *)snapshots)->last_number == 0;
+}
+
+static bool health_rules_are_empty(const void *policy)
+{
+    return health_policy_is_empty(policy);
+}
+
+static bool result_is_empty(const void *result)
+{
+    return ((const struct health_result *)result)->verdict == VERDICT_NONE;
+}
+
+static bool baseline_is_empty(const void *baseline)
+{
+    return ((const struct kernel_baseline *)baseline)->start_generation == 0;
+}
+
+static bool profile_is_empty(const void *profile)
+{
+    return digest_is_zero(&((const struct added_profile *)profile)->digest);
+}
+
+static bool health_is_empty(const void *part)
+{
+    const struct vm_health *health = part;
+
+    return health->watch_count == 0 && health->exposed_generation == 0 &&
+           profile_is_empty(&health->profile);
+}
+
+static bool hardware_is_empty(const void *hardware)
+{
+    return ((const struct vm_hardware *)hardware)->generation == 0;
+}
+
+static bool place_is_empty(const void *place)
+{
+    return ((const struct vm_place *)place)->node == 0;
+}
+
+/* clang-format off */
+
+/* --- parts of commands and of records --- */
+
+static LAYOUT(boot_counters, struct boot_counters,
+    VALUE(reset_count, reset_count),
+    VALUE(restart_count, restart_count),
+    VALUE(clock_ms, clock_ms));
+
+static LAYOUT(appraisal_progress, struct appraisal_progress,
+    VALUE(ima_count, ima_count),
+    OPTIONAL_DIGEST(ima_aggregate, ima_aggregate),
+    OPTIONAL_DIGEST(boot_pcrs, boot_pcrs),
+    OPTIONAL_DIGEST(references, references),
+    VALUE(boot_pcr_mask, boot_pcr_mask));
+
+static LAYOUT(host_resources, struct host_resources,
+    VALUE(memory_size, memory_size),
+    VALUE(cpu_count, cpu_count),
+    TEXT(accelerator, accelerator),
+    TEXT(cpu_model, cpu_model),
+    VALUE(guest_version, guest_version),
+    VALUE_IN(cpu_level, cpu_level, 0, CPU_LEVEL_COUNT - 1),
+    VALUE_IN(firmwares, firmwares, 0, (1U << FIRMWARE_COUNT) - 1),
+    NAME_LIST(networks, networks, network_count, CORE_HOST_NETWORK_COUNT_MAX),
+    TEXT(storage, storage),
+    VALUE(disk_space, disk_space),
+    VALUE(second_disks, second_disks),
+    VALUE(disk_backups, disk_backups),
+    VALUE(health_version, health_version),
+    VALUE_IN(unmarked, unmarked, 0, STORAGE_ROLES_ALL));
+
+static LAYOUT(subnet, struct subnet,
+    IP_ADDRESS(first, range.first),
+    IP_ADDRESS(last, range.last),
+    VALUE(prefix_length, range.prefix_length),
+    IP_ADDRESS(gateway, gateway));
+
+static LAYOUT(network_settings, struct network_settings,
+    NAME(name, name),
+    OPTIONAL_PART(ip4, subnets[FAMILY_IP4], subnet, subnet_is_empty),
+    OPTIONAL_PART(ip6, subnets[FAMILY_IP6], subnet, subnet_is_empty),
+    IP_ADDRESS_LIST(dns, dns, dns_count),
+    VALUE(rate, rate),
+    VALUE(mtu, mtu),
+    VALUE(open, is_open),
+    DIGEST_LIST(customers, customers, customer_count));
+
+static LAYOUT(quota_limit, struct quota_limit,
+    VALUE(set, is_set),
+    VALUE(most, most));
+
+LAYOUT(quota, struct quota,
+    OPTIONAL_DIGEST(customer, customer),
+    OPTIONAL_PART(vms, limits[BOUND_VMS], quota_limit, limit_is_empty),
+    OPTIONAL_PART(memory, limits[BOUND_MEMORY], quota_limit, limit_is_empty),
+    OPTIONAL_PART(vcpus, limits[BOUND_VCPUS], quota_limit, limit_is_empty),
+    OPTIONAL_PART(disk, limits[BOUND_DISK], quota_limit, limit_is_empty),
+    OPTIONAL_PART(addresses, limits[BOUND_ADDRESSES], quota_limit, limit_is_empty));
+
+static LAYOUT(guest_traits, struct guest_traits,
+    VALUE(firmware, platform.firmware),
+    VALUE(cpu, platform.cpu),
+    VALUE(board, platform.board),
+    OPTIONAL_DIGEST(second_key, second_key),
+    VALUE_IN(disk_size, disk_size, 0, CORE_DISK_SIZE_MAX),
+    VALUE(disk_lasts, disk_lasts),
+    VALUE(image_has_disks, image_has_disks),
+    VALUE_IN(guest_version, version, 0, GUEST_VERSION_LATEST));
+
+static LAYOUT(disk_state, struct disk_state,
+    VALUE(writer, writer),
+    VALUE(sequence, sequence),
+    OPTIONAL_DIGEST(chain, chain),
+    VALUE(closed, closed));
+
+static LAYOUT(finding, struct finding,
+    TEXT(subject, subject),
+    TEXT(expected, expected),
+    TEXT(seen, seen));
+
+static LAYOUT(attribute_rule, struct policy_rule,
+    NONEMPTY_TEXT(key, key),
+    TEXT_LIST(values, values, value_count, 1));
+
+#define PROPERTY(f, m) VALUE_IN(f, m, 0, PROPERTY_COUNT - 1)
+#define RESPONSE(f, m) VALUE_IN(f, m, 0, HEALTH_RESPONSE_COUNT - 1)
+#define VERDICT(f, m) VALUE_IN(f, m, VERDICT_NONE + 1, VERDICT_COUNT - 1)
+
+static LAYOUT(health_rule, struct health_rule,
+    PROPERTY(property, property),
+    RESPONSE(response, response),
+    VALUE(in_a_row, in_a_row));
+
+static LAYOUT(health_policy, struct health_policy,
+    PART_LIST(rules, rules, rule_count, health_rule, 0, HEALTH_RULE_COUNT_MAX),
+    VALUE(period_s, period_s),
+    VALUE(cpu_percent, cpu_percent),
+    VALUE(forbids_tracing, forbids_tracing),
+    VALUE(counts_unknown, counts_unknown),
+    VALUE(host_traits, host_traits));
+
+static LAYOUT(health_result, struct health_result,
+    VERDICT(verdict, verdict),
+    TEXT(findings, findings.text),
+    OPTIONAL_DIGEST(details, details),
+    VALUE_IN(cpu_percent, cpu_percent, 0, 100),
+    OPTIONAL_DIGEST(nonce, nonce),
+    VALUE_IN(period_s, period_s, 0, HEALTH_PERIOD_MAX_S));
+
+static LAYOUT(added_profile, struct added_profile,
+    DIGEST(digest, digest),
+    DIGEST(mac, mac));
+
+static LAYOUT(kernel_baseline, struct kernel_baseline,
+    VALUE(reset_count, boot.reset_count),
+    DIGEST(place, boot.place),
+    DIGEST(constants, boot.constants),
+    VALUE_IN(start_generation, start_generation, 1, UINT64_MAX),
+    VALUE(node, node),
+    VALUE(last_migration, last_migration));
+
+#define SETTING(type, name, most) VALUE_IN(name, name, 0, most),
+static LAYOUT(vm_policy, struct launch_policy,
+    PART_LIST(attributes, rules, rule_count, attribute_rule, 0, POLICY_RULE_COUNT_MAX),
+    ENUM(on_lost_lease, on_lost_lease, lost_lease_actions),
+    ENUM(on_quarantine, on_quarantine, quarantine_responses),
+    OPTIONAL_PART(health, health, health_policy, health_rules_are_empty),
+    POLICY_SETTING_LIST(SETTING));
+
+/* --- commands --- */
+
+static LAYOUT(rests, struct rests,
+    VALUE(manifest_version, manifest_version),
+    VALUE(succession, succession),
+    VALUE(epoch, epoch),
+    VALUE(registration, registration),
+    VALUE(renewal, renewal),
+    OPTIONAL_DIGEST(policy, policy),
+    VALUE(generation, generation),
+    VALUE(peer_registration, peer_registration),
+    VALUE(peer_renewal, peer_renewal),
+    OPTIONAL_DIGEST(peer_policy, peer_policy));
+
+LAYOUT(command, struct command,
+    VALUE(time_s, time_s),
+    VALUE(session, session),
+    VALUE(number, number),
+    OPTIONAL_DIGEST(actor, actor),
+    OPTIONAL_PART(rests, rests, rests, NULL));
+
+static LAYOUT(renewal, struct renewal,
+    VALUE(registration, registration),
+    VALUE(renewal, number),
+    DIGEST(policy, policy),
+    PART(boot, boot, boot_counters),
+    OPTIONAL_PART(progress, progress, appraisal_progress, NULL));
+
+static LAYOUT(disk_note, struct disk_note,
+    DIGEST(vm, disk),
+    VALUE(registration, registration),
+    PART(state, state, disk_state));
+
+static LAYOUT(second_disk_state, struct second_disk_state,
+    DIGEST(id, id),
+    PART(state, state, disk_state));
+
+#define SECOND_STATES(m)                                                                           \
+    PART_LIST(second_disks, m.at, m.count, second_disk_state, 0, SECOND_DISK_COUNT_MAX)
+
+static LAYOUT(guest_launch, struct guest_launch,
+    PART(traits, traits, guest_traits),
+    NAME_LIST(networks, networks, network_count, GUEST_CARD_COUNT_MAX),
+    NONEMPTY_TEXT(allow, allow.text));
+
+static LAYOUT(new_disk, struct new_disk,
+    DIGEST(id, id),
+    NAME(name, name),
+    VALUE(size, size),
+    VIEW(deed, deed, 1, CORE_DEED_SIZE_MAX),
+    VIEW(key_box, key_box, CORE_KEY_BOX_SIZE, CORE_KEY_BOX_SIZE),
+    VIEW(origin, origin, 1, CORE_ORIGIN_SIZE_MAX));
+
+static LAYOUT(disk_attachment, struct disk_attachment,
+    DIGEST(id, id),
+    VALUE_IN(slot, slot, 1, SECOND_DISK_COUNT_MAX),
+    VALUE(writer, writer),
+    FIXED(key_box, key_box));
+
+static LAYOUT(vm_hardware, struct vm_hardware,
+    VALUE_IN(generation, generation, 1, UINT64_MAX),
+    VALUE(vcpu_count, vcpu_count),
+    VALUE(memory_size, memory_size),
+    PART_LIST(disks, disks, disk_count, disk_attachment, 0, SECOND_DISK_COUNT_MAX));
+
+static LAYOUT(label_snapshot, struct label_snapshot,
+    NAME(name, name),
+    VALUE_IN(number, number, 1, UINT64_MAX),
+    OPTIONAL_PART(state, state, disk_state, disk_state_is_empty),
+    VALUE(size, size),
+    VALUE(time_s, time_s));
+
+/* A kind of COMMAND_LIST, its message, the rows. */
+#define BODY(kind, message, ...)                                                                   \
+    static LAYOUT_OF(kind, tccp__log__##message, struct command, __VA_ARGS__)
+
+/* The parsers of the documents have narrower bounds. */
+#define CHANGE_ROWS                                                                                \
+    VIEW_LIST(successions, manifest_applied.successions, manifest_applied.succession_count,        \
+              COMMAND_SIZE_MAX),                                                                   \
+    VIEW(manifest, manifest_applied.manifest, 0, COMMAND_SIZE_MAX),                                \
+    VIEW(endorsement, manifest_applied.endorsement, 0, COMMAND_SIZE_MAX)
+
+BODY(PERIMETER_ADOPTED, perimeter_adopted,
+    VIEW(root, perimeter_adopted.root, 1, CORE_ROOT_SIZE_MAX));
+BODY(MANIFEST_APPLIED, perimeter_change, CHANGE_ROWS);
+BODY(ENDORSEMENT_APPLIED, perimeter_change, CHANGE_ROWS);
+BODY(SUCCESSION_APPLIED, perimeter_change, CHANGE_ROWS);
+BODY(MANIFEST_EXPIRED, manifest_expired);
+BODY(MEMBER_JOINED, member_joined,
+    NAME(name, member_joined.name),
+    TPM_NAME(ek_name, member_joined.ek_name),
+    TPM_NAME(ak_name, member_joined.ak_name),
+    DIGEST(key, member_joined.key),
+    OPTIONAL_DIGEST(nonce, member_joined.nonce),
+    PART(boot, member_joined.boot, boot_counters));
+BODY(MEMBER_REMOVED, member_removed,
+    VALUE(raft_id, member_removed.raft_id),
+    TEXT(reason, member_removed.reason));
+BODY(SESSION_OPENED, session_opened_command);
+BODY(AUDIT_NOTE, audit_note_command,
+    TEXT(text, audit_note.text));
+BODY(USER_ADDED, user_added,
+    NAME(name, user_added.name),
+    ENUM(role, user_added.role, user_roles),
+    VIEW(key, user_added.key, 1, CORE_KEY_SIZE_MAX));
+BODY(USER_REMOVED, user_removed,
+    NAME(name, user_removed.name));
+BODY(NODE_CORDONED, node_cordoned,
+    NAME(node, node_cordoned.node),
+    VALUE(cordoned, node_cordoned.cordoned));
+BODY(NODE_REVOKED, node_revoked,
+    NAME(node, node_revoked.node),
+    TEXT(reason, node_revoked.reason));
+BODY(REFERENCE_CHUNK, reference_chunk,
+    DIGEST(digest, reference_chunk.digest),
+    VALUE_IN(size, reference_chunk.size, 1, REFERENCE_SIZE_MAX),
+    VALUE(offset, reference_chunk.offset),
+    VIEW(data, reference_chunk.data, 1, REFERENCE_CHUNK_SIZE_MAX));
+BODY(LEVEL_RAISED, level_raised,
+    VALUE(level, level_raised.level));
+BODY(RECOVERED, recovered,
+    VALUE_IN(era, recovered.era, 0, ERA_MAX),
+    NAME(member, recovered.member),
+    VALUE(manifest_version, recovered.manifest_version),
+    DIGEST(order, recovered.order));
+BODY(NETWORK_ADDED, network_added,
+    PART(network, network_added, network_settings));
+BODY(NETWORK_REMOVED, network_removed,
+    NAME(name, network_removed.name));
+BODY(QUOTA_SET, quota_change,
+    PART(quota, quota, quota));
+BODY(QUOTA_REMOVED, quota_change,
+    PART(quota, quota, quota));
+
+BODY(NODE_REGISTERED, node_registered,
+    NAME(node, node_registered.node),
+    TPM_NAME(ek_name, node_registered.ek_name),
+    TPM_NAME(ak_name, node_registered.ak_name),
+    VIEW(tk_sign, node_registered.tk_sign, 1, CORE_KEY_SIZE_MAX),
+    VIEW(tk_kem, node_registered.tk_kem, CORE_KEM_KEY_SIZE, CORE_KEM_KEY_SIZE),
+    DIGEST(nonce, node_registered.nonce),
+    PART(boot, node_registered.boot, boot_counters),
+    VALUE(firmware_version, node_registered.firmware_version),
+    OPTIONAL_PART(progress, node_registered.progress, appraisal_progress, NULL),
+    DIGEST(evidence, node_registered.evidence),
+    VALUE(ek_not_after_s, node_registered.ek_not_after_s),
+    VALUE_IN(traits, node_registered.traits, 0, (1U << TRAIT_ISOLATION) - 1));
+BODY(RENEWAL_BATCH, renewal_batch,
+    PART_LIST(renewals, renewal_batch.items, renewal_batch.count, renewal, 1, RENEWAL_COUNT_MAX));
+BODY(LEASE_EXPIRED, lease_expired);
+BODY(NODE_QUARANTINED, node_quarantined,
+    TEXT(reason, node_quarantined.reason),
+    TEXT(detail, node_quarantined.detail),
+    OPTIONAL_PART(finding, node_quarantined.finding, finding, finding_is_empty));
+BODY(HOST_REPORTED, host_reported,
+    OPTIONAL_PART(host, host_reported, host_resources, host_is_empty));
+
+BODY(LAUNCH_AUTHORIZED, launch_authorized,
+    DIGEST(vm, launch_authorized.vm),
+    NAME(name, launch_authorized.name),
+    DIGEST(customer, launch_authorized.customer),
+    VIEW(request, launch_authorized.request, 1, CORE_GUEST_REQUEST_SIZE_MAX),
+    DIGEST(image, launch_authorized.image),
+    PART(policy, launch_authorized.policy, vm_policy),
+    FIXED(pseudonym, launch_authorized.pseudonym),
+    VALUE(ticket_expiry_s, launch_authorized.ticket_expiry_s),
+    VALUE(vcpu_count, launch_authorized.vcpu_count),
+    VALUE(memory_size, launch_authorized.memory_size),
+    OPTIONAL_PART(guest, launch_authorized.guest, guest_launch, guest_launch_is_empty),
+    PART_LIST(second_disks, launch_authorized.disks, launch_authorized.disk_count, new_disk, 0,
+              SECOND_DISK_COUNT_MAX));
+BODY(RESTART_AUTHORIZED, restart_authorized,
+    DIGEST(vm, vm.vm),
+    FIXED(pseudonym, vm.pseudonym));
+BODY(KEY_REISSUED, key_reissued,
+    DIGEST(vm, vm.vm),
+    VALUE(destination, vm.destination));
+BODY(LAUNCHED, launched,
+    DIGEST(vm, vm.vm),
+    DIGEST(measurement, vm.measurement),
+    DIGEST(proof, vm.proof));
+BODY(VM_STOP_REQUESTED, vm_stop_requested,
+    DIGEST(vm, vm.vm),
+    VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS));
+BODY(VM_STOPPED, vm_stopped,
+    DIGEST(vm, vm.vm),
+    ENUM(cause, vm.cause, stop_causes),
+    TEXT(detail, vm.detail),
+    VIEW(last_words, vm.last_words, 0, CORE_LAST_WORDS_SIZE_MAX),
+    OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty),
+    OPTIONAL_PART(found, vm.found, disk_state, disk_state_is_empty),
+    SECOND_STATES(vm.seconds),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(VM_FENCED, vm_fenced,
+    DIGEST(vm, vm.vm));
+BODY(VM_DELETED, vm_deleted,
+    DIGEST(vm, vm.vm));
+BODY(VM_READOPTED, vm_readopted,
+    DIGEST(vm, vm.vm),
+    FIXED(pseudonym, vm.pseudonym));
+BODY(GRANT_ISSUED, grant_issued,
+    DIGEST(vm, vm.vm));
+BODY(GRANT_WITHDRAWN, grant_withdrawn,
+    DIGEST(vm, vm.vm));
+BODY(VM_LOCATED, vm_located,
+    DIGEST(vm, vm.vm),
+    VALUE(node, vm.node),
+    FIXED(pseudonym, vm.pseudonym),
+    VALUE(start_generation, vm.start_generation),
+    OPTIONAL_PART(hardware, vm.hardware, vm_hardware, hardware_is_empty));
+BODY(VM_REBOOT_REQUESTED, vm_reboot_requested,
+    DIGEST(vm, vm.vm),
+    VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS));
+BODY(VM_REBOOTED, vm_rebooted,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.reboot_number));
+BODY(VM_ALLOWED, vm_allowed,
+    DIGEST(vm, vm.vm),
+    NONEMPTY_TEXT(allow, vm.allow.text));
+BODY(VM_RESIZED, vm_resized,
+    DIGEST(vm, vm.vm),
+    VALUE(vcpu_count, vm.vcpu_count),
+    VALUE(memory_size, vm.memory_size));
+BODY(COPY_DESTROYED, copy_destroyed,
+    DIGEST(vm, vm.vm));
+BODY(TOMBSTONES_PURGED, tombstones_purged,
+    VALUE(horizon_s, tombstones_purged.horizon_s));
+
+BODY(MIGRATION_AUTHORIZED, migration_authorized,
+    DIGEST(vm, vm.vm),
+    DIGEST(source_nonce, vm.source_nonce),
+    DIGEST(destination_nonce, vm.destination_nonce),
+    FIXED(pseudonym, vm.pseudonym),
+    VALUE(lifetime_ms, vm.lifetime_ms),
+    TEXT(cause, vm.detail));
+BODY(MIGRATION_REPORTED, migration_reported,
+    VALUE(migration, migration.migration),
+    ENUM(role, migration.side, sides),
+    DIGEST(session, migration.session),
+    DIGEST(configuration, migration.configuration),
+    OPTIONAL_PART(disk, migration.disk, disk_state, disk_state_is_empty),
+    SECOND_STATES(migration.seconds));
+BODY(MIGRATION_DONE, migration_done,
+    VALUE(migration, migration.migration));
+BODY(MIGRATION_ABORTED, migration_aborted,
+    VALUE(migration, migration.migration),
+    TEXT(reason, migration.reason));
+BODY(RESUMED, resumed,
+    DIGEST(vm, vm.vm));
+BODY(OWNERSHIP_REVERTED, ownership_reverted,
+    DIGEST(vm, vm.vm),
+    FIXED(pseudonym, vm.pseudonym));
+
+BODY(DISKS_OPENED, disks_opened,
+    DIGEST(vm, vm.vm),
+    PART(disk, vm.disk, disk_state),
+    SECOND_STATES(vm.seconds),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id),
+    VALUE(disk_generation, vm.disk_generation));
+BODY(DISKS_NOTED, disks_noted,
+    PART_LIST(notes, disks_noted.items, disks_noted.count, disk_note, 1, CORE_DISK_NOTE_COUNT_MAX));
+BODY(DISK_ACCEPTED, disk_accepted,
+    DIGEST(vm, vm.vm),
+    PART(found, vm.found, disk_state),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(DISK_RESIZED, disk_resized,
+    DIGEST(vm, vm.vm),
+    VALUE(size, vm.disk_size),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(DISK_ERASED, disk_erased,
+    DIGEST(vm, vm.vm));
+
+BODY(SNAPSHOT_REQUESTED, snapshot_named,
+    DIGEST(vm, vm.vm),
+    NAME(name, vm.snapshot),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(SNAPSHOTS_REQUESTED, snapshots_requested,
+    DIGEST(vm, vm.vm),
+    NAME(name, vm.snapshot),
+    DIGEST_LIST(disk_ids, vm.disk_ids, vm.disk_count));
+BODY(SNAPSHOT_ASSIGNED, snapshot_numbered,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.snapshot_number),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(SNAPSHOT_TAKEN, snapshot_taken,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.snapshot_number),
+    OPTIONAL_PART(disk, vm.disk, disk_state, disk_state_is_empty),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(SNAPSHOT_FAILED, snapshot_failed,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.snapshot_number),
+    TEXT(detail, vm.detail),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(SNAPSHOT_DELETED, snapshot_named,
+    DIGEST(vm, vm.vm),
+    NAME(name, vm.snapshot),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(SNAPSHOT_RESTORED, snapshot_named,
+    DIGEST(vm, vm.vm),
+    NAME(name, vm.snapshot),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(RESTORE_CANCELLED, restore_cancelled,
+    DIGEST(vm, vm.vm),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+BODY(DISK_TIDIED, snapshot_numbered,
+    DIGEST(vm, vm.vm),
+    VALUE(number, vm.snapshot_number),
+    OPTIONAL_DIGEST(disk_id, vm.disk_id));
+
+BODY(DISK_ADDED, disk_added,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id),
+    NAME(name, vm.disk_name),
+    VALUE(size, vm.disk_size),
+    VIEW(deed, vm.deed, 1, CORE_DEED_SIZE_MAX),
+    VIEW(key_box, vm.key_box, CORE_KEY_BOX_SIZE, CORE_KEY_BOX_SIZE));
+BODY(DISK_ATTACHED, disk_attached,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id),
+    VIEW(key_box, vm.key_box, CORE_KEY_BOX_SIZE, CORE_KEY_BOX_SIZE));
+BODY(ATTACH_FAILED, attach_failed,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id),
+    VALUE(disk_generation, vm.disk_generation),
+    TEXT(detail, vm.detail));
+BODY(DISK_DETACHED, disk_detached,
+    DIGEST(vm, vm.vm),
+    DIGEST(disk_id, vm.disk_id));
+BODY(DISK_REMOVED, disk_removed,
+    DIGEST(disk_id, vm.disk_id));
+BODY(SECOND_DISK_ERASED, second_disk_erased,
+    DIGEST(disk_id, vm.disk_id),
+    VALUE(disk_generation, vm.disk_generation));
+BODY(DISK_INHERITED, disk_inherited,
+    DIGEST(disk_id, vm.disk_id));
+BODY(DISK_FOUND, disk_found,
+    DIGEST(id, disk_found.id),
+    VALUE(generation, disk_found.generation),
+    VALUE(size, disk_found.size),
+    OPTIONAL_PART(state, disk_found.state, disk_state, disk_state_is_empty),
+    TEXT(storage, disk_found.storage),
+    PART_LIST(snapshots, disk_found.snapshots, disk_found.snapshot_count, label_snapshot, 0,
+              DISK_SNAPSHOT_COUNT_MAX),
+    OPTIONAL_PART(hardware, disk_found.hardware, vm_hardware, hardware_is_empty),
+    TEXT(name, disk_found.name.text),
+    OPTIONAL_DIGEST(customer, disk_found.customer),
+    OPTIONAL_DIGEST(second_key, disk_found.second_key),
+    VIEW(deed, disk_found.deed, 0, CORE_DEED_SIZE_MAX),
+    VIEW(origin, disk_found.origin, 0, CORE_ORIGIN_SIZE_MAX));
+
+static LAYOUT(health_item, struct health_item,
+    PROPERTY(property, property),
+    PART(result, result, health_result),
+    VIEW(details, details, 0, CORE_HEALTH_DETAILS_SIZE_MAX));
+
+BODY(HEALTH_WATCHED, health_watched,
+    DIGEST(vm, health_watched.vm),
+    VALUE_IN(properties, health_watched.properties, 1, (1U << PROPERTY_COUNT) - 1),
+    VALUE_IN(period_s, health_watched.period_s, 0, HEALTH_PERIOD_MAX_S),
+    OPTIONAL_DIGEST(nonce, health_watched.nonce));
+BODY(HEALTH_JUDGED, health_judged,
+    DIGEST(vm, health_judged.vm),
+    PART_LIST(items, health_judged.items, health_judged.count, health_item, 1, PROPERTY_COUNT),
+    OPTIONAL_DIGEST(measurement, health_judged.measurement),
+    VALUE(registration, health_judged.registration),
+    OPTIONAL_PART(baseline, health_judged.baseline, kernel_baseline, baseline_is_empty));
+BODY(HEALTH_PROFILED, health_profiled,
+    DIGEST(vm, health_profiled.vm),
+    PART(profile, health_profiled.profile, added_profile));
+BODY(HEALTH_RESUMED, health_resumed,
+    DIGEST(vm, vm.vm),
+    VALUE_IN(grace_ms, vm.grace_ms, 0, HEALTH_GRACE_MAX_S * UINT64_C(1000)));
+
+const struct command_body command_bodies[COMMAND_KIND_COUNT] = {
+#define X(kind, name, rests, roles) {TCCP__LOG__COMMAND__KIND_##kind, kind##_layout},
+    COMMAND_LIST(X)
+#undef X
+};
+
+/* --- records --- */
+
+LAYOUT(snapshot_header, struct registry,
+    BY_HAND(format),
+    VALUE(revision, revision),
+    DIGEST(digest, digest),
+    VALUE(time_s, time_s),
+    VALUE(audit_size, audit.size),
+    BY_HAND(audit_peaks),
+    VALUE(next_raft_id, next_raft_id),
+    VALUE(next_session, next_session),
+    VALUE(next_node, next_node),
+    VALUE(next_registration, next_registration),
+    VALUE(next_migration, next_migration),
+    VALUE(tombstone_horizon_s, tombstone_horizon_s),
+    VALUE(stale_count, counters.stale),
+    VALUE(renewal_count, counters.renewals),
+    VALUE(refused_renewal_count, counters.refused_renewals),
+    BY_HAND(level),
+    VALUE(network_turn, network_turn));
+
+LAYOUT(perimeter_record, struct perimeter,
+    BYTES(root, root, 1, CORE_ROOT_SIZE_MAX),
+    BYTES_LIST(successions, successions, succession_count, SNAPSHOT_RECORD_SIZE_MAX),
+    BYTES(manifest, manifest, 0, SNAPSHOT_RECORD_SIZE_MAX),
+    BYTES(endorsement, endorsement, 0, SNAPSHOT_RECORD_SIZE_MAX),
+    VALUE(expired, expired),
+    VALUE(era, era),
+    VALUE(manifest_version_min, manifest_version_min));
+
+LAYOUT(member_record, struct member,
+    VALUE_IN(raft_id, raft_id, 1, UINT64_MAX),
+    NAME(name, name),
+    TPM_NAME(ek_name, ek_name),
+    TPM_NAME(ak_name, ak_name),
+    DIGEST(key, key),
+    PART(boot, boot, boot_counters),
+    VALUE(joined_at_s, joined_at_s));
+
+LAYOUT(user_record, struct user,
+    NAME(name, name),
+    ENUM(role, role, user_roles),
+    BY_HAND(key),
+    VALUE(from_manifest, from_manifest),
+    VALUE(added_at_s, added_at_s),
+    OPTIONAL_DIGEST(sponsor, sponsor));
+
+static LAYOUT_OF(attribute, tccp__attribute, struct core_attribute,
+    TEXT(key, key),
+    TEXT(value, value));
+
+LAYOUT(node_record, struct node,
+    VALUE_IN(id, id, 1, UINT64_MAX),
+    NAME(name, name),
+    TPM_NAME(ek_name, ek_name),
+    VALUE(in_manifest, in_manifest),
+    NAME(policy_name, policy_name),
+    DIGEST(policy, policy),
+    VALUE(policy_since_s, policy_since_s),
+    PART_LIST(attributes, attributes, attribute_count, attribute, 0, CORE_ATTRIBUTE_COUNT_MAX),
+    VALUE(host_profile, host_profile),
+    ENUM(standing, standing, node_standings),
+    VALUE(cordoned, cordoned),
+    TEXT(reason, reason),
+    TEXT(detail, detail),
+    OPTIONAL_PART(finding, finding, finding, finding_is_empty),
+    VALUE(standing_since_s, standing_since_s),
+    OPTIONAL_PART(host, host, host_resources, host_is_empty));
+
+LAYOUT_OF(registration, tccp__log__node_record, struct registration,
+    VALUE(registration, id),
+    VALUE(lease_live, live),
+    VALUE(lease_s, lease_s),
+    VALUE(renewal, renewal),
+    VALUE(registration_epoch, epoch),
+    VALUE(registration_manifest_version, manifest_version),
+    DIGEST(appraised_policy, policy),
+    TPM_NAME(ak_name, ak_name),
+    BY_HAND(tk_sign),
+    FIXED(tk_kem, tk_kem),
+    PART(boot, boot, boot_counters),
+    VALUE(firmware_version, firmware_version),
+    VALUE(ek_not_after_s, ek_not_after_s),
+    VALUE_IN(traits, traits, 0, (1U << TRAIT_ISOLATION) - 1),
+    VALUE(failed_isolation, failed_isolation),
+    OPTIONAL_PART(progress, progress, appraisal_progress, NULL),
+    DIGEST(evidence, evidence),
+    VALUE(registered_at_s, registered_at_s),
+    VALUE(renewed_at_s, renewed_at_s));
+
+LAYOUT(session_record, struct session,
+    VALUE_IN(id, id, 1, UINT64_MAX),
+    OPTIONAL_DIGEST(actor, actor),
+    VALUE(highest, highest),
+    BY_HAND(results),
+    BY_HAND(slot_count));
+
+LAYOUT(result_record, struct result,
+    VALUE_IN(number, number, 1, UINT64_MAX),
+    BY_HAND(kind),
+    BY_HAND(verdict),
+    VALUE(revision, revision),
+    VALUE(leaf_index, leaf_index),
+    VALUE(id, id),
+    VALUE(generation, generation));
+
+static LAYOUT(vm_place, struct vm_place,
+    VALUE_IN(node, node, 1, UINT64_MAX),
+    VALUE_IN(registration, registration, 1, UINT64_MAX));
+
+static LAYOUT(card_record, struct vm_card,
+    NAME(network, network),
+    FIXED(mac, mac),
+    IP_ADDRESS(ip4, addresses[FAMILY_IP4]),
+    IP_ADDRESS(ip6, addresses[FAMILY_IP6]));
+
+static LAYOUT(guest_record, struct vm_guest,
+    PART(traits, traits, guest_traits),
+    PART_LIST(cards, cards, card_count, card_record, 0, GUEST_CARD_COUNT_MAX),
+    VALUE(cards_held_until_s, cards_held_until_s),
+    STRING(allow, allow, FIREWALL_TEXT_LENGTH_MAX),
+    VALUE(allow_number, allow_number),
+    VALUE_IN(stop_grace_ms, stop_grace_ms, 0, CORE_GRACE_MAX_MS),
+    VALUE(reboot_requested, reboot_requested),
+    VALUE(reboot_number, reboot_number),
+    VALUE_IN(reboot_grace_ms, reboot_grace_ms, 0, CORE_GRACE_MAX_MS),
+    VALUE(rebooted_at_s, rebooted_at_s),
+    BYTES(last_words, last_words, 0, CORE_LAST_WORDS_SIZE_MAX));
+
+static LAYOUT(disk_leftover, struct disk_leftover,
+    VALUE_IN(node, node, 1, UINT64_MAX),
+    VALUE_IN(size, size, 1, (DISK_SNAPSHOT_COUNT_MAX + 1) * DISK_SIZE_MAX));
+
+static LAYOUT(disk_record, struct disk,
+    TEXT(storage, storage),
+    VALUE(node, node),
+    OPTIONAL_PART(state, state, disk_state, disk_state_is_empty),
+    VALUE(opening, is_opening),
+    OPTIONAL_PART(found, found, disk_state, disk_state_is_empty),
+    VALUE(to_erase, is_to_erase),
+    PART_LIST(leftovers, leftovers, leftover_count, disk_leftover, 0, DISK_LEFTOVER_COUNT_MAX),
+    VALUE(spare, spare));
+
+static LAYOUT(disk_snapshot, struct vm_snapshot,
+    NAME(name, name),
+    ENUM(status, status, snapshot_statuses),
+    VALUE_IN(number, number, 1, UINT64_MAX),
+    VALUE(taker, taker),
+    OPTIONAL_PART(state, state, disk_state, disk_state_is_empty),
+    VALUE(size, size),
+    VALUE(time_s, time_s),
+    TEXT(detail, detail));
+
+static LAYOUT(disk_snapshots, struct vm_snapshots,
+    PART_LIST(items, items, count, disk_snapshot, 0, DISK_SNAPSHOT_COUNT_MAX),
+    VALUE(last_number, last_number),
+    VALUE(untidy_below, untidy_below),
+    VALUE(tidy_below, tidy_below),
+    VALUE(restore, restore),
+    OPTIONAL_PART(before_restore, before_restore, disk_state, disk_state_is_empty));
+
+static LAYOUT(health_watch, struct health_watch,
+    PROPERTY(property, property),
+    VALUE_IN(period_s, period_s, 0, HEALTH_PERIOD_MAX_S),
+    OPTIONAL_DIGEST(nonce, nonce),
+    VALUE(in_a_row, in_a_row),
+    OPTIONAL_PART(last, last, health_result, result_is_empty),
+    BYTES(details, details, 0, CORE_HEALTH_DETAILS_SIZE_MAX),
+    VALUE(sequence, sequence),
+    VALUE(generation, generation),
+    VALUE(time_s, time_s),
+    OPTIONAL_DIGEST(measurement, measurement),
+    FIXED(pseudonym, pseudonym));
+
+static LAYOUT(health_event, struct health_event,
+    PROPERTY(property, property),
+    VERDICT(verdict, verdict),
+    RESPONSE(response, response),
+    VALUE(sequence, sequence),
+    VALUE(time_s, time_s),
+    TEXT(findings, findings));
+
+static LAYOUT(health_record, struct vm_health,
+    VALUE(sequence, sequence),
+    PART_LIST(watches, watches, watch_count, health_watch, 0, PROPERTY_COUNT),
+    PART_LIST(events, events, event_count, health_event, 0, HEALTH_EVENT_COUNT_MAX),
+    RESPONSE(response, response),
+    PROPERTY(cause, cause),
+    VALUE(grace_until_s, grace_until_s),
+    OPTIONAL_PART(baseline, baseline, kernel_baseline, baseline_is_empty),
+    OPTIONAL_PART(profile, profile, added_profile, profile_is_empty),
+    VALUE(exposed_generation, exposed_generation));
+
+static LAYOUT(vm_action, struct vm_action,
+    ENUM(kind, kind, action_kinds),
+    VALUE(time_s, time_s),
+    OPTIONAL_DIGEST(actor, actor),
+    TEXT(user, user),
+    VALUE(by_operator, by_operator));
+
+LAYOUT(vm_record, struct vm,
+    DIGEST(id, id),
+    ENUM(state, state, vm_states),
+    VALUE(generation, generation),
+    VALUE(granted_generation, granted_generation),
+    VALUE(start_generation, start_generation),
+    VALUE(missed_generation, missed_generation),
+    NAME(name, name),
+    DIGEST(customer, customer),
+    DIGEST(image, image),
+    BYTES(request, request, 0, CORE_GUEST_REQUEST_SIZE_MAX),
+    PART(policy, policy, vm_policy),
+    FIXED(pseudonym, pseudonym),
+    VALUE(ticket_expiry_s, ticket_expiry_s),
+    VALUE(vcpu_count, vcpu_count),
+    VALUE(memory_size, memory_size),
+    OPTIONAL_PART(owner, owner, vm_place, place_is_empty),
+    OPTIONAL_PART(peer, peer, vm_place, place_is_empty),
+    VALUE(peer_complete, peer_complete),
+    FIXED(peer_pseudonym, peer_pseudonym),
+    VALUE(stop_requested, stop_requested),
+    VALUE(release_count, release_count),
+    OPTIONAL_DIGEST(measurement, measurement),
+    OPTIONAL_DIGEST(proof, proof),
+    VALUE(changed_at_s, changed_at_s),
+    VALUE(lost_with_node, lost_with_node),
+    TEXT(detail, detail),
+    VALUE(migration, migration),
+    BY_HAND(reported),
+    OPTIONAL_DIGEST(session, session),
+    OPTIONAL_DIGEST(configuration, configuration),
+    OPTIONAL_DIGEST(source_nonce, source_nonce),
+    OPTIONAL_DIGEST(destination_nonce, destination_nonce),
+    VALUE(lifetime_ms, lifetime_ms),
+    VALUE(last_migration, last_migration),
+    VALUE(last_migration_done, last_migration_done),
+    OPTIONAL_PART(health, health, health_record, health_is_empty),
+    PART_LIST(actions, actions, action_count, vm_action, 0, ACTION_KIND_COUNT),
+    OPTIONAL_PART(guest, guest, guest_record, guest_is_empty),
+    OPTIONAL_PART(disk, disk, disk_record, disk_is_empty),
+    OPTIONAL_PART(snapshots, disk.snapshots, disk_snapshots, snapshots_are_empty));
+
+LAYOUT(second_disk_record, struct second_disk,
+    DIGEST(id, disk.id),
+    NAME(name, name),
+    DIGEST(customer, customer),
+    OPTIONAL_DIGEST(second_key, second_key),
+    BYTES(deed, deed, 0, CORE_DEED_SIZE_MAX),
+    VALUE(size, size),
+    VALUE_IN(generation, generation, 1, UINT64_MAX),
+    PART(disk, disk, disk_record),
+    OPTIONAL_PART(snapshots, disk.snapshots, disk_snapshots, snapshots_are_empty),
+    OPTIONAL_DIGEST(vm, vm),
+    VALUE_IN(slot, slot, 0, SECOND_DISK_COUNT_MAX),
+    BYTES(key_box, key_box, 0, CORE_KEY_BOX_SIZE),
+    VALUE(held_until_s, held_until_s),
+    VALUE(changed_at_s, changed_at_s),
+    TEXT(detail, detail),
+    BYTES(origin, origin, 0, CORE_ORIGIN_SIZE_MAX),
+    VALUE(shares_name, shares_name));
+
+LAYOUT(network_record, struct network,
+    PART(settings, settings, network_settings),
+    VALUE_IN(number, number, 0, UINT16_MAX),
+    VALUE_IN(last_card, last_card, 0, NETWORK_CARD_COUNT_MAX),
+    IP_ADDRESS(last_ip4, last_addresses[FAMILY_IP4]),
+    IP_ADDRESS(last_ip6, last_addresses[FAMILY_IP6]));
+
+/* clang-format on */

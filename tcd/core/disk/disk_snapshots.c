@@ -1,0 +1,767 @@
+#include "tcd/core/disk/disk_snapshots.h"
+
+#include "lib/perimeter/era.h"
+#include "tcd/core/audit.h"
+#include "tcd/core/cluster/nodes.h"
+#include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/disk_erasure.h"
+#include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/core/health/health.h"
+#include "tcd/core/vm/vms.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+const char *snapshot_status_name(enum snapshot_status status)
+{
+    static const char *const names[SNAPSHOT_STATUS_COUNT] = {
+        [SNAPSHOT_WANTED] = "wanted", [SNAPSHOT_READY] = "ready", [SNAPSHOT_FAILED] = "failed"};
+
+    ASSERT(status < SNAPSHOT_STATUS_COUNT);
+    return names[status];
+}
+
+static struct vm_snapshot *find_named(const struct disk *disk, const char *name)
+{
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        if (strcmp(disk->snapshots.items[i].name.text, name) == 0) {
+            return &disk->snapshots.items[i];
+        }
+    }
+    return NULL;
+}
+
+/* It has the highest number. */
+static struct vm_snapshot *find_wanted(const struct disk *disk)
+{
+    const struct vm_snapshots *all = &disk->snapshots;
+
+    return all->count > 0 && all->items[all->count - 1].status == SNAPSHOT_WANTED
+               ? &all->items[all->count - 1]
+               : NULL;
+}
+
+const struct vm_snapshot *snapshot_by_name(const struct disk *disk, const char *name)
+{
+    return find_named(disk, name);
+}
+
+const struct vm_snapshot *snapshot_wanted(const struct disk *disk)
+{
+    return find_wanted(disk);
+}
+
+const struct vm_snapshot *snapshot_to_restore(const struct disk *disk)
+{
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        if (disk->snapshots.items[i].number == disk->snapshots.restore) {
+            return &disk->snapshots.items[i];
+        }
+    }
+    return NULL;
+}
+
+uint64_t disk_footprint(const struct disk *disk)
+{
+    uint64_t size = disk_size(disk);
+
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        if (disk->snapshots.items[i].status != SNAPSHOT_FAILED) {
+            size += disk->snapshots.items[i].size;
+        }
+    }
+    return size;
+}
+
+/* --- numbers --- */
+
+uint64_t snapshots_bound(const struct disk *disk)
+{
+    const struct vm_snapshot *wanted = find_wanted(disk);
+
+    return wanted ? wanted->number : disk->snapshots.last_number + 1;
+}
+
+/* A number is left out, so that no answer to what a node was told before reaches the new bound. */
+void snapshots_litter(struct disk *disk)
+{
+    struct vm_snapshots *all = &disk->snapshots;
+
+    if (all->last_number != 0) {
+        all->last_number++;
+        all->untidy_below = all->last_number + 1;
+    }
+}
+
+bool snapshots_are_untidy(const struct disk *disk)
+{
+    const struct vm_snapshots *all = &disk->snapshots;
+
+    return all->tidy_below < all->untidy_below && all->tidy_below < snapshots_bound(disk);
+}
+
+static void attempt_begin(const struct registry *registry, struct disk *disk,
+                          struct vm_snapshot *wanted, uint64_t taker)
+{
+    const bool is_first = wanted->number == 0;
+
+    disk->snapshots.last_number = state_number_after(registry, disk->snapshots.last_number);
+    wanted->number = disk->snapshots.last_number;
+    wanted->taker = taker;
+    wanted->state = disk->state;
+    if (!is_first) {
+        disk->snapshots.untidy_below = wanted->number;
+    }
+}
+
+void snapshot_begin_anew(const struct registry *registry, struct disk *disk)
+{
+    struct vm_snapshot *wanted = find_wanted(disk);
+
+    if (wanted) {
+        attempt_begin(registry, disk, wanted, disk->vm->owner.node);
+    }
+}
+
+void snapshots_begin_anew(const struct registry *registry, struct vm *vm)
+{
+    struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next_to_change(vm, &cursor))) {
+        snapshot_begin_anew(registry, disk);
+    }
+}
+
+void snapshots_grant(struct vm *vm)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        struct vm_snapshot *wanted = find_wanted(disk);
+
+        if (wanted) {
+            wanted->state = disk->state;
+        }
+    }
+}
+
+/* --- who has the files in hand --- */
+
+static bool runs_on(const struct vm *vm, const struct node *node)
+{
+    return vm->state == VM_RUNNING && vm->granted_generation == vm->generation &&
+           node->registration.id == vm->owner.registration;
+}
+
+bool snapshots_work_in_suspension(const struct registry *registry, const struct node *node)
+{
+    return registry_level(registry) >= LEVEL_EXAMINATION &&
+           node->host.health_version >= HEALTH_VERSION_SNAPSHOTS;
+}
+
+/* Only QEMU is frozen: the disk engine can copy as it does for a guest that runs. */
+static bool is_suspended_on(const struct registry *registry, const struct vm *vm,
+                            const struct node *node)
+{
+    return vm->state == VM_PAUSED && health_holds(vm) &&
+           node->registration.id == vm->owner.registration &&
+           snapshots_work_in_suspension(registry, node);
+}
+
+/* Of a VM that has not ended only its node has: its store may be writing them. */
+static bool may_handle(const struct registry *registry, const struct disk *disk,
+                       const struct node *node)
+{
+    const struct vm *vm = disk->vm;
+
+    return disk_is_in_reach(disk, node) &&
+           (vm_has_ended(vm) ||
+            ((runs_on(vm, node) || is_suspended_on(registry, vm, node)) && !disk->is_opening));
+}
+
+static const struct node *find_handler(const struct registry *registry, const struct disk *disk,
+                                       uint64_t preferred)
+{
+    const struct node *node = node_find(registry, preferred);
+
+    if (node && may_handle(registry, disk, node)) {
+        return node;
+    }
+    return vm_has_ended(disk->vm)
+               ? disk_find_node(registry, disk, disk->vm->owner.node, disk_is_in_reach)
+               : NULL;
+}
+
+/* A copy that its node has lost sight of writes for as long as it holds its cards. */
+static bool may_be_written_unseen(const struct registry *registry, const struct vm *vm)
+{
+    return vm_has_ended(vm) && registry->time_s < vm->guest.cards_held_until_s;
+}
+
+const struct node *snapshot_taker(const struct registry *registry, const struct disk *disk)
+{
+    const struct vm_snapshot *wanted = find_wanted(disk);
+
+    return wanted && !may_be_written_unseen(registry, disk->vm)
+               ? find_handler(registry, disk, wanted->taker)
+               : NULL;
+}
+
+const struct node *snapshots_tidier(const struct registry *registry, const struct disk *disk)
+{
+    return snapshots_are_untidy(disk) ? find_handler(registry, disk, disk->vm->owner.node) : NULL;
+}
+
+const struct node *snapshots_holder(const struct registry *registry, const struct disk *disk,
+                                    uint64_t preferred)
+{
+    return disk_find_node(registry, disk, disk_is_local(disk) ? disk->node : preferred,
+                          disk_is_in_reach);
+}
+
+/* --- the list --- */
+
+static void snapshot_note(struct registry *registry, const struct disk *disk,
+                          const struct vm_snapshot *snapshot)
+{
+    disk_note_aside(registry, disk);
+    audit_text(registry, "snapshot", snapshot->name.text);
+    audit_number(registry, "number", snapshot->number);
+}
+
+static void list_remove(struct vm_snapshots *all, struct vm_snapshot *snapshot)
+{
+    const size_t after = (size_t)(&all->items[--all->count] - snapshot);
+
+    memmove(snapshot, snapshot + 1, after * sizeof *snapshot);
+    if (all->count == 0) {
+        free(TAKE(all->items));
+    }
+}
+
+static struct vm_snapshot *list_append(struct vm_snapshots *all, struct vm_snapshot snapshot)
+{
+    all->items = realloc(all->items, (all->count + 1) * sizeof snapshot);
+    ASSERT(all->items);
+    all->items[all->count] = snapshot;
+    return &all->items[all->count++];
+}
+
+void snapshots_forget(struct disk *disk)
+{
+    free(disk->snapshots.items);
+    disk->snapshots = (struct vm_snapshots){0};
+}
+
+/* --- taking --- */
+
+enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct disk *disk)
+{
+    return state_refuse(registry, REFUSAL_WRONG_STATE,
+                        "its snapshot %s is being taken: wait for it, or delete it",
+                        find_wanted(disk)->name.text);
+}
+
+static enum refusal_code check_request(struct registry *registry, const struct disk *disk,
+                                       const struct vm_snapshot *namesake)
+{
+    if (namesake && namesake->status != SNAPSHOT_FAILED) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "it has a snapshot named %s",
+                            namesake->name.text);
+    }
+    if (find_wanted(disk)) {
+        return snapshot_refuse_meanwhile(registry, disk);
+    }
+    if (disk_is_being_attached(disk)) {
+        return second_disk_refuse_meanwhile(registry, disk->second);
+    }
+    if (disk->snapshots.restore != 0) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "its disk is to become the snapshot %s at its next start",
+                            snapshot_to_restore(disk)->name.text);
+    }
+    /* The disk may yet be the files of another node, which would lack the snapshot. */
+    if (disk_is_local(disk) && (disk->spare != 0 || disk->vm->peer_complete)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "it has not run since its last migration");
+    }
+    if (!namesake && disk->snapshots.count == DISK_SNAPSHOT_COUNT_MAX) {
+        return state_refuse(registry, REFUSAL_LIMIT, "a VM has %d snapshots at most: delete one",
+                            DISK_SNAPSHOT_COUNT_MAX);
+    }
+    return REFUSAL_NONE;
+}
+
+/* Of disks of one VM, which are all different. */
+static enum refusal_code check_requests(struct registry *registry, struct disk *const *disks,
+                                        unsigned count, const char *name)
+{
+    uint64_t snapshot_count = registry->disk_snapshot_count, size = 0;
+
+    for (unsigned i = 0; i < count; i++) {
+        const struct vm_snapshot *namesake = find_named(disks[i], name);
+        const enum refusal_code verdict = check_request(registry, disks[i], namesake);
+
+        if (verdict != REFUSAL_NONE) {
+            return verdict;
+        }
+        if (!namesake && ++snapshot_count > CORE_DISK_SNAPSHOT_COUNT_MAX) {
+            return state_refuse(registry, REFUSAL_LIMIT,
+                                "the coordinator keeps %d snapshots in all",
+                                CORE_DISK_SNAPSHOT_COUNT_MAX);
+        }
+        size += disk_size(disks[i]);
+    }
+    return disk_check_space(registry, disks[0]->vm, size);
+}
+
+static void request(struct registry *registry, struct disk *disk, const struct core_name *name)
+{
+    struct vm_snapshot *snapshot = find_named(disk, name->text);
+
+    disk_uncount(registry, disk);
+    if (snapshot) {
+        list_remove(&disk->snapshots, snapshot);
+    }
+    snapshot = list_append(&disk->snapshots, (struct vm_snapshot){.name = *name,
+                                                                  .status = SNAPSHOT_WANTED,
+                                                                  .size = disk_size(disk),
+                                                                  .time_s = registry->time_s});
+    disk_count(registry, disk);
+    attempt_begin(registry, disk, snapshot, disk->vm->owner.node);
+    snapshot_note(registry, disk, snapshot);
+}
+
+enum refusal_code snapshot_request(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    enum refusal_code verdict = disk_check_owners_word(registry, command);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_requests(registry, &disk, 1, command->vm.snapshot.text);
+    }
+    if (verdict == REFUSAL_NONE) {
+        request(registry, disk, &command->vm.snapshot);
+    }
+    return verdict;
+}
+
+/* The first disk, and behind it the second ones that the command names. */
+static enum refusal_code find_joint(struct registry *registry, const struct command *command,
+                                    struct disk *ret_disks[DISK_SLOT_COUNT])
+{
+    struct vm *vm = vm_of_command(registry, command);
+    enum refusal_code verdict = disks_check_owner(registry, vm, command);
+    unsigned count = 1;
+
+    ret_disks[0] = &vm->disk;
+    for (unsigned i = 0; verdict == REFUSAL_NONE && i < vm->second_count; i++) {
+        bool is_named = false;
+
+        for (unsigned k = 0; k < command->vm.disk_count; k++) {
+            is_named |= digest_equal(&command->vm.disk_ids[k], &vm->seconds[i]->disk.id);
+        }
+        if (is_named) {
+            ret_disks[count++] = &vm->seconds[i]->disk;
+            verdict = second_disk_check_owner(registry, vm->seconds[i], command);
+        }
+    }
+    if (verdict == REFUSAL_NONE && count != 1 + command->vm.disk_count) {
+        return state_refuse(registry, REFUSAL_NOT_FOUND, "not all those disks are attached to it");
+    }
+    if (verdict == REFUSAL_NONE && !vm_has_ended(vm) &&
+        !node_find(registry, vm->owner.node)->host.disk_backups) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "its node is of a release that takes no snapshots of one instant: stop "
+                            "the VM first");
+    }
+    return verdict;
+}
+
+enum refusal_code snapshots_request(struct registry *registry, const struct command *command)
+{
+    const unsigned count = 1 + command->vm.disk_count;
+    struct disk *disks[DISK_SLOT_COUNT] = {0};
+    enum refusal_code verdict = find_joint(registry, command, disks);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_requests(registry, disks, count, command->vm.snapshot.text);
+    }
+    for (unsigned i = 0; verdict == REFUSAL_NONE && i < count; i++) {
+        request(registry, disks[i], &command->vm.snapshot);
+    }
+    return verdict;
+}
+
+static bool wants_as_first(const struct disk *disk)
+{
+    const struct vm_snapshot *own = find_wanted(disk), *first = find_wanted(&disk->vm->disk);
+
+    return own && first && strcmp(own->name.text, first->name.text) == 0;
+}
+
+unsigned snapshot_joint_count(const struct disk *disk)
+{
+    const struct disk *other;
+    unsigned count = 0;
+    size_t cursor = 0;
+
+    while ((other = vm_disk_next(disk->vm, &cursor))) {
+        count += wants_as_first(other);
+    }
+    return wants_as_first(disk) && count > 1 ? count : 0;
+}
+
+/* The command is about the present attempt, and rests on the node that can take the snapshot. */
+static enum refusal_code check_attempt(struct registry *registry, const struct disk *disk,
+                                       const struct command *command)
+{
+    const struct vm_snapshot *wanted = disk ? find_wanted(disk) : NULL;
+    const struct node *node = node_find_registration(registry, command->rests.registration);
+
+    if (!wanted || wanted->number != command->vm.snapshot_number) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "snapshot %" PRIu64 " is not wanted",
+                            command->vm.snapshot_number);
+    }
+    if (node != snapshot_taker(registry, disk) ||
+        (node->id == wanted->taker) == (command->kind == COMMAND_SNAPSHOT_ASSIGNED)) {
+        return state_refuse(registry, REFUSAL_REGISTRATION, "that is not for node %s now",
+                            node->name.text);
+    }
+    return REFUSAL_NONE;
+}
+
+enum refusal_code snapshot_assign(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    struct vm_snapshot *wanted;
+    const enum refusal_code verdict = check_attempt(registry, disk, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    wanted = find_wanted(disk);
+    ASSERT(wanted);
+    attempt_begin(registry, disk, wanted,
+                  node_find_registration(registry, command->rests.registration)->id);
+    snapshot_note(registry, disk, wanted);
+    return REFUSAL_NONE;
+}
+
+bool snapshot_may_be_cut_at(const struct registry *registry, const struct disk *disk,
+                            const struct disk_state *cut)
+{
+    const struct vm_snapshot *wanted = find_wanted(disk);
+
+    return wanted && cut->writer >= disk->state.writer &&
+           disk_state_ends(registry, cut, &wanted->state);
+}
+
+enum refusal_code snapshot_taken(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    struct vm_snapshot *snapshot;
+    const enum refusal_code verdict = check_attempt(registry, disk, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    snapshot = find_wanted(disk);
+    if (!vm_has_ended(disk->vm) && !snapshot_may_be_cut_at(registry, disk, &command->vm.disk)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "its writer has not closed the copy at write %" PRIu64 " or later",
+                            snapshot->state.sequence);
+    }
+    snapshot->state = vm_has_ended(disk->vm) ? disk->state : command->vm.disk;
+    snapshot->status = SNAPSHOT_READY;
+    snapshot->taker = 0;
+    snapshot->time_s = registry->time_s;
+    snapshot_note(registry, disk, snapshot);
+    disk_audit_state(registry, &snapshot->state);
+    return REFUSAL_NONE;
+}
+
+void snapshot_give_up(struct registry *registry, struct disk *disk, const char *detail)
+{
+    struct vm_snapshot *snapshot = find_wanted(disk);
+
+    if (!snapshot) {
+        return;
+    }
+    disk_uncount(registry, disk);
+    snapshot->status = SNAPSHOT_FAILED;
+    disk_count(registry, disk);
+    snapshot->state = (struct disk_state){0};
+    snapshot->taker = 0;
+    snapshot->time_s = registry->time_s;
+    state_text(snapshot->detail, sizeof snapshot->detail, detail);
+    snapshots_litter(disk);
+}
+
+enum refusal_code snapshot_failed(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    const struct vm_snapshot *snapshot;
+    const enum refusal_code verdict = check_attempt(registry, disk, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    snapshot = find_wanted(disk);
+    ASSERT(snapshot);
+    snapshot_give_up(registry, disk, command->vm.detail);
+    snapshot_note(registry, disk, snapshot);
+    audit_text(registry, "detail", snapshot->detail);
+    return REFUSAL_NONE;
+}
+
+/* --- deleting --- */
+
+static enum refusal_code check_named(struct registry *registry, const struct disk *disk,
+                                     const struct command *command)
+{
+    const enum refusal_code verdict = disk_check_owners_word(registry, command);
+
+    if (verdict == REFUSAL_NONE && !find_named(disk, command->vm.snapshot.text)) {
+        return state_refuse(registry, REFUSAL_NOT_FOUND, "it has no snapshot named %s",
+                            command->vm.snapshot.text);
+    }
+    return verdict;
+}
+
+enum refusal_code snapshot_delete(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    struct vm_snapshot *snapshot, deleted;
+    const enum refusal_code verdict = check_named(registry, disk, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    snapshot = find_named(disk, command->vm.snapshot.text);
+    ASSERT(snapshot);
+    if (snapshot->number == disk->snapshots.restore) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "its disk is to become this snapshot at its next start");
+    }
+    deleted = *snapshot;
+    disk_uncount(registry, disk);
+    list_remove(&disk->snapshots, snapshot);
+    disk_count(registry, disk);
+    snapshots_litter(disk);
+    snapshot_note(registry, disk, &deleted);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code snapshots_tidied(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    const struct node *node = node_find_registration(registry, command->rests.registration);
+    const uint64_t bound = command->vm.snapshot_number;
+
+    if (!disk || !snapshots_are_untidy(disk) || bound <= disk->snapshots.tidy_below ||
+        bound > snapshots_bound(disk)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "nothing was to be removed below %" PRIu64, bound);
+    }
+    if (!may_handle(registry, disk, node)) {
+        return state_refuse(registry, REFUSAL_REGISTRATION, "that is not for node %s now",
+                            node->name.text);
+    }
+    disk->snapshots.tidy_below = bound;
+    disk_note_aside(registry, disk);
+    audit_number(registry, "number", bound);
+    return REFUSAL_NONE;
+}
+
+/* --- restoring --- */
+
+/* No memory fits the disk that is to come: no copy goes on, wherever one may turn up. */
+static void remember(struct registry *registry, struct disk *disk, struct disk_state state,
+                     const char *detail)
+{
+    const uint64_t former_sequence = disk->state.sequence;
+
+    disk->state = state;
+    disk->found = (struct disk_state){0};
+    disk->vm->missed_generation = 0;
+    state_text(disk->vm->detail, sizeof disk->vm->detail, detail);
+    vm_decide_stopped(registry, disk->vm);
+    disk_offer_spare(disk->vm);
+    disk_audit_id(registry, disk);
+    disk_audit_state(registry, &disk->state);
+    audit_number(registry, "former-sequence", former_sequence);
+}
+
+enum refusal_code snapshot_restore(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    const struct vm_snapshot *snapshot;
+    const enum refusal_code verdict = check_named(registry, disk, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    snapshot = find_named(disk, command->vm.snapshot.text);
+    ASSERT(snapshot);
+    if (snapshot->status != SNAPSHOT_READY) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "the snapshot %s",
+                            snapshot->status == SNAPSHOT_WANTED ? "is not taken yet"
+                                                                : "has failed");
+    }
+    /* That one is meant to keep what this would overwrite. */
+    if (find_wanted(disk)) {
+        return snapshot_refuse_meanwhile(registry, disk);
+    }
+    if (disk->snapshots.restore == 0) {
+        disk->snapshots.before_restore = disk->state;
+    }
+    disk->snapshots.restore = snapshot->number;
+    remember(registry, disk, snapshot->state, "its disk becomes a snapshot's at its next start");
+    audit_text(registry, "snapshot", snapshot->name.text);
+    audit_number(registry, "number", snapshot->number);
+    digest_touch_vm(registry, disk->vm);
+    return REFUSAL_NONE;
+}
+
+void restore_end(struct disk *disk)
+{
+    disk->snapshots.restore = 0;
+    disk->snapshots.before_restore = (struct disk_state){0};
+}
+
+/* Else a snapshot whose files are gone would keep the VM from a disk that is whole. */
+enum refusal_code restore_cancel(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    struct disk_state former;
+    const enum refusal_code verdict = disk_check_owners_word(registry, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (disk->snapshots.restore == 0) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "no snapshot is to be restored");
+    }
+    former = disk->snapshots.before_restore;
+    restore_end(disk);
+    remember(registry, disk, former, "the restore of a snapshot was cancelled");
+    digest_touch_vm(registry, disk->vm);
+    return REFUSAL_NONE;
+}
+
+/* Either may have been carried out long ago. A disk that is not the snapshot's is then refused, and
+ * its owner decides. */
+void snapshots_doubt(struct registry *registry, struct disk *disk)
+{
+    snapshot_give_up(registry, disk, "the coordinator was recovered");
+    if (disk->snapshots.restore != 0) {
+        disk->state.closed = disk->state.writer != 0;
+        restore_end(disk);
+    }
+}
+
+bool snapshot_is_forgotten(const struct registry *registry, const struct disk *disk,
+                           const struct label_snapshot *labelled)
+{
+    const struct vm_snapshots *all = &disk->snapshots;
+    const struct vm_snapshot *namesake = find_named(disk, labelled->name.text);
+
+    if (labelled->number < all->tidy_below) {
+        return false;
+    }
+    for (unsigned i = 0; i < all->count; i++) {
+        if (all->items[i].number == labelled->number) {
+            /* The recovery has failed the snapshot that was being taken. */
+            return &all->items[i] == namesake && namesake->status == SNAPSHOT_FAILED;
+        }
+    }
+    /* A name is given again only after its snapshot was deleted, or has failed. */
+    return namesake ? namesake->number < labelled->number
+                    : all->count < DISK_SNAPSHOT_COUNT_MAX &&
+                          registry->disk_snapshot_count < CORE_DISK_SNAPSHOT_COUNT_MAX;
+}
+
+void snapshot_recall(struct registry *registry, struct disk *disk,
+                     const struct label_snapshot *labelled)
+{
+    const struct vm_snapshot recalled = {.name = labelled->name,
+                                         .status = SNAPSHOT_READY,
+                                         .number = labelled->number,
+                                         .state = labelled->state,
+                                         .size = labelled->size,
+                                         .time_s = labelled->time_s};
+    struct vm_snapshots *all = &disk->snapshots;
+    struct vm_snapshot *place = find_named(disk, recalled.name.text);
+
+    disk_uncount(registry, disk);
+    if (place) {
+        list_remove(all, place);
+    }
+    for (place = list_append(all, recalled);
+         place > all->items && place[-1].number > recalled.number; place--) {
+        place[0] = place[-1];
+    }
+    *place = recalled;
+    disk_count(registry, disk);
+    if (all->last_number < recalled.number) {
+        all->last_number = recalled.number;
+    }
+}
+
+/* --- records --- */
+
+static bool item_is_consistent(const struct registry *registry, const struct disk *disk,
+                               const struct vm_snapshot *snapshot)
+{
+    const bool is_wanted = snapshot->status == SNAPSHOT_WANTED;
+
+    return snapshot == find_named(disk, snapshot->name.text) &&
+           (snapshot == disk->snapshots.items || snapshot[-1].number < snapshot->number) &&
+           snapshot->number <= disk->snapshots.last_number && disk_size_is_good(snapshot->size) &&
+           snapshot->size <= disk_size(disk) && disk_state_is_possible(&snapshot->state) &&
+           (snapshot->state.writer <= disk_generation(disk) ||
+            era_of(snapshot->state.writer) < registry->perimeter.era) &&
+           is_wanted == (snapshot == find_wanted(disk)) && is_wanted == (snapshot->taker != 0) &&
+           snapshot->taker < registry->next_node &&
+           (snapshot->status == SNAPSHOT_FAILED || snapshot->detail[0] == '\0');
+}
+
+static bool restore_is_consistent(const struct disk *disk)
+{
+    const struct vm_snapshot *snapshot = snapshot_to_restore(disk);
+    const struct disk_state *former = &disk->snapshots.before_restore;
+
+    if (!disk_state_is_possible(former) || former->writer > disk_generation(disk)) {
+        return false;
+    }
+    if (disk->snapshots.restore == 0) {
+        return former->writer == 0 && !former->closed;
+    }
+    return snapshot && snapshot->status == SNAPSHOT_READY && !find_wanted(disk) &&
+           (!disk->vm ||
+            ((vm_has_ended(disk->vm) || disk->vm->disk.is_opening) && !disk->vm->peer_complete));
+}
+
+bool snapshots_are_consistent(const struct registry *registry, const struct disk *disk)
+{
+    const struct vm_snapshots *all = &disk->snapshots;
+
+    for (unsigned i = 0; i < all->count; i++) {
+        if (!item_is_consistent(registry, disk, &all->items[i])) {
+            return false;
+        }
+    }
+    return (disk->second || vm_disk_lasts(disk->vm)) && !disk_is_deleted(disk) &&
+           all->last_number != 0 && era_of(all->last_number) <= registry->perimeter.era &&
+           all->untidy_below <= all->last_number + 1 && all->tidy_below <= snapshots_bound(disk) &&
+           registry->disk_snapshot_count + all->count <= CORE_DISK_SNAPSHOT_COUNT_MAX &&
+           (!find_wanted(disk) ||
+            (disk->vm && disk->vm->state != VM_MIGRATING && disk->spare == 0)) &&
+           restore_is_consistent(disk);
+}

@@ -1,0 +1,89 @@
+/*
+ * Snapshots of disks that last (docs/internals/protocol.md, "Snapshots"): each is a whole copy of
+ * the disk's files under a number, and the state in which that copy opens.
+ *
+ * A number stands for one attempt of one node at one generation, and is never given again. So
+ * whoever is late writes to files that never count, and files below the number that is being taken
+ * are either a ready snapshot's or will never be one's.
+ *
+ * A second disk keeps its snapshots while it is detached, and nothing is done with them meanwhile.
+ */
+#ifndef TCCP_CORE_DISK_SNAPSHOTS_H
+#define TCCP_CORE_DISK_SNAPSHOTS_H
+
+#include "tcd/core/registry.h"
+
+/* NULL: it has no such one. */
+const struct vm_snapshot *snapshot_by_name(const struct disk *disk, const char *name);
+const struct vm_snapshot *snapshot_wanted(const struct disk *disk);
+/* The one whose files take the disk's place at the next start. */
+const struct vm_snapshot *snapshot_to_restore(const struct disk *disk);
+
+/* Bytes that the disk and its snapshots count for, against a quota and a node's space. */
+uint64_t disk_footprint(const struct disk *disk);
+
+/* The node that can take the wanted snapshot now; NULL: it has to wait. One that is not its `taker`
+ * needs SNAPSHOT_ASSIGNED first. May look at all nodes. */
+const struct node *snapshot_taker(const struct registry *registry, const struct disk *disk);
+/* Does this node take snapshots of a VM that is suspended for its health? */
+bool snapshots_work_in_suspension(const struct registry *registry, const struct node *node);
+/* How many disks of its VM are to be cut off at one instant with this one's wanted snapshot, itself
+ * included: all that want one of the name that the first wants. 0: it is alone. */
+unsigned snapshot_joint_count(const struct disk *disk);
+/* Could the store of the VM, which runs, have cut the wanted snapshot off in this state? */
+bool snapshot_may_be_cut_at(const struct registry *registry, const struct disk *disk,
+                            const struct disk_state *cut);
+
+/* Files below this number are a ready snapshot's, or never will be. */
+uint64_t snapshots_bound(const struct disk *disk);
+/* Are there files below it that nobody needs? */
+bool snapshots_are_untidy(const struct disk *disk);
+/* The node that is to remove them now; NULL: none can, or there are none. May look at all nodes. */
+const struct node *snapshots_tidier(const struct registry *registry, const struct disk *disk);
+/* A node that reaches the files of those that are ready: the preferred one (an id) if it does.
+ * NULL: none. May look at all nodes. */
+const struct node *snapshots_holder(const struct registry *registry, const struct disk *disk,
+                                    uint64_t preferred);
+
+/* --- internal to the core --- */
+
+enum refusal_code snapshot_request(struct registry *registry, const struct command *command);
+enum refusal_code snapshots_request(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_assign(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_taken(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_failed(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_delete(struct registry *registry, const struct command *command);
+enum refusal_code snapshot_restore(struct registry *registry, const struct command *command);
+enum refusal_code restore_cancel(struct registry *registry, const struct command *command);
+enum refusal_code snapshots_tidied(struct registry *registry, const struct command *command);
+/* For what has to wait for the wanted one. */
+enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct disk *disk);
+
+/* Each is the part of another command, and does nothing where there is nothing to do. The VM's
+ * generation, or the remembered state, has become another: */
+void snapshot_begin_anew(const struct registry *registry, struct disk *disk);
+/* ... for all of its disks. */
+void snapshots_begin_anew(const struct registry *registry, struct vm *vm);
+/* Its owner is granted the VM: what it takes is not older than what is remembered now. */
+void snapshots_grant(struct vm *vm);
+/* The wanted one fails. */
+void snapshot_give_up(struct registry *registry, struct disk *disk, const char *detail);
+/* The folder may hold files that nobody needs, whatever was tidied before. */
+void snapshots_litter(struct disk *disk);
+/* The disk was opened, and is what it is. */
+void restore_end(struct disk *disk);
+/* A recovery. */
+void snapshots_doubt(struct registry *registry, struct disk *disk);
+/* The state lacks this snapshot of a label (disk_labels.h), and has not had its files removed. */
+bool snapshot_is_forgotten(const struct registry *registry, const struct disk *disk,
+                           const struct label_snapshot *labelled);
+/* Lists such a snapshot again, in place of an older one of its name. */
+void snapshot_recall(struct registry *registry, struct disk *disk,
+                     const struct label_snapshot *labelled);
+/* Of a disk that is deleted, and counts no more. */
+void snapshots_forget(struct disk *disk);
+
+/* Of a record that is being restored. */
+bool snapshots_are_consistent(const struct registry *registry, const struct disk *disk);
+
+#endif

@@ -1,0 +1,591 @@
+#include "tcd/core/disk/second_disks.h"
+
+#include "lib/protocol/vm/guest_machine.h"
+#include "tcd/core/audit.h"
+#include "tcd/core/cluster/nodes.h"
+#include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/disk_erasure.h"
+#include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/ownership.h"
+#include "tcd/core/vm/vms.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+bool second_disk_awaits(const struct disk *disk, uint64_t generation)
+{
+    return disk_is_being_attached(disk) && disk->vm->state == VM_RUNNING &&
+           disk_generation(disk) == generation;
+}
+
+enum refusal_code second_disk_check_owner(struct registry *registry,
+                                          const struct second_disk *second,
+                                          const struct command *command)
+{
+    return second_disk_is_owned_by(second, &command->actor)
+               ? REFUSAL_NONE
+               : state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "only its owners decide on a disk");
+}
+
+enum refusal_code second_disk_refuse_meanwhile(struct registry *registry,
+                                               const struct second_disk *second)
+{
+    return state_refuse(registry, REFUSAL_WRONG_STATE,
+                        "the disk %s is being attached: wait for that, or detach it",
+                        second->name.text);
+}
+
+/* --- attaching --- */
+
+static enum refusal_code check_vm_state(struct registry *registry, const struct vm *vm)
+{
+    if (vm->state == VM_STOPPED) {
+        /* A disk that comes now would have no spare to go back to with the others. */
+        return vm->disk.spare == 0
+                   ? REFUSAL_NONE
+                   : state_refuse(registry, REFUSAL_WRONG_STATE,
+                                  "it has not run since its last migration: start it first");
+    }
+    if (vm->state != VM_RUNNING || vm->stop_requested) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "the VM is %s: %s",
+                            vm->stop_requested ? "stopping" : vm_state_name(vm->state),
+                            vm->state == VM_LOST ? "stop or start it first"
+                                                 : "wait until it runs or is stopped");
+    }
+    if (!guest_platform_plugs_disks(&vm->guest.traits.platform)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "its board, q35, takes no disk while it runs: stop it first");
+    }
+    return REFUSAL_NONE;
+}
+
+/* One that is stopped on a shared folder starts wherever a node takes it. */
+static bool is_bound_to_node(const struct vm *vm)
+{
+    return vm->state == VM_RUNNING || vm_disk_is_local(vm);
+}
+
+static enum refusal_code check_vm(struct registry *registry, const struct vm *vm,
+                                  const struct command *command)
+{
+    enum refusal_code verdict = disks_check_owner(registry, vm, command);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_vm_state(registry, vm);
+    }
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (vm->second_count == SECOND_DISK_COUNT_MAX) {
+        return state_refuse(registry, REFUSAL_LIMIT, "a VM has %d second disks at most: detach one",
+                            SECOND_DISK_COUNT_MAX);
+    }
+    if (is_bound_to_node(vm) && !node_find(registry, vm->owner.node)->host.second_disks) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "its node is of a release without second disks");
+    }
+    return REFUSAL_NONE;
+}
+
+/* A copy that a recovery has lost track of has other disks than the VM from now on: none goes on,
+ * wherever one may turn up. */
+static void give_up_search(struct vm *vm)
+{
+    vm->missed_generation = 0;
+}
+
+static void attach_in_slot(struct registry *registry, struct second_disk *second, struct vm *vm,
+                           uint32_t slot, struct view key_box)
+{
+    second->slot = slot;
+    second_disks_enlist(vm, second);
+    give_up_search(vm);
+    second->vm = vm->id;
+    second->key_box = state_copy(key_box);
+    second->changed_at_s = registry->time_s;
+    state_text(second->detail, sizeof second->detail, "");
+    second->disk.vm = vm;
+    second->disk.is_opening = vm->state != VM_STOPPED;
+    disk_decide(registry, &second->disk);
+}
+
+static void attach(struct registry *registry, struct second_disk *second, struct vm *vm,
+                   struct view key_box)
+{
+    uint32_t slot = 1;
+
+    while (second_disks_have_slot(vm, slot)) {
+        slot++;
+    }
+    attach_in_slot(registry, second, vm, slot, key_box);
+}
+
+/* --- making --- */
+
+/* `earlier`: so many others are made before it by the same command. */
+static enum status check_record(const struct registry *registry, const struct digest *customer,
+                                const struct new_disk *disk, unsigned earlier,
+                                struct refusal *ret_refusal)
+{
+    /* The id names the folder of its files. */
+    if (registry_disk(registry, &disk->id)) {
+        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS, "a VM or a disk has that id");
+    }
+    if (registry->second_disks.count + earlier >= CORE_SECOND_DISK_COUNT_MAX ||
+        registry_account(registry, customer).second_disk_count + earlier >=
+            CUSTOMER_SECOND_DISK_COUNT_MAX) {
+        return refuse(ret_refusal, REFUSAL_LIMIT,
+                      "the coordinator keeps %d second disks for a customer and %d in all",
+                      CUSTOMER_SECOND_DISK_COUNT_MAX, CORE_SECOND_DISK_COUNT_MAX);
+    }
+    return account_check_tombstones(registry, customer, TOMBSTONE_DISK, ret_refusal);
+}
+
+static struct second_disk *make(struct registry *registry, struct vm *vm,
+                                const struct new_disk *disk)
+{
+    struct second_disk *second = state_alloc(1, sizeof *second);
+
+    *second = (struct second_disk){
+        .disk = {.id = disk->id, .second = second, .node = vm->disk.node},
+        .customer = vm->customer,
+        .name = disk->name,
+        .second_key = vm->guest.traits.second_key,
+        .deed = state_copy(disk->deed),
+        .origin = state_copy(disk->origin),
+        .size = disk->size,
+    };
+    memcpy(second->disk.storage, vm->disk.storage, sizeof second->disk.storage);
+    second_disk_insert(registry, second);
+    attach(registry, second, vm, disk->key_box);
+    return second;
+}
+
+static void audit_making(struct registry *registry, const struct second_disk *second)
+{
+    audit_digest(registry, "customer", &second->customer);
+    audit_number(registry, "disk-size", second->size);
+}
+
+static enum refusal_code check_new(struct registry *registry, const struct vm *vm,
+                                   const struct new_disk *disk)
+{
+    const char *name = disk->name.text;
+    const enum refusal_code verdict = disk_check_size(registry, disk->size);
+    struct refusal refusal;
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (registry_second_disk_by_name(registry, &vm->customer, name) ||
+        second_disks_have_name(vm, name)) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS,
+                            "the customer has a disk named %s: attach it, or give another name",
+                            name);
+    }
+    if (check_record(registry, &vm->customer, disk, 0, &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
+    }
+    return disk_check_space(registry, vm, disk->size);
+}
+
+enum refusal_code second_disk_add(struct registry *registry, const struct command *command)
+{
+    const struct new_disk disk = {.id = command->vm.disk_id,
+                                  .name = command->vm.disk_name,
+                                  .size = command->vm.disk_size,
+                                  .deed = command->vm.deed,
+                                  .key_box = command->vm.key_box};
+    struct vm *vm = vm_of_command(registry, command);
+    enum refusal_code verdict = check_vm(registry, vm, command);
+    const struct second_disk *second;
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_new(registry, vm, &disk);
+    }
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    second = make(registry, vm, &disk);
+    disk_note_aside(registry, &second->disk);
+    audit_making(registry, second);
+    return REFUSAL_NONE;
+}
+
+uint64_t launch_disk_size(const struct command *launch)
+{
+    uint64_t size = launch->launch_authorized.guest.traits.disk_size;
+
+    for (unsigned i = 0; i < launch->launch_authorized.disk_count; i++) {
+        size += launch->launch_authorized.disks[i].size;
+    }
+    return size;
+}
+
+enum status second_disks_check_launch(const struct registry *registry, const struct command *launch,
+                                      struct refusal *ret_refusal)
+{
+    const struct new_disk *disks = launch->launch_authorized.disks;
+
+    for (unsigned i = 0; i < launch->launch_authorized.disk_count; i++) {
+        bool is_new = !digest_equal(&disks[i].id, &launch->launch_authorized.vm);
+
+        for (unsigned k = 0; k < i; k++) {
+            is_new &= !digest_equal(&disks[k].id, &disks[i].id) &&
+                      strcmp(disks[k].name.text, disks[i].name.text) != 0;
+        }
+        if (!is_new) {
+            return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
+                          "the disk %s has the name or the id of another of the VM",
+                          disks[i].name.text);
+        }
+        TRY(check_record(registry, &launch->launch_authorized.customer, &disks[i], i, ret_refusal));
+    }
+    return STATUS_OK;
+}
+
+void second_disks_launch(struct registry *registry, struct vm *vm, const struct command *launch)
+{
+    for (unsigned i = 0; i < launch->launch_authorized.disk_count; i++) {
+        const struct second_disk *second = make(registry, vm, &launch->launch_authorized.disks[i]);
+
+        audit_begin_effect(registry, command_kind_name(COMMAND_DISK_ADDED));
+        vm_audit(registry, vm);
+        disk_audit_id(registry, &second->disk);
+        audit_making(registry, second);
+    }
+}
+
+/* --- attaching one that was detached --- */
+
+/* An operator may remove what former customers have left, which would take its space for ever. */
+static enum refusal_code check_right(struct registry *registry, const struct second_disk *second,
+                                     const struct command *command)
+{
+    struct refusal refusal;
+
+    if (command->kind != COMMAND_DISK_REMOVED || digest_is_zero(&command->actor) ||
+        registry_user_by_key(registry, &command->actor)->role != USER_OPERATOR) {
+        return second_disk_check_owner(registry, second, command);
+    }
+    if (registry_level(registry) < LEVEL_OWNER_RIGHTS) {
+        return registry_user_by_key(registry, &second->customer)
+                   ? second_disk_check_owner(registry, second, command)
+                   : REFUSAL_NONE;
+    }
+    return ownership_check_deletion(registry, &command->actor, &second->customer,
+                                    &second->second_key, &refusal) == STATUS_OK
+               ? REFUSAL_NONE
+               : state_refuse_as(registry, &refusal);
+}
+
+/* The command names one that is there, is the actor's, and is detached. */
+static enum refusal_code check_detached(struct registry *registry, const struct second_disk *second,
+                                        const struct command *command)
+{
+    enum refusal_code verdict;
+
+    if (!second || second_disk_is_removed(second)) {
+        return state_refuse(registry, REFUSAL_NOT_FOUND, "no such disk");
+    }
+    verdict = check_right(registry, second, command);
+    if (verdict == REFUSAL_NONE && second->disk.vm) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "the disk %s is attached to %s: detach it first", second->name.text,
+                            second->disk.vm->name.text);
+    }
+    return verdict;
+}
+
+static enum refusal_code check_fit(struct registry *registry, const struct second_disk *second,
+                                   const struct vm *vm)
+{
+    const struct disk *disk = &second->disk;
+
+    if (!digest_equal(&second->customer, &vm->customer)) {
+        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
+                            "the disk and the VM count for different customers");
+    }
+    if (!disks_lie_together(disk, &vm->disk)) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "the disk %s lies %s, and the VM's first disk %s: attach it to a VM "
+                            "whose disk lies in the same place",
+                            second->name.text,
+                            disk_is_local(disk) ? "on a node" : "in a shared folder",
+                            disk_is_local(disk) != vm_disk_is_local(vm) ? "does not"
+                            : disk_is_local(disk)                       ? "on another"
+                                                                        : "in another");
+    }
+    if (second_disks_have_name(vm, second->name.text)) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS,
+                            "the VM has a disk named %s: detach that first", second->name.text);
+    }
+    if (second->origin.size > 0 && is_bound_to_node(vm) &&
+        !node_find(registry, vm->owner.node)->host.disk_backups) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "its node is of a release without second disks in backups");
+    }
+    if (registry->time_s < second->held_until_s) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "a copy of its last VM that nobody sees may still write the disk: try "
+                            "again in %" PRIu64 " s",
+                            second->held_until_s - registry->time_s);
+    }
+    if (disk->snapshots.restore != 0 && vm->state != VM_STOPPED) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "the disk is to become the snapshot %s at a start: stop the VM first",
+                            snapshot_to_restore(disk)->name.text);
+    }
+    return REFUSAL_NONE;
+}
+
+enum refusal_code second_disk_attach(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = vm_of_command(registry, command);
+    struct second_disk *second = table_find(&registry->second_disks, &command->vm.disk_id);
+    enum refusal_code verdict = check_detached(registry, second, command);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_vm(registry, vm, command);
+    }
+    if (verdict == REFUSAL_NONE) {
+        ASSERT(second);
+        verdict = check_fit(registry, second, vm);
+    }
+    if (verdict == REFUSAL_NONE) {
+        attach(registry, second, vm, command->vm.key_box);
+        disk_note_aside(registry, &second->disk);
+    }
+    return verdict;
+}
+
+/* --- detaching --- */
+
+static void detach(struct registry *registry, struct second_disk *second, const char *detail)
+{
+    struct disk *disk = &second->disk;
+    struct vm *vm = disk->vm;
+
+    ASSERT(vm);
+    snapshot_give_up(registry, disk, "the disk was detached");
+    if (vm_has_ended(vm) && vm->guest.cards_held_until_s > second->held_until_s) {
+        second->held_until_s = vm->guest.cards_held_until_s;
+    }
+    second_disks_delist(vm, second);
+    give_up_search(vm);
+    second->vm = (struct digest){{0}};
+    second->slot = 0;
+    bytes_free(&second->key_box);
+    second->changed_at_s = registry->time_s;
+    state_text(second->detail, sizeof second->detail, detail);
+    disk->vm = NULL;
+    disk->is_opening = false;
+    disk->found = (struct disk_state){0};
+    disk->spare = 0;
+    digest_touch_second_disk(registry, second);
+}
+
+/* As what the command is about. */
+static void detach_and_note(struct registry *registry, struct disk *disk, const char *detail)
+{
+    const struct vm *vm = disk->vm;
+
+    detach(registry, disk->second, detail);
+    vm_note_aside(registry, vm);
+    disk_audit_id(registry, disk);
+}
+
+/* As a consequence of a command that is about something else. */
+void second_disk_detach_as_effect(struct registry *registry, struct disk *disk, const char *detail)
+{
+    const struct vm *vm = disk->vm;
+
+    detach(registry, disk->second, detail);
+    audit_begin_effect(registry, command_kind_name(COMMAND_DISK_DETACHED));
+    vm_audit(registry, vm);
+    disk_audit_id(registry, disk);
+    audit_text(registry, "detail", detail);
+}
+
+/* The files on the node that a disk has left may be its only ones, and only a VM goes back to them.
+ * That is the owners' to decide, for as long as it is offered and the customer is a user. */
+enum refusal_code second_disks_check_parting(struct registry *registry, const struct vm *vm)
+{
+    if (vm->second_count > 0 && vm->disk.found.closed && disk_spare_is_in_reach(registry, vm) &&
+        registry_user_by_key(registry, &vm->customer)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "its second disks were not opened since they moved: start it first, or "
+                            "go back to the copies that were left behind with `vm disk accept %s`",
+                            vm->name.text);
+    }
+    return REFUSAL_NONE;
+}
+
+static enum refusal_code check_detach(struct registry *registry, const struct disk *disk)
+{
+    if (!disk->second) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "a VM's first disk stays with it");
+    }
+    /* Nothing was granted for it. */
+    if (disk_is_being_attached(disk)) {
+        return REFUSAL_NONE;
+    }
+    /* A copy of a VM that is only lost may come back, and go on. */
+    if (disk->vm->state != VM_STOPPED) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "the VM is %s: stop it first",
+                            vm_state_name(disk->vm->state));
+    }
+    return snapshot_wanted(disk) ? snapshot_refuse_meanwhile(registry, disk)
+                                 : second_disks_check_parting(registry, disk->vm);
+}
+
+enum refusal_code second_disk_detach(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    enum refusal_code verdict = disk_check_owners_word(registry, command);
+
+    if (verdict == REFUSAL_NONE) {
+        verdict = check_detach(registry, disk);
+    }
+    if (verdict == REFUSAL_NONE) {
+        detach_and_note(registry, disk, "");
+    }
+    return verdict;
+}
+
+enum refusal_code second_disk_not_attached(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = disk_of_command(registry, command);
+    const enum refusal_code verdict =
+        vm_check_owner(registry, vm_of_command(registry, command), command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (!disk || !second_disk_awaits(disk, command->vm.disk_generation)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "no opening is waited for");
+    }
+    detach_and_note(registry, disk, command->vm.detail);
+    audit_text(registry, "detail", command->vm.detail);
+    return REFUSAL_NONE;
+}
+
+void second_disks_outlive(struct registry *registry, struct vm *vm)
+{
+    char detail[CORE_DETAIL_LENGTH_MAX + 1];
+
+    (void)snprintf(detail, sizeof detail, "its VM %s was deleted", vm->name.text);
+    while (vm->second_count > 0) {
+        second_disk_detach_as_effect(registry, &vm->seconds[0]->disk, detail);
+    }
+}
+
+void second_disks_give_up_attaching(struct registry *registry, struct vm *vm, const char *detail)
+{
+    for (unsigned i = vm->second_count; i > 0; i--) {
+        if (disk_is_being_attached(&vm->seconds[i - 1]->disk)) {
+            second_disk_detach_as_effect(registry, &vm->seconds[i - 1]->disk, detail);
+        }
+    }
+}
+
+/* --- after a recovery --- */
+
+bool second_disk_may_reappear(const struct registry *registry, const struct disk_label *label)
+{
+    struct refusal refusal;
+
+    return label->deed.size > 0 && !digest_is_zero(&label->id) &&
+           second_disk_name_is_valid(label->name.text) &&
+           check_record(registry, &label->customer, &(struct new_disk){.id = label->id}, 0,
+                        &refusal) == STATUS_OK;
+}
+
+/* The files exist, so neither the quota nor the node's space is asked. */
+struct disk *second_disk_reappear(struct registry *registry, const struct disk_label *label,
+                                  uint64_t node)
+{
+    struct second_disk *second = state_alloc(1, sizeof *second);
+
+    *second = (struct second_disk){
+        .disk = {.id = label->id,
+                 .second = second,
+                 .node = label->storage[0] ? 0 : node,
+                 .state = label->state},
+        .customer = label->customer,
+        .second_key = label->second_key,
+        .deed = state_copy(label->deed),
+        .origin = state_copy(label->origin),
+        .size = label->size,
+        .changed_at_s = registry->time_s,
+        .shares_name =
+            registry_second_disk_by_name(registry, &label->customer, label->name.text) != NULL,
+    };
+    state_text(second->name.text, sizeof second->name.text, label->name.text);
+    state_text(second->disk.storage, sizeof second->disk.storage, label->storage);
+    state_text(second->detail, sizeof second->detail,
+               "it was found after the coordinator's recovery: `vm disk attach` gives it to a VM");
+    disk_decide(registry, &second->disk);
+    second_disk_insert(registry, second);
+    return &second->disk;
+}
+
+void second_disk_reattach(struct registry *registry, struct second_disk *second, struct vm *vm,
+                          const struct disk_attachment *attachment)
+{
+    if (second->disk.vm) {
+        second_disk_detach_as_effect(registry, &second->disk, "another VM was found with it");
+    }
+    attach_in_slot(registry, second, vm, attachment->slot, VIEW_OF_ARRAY(attachment->key_box));
+    audit_begin_effect(registry, command_kind_name(COMMAND_DISK_ATTACHED));
+    vm_audit(registry, vm);
+    disk_audit_id(registry, &second->disk);
+}
+
+/* --- removing --- */
+
+enum refusal_code second_disk_remove(struct registry *registry, const struct command *command)
+{
+    struct second_disk *second = table_find(&registry->second_disks, &command->vm.disk_id);
+    const enum refusal_code verdict = check_detached(registry, second, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    ASSERT(second);
+    disk_uncount(registry, &second->disk);
+    bytes_free(&second->deed);
+    bytes_free(&second->origin);
+    snapshots_forget(&second->disk);
+    disk_count(registry, &second->disk);
+    second->disk.is_to_erase = true;
+    second->changed_at_s = registry->time_s;
+    state_text(second->detail, sizeof second->detail, "");
+    disk_decide(registry, &second->disk);
+    disk_note_aside(registry, &second->disk);
+    return REFUSAL_NONE;
+}
+
+bool registry_second_disk_is_purgeable(const struct registry *registry,
+                                       const struct second_disk *second, uint64_t horizon_s)
+{
+    return second_disk_is_removed(second) && second->changed_at_s <= horizon_s &&
+           !disk_awaits_erasure(registry, &second->disk);
+}
+
+void second_disks_purge(struct registry *registry, uint64_t horizon_s)
+{
+    const struct second_disk *second;
+    size_t cursor = 0;
+
+    while ((second = table_next(&registry->second_disks, &cursor))) {
+        if (registry_second_disk_is_purgeable(registry, second, horizon_s)) {
+            disk_uncount(registry, &second->disk);
+            second_disk_free(table_remove(&registry->second_disks, &second->disk.id));
+        }
+    }
+}

@@ -1,0 +1,472 @@
+#include "tcd/core/vm/placement.h"
+
+#include "lib/base/text.h"
+#include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/second_disks.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+struct placement_demand placement_demand_of(const struct vm *vm, const struct node *runs_on)
+{
+    struct placement_demand demand = {.policy = &vm->policy,
+                                      .memory_size = vm->memory_size,
+                                      .vcpu_count = vm->vcpu_count,
+                                      .runs_on = runs_on,
+                                      .guest_version = vm->guest_version,
+                                      .platform = vm->guest.traits.platform,
+                                      .network_count = vm->guest.card_count,
+                                      .has_second_disks = vm->second_count > 0,
+                                      .is_of_backup = vm->guest.traits.image_has_disks};
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    for (unsigned i = 0; i < demand.network_count; i++) {
+        demand.networks[i] = vm->guest.cards[i].network.text;
+    }
+    for (unsigned i = 0; i < vm->second_count; i++) {
+        demand.is_of_backup |= vm->seconds[i]->origin.size > 0;
+    }
+    if (vm_disk_is_local(vm) && runs_on) {
+        demand.moving = vm;
+        while ((disk = vm_disk_next(vm, &cursor))) {
+            demand.moving_size += disk_footprint(disk);
+        }
+    } else if (vm_disk_is_local(vm)) {
+        demand.disk_node = vm->disk.node;
+        demand.disk_node_until_s = UINT64_MAX;
+    } else if (vm_disk_lasts(vm)) {
+        demand.storage = vm->disk.storage;
+        /* A copy that its node has lost sight of writes for as long as it holds its cards. */
+        demand.disk_node = vm->owner.node;
+        demand.disk_node_until_s = vm_has_ended(vm) ? vm->guest.cards_held_until_s : 0;
+    }
+    return demand;
+}
+
+struct placement_demand placement_demand_of_launch(const struct command *launch)
+{
+    const struct guest_launch *guest = &launch->launch_authorized.guest;
+    struct placement_demand demand = {.policy = &launch->launch_authorized.policy,
+                                      .memory_size = launch->launch_authorized.memory_size,
+                                      .vcpu_count = launch->launch_authorized.vcpu_count,
+                                      .guest_version = guest_launch_version(guest),
+                                      .platform = guest->traits.platform,
+                                      .network_count = guest->network_count,
+                                      .new_disk_size =
+                                          guest->traits.disk_lasts ? launch_disk_size(launch) : 0,
+                                      .has_second_disks = launch->launch_authorized.disk_count > 0,
+                                      .is_of_backup = guest->traits.image_has_disks};
+
+    for (unsigned i = 0; i < demand.network_count; i++) {
+        demand.networks[i] = guest->networks[i].text;
+    }
+    return demand;
+}
+
+static bool rule_holds(const struct node *node, const struct policy_rule *rule)
+{
+    for (unsigned i = 0; i < node->attribute_count; i++) {
+        if (strcmp(node->attributes[i].key, rule->key) != 0) {
+            continue;
+        }
+        for (unsigned k = 0; k < rule->value_count; k++) {
+            if (strcmp(node->attributes[i].value, rule->values[k]) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+uint32_t node_traits(const struct node *node)
+{
+    const struct registration *registration = &node->registration;
+
+    return registration->traits | (registration->failed_isolation ? 0 : 1U << TRAIT_ISOLATION);
+}
+
+enum refusal_code placement_allows(const struct node *node, const struct launch_policy *policy)
+{
+    if ((policy->needs_host_profile && !node->host_profile) ||
+        (policy->health.host_traits & ~node_traits(node)) != 0) {
+        return REFUSAL_NO_PLACEMENT;
+    }
+    for (unsigned i = 0; i < policy->rule_count; i++) {
+        if (!rule_holds(node, &policy->rules[i])) {
+            return REFUSAL_NO_PLACEMENT;
+        }
+    }
+    return REFUSAL_NONE;
+}
+
+static bool differ(const char *one, const char *other)
+{
+    return *one && *other && strcmp(one, other) != 0;
+}
+
+/* Under KVM a guest without a level sees the host's own CPU; a level, and one that is emulated, are
+ * the same everywhere. */
+static bool cpu_differs(enum cpu_level level, const struct host_resources *from,
+                        const struct host_resources *to)
+{
+    return differ(from->accelerator, to->accelerator) ||
+           (level == CPU_HOST && strcmp(from->accelerator, "kvm") == 0 &&
+            differ(from->cpu_model, to->cpu_model));
+}
+
+bool placement_has_network(const struct host_resources *host, const char *name)
+{
+    for (unsigned i = 0; i < host->network_count; i++) {
+        if (strcmp(host->networks[i].text, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The first one; NULL where it has all. */
+static const char *lacking_network(const struct host_resources *host,
+                                   const struct placement_demand *demand)
+{
+    for (unsigned i = 0; i < demand->network_count; i++) {
+        if (!placement_has_network(host, demand->networks[i])) {
+            return demand->networks[i];
+        }
+    }
+    return NULL;
+}
+
+static enum objection guest_objection(const struct host_resources *host,
+                                      const struct placement_demand *demand)
+{
+    if (demand->guest_version <= GUEST_VERSION_FIRST) {
+        return OBJECTION_NONE;
+    }
+    if (host->guest_version < demand->guest_version) {
+        return OBJECTION_RELEASE;
+    }
+    if (demand->has_second_disks && !host->second_disks) {
+        return OBJECTION_SECOND_DISKS;
+    }
+    if (demand->is_of_backup && !host->disk_backups) {
+        return OBJECTION_DISK_BACKUPS;
+    }
+    if (host->health_version < health_policy_version(&demand->policy->health)) {
+        return OBJECTION_HEALTH;
+    }
+    /* The BIOS comes with QEMU. */
+    if (demand->platform.firmware != FIRMWARE_BIOS &&
+        (host->firmwares & 1U << demand->platform.firmware) == 0) {
+        return OBJECTION_FIRMWARE;
+    }
+    if (host->cpu_level < demand->platform.cpu) {
+        return OBJECTION_CPU_LEVEL;
+    }
+    return lacking_network(host, demand) ? OBJECTION_NETWORK : OBJECTION_NONE;
+}
+
+bool placement_suits(const struct node *node, const struct placement_demand *demand)
+{
+    return placement_allows(node, demand->policy) == REFUSAL_NONE &&
+           strcmp(node->host.accelerator, "none") != 0 &&
+           guest_objection(&node->host, demand) == OBJECTION_NONE;
+}
+
+static uint64_t left_of(uint64_t size, uint64_t taken)
+{
+    if (size == 0) {
+        return UINT64_MAX;
+    }
+    return size > taken ? size - taken : 0;
+}
+
+uint64_t placement_memory_left(const struct node *node)
+{
+    return left_of(node->host.memory_size, node->memory_taken);
+}
+
+uint64_t placement_disk_space_left(const struct node *node)
+{
+    return left_of(node->host.disk_space, node->disk_taken);
+}
+
+bool placement_shares_disk(const struct node *node, const struct launch_policy *policy)
+{
+    return policy->may_migrate && node->host.storage[0] != '\0';
+}
+
+/* A local disk stays one wherever it goes. */
+static uint64_t space_needed(const struct node *node, const struct placement_demand *demand)
+{
+    if (demand->moving) {
+        return demand->moving_size;
+    }
+    return placement_shares_disk(node, demand->policy) ? 0 : demand->new_disk_size;
+}
+
+/* The overlay of a VM that may migrate is shared too. Such a VM does not fall back on a local disk,
+ * because the place of a disk is decided for good. */
+static bool lacks_directory(const struct node *node, const struct placement_demand *demand)
+{
+    const bool is_local = demand->disk_node_until_s == UINT64_MAX || space_needed(node, demand) > 0;
+
+    return is_local
+               ? (node->host.unmarked & 1U << STORAGE_LOCAL) != 0
+               : demand->policy->may_migrate && (node->host.unmarked & 1U << STORAGE_SHARED) != 0;
+}
+
+static bool has_leftover_on(const struct vm *vm, const struct node *node)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+
+    while ((disk = vm_disk_next(vm, &cursor))) {
+        if (leftover_on(disk, node->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_bound(const struct registry *registry, const struct placement_demand *demand)
+{
+    return registry_time_s(registry) < demand->disk_node_until_s;
+}
+
+enum objection placement_objection(const struct registry *registry, const struct node *node,
+                                   const struct placement_demand *demand)
+{
+    enum objection objection;
+
+    if (is_bound(registry, demand) && node->id != demand->disk_node) {
+        return OBJECTION_DISK_ELSEWHERE;
+    }
+    if (registry_node_admits(registry, node) != REFUSAL_NONE) {
+        return OBJECTION_UNFIT;
+    }
+    if (placement_allows(node, demand->policy) != REFUSAL_NONE) {
+        return OBJECTION_POLICY;
+    }
+    if (strcmp(node->host.accelerator, "none") == 0) {
+        return OBJECTION_IDLE;
+    }
+    if (node->cordoned) {
+        return OBJECTION_CORDONED;
+    }
+    if ((objection = guest_objection(&node->host, demand)) != OBJECTION_NONE) {
+        return objection;
+    }
+    if (demand->storage && strcmp(node->host.storage, demand->storage) != 0) {
+        return OBJECTION_STORAGE;
+    }
+    if (lacks_directory(node, demand)) {
+        return OBJECTION_UNMARKED;
+    }
+    if (demand->moving && has_leftover_on(demand->moving, node)) {
+        return OBJECTION_LEFTOVER;
+    }
+    if (placement_disk_space_left(node) < space_needed(node, demand)) {
+        return OBJECTION_DISK_SPACE;
+    }
+    if (demand->runs_on && cpu_differs(demand->platform.cpu, &demand->runs_on->host, &node->host)) {
+        return OBJECTION_CPU;
+    }
+    return placement_memory_left(node) < demand->memory_size ? OBJECTION_MEMORY : OBJECTION_NONE;
+}
+
+static bool has_cpus(const struct node *node, const struct placement_demand *demand)
+{
+    return node->host.cpu_count == 0 || node->host.cpu_count >= demand->vcpu_count;
+}
+
+static bool is_better(const struct node *node, const struct node *best,
+                      const struct placement_demand *demand)
+{
+    bool has = has_cpus(node, demand);
+
+    return has == has_cpus(best, demand) ? node->vm_count < best->vm_count : has;
+}
+
+const struct node *placement_pick(const struct registry *registry,
+                                  const struct placement_demand *demand, uint64_t besides)
+{
+    const struct node *node, *best = NULL;
+    size_t cursor = 0;
+
+    if (is_bound(registry, demand)) {
+        node = registry_node(registry, demand->disk_node);
+        return node && node->id != besides &&
+                       placement_objection(registry, node, demand) == OBJECTION_NONE
+                   ? node
+                   : NULL;
+    }
+    while ((node = registry_node_next(registry, &cursor))) {
+        if (node->id != besides && (!best || is_better(node, best, demand)) &&
+            placement_objection(registry, node, demand) == OBJECTION_NONE) {
+            best = node;
+        }
+    }
+    return best;
+}
+
+bool placement_is_for_old_node(const struct registry *registry,
+                               const struct placement_demand *demand, const struct node *only)
+{
+    struct placement_demand plain = *demand;
+    const struct node *node;
+    size_t cursor = 0;
+
+    plain.guest_version = GUEST_VERSION_FIRST;
+    plain.new_disk_size = 0;
+    while ((node = registry_node_next(registry, &cursor))) {
+        if ((!only || node == only) && guest_objection(&node->host, demand) == OBJECTION_RELEASE &&
+            placement_objection(registry, node, &plain) == OBJECTION_NONE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Nodes with one objection, as they are found. */
+struct objectors {
+    unsigned count;
+    uint64_t most_left; /* bytes of what they have too little of */
+    char names[96];     /* "n1, n2", as many as fit */
+    unsigned named;
+    const struct node *first;
+};
+
+static void note_objector(struct objectors *objectors, const struct node *node, uint64_t left)
+{
+    size_t length = strlen(objectors->names), size = sizeof objectors->names - length;
+
+    if (objectors->count++ == 0) {
+        objectors->first = node;
+    }
+    if (left != UINT64_MAX && left > objectors->most_left) {
+        objectors->most_left = left;
+    }
+    if (strlen(node->name.text) + 3 < size) {
+        (void)snprintf(objectors->names + length, size, "%s%s", length ? ", " : "",
+                       node->name.text);
+        objectors->named++;
+    }
+}
+
+static void write_objection(struct writer *writer, const struct placement_demand *demand,
+                            enum objection objection, const struct objectors *objectors)
+{
+    static const char *const words[OBJECTION_COUNT] = {
+        [OBJECTION_DISK_ELSEWHERE] = "not the node that holds its disk",
+        [OBJECTION_UNFIT] = "not live or not trusted",
+        [OBJECTION_POLICY] = "not what its policy asks for",
+        [OBJECTION_IDLE] = "without a tccp-launcher, and so without VMs",
+        [OBJECTION_CORDONED] = "cordoned",
+        [OBJECTION_RELEASE] = "of a release without networks, consoles and boot data",
+        [OBJECTION_SECOND_DISKS] = "of a release without second disks",
+        [OBJECTION_DISK_BACKUPS] = "of a release without second disks in backups",
+        [OBJECTION_FIRMWARE] = "without the firmware",
+        [OBJECTION_HEALTH] =
+            "of a release that does not watch the health of VMs as its policy asks",
+        [OBJECTION_CPU_LEVEL] = "without the CPU level",
+        [OBJECTION_NETWORK] = "without the network",
+        [OBJECTION_STORAGE] = "without the shared folder",
+        [OBJECTION_UNMARKED] = "with storage that is not mounted or not marked",
+        [OBJECTION_LEFTOVER] = "still to erase an earlier copy of its disk",
+        [OBJECTION_DISK_SPACE] = "too little space left for disks",
+        [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
+        [OBJECTION_MEMORY] = "too little memory left",
+    };
+
+    writer_format(writer, "%s%s", writer->size ? "; " : "", words[objection]);
+    if (objection == OBJECTION_MEMORY || objection == OBJECTION_DISK_SPACE) {
+        writer_format(writer, " (%" PRIu64 " MiB at most)", objectors->most_left >> 20);
+    } else if (objection == OBJECTION_STORAGE) {
+        writer_format(writer, " %s", demand->storage);
+    } else if (objection == OBJECTION_FIRMWARE) {
+        writer_format(writer, " %s", guest_firmware_name(demand->platform.firmware));
+    } else if (objection == OBJECTION_CPU_LEVEL) {
+        writer_format(writer, " %s", cpu_level_name(demand->platform.cpu));
+    } else if (objection == OBJECTION_NETWORK) {
+        writer_format(writer, " %s%s", lacking_network(&objectors->first->host, demand),
+                      objectors->count > 1 && demand->network_count > 1 ? ", or another" : "");
+    }
+}
+
+static void write_objectors(struct writer *writer, const struct objectors *objectors,
+                            bool names_nodes)
+{
+    if (!names_nodes) {
+        writer_format(writer, ": %u node%s", objectors->count, objectors->count == 1 ? "" : "s");
+        return;
+    }
+    writer_format(writer, ": %s", objectors->names);
+    if (objectors->named < objectors->count) {
+        writer_format(writer, " and %u more", objectors->count - objectors->named);
+    }
+}
+
+/* objectors: all zeroes. */
+static void find_objectors(const struct registry *registry, const struct placement_demand *demand,
+                           const struct node *only, uint64_t besides,
+                           struct objectors objectors[OBJECTION_COUNT])
+{
+    const struct node *node;
+    size_t cursor = 0;
+
+    while ((node = registry_node_next(registry, &cursor))) {
+        if (node->in_manifest && node->id != besides && (!only || node == only)) {
+            const enum objection objection = placement_objection(registry, node, demand);
+
+            note_objector(&objectors[objection], node,
+                          objection == OBJECTION_DISK_SPACE ? placement_disk_space_left(node)
+                                                            : placement_memory_left(node));
+        }
+    }
+}
+
+static void text_of(const struct writer *writer, size_t size, char *ret_text)
+{
+    (void)snprintf(ret_text, size, "%.*s", (int)writer->size,
+                   writer->size ? (const char *)writer->data : "");
+}
+
+void placement_survey(const struct registry *registry, const struct placement_demand *demand,
+                      const struct node *only, struct placement_group ret_groups[OBJECTION_COUNT])
+{
+    struct objectors objectors[OBJECTION_COUNT] = {{0}};
+
+    find_objectors(registry, demand, only, 0, objectors);
+    for (unsigned i = 0; i < OBJECTION_COUNT; i++) {
+        OWN(writer) struct writer writer = writer_new(CORE_DETAIL_LENGTH_MAX);
+
+        if (i != OBJECTION_NONE && objectors[i].count > 0) {
+            write_objection(&writer, demand, (enum objection)i, &objectors[i]);
+        }
+        ret_groups[i].count = objectors[i].count;
+        text_of(&writer, sizeof ret_groups[i].reason, ret_groups[i].reason);
+    }
+}
+
+struct placement_reasons placement_reasons(const struct registry *registry,
+                                           const struct placement_demand *demand,
+                                           const struct node *only, uint64_t besides,
+                                           bool names_nodes)
+{
+    struct objectors objectors[OBJECTION_COUNT] = {{0}};
+    struct placement_reasons reasons = {""};
+    OWN(writer) struct writer writer = writer_new(sizeof reasons.text * OBJECTION_COUNT);
+
+    find_objectors(registry, demand, only, besides, objectors);
+    for (unsigned i = OBJECTION_COUNT - 1; i > OBJECTION_NONE; i--) {
+        if (objectors[i].count > 0) {
+            write_objection(&writer, demand, (enum objection)i, &objectors[i]);
+            write_objectors(&writer, &objectors[i], names_nodes);
+        }
+    }
+    text_of(&writer, sizeof reasons.text, reasons.text);
+    return reasons;
+}

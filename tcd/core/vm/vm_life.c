@@ -1,0 +1,540 @@
+/* The commands of a VM's life, from its launch to its tombstone. What all commands about VMs share
+ * is in vms.c. */
+#include "tcd/core/vm/vms.h"
+
+#include "tcd/core/audit.h"
+#include "tcd/core/cluster/nodes.h"
+#include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/disk_erasure.h"
+#include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/core/health/health.h"
+#include "tcd/core/health/responses.h"
+#include "tcd/core/net/networks.h"
+#include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/ownership.h"
+#include "tcd/core/tenant/quotas.h"
+#include "tcd/core/vm/guests.h"
+#include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/placement.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The same where the VM was found when the command was checked. */
+static struct vm *checked_vm(const struct registry *registry, const struct command *command)
+{
+    struct vm *vm = vm_of_command(registry, command);
+
+    ASSERT(vm);
+    return vm;
+}
+
+/* The node of the registration that the command rests on: it was found when that was checked. */
+static struct node *resting_node(const struct registry *registry, const struct command *command)
+{
+    struct node *node = node_find_registration(registry, command->rests.registration);
+
+    ASSERT(node);
+    return node;
+}
+
+enum refusal_code vm_check_owner(struct registry *registry, const struct vm *vm,
+                                 const struct command *command)
+{
+    const struct node *node = resting_node(registry, command);
+
+    if (vm->owner.registration != command->rests.registration) {
+        return state_refuse(registry, REFUSAL_REGISTRATION, "the VM's owner is another");
+    }
+    if (!node->registration.live) {
+        return state_refuse(registry, REFUSAL_NO_LEASE, "node %s", node->name.text);
+    }
+    return REFUSAL_NONE;
+}
+
+static struct vm_place place_of(const struct node *node)
+{
+    return (struct vm_place){.node = node->id, .registration = node->registration.id};
+}
+
+enum status vm_check_admission(const struct registry *registry, const struct command *launch,
+                               struct refusal *ret_refusal)
+{
+    if (registry_level(registry) < LEVEL_GUESTS) {
+        return STATUS_OK;
+    }
+    TRY(account_check_launch(registry, launch, ret_refusal));
+    TRY(cards_check(registry, &launch->launch_authorized.guest, &launch->launch_authorized.customer,
+                    ret_refusal));
+    TRY(second_disks_check_launch(registry, launch, ret_refusal));
+    return quota_check_launch(registry, launch, ret_refusal);
+}
+
+static enum refusal_code check_launch(struct registry *registry, const struct node *node,
+                                      const struct command *command)
+{
+    const struct vm *former = vm_of_command(registry, command);
+    const struct placement_demand demand = placement_demand_of_launch(command);
+    struct refusal refusal;
+
+    if (!digest_is_zero(&command->actor) &&
+        !digest_equal(&command->actor, &command->launch_authorized.customer)) {
+        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED, "the request is another customer's");
+    }
+    if (former) {
+        return state_refuse(
+            registry, former->state == VM_DELETED ? REFUSAL_TOMBSTONE : REFUSAL_ALREADY_EXISTS,
+            "the VM is %s", vm_state_name(former->state));
+    }
+    if (registry_second_disk(registry, &command->launch_authorized.vm)) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "a disk has that id");
+    }
+    if (command->launch_authorized.ticket_expiry_s <= registry->tombstone_horizon_s) {
+        return state_refuse(registry, REFUSAL_TICKET_EXPIRED, "tombstones are kept since then");
+    }
+    if (registry->vms.count >= CORE_VM_COUNT_MAX) {
+        return state_refuse(registry, REFUSAL_LIMIT, "%u VMs", (unsigned)CORE_VM_COUNT_MAX);
+    }
+    if (vm_check_admission(registry, command, &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
+    }
+    return vm_check_placement(registry, node, &demand);
+}
+
+enum refusal_code vm_launch(struct registry *registry, const struct command *command)
+{
+    const struct node *node = resting_node(registry, command);
+    enum refusal_code verdict = check_launch(registry, node, command);
+    struct vm *vm;
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    vm = state_alloc(1, sizeof *vm);
+    vm->id = command->launch_authorized.vm;
+    vm->name = command->launch_authorized.name;
+    vm->customer = command->launch_authorized.customer;
+    vm->image = command->launch_authorized.image;
+    vm->request = state_copy(command->launch_authorized.request);
+    vm->policy = command->launch_authorized.policy;
+    memcpy(vm->pseudonym, command->launch_authorized.pseudonym, PSEUDONYM_SIZE);
+    vm->ticket_expiry_s = command->launch_authorized.ticket_expiry_s;
+    vm->vcpu_count = command->launch_authorized.vcpu_count;
+    vm->memory_size = command->launch_authorized.memory_size;
+    vm->release_count = 1;
+    guest_launch(registry, vm, &command->launch_authorized.guest);
+    disk_launch(vm, node);
+    ownership_note_action(registry, vm, ACTION_START);
+    table_insert(&registry->vms, vm);
+    vm_set_owner(registry, vm, place_of(node));
+    vm_decide(registry, vm, VM_LAUNCHING);
+    vm->start_generation = vm->generation;
+    audit_digest(registry, "customer", &vm->customer);
+    audit_digest(registry, "image", &vm->image);
+    guest_audit(registry, vm);
+    second_disks_launch(registry, vm, command);
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+/* By itself a VM is started anew only where it went with its node, and its policy says so. Its
+ * customer may always have it started, an operator as far as the policy does not forbid it. */
+static enum refusal_code check_restart(struct registry *registry, const struct vm *vm,
+                                       const struct node *node, const struct command *command)
+{
+    const struct node *former = vm->peer.node != 0 ? node_find(registry, vm->peer.node) : NULL;
+    struct placement_demand demand = placement_demand_of(vm, NULL);
+    struct refusal refusal;
+
+    if (health_holds(vm) && !vm_is_owned_by(vm, &command->actor)) {
+        return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
+                            "it is held for its health: only an owner starts it");
+    }
+    if (vm_was_cut_off(vm) && !vm->policy.may_restart &&
+        (registry_level(registry) < 2 || !vm_is_owned_by(vm, &command->actor))) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "its policy does not allow a new start after a loss");
+    }
+    if (registry_level(registry) < 2) {
+        return vm_check_placement(registry, node, &demand);
+    }
+    if (digest_is_zero(&command->actor) && !vm->lost_with_node) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "it was not lost with its node");
+    }
+    /* One that is away destroys what it holds when it comes back and shows its inventory. */
+    if (former && former->registration.live) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "an earlier copy is still to be destroyed");
+    }
+    /* Its node may have come back since that was proposed. */
+    if (digest_is_zero(&command->actor) && !pending_is_to_restart(registry, vm)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "its node may still have it");
+    }
+    if (quota_check_start(registry, vm, &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
+    }
+    return vm_check_placement(registry, node, &demand);
+}
+
+/* Why it was started anew where nobody had asked for it, for as long as nothing else is to be said
+ * of it. */
+static void restart_note(const struct registry *registry, struct vm *vm,
+                         const struct command *command)
+{
+    char detail[sizeof vm->detail] = "";
+
+    if (digest_is_zero(&command->actor) && registry_level(registry) >= 2) {
+        (void)snprintf(detail, sizeof detail, "%s: %.*s",
+                       vm_disk_lasts(vm) ? "started again from its disk"
+                                         : "started anew from its image",
+                       (int)sizeof detail - 32, vm->detail);
+    }
+    state_text(vm->detail, sizeof vm->detail, detail);
+}
+
+enum refusal_code vm_restart(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+    const struct node *node = resting_node(registry, command);
+    enum refusal_code verdict = check_restart(registry, vm, node, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (vm->owner.node != node->id) {
+        /* What may still lie there is worthless from now on. */
+        vm_set_peer(registry, vm, vm->owner);
+        memcpy(vm->peer_pseudonym, vm->pseudonym, PSEUDONYM_SIZE);
+    }
+    vm->peer_complete = false;
+    vm->stop_requested = false;
+    vm->lost_with_node = false;
+    vm_set_owner(registry, vm, place_of(node));
+    memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
+    vm->release_count++;
+    restart_note(registry, vm, command);
+    ownership_note_action(registry, vm, ACTION_START);
+    disk_restart(registry, vm);
+    health_begin_anew(vm);
+    vm_decide(registry, vm, VM_LAUNCHING);
+    vm->start_generation = vm->generation;
+    if (vm->detail[0]) {
+        audit_text(registry, "detail", vm->detail);
+    }
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_reissue_key(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+    const struct vm_place *place = command->vm.destination ? &vm->peer : &vm->owner;
+    enum refusal_code verdict;
+
+    if ((vm->state == VM_MIGRATING) != command->vm.destination) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "the VM is %s",
+                            vm_state_name(vm->state));
+    }
+    if (place->registration != command->rests.registration) {
+        return state_refuse(registry, REFUSAL_REGISTRATION, "the VM is not that registration's");
+    }
+    verdict = vm->state == VM_RUNNING || vm->state == VM_RESUMING
+                  ? vm_check_continuation(registry, resting_node(registry, command), &vm->policy)
+                  : vm_check_release(registry, resting_node(registry, command), &vm->policy);
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    vm->release_count++;
+    vm_note(registry, vm, vm->state);
+    audit_text(registry, "to", command->vm.destination ? "destination" : "owner");
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_launched(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+    enum refusal_code verdict = vm_check_owner(registry, vm, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    if (vm->disk.is_opening) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "its disk is not opened yet");
+    }
+    vm->measurement = command->vm.measurement;
+    vm->proof = command->vm.proof;
+    vm_note(registry, vm, VM_RUNNING);
+    audit_digest(registry, "measurement", &vm->measurement);
+    audit_digest(registry, "proof", &vm->proof);
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_request_stop(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+
+    ownership_note_action(registry, vm, ACTION_STOP);
+    if (vm->state == VM_LOST) {
+        vm_decide_stopped(registry, vm);
+    } else {
+        guest_request_stop(vm, command->vm.grace_ms);
+        vm->stop_requested = true;
+        vm_note(registry, vm, vm->state);
+    }
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+/* To a VM of these states the loss of its node is the end of a run. One that was only being started
+ * would be started again and again; but one that has a run behind it on its disk is to outlast a
+ * second power cut, too. */
+static bool goes_with_node(const struct registry *registry, const struct vm *vm)
+{
+    return registry_level(registry) >= 2 && !vm->stop_requested &&
+           (vm->state != VM_LAUNCHING || (vm_disk_lasts(vm) && !digest_is_zero(&vm->measurement)));
+}
+
+/* The agent that held the VM saw its QEMU or its disk engine die. A start that fails is no crash:
+ * it would fail again. A later registration cannot know that the VM has really ended. */
+static bool has_crashed(const struct registry *registry, const struct vm *vm, enum stop_cause cause)
+{
+    return registry_level(registry) >= LEVEL_CRASH_RESTART && cause == STOP_FAILED &&
+           vm->state != VM_LAUNCHING &&
+           node_find(registry, vm->owner.node)->registration.id == vm->owner.registration;
+}
+
+/* The end of a run, with its leaf. One whose disk lasts, and that was to stop, has nothing to lose
+ * with its node. */
+static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause cause)
+{
+    const bool is_stopped =
+        cause == STOP_ENDED || (cause == STOP_LOST && vm->stop_requested && vm_disk_lasts(vm));
+
+    /* Otherwise the owners would blame whoever had asked for an earlier stop. */
+    if (!vm->stop_requested) {
+        ownership_note_action(registry, vm, ACTION_STOP);
+    }
+    vm->lost_with_node =
+        (cause == STOP_LOST || has_crashed(registry, vm, cause)) && goes_with_node(registry, vm);
+    vm->stop_requested = false;
+    if (is_stopped) {
+        vm_decide_stopped(registry, vm);
+    } else {
+        vm_decide(registry, vm, VM_LOST);
+    }
+    disk_offer_spare(vm);
+}
+
+/* Its node was away for so long that the VM was lost, and is back without it: nothing of it will be
+ * found any more. */
+static enum refusal_code vm_missed(struct registry *registry, struct vm *vm,
+                                   const struct node *node, const struct command *command)
+{
+    if (command->vm.cause != STOP_LOST || node->registration.id == vm->owner.registration) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "the VM is lost");
+    }
+    vm->owner.registration = node->registration.id;
+    vm_decide(registry, vm, VM_LOST);
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_stopped(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+    const struct node *node = resting_node(registry, command), *destination;
+    bool has_closed;
+
+    /* A registration later than the VM's speaks for the node too: its inventory has no such VM. */
+    if (node->id != vm->owner.node) {
+        return state_refuse(registry, REFUSAL_REGISTRATION, "the VM's owner is another");
+    }
+    if (!node->registration.live) {
+        return state_refuse(registry, REFUSAL_NO_LEASE, "node %s", node->name.text);
+    }
+    if (vm->state == VM_LOST) {
+        return vm_missed(registry, vm, node, command);
+    }
+    memcpy(vm->detail, command->vm.detail, sizeof vm->detail);
+    if (command->vm.cause == STOP_ENDED && !vm->stop_requested &&
+        response_of(registry, vm, node, &destination) == RESPONSE_STOP) {
+        state_text(vm->detail, sizeof vm->detail, registry_response_cause(vm, node).text);
+    }
+    has_closed = disk_stopped(registry, vm, node, command);
+    decide_end(registry, vm, command->vm.cause);
+    guest_stopped(registry, vm, node, command);
+    audit_text(registry, "detail", vm->detail);
+    if (has_closed) {
+        disks_audit(registry, vm);
+    }
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_fence(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+    const struct node *node = resting_node(registry, command);
+
+    if (node->id != vm->owner.node) {
+        return state_refuse(registry, REFUSAL_REGISTRATION, "the VM's owner is another");
+    }
+    if (node->registration.live) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "node %s has a lease", node->name.text);
+    }
+    if (registry_level(registry) >= 2) {
+        state_text(vm->detail, sizeof vm->detail,
+                   node->standing == NODE_GOOD ? "its node lost its lease, and was not back in time"
+                                               : registry_response_cause(vm, node).text);
+    }
+    decide_end(registry, vm, STOP_LOST);
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_delete(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+    const enum refusal_code verdict = second_disks_check_parting(registry, vm);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    ownership_note_action(registry, vm, ACTION_DELETE);
+    account_add_tombstone(registry, &vm->customer, TOMBSTONE_VM);
+    second_disks_outlive(registry, vm);
+    disk_delete(vm);
+    vm_set_owner(registry, vm, (struct vm_place){0});
+    vm_set_peer(registry, vm, (struct vm_place){0});
+    snapshots_forget(&vm->disk);
+    vm->peer_complete = false;
+    vm->lost_with_node = false;
+    bytes_free(&vm->request);
+    health_forget(vm);
+    if (vm->guest.cards_held_until_s <= registry->time_s) {
+        cards_take_back(registry, &vm->guest);
+    }
+    vm_decide(registry, vm, VM_DELETED);
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_readopt(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+    const struct node *node = resting_node(registry, command);
+    enum refusal_code verdict;
+
+    if (node->id != vm->owner.node) {
+        return state_refuse(registry, REFUSAL_REGISTRATION, "the VM's owner is another");
+    }
+    if (node->registration.id == vm->owner.registration) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "that registration owns it already");
+    }
+    verdict = vm_check_continuation(registry, node, &vm->policy);
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    vm->owner.registration = node->registration.id;
+    memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
+    vm->release_count++;
+    vm->lost_with_node = false;
+    if (vm->state == VM_PAUSED || (vm->state == VM_LOST && registry_level(registry) >= 2)) {
+        state_text(vm->detail, sizeof vm->detail, "");
+    }
+    if (disk_readopt(registry, vm)) {
+        vm_decide(registry, vm, VM_LAUNCHING);
+    } else {
+        vm_decide(registry, vm,
+                  vm->state == VM_LOST || vm->state == VM_PAUSED ? VM_RESUMING : vm->state);
+    }
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_grant(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+    const struct node *node = resting_node(registry, command);
+    enum refusal_code verdict = vm_check_owner(registry, vm, command);
+
+    if (verdict != REFUSAL_NONE) {
+        return verdict;
+    }
+    /* Fail closed: what runs there may go on until its fence, but nothing is started anew. */
+    if (node->standing != NODE_GOOD) {
+        return state_refuse(registry,
+                            node->standing == NODE_REVOKED ? REFUSAL_NODE_REVOKED
+                                                           : REFUSAL_NODE_QUARANTINED,
+                            "node %s", node->name.text);
+    }
+    if (health_holds(vm)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "it is held for its health");
+    }
+    if (vm->granted_generation == vm->generation) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "granted before");
+    }
+    if (vm->disk.is_opening) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, "its disk is not opened yet");
+    }
+    disk_grant(vm);
+    snapshots_grant(vm);
+    vm->granted_generation = vm->generation;
+    vm_note(registry, vm, vm->state);
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+enum refusal_code vm_copy_destroyed(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+    const struct node *node = resting_node(registry, command);
+
+    if (vm->peer.node == 0 || node->id != vm->peer.node) {
+        return state_refuse(registry, REFUSAL_REGISTRATION, "no copy is known there");
+    }
+    vm_set_peer(registry, vm, (struct vm_place){0});
+    vm->peer_complete = false;
+    memset(vm->peer_pseudonym, 0, sizeof vm->peer_pseudonym);
+    vm_note(registry, vm, vm->state);
+    digest_touch_vm(registry, vm);
+    return REFUSAL_NONE;
+}
+
+bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *vm,
+                              uint64_t horizon_s)
+{
+    return vm->state == VM_DELETED && vm->ticket_expiry_s <= horizon_s &&
+           ownership_notice_until_s(vm) <= horizon_s && vm->guest.cards_held_until_s <= horizon_s &&
+           !disk_awaits_erasure(registry, &vm->disk);
+}
+
+enum refusal_code tombstones_purge(struct registry *registry, const struct command *command)
+{
+    uint64_t horizon_s = command->tombstones_purged.horizon_s;
+    struct vm *vm;
+    size_t cursor = 0;
+
+    if (horizon_s <= registry->tombstone_horizon_s) {
+        return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "purged up to later");
+    }
+    registry->tombstone_horizon_s = horizon_s;
+    while ((vm = table_next(&registry->vms, &cursor))) {
+        if (registry_vm_is_purgeable(registry, vm, horizon_s)) {
+            cards_take_back(registry, &vm->guest);
+            account_remove_tombstone(registry, &vm->customer, TOMBSTONE_VM);
+            ASSERT(table_remove(&registry->vms, &vm->id) == vm);
+            vm_free(vm);
+        }
+    }
+    second_disks_purge(registry, horizon_s);
+    audit_begin(registry);
+    audit_number(registry, "horizon", horizon_s);
+    return REFUSAL_NONE;
+}

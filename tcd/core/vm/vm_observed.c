@@ -1,0 +1,43 @@
+#include "tcd/core/vm/vm_observed.h"
+
+/* The latest time at which the launcher stops the VM; UINT64_MAX while its grant is renewed. */
+static uint64_t grant_end_s(const struct vm *vm, const struct node *owner)
+{
+    const struct registration *registration = &owner->registration;
+    const uint64_t grant_s = registration->lease_s + (vm->policy.after_ms + 999) / 1000;
+
+    /* The renewals of a later registration do not count until it has readopted the VM. */
+    if (registration->id != vm->owner.registration) {
+        return registration->registered_at_s + grant_s;
+    }
+    return registration->live && owner->standing == NODE_GOOD
+               ? UINT64_MAX
+               : registration->renewed_at_s + grant_s;
+}
+
+static const char *why_frozen(const struct node *owner)
+{
+    switch (owner->standing) {
+    case NODE_REVOKED:
+        return "its grant has run out, because its node was revoked";
+    case NODE_QUARANTINED:
+        return "its grant has run out, because its node is in quarantine";
+    case NODE_GOOD:
+        break;
+    }
+    return "its grant has run out, because its node lost its lease";
+}
+
+struct vm_observed vm_observe(const struct registry *registry, const struct vm *vm, uint64_t now_s)
+{
+    const struct node *owner = registry_node(registry, vm->owner.node);
+
+    if (vm->state == VM_RUNNING && now_s > grant_end_s(vm, owner)) {
+        return (struct vm_observed){VM_PAUSED, why_frozen(owner)};
+    }
+    /* Command level 1 recorded no detail for a VM that was fenced. */
+    if (vm->state == VM_LOST && vm->detail[0] == '\0') {
+        return (struct vm_observed){VM_LOST, "its node lost its lease, and was not back in time"};
+    }
+    return (struct vm_observed){vm->state, vm->detail};
+}

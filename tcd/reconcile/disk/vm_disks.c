@@ -1,0 +1,414 @@
+/*
+ * Disks that last, as the leader deals with them: what nodes are told of them, and what they say
+ * (tcd/core/disk/disks.h). See vm_orders.h.
+ */
+#include "lib/base/log.h"
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/protocol/disk/second_disk_message.h"
+#include "tcd/core/disk/disk_heirs.h"
+#include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/second_disks.h"
+#include "tcd/nodes/node_server.h"
+#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/state/proposals.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    DISK_NOTES_SIZE_MAX = DISK_NOTE_COUNT_MAX * 128, /* bytes of one DiskNotes */
+    ERASE_AGAIN_MS = 5000,
+    PROPOSE_AGAIN_MS = 1000,
+};
+
+struct disk_news *vm_disks_news(struct vm_orders *orders, const struct disk *disk)
+{
+    struct disk_news *news = table_find(&orders->disks, &disk->id);
+
+    if (!news) {
+        news = calloc(1, sizeof *news);
+        ASSERT(news);
+        news->disk = disk->id;
+        table_insert(&orders->disks, news);
+    }
+    return news;
+}
+
+bool vm_disks_is_gone(const struct disk *disk)
+{
+    return disk_is_deleted(disk) && !disk->is_to_erase && disk->leftover_count == 0;
+}
+
+void vm_disks_clear(struct vm_orders *orders)
+{
+    struct disk_news *news;
+
+    while ((news = table_first(&orders->disks))) {
+        free(table_remove(&orders->disks, &news->disk));
+    }
+}
+
+void vm_disks_propose(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                      struct command *command)
+{
+    if (disk->second) {
+        command->vm.disk_id = disk->id;
+        command->vm.disk_generation = disk_generation(disk);
+    }
+    vm_orders_propose(orders, disk->vm, node, command);
+}
+
+/* --- to the node --- */
+
+/* A command about disks: the VM or disk that it is addressed to, and what it says of them. */
+struct disk_command {
+    const struct digest *id;
+    uint64_t generation, number;
+    Tccp__VmAction action;
+    unsigned joint_count;
+    const struct disk *disk; /* NULL: none */
+    struct second_disk_orders seconds;
+    const struct image_store *store; /* NULL: none */
+};
+
+static enum status send_command(struct vm_orders *orders, const struct node *node,
+                                const struct disk_command *command)
+{
+    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
+    struct second_disk_orders_message seconds_room;
+    struct disk_order_message room;
+    struct disk_order order;
+    Tccp__ImageStore store;
+
+    message.store = command->store ? image_store_to_message(command->store, &store) : NULL;
+    message.generation = command->generation;
+    message.action = command->action;
+    message.number = command->number;
+    message.joint_count = command->joint_count;
+    if (command->disk) {
+        order = disk_order_of(command->disk);
+        message.disk = disk_order_to_message(&order, &room);
+    }
+    message.n_second_disks = command->seconds.count;
+    message.second_disks = second_disk_orders_to_message(&command->seconds, &seconds_room);
+    return vm_orders_send_command(orders, command->id, node, &message);
+}
+
+enum status vm_disks_tell_all(struct vm_orders *orders, const struct vm *vm,
+                              const struct node *node)
+{
+    /* A migration repeats this command for as long as it copies, and changes no label. */
+    if (vm->state != VM_MIGRATING) {
+        vm_labels_send(orders, vm, node);
+    }
+    return send_command(orders, node,
+                        &(struct disk_command){.id = &vm->id,
+                                               .generation = vm->generation,
+                                               .action = TCCP__VM_ACTION__VM_ACTION_DISK,
+                                               .disk = &vm->disk,
+                                               .seconds = second_disk_orders_of(vm)});
+}
+
+void vm_disks_tell(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                   Tccp__VmAction action, uint64_t number)
+{
+    vm_disks_tell_export(orders, disk, node, action, number, NULL);
+}
+
+void vm_disks_tell_export(struct vm_orders *orders, const struct disk *disk,
+                          const struct node *node, Tccp__VmAction action, uint64_t number,
+                          const struct image_store *store)
+{
+    struct disk_command command = {.id = &disk->vm->id,
+                                   .generation = disk->vm->generation,
+                                   .action = action,
+                                   .number = number,
+                                   .store = store};
+
+    if (action == TCCP__VM_ACTION__VM_ACTION_SNAPSHOT) {
+        command.joint_count = snapshot_joint_count(disk);
+    }
+    if (disk->second) {
+        command.seconds.at[command.seconds.count++] = second_disk_order_of(disk->second);
+    } else {
+        command.disk = disk;
+    }
+    (void)send_command(orders, node, &command);
+}
+
+static struct erasure_news *erasure_of(struct vm_orders *orders, const struct disk *disk,
+                                       const struct node *node)
+{
+    const struct disk_leftover *leftover = leftover_on(disk, node->id);
+
+    return &vm_disks_news(orders, disk)
+                ->erasures[leftover ? leftover - disk->leftovers : DISK_LEFTOVER_COUNT_MAX];
+}
+
+void vm_disks_erase(struct vm_orders *orders, const struct disk *disk, const struct node *node)
+{
+    if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+        vm_orders_is_due_for(orders, disk_generation(disk), &erasure_of(orders, disk, node)->told,
+                             node->id, ERASE_AGAIN_MS)) {
+        (void)send_command(orders, node,
+                           &(struct disk_command){.id = &disk->id,
+                                                  .generation = disk_generation(disk),
+                                                  .action = TCCP__VM_ACTION__VM_ACTION_ERASE,
+                                                  .disk = disk});
+    }
+}
+
+static void erase_detached(struct vm_orders *orders)
+{
+    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct second_disk *second;
+    size_t cursor = 0;
+
+    while ((second = registry_second_disk_next(registry, &cursor))) {
+        struct pending pending[PENDING_COUNT_MAX];
+        const size_t count =
+            second->disk.vm ? 0 : pending_of_detached(registry, &second->disk, pending);
+
+        for (size_t i = 0; i < count; i++) {
+            vm_disks_erase(orders, &second->disk, pending[i].node);
+        }
+    }
+}
+
+/* --- nodes that were replaced --- */
+
+static void inherit(struct vm_orders *orders, const struct disk *disk)
+{
+    const struct node *heir = disk_heir(tcd_registry(orders->tcd), disk);
+
+    if (heir &&
+        vm_orders_is_due(orders, &vm_disks_news(orders, disk)->inherited_ms, PROPOSE_AGAIN_MS)) {
+        struct command command = {.kind = COMMAND_DISK_INHERITED, .vm = {.disk_id = disk->id}};
+
+        registry_rest_on_node(heir, &command.rests);
+        propose(orders->tcd->replica, &command, vm_orders_ignore_outcome, NULL);
+    }
+}
+
+static void inherit_all(struct vm_orders *orders)
+{
+    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct second_disk *second;
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    if (!registry_has_former_nodes(registry)) {
+        return;
+    }
+    while ((vm = registry_vm_next(registry, &cursor))) {
+        inherit(orders, &vm->disk);
+    }
+    cursor = 0;
+    while ((second = registry_second_disk_next(registry, &cursor))) {
+        inherit(orders, &second->disk);
+    }
+}
+
+/* --- reports --- */
+
+const struct disk *vm_disks_named(const struct vm *vm, const Tccp__VmReport *report)
+{
+    struct digest id = {{0}};
+
+    return report->disk_id.len == 0 ||
+                   digest_of_view(protobuf_view(report->disk_id), &id) == STATUS_OK
+               ? vm_disk_by_id(vm, &id)
+               : NULL;
+}
+
+static void take_start(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                       const Tccp__VmReport *report)
+{
+    struct command opened = {.kind = COMMAND_DISKS_OPENED};
+    struct command failed = {
+        .kind = COMMAND_VM_STOPPED,
+        .vm = {.cause = STOP_FAILED,
+               .detail = "its node opened another disk than the one that is remembered"},
+    };
+
+    if (disk_state_of_message(report->disk, &opened.vm.disk) &&
+        second_disk_states_of_message(report->second_disks, report->n_second_disks,
+                                      &opened.vm.seconds) &&
+        disks_may_open_as(vm, &opened)) {
+        vm_orders_propose(orders, vm, node, &opened);
+        return;
+    }
+    /* Else its key would go there again and again. */
+    vm_orders_command(orders, &vm->id, vm->generation, node, TCCP__VM_ACTION__VM_ACTION_DESTROY);
+    vm_orders_propose(orders, vm, node, &failed);
+}
+
+static bool answers_attachment(const struct disk *disk, const struct node *node,
+                               const Tccp__VmReport *report)
+{
+    return disk->vm->owner.registration == node->registration.id &&
+           second_disk_awaits(disk, report->number);
+}
+
+/* What is not waited for is said again whenever the order comes again. */
+void vm_disks_opened(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                     const Tccp__VmReport *report)
+{
+    struct command opened = {.kind = COMMAND_DISKS_OPENED};
+    const struct vm *vm = disk->vm;
+
+    if (!disk->second) {
+        if (disk->is_opening && vm->state == VM_LAUNCHING &&
+            vm->owner.registration == node->registration.id) {
+            take_start(orders, vm, node, report);
+        }
+    } else if (!disk_state_of_message(report->disk, &opened.vm.disk) ||
+               !disk_may_open_as(disk, &opened.vm.disk)) {
+        vm_disks_not_attached(orders, disk, node, report,
+                              "its node opened another disk than the one that is remembered");
+    } else if (answers_attachment(disk, node, report)) {
+        vm_disks_propose(orders, disk, node, &opened);
+    }
+}
+
+void vm_disks_not_attached(struct vm_orders *orders, const struct disk *disk,
+                           const struct node *node, const Tccp__VmReport *report,
+                           const char *detail)
+{
+    struct command command = {.kind = COMMAND_ATTACH_FAILED};
+
+    if (answers_attachment(disk, node, report)) {
+        (void)snprintf(command.vm.detail, sizeof command.vm.detail, "%s", detail);
+        vm_disks_propose(orders, disk, node, &command);
+    }
+}
+
+void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const struct node *node)
+{
+    struct command command = {
+        .kind = COMMAND_SECOND_DISK_ERASED,
+        .vm = {.disk_id = disk->id, .disk_generation = disk_generation(disk)}};
+
+    if (!(disk->is_to_erase || leftover_on(disk, node->id)) ||
+        !vm_orders_is_due_for(orders, disk_generation(disk),
+                              &erasure_of(orders, disk, node)->decided, node->id,
+                              PROPOSE_AGAIN_MS)) {
+        return;
+    }
+    if (disk->second) {
+        registry_rest_on_node(node, &command.rests);
+        propose(orders->tcd->replica, &command, vm_orders_ignore_outcome, NULL);
+    } else {
+        vm_orders_propose(orders, disk->vm, node, &(struct command){.kind = COMMAND_DISK_ERASED});
+    }
+}
+
+/* A state that is none does not cost the report. */
+void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command)
+{
+    const struct disk *refused = vm_disks_named(vm, report);
+
+    if (!vm_disk_lasts(vm)) {
+        return;
+    }
+    (void)disk_state_of_message(report->disk, &command->vm.disk);
+    if (vm->second_count > 0) {
+        (void)second_disk_states_of_message(report->second_disks, report->n_second_disks,
+                                            &command->vm.seconds);
+    }
+    if (refused && disk_state_of_message(report->found, &command->vm.found) && refused->second) {
+        command->vm.disk_id = refused->id;
+    }
+}
+
+/* --- notes --- */
+
+/* One for each disk is kept, so a node fills no more memory, and no more of the log, by saying
+ * more.
+ */
+static void take_note(struct vm_orders *orders, const struct node *node,
+                      const Tccp__DiskNote *message)
+{
+    struct disk_note note = {.registration = node->registration.id};
+
+    if (digest_of_view(protobuf_view(message->vm), &note.disk) == STATUS_OK &&
+        disk_state_of_message(message->state, &note.state) &&
+        disk_check_note(tcd_registry(orders->tcd), &note) == REFUSAL_NONE) {
+        struct disk_news *news =
+            vm_disks_news(orders, registry_disk(tcd_registry(orders->tcd), &note.disk));
+
+        news->note = note;
+        news->noted_ms = 0;
+    }
+}
+
+void vm_orders_disk_notes(struct vm_orders *orders, const struct node *node, struct view message)
+{
+    Tccp__DiskNotes *notes = (Tccp__DiskNotes *)protobuf_unpack(&tccp__disk_notes__descriptor,
+                                                                message, DISK_NOTES_SIZE_MAX);
+
+    if (notes && notes->n_notes <= DISK_NOTE_COUNT_MAX) {
+        for (size_t i = 0; i < notes->n_notes; i++) {
+            take_note(orders, node, notes->notes[i]);
+        }
+    } else {
+        log_event(LOG_NOTICE, "disk-notes-ignored", "node=%s", node->name.text);
+    }
+    if (notes) {
+        tccp__disk_notes__free_unpacked(notes, NULL);
+    }
+}
+
+/* A note is kept until the state has it, or has no use for it. */
+static bool note_is_due(const struct vm_orders *orders, struct disk_news *news)
+{
+    if (news->note.registration != 0 &&
+        disk_check_note(tcd_registry(orders->tcd), &news->note) != REFUSAL_NONE) {
+        news->note = (struct disk_note){0};
+    }
+    return news->note.registration != 0 &&
+           vm_orders_is_due(orders, &news->noted_ms, PROPOSE_AGAIN_MS);
+}
+
+static void propose_notes(struct vm_orders *orders, struct command *batch)
+{
+    if (batch->disks_noted.count > 0) {
+        propose(orders->tcd->replica, batch, vm_orders_ignore_outcome, NULL);
+        batch->disks_noted.count = 0;
+    }
+}
+
+void vm_disks_tick(struct vm_orders *orders)
+{
+    struct command batch = {.kind = COMMAND_DISKS_NOTED};
+    struct disk_news *news;
+    size_t cursor = 0;
+
+    erase_detached(orders);
+    inherit_all(orders);
+    while ((news = table_next(&orders->disks, &cursor))) {
+        const struct disk *disk = registry_disk(tcd_registry(orders->tcd), &news->disk);
+
+        if (!disk || vm_disks_is_gone(disk)) {
+            free(table_remove(&orders->disks, &news->disk));
+            continue;
+        }
+        if (!note_is_due(orders, news)) {
+            continue;
+        }
+        if (!batch.disks_noted.items) {
+            batch.disks_noted.items =
+                reallocarray(NULL, CORE_DISK_NOTE_COUNT_MAX, sizeof news->note);
+            ASSERT(batch.disks_noted.items);
+        }
+        batch.disks_noted.items[batch.disks_noted.count++] = news->note;
+        if (batch.disks_noted.count == CORE_DISK_NOTE_COUNT_MAX) {
+            propose_notes(orders, &batch);
+        }
+    }
+    propose_notes(orders, &batch);
+    free(batch.disks_noted.items);
+}

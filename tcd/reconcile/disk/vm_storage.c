@@ -1,0 +1,69 @@
+#include "tcd/reconcile/disk/vm_storage.h"
+
+#include "lib/protocol/disk/storage_role.h"
+#include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/second_disks.h"
+
+#include <string.h>
+
+enum { SAMPLE_COUNT_MAX = 16 }; /* for one directory */
+
+struct sample {
+    struct vm_orders *orders;
+    const struct node *node;
+    const char *storage; /* empty: the node's directory of local disks */
+    unsigned count;
+};
+
+static void sample_add(struct sample *sample, const struct digest *id, uint64_t overlay_generation)
+{
+    if (sample->count < SAMPLE_COUNT_MAX) {
+        sample->count++;
+        vm_orders_command(sample->orders, id, overlay_generation, sample->node,
+                          TCCP__VM_ACTION__VM_ACTION_EXPECT);
+    }
+}
+
+/* A disk that never had a writer may have no files. */
+static void sample_disk(struct sample *sample, const struct disk *disk)
+{
+    if (disk->state.writer != 0 && (!disk_is_deleted(disk) || disk->is_to_erase) &&
+        strcmp(disk->storage, sample->storage) == 0 &&
+        (disk->storage[0] || disk->node == sample->node->id)) {
+        sample_add(sample, &disk->id, 0);
+    }
+}
+
+static void sample_send(struct vm_orders *orders, const struct node *node, const char *storage)
+{
+    const struct registry *registry = tcd_registry(orders->tcd);
+    struct sample sample = {orders, node, storage, 0};
+    const struct second_disk *second;
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    while (sample.count < SAMPLE_COUNT_MAX && (vm = registry_vm_next(registry, &cursor))) {
+        if (vm_disk_lasts(vm)) {
+            sample_disk(&sample, &vm->disk);
+        } else if (storage[0] && vm->policy.may_migrate && !vm_has_ended(vm) &&
+                   strcmp(registry_node(registry, vm->owner.node)->host.storage, storage) == 0) {
+            sample_add(&sample, &vm->id, vm->start_generation);
+        }
+    }
+    cursor = 0;
+    while (sample.count < SAMPLE_COUNT_MAX &&
+           (second = registry_second_disk_next(registry, &cursor))) {
+        sample_disk(&sample, &second->disk);
+    }
+}
+
+void vm_storage_name_files(struct vm_orders *orders, const struct node *node,
+                           const Tccp__HostReport *report)
+{
+    if ((report->unmarked & 1U << STORAGE_SHARED) != 0 && report->storage[0]) {
+        sample_send(orders, node, report->storage);
+    }
+    if ((report->unmarked & 1U << STORAGE_LOCAL) != 0) {
+        sample_send(orders, node, "");
+    }
+}

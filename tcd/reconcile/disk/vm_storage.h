@@ -1,0 +1,13 @@
+/*
+ * A node whose directory has no mark is sent the names of some files that the coordinator knows to
+ * be there. It marks the directory if it finds one of them (nodeagent/host/storage_mark.h).
+ */
+#ifndef TCCP_TCD_VM_STORAGE_H
+#define TCCP_TCD_VM_STORAGE_H
+
+#include "tcd/reconcile/vm_orders_internal.h"
+
+void vm_storage_name_files(struct vm_orders *orders, const struct node *node,
+                           const Tccp__HostReport *report);
+
+#endif

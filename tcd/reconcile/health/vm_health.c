@@ -1,0 +1,361 @@
+/*
+ * Looks at the health of VMs, as the leader times them (docs/internals/health-protocol.md). A VM
+ * has one look at a time, which serves all that was due or asked for when it began. All here can be
+ * lost: a new leader looks anew, and owners ask again.
+ */
+#include "lib/base/log.h"
+#include "lib/base/text.h"
+#include "lib/crypto/entropy.h"
+#include "lib/transport/timer.h"
+#include "tcd/core/health/health.h"
+#include "tcd/nodes/node_server.h"
+#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/state/proposals.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    ORDER_AGAIN_MS = 2000,
+    ANSWER_PATIENCE_MS = 30000,
+    LOOK_REST_MS = 200, /* between two looks: each stops the guest for a moment */
+    QUESTION_COUNT_MAX = 16,
+};
+
+enum look_state { LOOK_NONE, LOOK_ORDERED, LOOK_PROPOSED };
+
+struct health_news {
+    enum look_state state;
+    struct health_look look;
+    uint64_t begun_ms, told_ms;
+    uint64_t looked_ms[PROPERTY_COUNT]; /* when its last look with a verdict began; 0: none did */
+    unsigned question_count;
+    unsigned served_count; /* the first so many, by the look that is open */
+    struct health_question questions[QUESTION_COUNT_MAX];
+};
+
+/* --- questions --- */
+
+/* An answer may bring the next question. */
+static void answer_first(struct health_news *news, unsigned count, enum status status)
+{
+    struct health_question answered[QUESTION_COUNT_MAX];
+
+    memcpy(answered, news->questions, count * sizeof *answered);
+    news->question_count -= count;
+    memmove(news->questions, news->questions + count, news->question_count * sizeof *answered);
+    news->served_count = 0;
+    for (unsigned i = 0; i < count; i++) {
+        if (answered[i].answered) {
+            answered[i].answered(answered[i].argument, status);
+        }
+    }
+}
+
+void vm_health_free(struct health_news *news, enum status status)
+{
+    if (news) {
+        answer_first(news, news->question_count, status);
+        free(news);
+    }
+}
+
+static struct health_news *news_find(const struct vm_orders *orders, const struct digest *vm)
+{
+    const struct order_state *state = table_find(&orders->table, vm);
+
+    return state ? state->health : NULL;
+}
+
+static struct health_news *news_make(struct vm_orders *orders, const struct vm *vm)
+{
+    struct order_state *state = vm_orders_state(orders, &vm->id);
+
+    if (!state->health) {
+        state->health = calloc(1, sizeof *state->health);
+        ASSERT(state->health);
+    }
+    return state->health;
+}
+
+/* --- the end of a look --- */
+
+struct verdicts_proposed {
+    struct vm_orders *orders;
+    struct digest vm, nonce;
+};
+
+static void log_response(const struct vm *vm, const struct health_news *news)
+{
+    for (unsigned i = 0; i < vm->health.event_count; i++) {
+        const struct health_event *event = &vm->health.events[i];
+
+        if (event->response != HEALTH_IGNORE && news->look.judges[event->property] &&
+            event->sequence == health_watch_of(vm, event->property)->sequence) {
+            log_event(LOG_WARNING, "vm-unhealthy", "vm=%s property=%s response=%s",
+                      hex_short(digest_view(&vm->id)).text, health_property_name(event->property),
+                      health_response_name(event->response));
+        }
+    }
+}
+
+/* Verdicts that were refused have lost a race: the VM is looked at again. */
+static void verdicts_applied(void *argument, enum status status, const struct outcome *outcome)
+{
+    const struct verdicts_proposed proposed = *(struct verdicts_proposed *)argument;
+    struct health_news *news = news_find(proposed.orders, &proposed.vm);
+    const struct vm *vm;
+
+    free(argument);
+    if (!news || !digest_equal(&news->look.order.nonce, &proposed.nonce)) {
+        return;
+    }
+    news->state = LOOK_NONE;
+    if (status != STATUS_OK || outcome->verdict != REFUSAL_NONE) {
+        return;
+    }
+    for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
+        if (news->look.judges[property]) {
+            news->looked_ms[property] = news->begun_ms;
+        }
+    }
+    vm = registry_vm(tcd_registry(proposed.orders->tcd), &proposed.vm);
+    log_response(vm, news);
+    answer_first(news, news->served_count, STATUS_OK);
+    if (vm->health.response != HEALTH_IGNORE) {
+        vm_orders_look(proposed.orders, &proposed.vm);
+    }
+}
+
+static void conclude(struct vm_orders *orders, const struct vm *vm, struct health_news *news,
+                     const struct health_measurement *measurement)
+{
+    struct verdicts_proposed *proposed = malloc(sizeof *proposed);
+    struct command command = {.kind = COMMAND_HEALTH_JUDGED,
+                              .rests.generation = news->look.order.generation};
+
+    ASSERT(proposed);
+    *proposed = (struct verdicts_proposed){orders, vm->id, news->look.order.nonce};
+    vm_health_judge(tcd_registry(orders->tcd), vm, &news->look, measurement,
+                    &command.health_judged);
+    news->state = LOOK_PROPOSED;
+    propose(orders->tcd->replica, &command, verdicts_applied, proposed);
+}
+
+/* While a VM moves there are moments in which its node cannot look. */
+static bool is_worth_repeating(const struct vm *vm, const struct health_measurement *measurement)
+{
+    bool is_blind = false;
+
+    for (unsigned i = 0; i < PROPERTY_COUNT; i++) {
+        const struct finding_names *findings = &measurement->readings[i].findings;
+
+        if (health_verdict_of(findings, &vm->policy.health) == VERDICT_UNHEALTHY) {
+            return false;
+        }
+        is_blind |= finding_names_have(findings, FOUND_NOT_RUNNING) ||
+                    finding_names_have(findings, FOUND_NO_REGISTERS);
+    }
+    return is_blind && vm->state == VM_MIGRATING;
+}
+
+static enum status take_measurement(struct vm_orders *orders, const struct node *node,
+                                    struct view message, struct digest *ret_vm,
+                                    struct refusal *ret_refusal)
+{
+    const struct registration *registration = &node->registration;
+    OWN(health_measurement) struct health_measurement measurement = {0};
+    OWN(public_key) struct public_key *tk_sign = NULL;
+    struct health_news *news;
+    const struct vm *vm;
+
+    TRY(health_measurement_peek(message, ret_vm, ret_refusal));
+    vm = registry_vm(tcd_registry(orders->tcd), ret_vm);
+    if (!vm || vm->owner.registration != registration->id) {
+        return refuse(ret_refusal, REFUSAL_REGISTRATION, "this registration does not own the VM");
+    }
+    news = news_find(orders, ret_vm);
+    if (!news || news->state != LOOK_ORDERED) {
+        return STATUS_OK; /* An order that came twice is answered twice. */
+    }
+    TRY(public_key_parse((struct view){registration->tk_sign, registration->tk_sign_size},
+                         &tk_sign));
+    TRY(health_measurement_check(message, &news->look.order,
+                                 authority_scope(orders->tcd->authority), tk_sign, &measurement,
+                                 ret_refusal));
+    if (!is_worth_repeating(vm, &measurement)) {
+        conclude(orders, vm, news, &measurement);
+    }
+    return STATUS_OK;
+}
+
+void vm_orders_health_measurement(struct vm_orders *orders, const struct node *node,
+                                  struct view message)
+{
+    struct digest vm = {{0}};
+    struct refusal refusal = {0};
+    enum status status = take_measurement(orders, node, message, &vm, &refusal);
+
+    if (status != STATUS_OK) {
+        vm_orders_log_failure("health-measurement-refused", &vm, status, &refusal);
+    }
+}
+
+/* --- its beginning --- */
+
+/* Otherwise a long period would prolong a grace period. */
+static bool awaits_verdict_after_grace(const struct vm *vm, enum health_property property)
+{
+    const struct health_watch *watch = health_watch_of(vm, property);
+
+    return watch && watch->time_s < vm->health.grace_until_s &&
+           !health_has_grace(vm, time_wall_s());
+}
+
+static bool is_due(const struct vm_orders *orders, const struct vm *vm,
+                   const struct health_news *news, enum health_property property)
+{
+    const uint64_t period_ms = health_period_s(vm, property) * UINT64_C(1000);
+    const uint64_t looked_ms = news->looked_ms[property];
+
+    return period_ms > 0 && (looked_ms == 0 || orders->now_ms >= looked_ms + period_ms ||
+                             awaits_verdict_after_grace(vm, property));
+}
+
+/* The node's nonce is over all that owners have given: their reports rest on what it has signed. */
+static bool look_plan(const struct vm_orders *orders, const struct vm *vm,
+                      const struct health_news *news, struct health_look *ret_look)
+{
+    struct health_look look = {.order = {.vm = vm->id,
+                                         .generation = vm->generation,
+                                         .registration = vm->owner.registration,
+                                         .profile = vm->health.profile}};
+    bool has_any = false;
+    struct sha256 hash;
+
+    for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
+        look.judges[property] = is_due(orders, vm, news, property);
+        for (unsigned i = 0; i < news->question_count; i++) {
+            look.judges[property] |= news->questions[i].wants[property];
+        }
+        has_any |= look.judges[property];
+    }
+    if (!has_any) {
+        return false;
+    }
+    entropy_fill(look.order.nonce.bytes, sizeof look.order.nonce.bytes);
+    sha256_init(&hash);
+    sha256_update(&hash, digest_view(&look.order.nonce));
+    for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
+        const struct health_watch *watch = health_watch_of(vm, property);
+
+        if (watch) {
+            look.nonces[property] = watch->nonce;
+        }
+        sha256_update(&hash, digest_view(&look.nonces[property]));
+    }
+    for (unsigned i = 0; i < news->question_count; i++) {
+        sha256_update(&hash, digest_view(&news->questions[i].nonce));
+    }
+    look.order.nonce = sha256_final(&hash);
+    *ret_look = look;
+    return true;
+}
+
+/* False: the node has nothing to be asked for, or is not to be asked any more. */
+static bool order_fill(const struct node *node, struct health_look *look)
+{
+    bool has_any = false;
+
+    for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
+        look->order.wants[property] = look->judges[property] && vm_health_asks_node(node, property);
+        has_any |= look->order.wants[property];
+    }
+    return has_any;
+}
+
+static void order_send(const struct vm_orders *orders, const struct health_order *order)
+{
+    OWN(bytes) struct bytes bytes = {0};
+
+    /* It is repeated, and at last its VM is unknown. */
+    if (health_order_make(order, &bytes) == STATUS_OK) {
+        (void)!node_server_send(orders->tcd->node_server, order->registration,
+                                TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, bytes_view(&bytes));
+    }
+}
+
+/* Until then its node may not have the VM's key, or know of this generation. */
+static bool is_settled(const struct vm *vm, const struct node *node)
+{
+    return vm->owner.registration == node->registration.id &&
+           (vm->state == VM_MIGRATING ||
+            (vm->state == VM_RUNNING && vm->granted_generation == vm->generation));
+}
+
+static void look_pursue(struct vm_orders *orders, const struct vm *vm, struct health_news *news)
+{
+    const struct node *node = registry_node(tcd_registry(orders->tcd), vm->owner.node);
+
+    if (!order_fill(node, &news->look) || orders->now_ms > news->begun_ms + ANSWER_PATIENCE_MS) {
+        conclude(orders, vm, news, NULL);
+    } else if (is_settled(vm, node) &&
+               node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+               vm_orders_is_due(orders, &news->told_ms, ORDER_AGAIN_MS)) {
+        order_send(orders, &news->look.order);
+    }
+}
+
+static bool is_watched(const struct vm *vm)
+{
+    for (unsigned i = 0; i < vm->health.watch_count; i++) {
+        if (vm->health.watches[i].period_s > 0) {
+            return true;
+        }
+    }
+    return vm->policy.health.rule_count > 0;
+}
+
+void vm_health_look(struct vm_orders *orders, const struct vm *vm)
+{
+    const bool is_measurable = health_is_measurable(vm);
+    struct health_news *news =
+        is_measurable && is_watched(vm) ? news_make(orders, vm) : news_find(orders, &vm->id);
+
+    if (!news || news->state == LOOK_PROPOSED) {
+        return;
+    }
+    /* When it runs again, all is due at once. */
+    if (!is_measurable) {
+        vm_health_free(TAKE(vm_orders_state(orders, &vm->id)->health), STATUS_REFUSED);
+        return;
+    }
+    if (news->look.order.generation != vm->generation) {
+        news->state = LOOK_NONE;
+    }
+    if (news->state == LOOK_NONE && orders->now_ms >= news->begun_ms + LOOK_REST_MS &&
+        look_plan(orders, vm, news, &news->look)) {
+        news->state = LOOK_ORDERED;
+        news->begun_ms = orders->now_ms;
+        news->told_ms = 0;
+        news->served_count = news->question_count;
+    }
+    if (news->state == LOOK_ORDERED) {
+        look_pursue(orders, vm, news);
+    }
+}
+
+enum status vm_orders_attest(struct vm_orders *orders, const struct vm *vm,
+                             const struct health_question *question)
+{
+    struct health_news *news = news_make(orders, vm);
+
+    ASSERT(health_is_measurable(vm));
+    if (news->question_count == QUESTION_COUNT_MAX) {
+        return STATUS_BUSY;
+    }
+    news->questions[news->question_count++] = *question;
+    orders->now_ms = time_boot_ms();
+    vm_health_look(orders, vm);
+    return STATUS_OK;
+}

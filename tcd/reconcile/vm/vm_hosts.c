@@ -1,0 +1,231 @@
+/* What nodes say that they have for VMs, until the state has it. See vm_orders.h. */
+#include "lib/base/log.h"
+#include "lib/protocol/disk/storage_role.h"
+#include "tcd/core/vm/placement.h"
+#include "tcd/reconcile/disk/vm_storage.h"
+#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/state/proposals.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    PROPOSE_AGAIN_MS = 2000,
+    REPORT_PATIENCE_S = 5, /* after a registration */
+};
+
+struct reported_host {
+    uint64_t registration; /* key */
+    struct host_resources host;
+    uint64_t proposed_ms;
+    bool was_proposed; /* this report, or one that it replaced */
+};
+
+struct host_waiter {
+    struct host_waiter *next;
+    hosts_awaited done;
+    void *argument;
+};
+
+static void report_drop(struct vm_orders *orders, struct reported_host *report)
+{
+    free(report->host.networks);
+    free(table_remove(&orders->hosts, &report->registration));
+}
+
+/* Those who wait again do so for the next time. */
+static void wake_waiters(struct vm_orders *orders, enum status status)
+{
+    struct host_waiter *next = TAKE(orders->host_waiters);
+
+    while (next) {
+        const struct host_waiter waiter = *next;
+
+        free(next);
+        next = waiter.next;
+        waiter.done(waiter.argument, status);
+    }
+}
+
+void vm_hosts_init(struct vm_orders *orders)
+{
+    TABLE_INIT(&orders->hosts, struct reported_host, registration);
+}
+
+void vm_hosts_clear(struct vm_orders *orders, enum status status)
+{
+    struct reported_host *report;
+
+    while ((report = table_first(&orders->hosts))) {
+        report_drop(orders, report);
+    }
+    wake_waiters(orders, status);
+}
+
+/* Cut where it is too long; what is no text has no business in the state. */
+static void take_text(const char *source, char *destination, size_t size)
+{
+    (void)snprintf(destination, size, "%s", source);
+    for (char *at = destination; *at; at++) {
+        if ((uint8_t)*at < 0x20 || (uint8_t)*at > 0x7e) {
+            *at = '?';
+        }
+    }
+}
+
+static bool is_known(const struct node *node, const struct host_resources *host)
+{
+    const struct host_resources *known = &node->host;
+
+    return known->memory_size == host->memory_size && known->cpu_count == host->cpu_count &&
+           strcmp(known->accelerator, host->accelerator) == 0 &&
+           strcmp(known->cpu_model, host->cpu_model) == 0 &&
+           known->guest_version == host->guest_version && known->cpu_level == host->cpu_level &&
+           known->firmwares == host->firmwares && known->network_count == host->network_count &&
+           strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
+           known->second_disks == host->second_disks && known->disk_backups == host->disk_backups &&
+           known->health_version == host->health_version && known->unmarked == host->unmarked &&
+           (host->network_count == 0 || memcmp(known->networks, host->networks,
+                                               host->network_count * sizeof *host->networks) == 0);
+}
+
+static struct host_resources at_level(struct host_resources host, uint32_t level)
+{
+    if (level < LEVEL_STORAGE_MARKS) {
+        host.unmarked = 0;
+    }
+    if (level < LEVEL_HEALTH) {
+        host.health_version = 0;
+    }
+    if (level < LEVEL_GUESTS) {
+        host.guest_version = host.firmwares = host.network_count = 0;
+        host.cpu_level = CPU_HOST;
+        host.disk_space = 0;
+        memset(host.storage, 0, sizeof host.storage);
+    }
+    host.second_disks &= level >= LEVEL_SECOND_DISKS;
+    host.disk_backups &= level >= LEVEL_DISK_BACKUPS;
+    return host;
+}
+
+static void report_decided(void *argument, UNUSED enum status status,
+                           UNUSED const struct outcome *outcome)
+{
+    struct vm_orders *orders = argument;
+
+    orders->host_proposal_count--;
+}
+
+/* No more than all members understand; the rest is kept until they do. */
+static void bring_in(struct vm_orders *orders, struct reported_host *report)
+{
+    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct node *node = registry_node_by_registration(registry, report->registration);
+    const struct host_resources host = at_level(report->host, registry_level(registry));
+    /* An earlier report that is still on its way may yet overwrite what the state has now. */
+    const bool is_settled = !report->was_proposed || orders->host_proposal_count == 0;
+
+    if (!node || (is_settled && is_known(node, &report->host))) {
+        report_drop(orders, report);
+    } else if (registry_level(registry) >= 2 && !is_known(node, &host) &&
+               (report->proposed_ms == 0 ||
+                orders->now_ms - report->proposed_ms >= PROPOSE_AGAIN_MS)) {
+        struct command command = {.kind = COMMAND_HOST_REPORTED, .host_reported = host};
+
+        report->proposed_ms = orders->now_ms;
+        report->was_proposed = true;
+        orders->host_proposal_count++;
+        registry_rest_on_node(node, &command.rests);
+        propose(orders->tcd->replica, &command, report_decided, orders);
+    }
+}
+
+/* Of a later release's report, what this one knows. What is no name is no network's, and no
+ * folder's. */
+static void take_guests(const Tccp__HostReport *message, struct host_resources *host)
+{
+    const size_t most = message->n_networks < CORE_HOST_NETWORK_COUNT_MAX
+                            ? message->n_networks
+                            : CORE_HOST_NETWORK_COUNT_MAX;
+
+    host->guest_version = message->guest_version;
+    host->cpu_level =
+        message->cpu_level < CPU_LEVEL_COUNT ? message->cpu_level : CPU_LEVEL_COUNT - 1;
+    host->firmwares = message->firmwares & ((1U << FIRMWARE_COUNT) - 1);
+    host->disk_space = message->disk_space;
+    host->second_disks = message->second_disks;
+    host->disk_backups = message->disk_backups;
+    host->health_version = message->health_version;
+    host->unmarked = message->unmarked & STORAGE_ROLES_ALL;
+    if (typed_is_valid(TYPED_NAME, message->storage, NULL)) {
+        strcpy(host->storage, message->storage);
+    }
+    host->networks = calloc(most + 1, sizeof *host->networks);
+    ASSERT(host->networks);
+    for (size_t i = 0; i < most; i++) {
+        if (typed_is_valid(TYPED_NAME, message->networks[i], NULL) &&
+            !placement_has_network(host, message->networks[i])) {
+            strcpy(host->networks[host->network_count++].text, message->networks[i]);
+        }
+    }
+}
+
+void vm_hosts_take(struct vm_orders *orders, const struct node *node,
+                   const Tccp__HostReport *message)
+{
+    struct reported_host *report = table_find(&orders->hosts, &node->registration.id);
+
+    if (!report) {
+        report = calloc(1, sizeof *report);
+        ASSERT(report);
+        report->registration = node->registration.id;
+        table_insert(&orders->hosts, report);
+    }
+    free(report->host.networks);
+    report->host = (struct host_resources){.memory_size = message->memory_size,
+                                           .cpu_count = message->cpu_count};
+    take_text(message->accelerator, report->host.accelerator, sizeof report->host.accelerator);
+    take_text(message->cpu_model, report->host.cpu_model, sizeof report->host.cpu_model);
+    take_guests(message, &report->host);
+    report->proposed_ms = 0;
+    vm_storage_name_files(orders, node, message);
+    bring_in(orders, report);
+}
+
+void vm_hosts_tick(struct vm_orders *orders)
+{
+    struct reported_host *report;
+    size_t cursor = 0;
+
+    while ((report = table_next(&orders->hosts, &cursor))) {
+        bring_in(orders, report);
+    }
+    wake_waiters(orders, STATUS_OK);
+}
+
+/* It has just registered for the first time, and its inventory is on its way. */
+static bool is_about_to_report(const struct node *node, uint64_t now_s)
+{
+    return node->registration.live && node->host.accelerator[0] == '\0' &&
+           now_s < node->registration.registered_at_s + REPORT_PATIENCE_S;
+}
+
+bool vm_orders_await_hosts(struct vm_orders *orders, hosts_awaited done, void *argument)
+{
+    const uint64_t now_s = time_wall_s();
+    bool is_coming = orders->hosts.count > 0;
+    struct host_waiter *waiter;
+    const struct node *node;
+    size_t cursor = 0;
+
+    while (!is_coming && (node = registry_node_next(tcd_registry(orders->tcd), &cursor))) {
+        is_coming = is_about_to_report(node, now_s);
+    }
+    waiter = is_coming && tcd_leads(orders->tcd) ? malloc(sizeof *waiter) : NULL;
+    if (waiter) {
+        *waiter = (struct host_waiter){orders->host_waiters, done, argument};
+        orders->host_waiters = waiter;
+    }
+    return waiter != NULL;
+}

@@ -1,0 +1,383 @@
+/*
+ * How the first member of a cluster comes to be (docs/internals/protocol.md, section 2): it makes
+ * the seed in locked memory, seals it to its TPM, and quotes the seed's public keys for the ETE;
+ * when the ETE has endorsed them it starts the cluster. On the local socket only. Both steps can be
+ * repeated: the first yields a request for the same seed, the second says that the cluster runs.
+ *
+ * Anybody can seal a seed of their own to this TPM and the approved PCRs. So the TPM quotes a
+ * seed's keys only if this process has just made the seed, or if the key holders have endorsed it
+ * before. The founding request is stored beside the seed, and a repeated first step gets that copy.
+ */
+#include "lib/attest/evidence_message.h"
+#include "lib/base/log.h"
+#include "lib/crypto/entropy.h"
+#include "lib/daemon/file.h"
+#include "lib/perimeter/endorsement_request.h"
+#include "lib/transport/timer.h"
+#include "tcd/admin/admin_call.h"
+#include "tcd/keys/custody.h"
+#include "tcd/members/ek_ends.h"
+#include "tcd/server/joining.h"
+#include "tcd/server/lifecycle.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { FIRST_RAFT_ID = 1 };
+
+/* A seed that is being made: the TPM seals it and quotes its keys. */
+struct founding {
+    struct admin_call *call;
+    struct tcd *tcd;
+    struct scope scope;
+    struct authority *authority;
+    struct refusal refusal; /* of this boot */
+};
+
+static void answer_refusal(struct admin_call *call, enum refusal_code code, const char *detail)
+{
+    struct refusal refusal = {0};
+
+    refusal = refusal_make(code, "%s", detail);
+    admin_refuse(call, &refusal);
+}
+
+static void founding_free(void *argument)
+{
+    struct founding *founding = argument;
+
+    if (founding->authority) {
+        authority_free(founding->authority);
+    }
+    free(founding);
+}
+DEFINE_OWN_POINTER(founding, founding_free)
+
+static enum status make_seed(struct founding *founding)
+{
+    uint8_t entropy[CLUSTER_SEED_SIZE];
+    enum status status;
+
+    entropy_fill(entropy, sizeof entropy);
+    status = authority_create(&founding->scope, VIEW_OF_ARRAY(entropy), &founding->authority);
+    secret_wipe(entropy, sizeof entropy);
+    return status;
+}
+
+static void request_path(const struct tcd *tcd, char ret_path[PATH_MAX])
+{
+    (void)snprintf(ret_path, PATH_MAX, "%s/seed-%" PRIu64 ".request", tcd->config.state_directory,
+                   bundle_scope(tcd->founding->bundle).epoch);
+}
+
+static enum status seal(void *argument, struct tpm *tpm)
+{
+    struct founding *founding = argument;
+    const struct tcd *tcd = founding->tcd;
+    char path[PATH_MAX];
+
+    /* A seed is quoted only once, so one that is made in another boot could never be endorsed. */
+    TRY(custody_check_boot(tcd->founding->bundle->manifest, tpm, &founding->refusal));
+    request_path(tcd, path);
+    if (unlink(path) != 0 && errno != ENOENT) {
+        return STATUS_IO;
+    }
+    return custody_keep(tcd, founding->authority, tcd->founding->bundle->manifest, tpm);
+}
+
+/* An EndorsementRequest: the seed's public keys, with the quote over them. */
+static enum status request_pack(const struct tcd *tcd, const struct host_evidence *evidence,
+                                struct view challenge, struct bytes *ret_request)
+{
+    const struct scope *scope = authority_scope(tcd->authority);
+    const struct in_force *in_force = tcd_documents(tcd);
+    const struct tpm_ek *ek =
+        ek_ends_own_key(tcd, (in_force ? in_force : tcd->founding)->bundle->manifest);
+    struct evidence_view view = host_evidence_view(evidence);
+    Tccp__EndorsementRequest request = TCCP__ENDORSEMENT_REQUEST__INIT;
+    Tccp__Evidence message;
+
+    if (ek) {
+        view.ek_certificate = bytes_view(&ek->certificate);
+        view.ek_issuers = bytes_view(&ek->issuers);
+        view.ek_public = bytes_view(&ek->public_area);
+    }
+    message = evidence_view_to_message(&view);
+    request.format = endorsement_request_format(challenge);
+    request.perimeter_id = protobuf_data(digest_view(&scope->perimeter_id));
+    request.epoch = scope->epoch;
+    request.tc_sign = protobuf_data(authority_tc_sign_public(tcd->authority));
+    request.tc_kem = protobuf_data(authority_tc_kem_point(tcd->authority));
+    request.member = protobuf_string(tcd->config.member);
+    request.evidence = &message;
+    request.challenge = protobuf_data(challenge);
+    return protobuf_pack(&request.base, ENDORSEMENT_REQUEST_SIZE_MAX, ret_request);
+}
+
+/* Ends the call: with the request if `status` is STATUS_OK. */
+static void answer_request(struct admin_call *call, enum status status, struct view request)
+{
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    ProtobufCMessage *message = status == STATUS_OK
+                                    ? protobuf_unpack(&tccp__endorsement_request__descriptor,
+                                                      request, ENDORSEMENT_REQUEST_SIZE_MAX)
+                                    : NULL;
+
+    if (!message) {
+        admin_fail(call, status == STATUS_OK ? STATUS_MALFORMED : status);
+        return;
+    }
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_ENDORSEMENT_REQUEST;
+    response.endorsement_request = (Tccp__EndorsementRequest *)message;
+    admin_answer(call, &response);
+    protobuf_c_message_free_unpacked(message, NULL);
+}
+
+static void answer_stored_request(struct admin_call *call)
+{
+    OWN(bytes) struct bytes request = {0};
+    char path[PATH_MAX];
+    enum status status;
+
+    request_path(call->session->tcd, path);
+    status = file_read(path, ENDORSEMENT_REQUEST_SIZE_MAX, &request);
+    if (status == STATUS_NOT_FOUND) {
+        answer_refusal(call, REFUSAL_WRONG_STATE,
+                       "a seed from the disk is not quoted: have its first request endorsed. Only "
+                       "if no key holder has signed one for this epoch, empty this member's state "
+                       "directory, restart tcd and bootstrap again");
+        return;
+    }
+    answer_request(call, status, bytes_view(&request));
+}
+
+static struct digest request_qualifying(const struct authority *authority,
+                                        const struct manifest_member *member, struct view challenge)
+{
+    return endorsement_request_qualifying(authority_scope(authority),
+                                          authority_tc_sign_public(authority),
+                                          authority_tc_kem_point(authority), member, challenge);
+}
+
+/* The manifest's entry for this member, if it is for this TPM. */
+static const struct manifest_member *own_entry(const struct tcd *tcd,
+                                               const struct manifest *manifest)
+{
+    const struct manifest_member *member = manifest_member_by_name(manifest, tcd->config.member);
+    const struct tpm_identity *identity = host_identity(tcd->host);
+
+    return member && tpm_identity_ek(identity, tpm_name_view(&member->ek_name)) &&
+                   view_equal(tpm_name_view(&member->ak_name), bytes_view(&identity->ak_name))
+               ? member
+               : NULL;
+}
+
+/* The request is durable before anybody sees it: a key holder's ledger allows no second seed. */
+static void done(void *argument, struct host_report *report)
+{
+    struct founding *founding = argument;
+    struct tcd *tcd = founding->tcd;
+    OWN(bytes) struct bytes request = {0};
+    char path[PATH_MAX];
+    enum status status;
+
+    tcd->is_sealing = false;
+    if (report->status == STATUS_REFUSED && founding->refusal.code != REFUSAL_NONE) {
+        admin_refuse(founding->call, &founding->refusal);
+        return;
+    }
+    if (report->status != STATUS_OK) {
+        admin_fail(founding->call, report->status);
+        return;
+    }
+    ASSERT(!tcd->authority); /* One founding at a time. */
+    tcd->authority = TAKE(founding->authority);
+    if (tcd->phase != PHASE_STOPPING) {
+        tcd->phase = PHASE_AWAITING_ENDORSEMENT;
+    }
+    log_event(LOG_NOTICE, "seed-made", "epoch=%llu", (unsigned long long)founding->scope.epoch);
+    request_path(tcd, path);
+    status = request_pack(tcd, &report->evidence, (struct view){0}, &request);
+    if (status == STATUS_OK) {
+        status = file_replace(path, bytes_view(&request));
+    }
+    answer_request(founding->call, status, bytes_view(&request));
+}
+
+static enum status found(struct admin_call *call, const struct manifest_member *member)
+{
+    struct tcd *tcd = call->session->tcd;
+    const struct pcr_policy *policy = &tcd->founding->bundle->manifest->member_policy->pcrs;
+    OWN(founding) struct founding *founding = calloc(1, sizeof *founding);
+    struct host_task task;
+
+    if (!founding) {
+        return STATUS_NO_MEMORY;
+    }
+    *founding =
+        (struct founding){.call = call, .tcd = tcd, .scope = bundle_scope(tcd->founding->bundle)};
+    TRY(make_seed(founding));
+    task = (struct host_task){
+        .work = {.run = seal, .free = founding_free, .argument = founding},
+        .qualifying = request_qualifying(founding->authority, member, (struct view){0}),
+        .demand = appraisal_demand(policy, NULL),
+        .deadline_ms = time_boot_ms() + CUSTODY_TIMEOUT_MS,
+    };
+    TRY(host_submit(tcd->host, &task, done, founding));
+    (void)TAKE(founding); /* The host's. */
+    tcd->is_sealing = true;
+    return STATUS_OK;
+}
+
+void admin_bootstrap_begin(struct admin_call *call)
+{
+    struct tcd *tcd = call->session->tcd;
+    const struct manifest_member *member = own_entry(tcd, tcd->founding->bundle->manifest);
+    bool is_member = tcd->phase == PHASE_RUNNING || tcd->phase == PHASE_JOINING_AGAIN ||
+                     tcd->phase == PHASE_ENDORSEMENT_EXPIRED;
+    enum status status;
+
+    if (is_member || tcd->phase == PHASE_STOPPING || tcd->is_sealing) {
+        answer_refusal(call, is_member ? REFUSAL_ALREADY_EXISTS : REFUSAL_RATE,
+                       is_member ? "this member belongs to a cluster already" : "it is being done");
+        return;
+    }
+    if (!member) {
+        answer_refusal(call, REFUSAL_EK_NOT_IN_MANIFEST,
+                       "the manifest does not name this member with this TPM");
+        return;
+    }
+    if (tcd->authority) {
+        answer_stored_request(call);
+        return;
+    }
+    joining_stop(tcd);
+    status = found(call, member);
+    if (status != STATUS_OK) {
+        admin_fail(call, status);
+    }
+}
+
+/* It may be asked for again, where the answer was lost. */
+static bool is_founding_endorsement(const struct tcd *tcd, const Tccp__SignedDocument *endorsement)
+{
+    OWN(bytes) struct bytes bytes = {0};
+
+    return endorsement && protobuf_pack(&endorsement->base, BUNDLE_SIZE_MAX, &bytes) == STATUS_OK &&
+           view_equal(bytes_view(&bytes), bytes_view(&tcd->founding_endorsement));
+}
+
+void admin_bootstrap_complete(struct admin_call *call)
+{
+    struct tcd *tcd = call->session->tcd;
+    const Tccp__SignedDocument *endorsement = call->request->bootstrap_complete->endorsement;
+    OWN(in_force) struct in_force *in_force = NULL;
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__Done answer = TCCP__DONE__INIT;
+    struct refusal refusal = {0};
+    enum status status;
+
+    if (tcd->phase == PHASE_RUNNING && !is_founding_endorsement(tcd, endorsement)) {
+        answer_refusal(call, REFUSAL_WRONG_STATE,
+                       "this member belongs to a cluster already: `tccpctl perimeter apply "
+                       "--endorsement FILE` brings another endorsement into force");
+        return;
+    }
+    if (tcd->phase == PHASE_ENDORSEMENT_EXPIRED) {
+        answer_refusal(call, REFUSAL_WRONG_STATE,
+                       "this member belongs to a cluster already: its next endorsement comes in "
+                       "its bundle; `tccpctl cluster status` lists the steps");
+        return;
+    }
+    if (tcd->phase != PHASE_RUNNING) {
+        if (tcd->phase != PHASE_AWAITING_ENDORSEMENT || !endorsement) {
+            answer_refusal(call, REFUSAL_WRONG_STATE,
+                           "no seed awaits an endorsement: begin with `tccpctl cluster bootstrap`");
+            return;
+        }
+        status = lifecycle_with_endorsement(tcd, endorsement, &in_force, &refusal);
+        if (status == STATUS_OK) {
+            status = lifecycle_run(tcd, in_force, FIRST_RAFT_ID, true, &refusal);
+        }
+        if (status == STATUS_REFUSED) {
+            admin_refuse(call, &refusal);
+            return;
+        }
+        if (status != STATUS_OK) {
+            admin_fail(call, status);
+            return;
+        }
+    }
+    answer.name = protobuf_string(tcd->config.member);
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
+    response.done = &answer;
+    admin_answer(call, &response);
+}
+
+/* --- a coordinator that runs --- */
+
+static void shown(void *argument, enum status status, struct host_evidence *evidence)
+{
+    struct admin_call *call = argument;
+    OWN(bytes) struct bytes request = {0};
+
+    if (status != STATUS_OK) {
+        answer_refusal(call, REFUSAL_NOT_READY, "this member's TPM made no quote: ask another one");
+        return;
+    }
+    log_event(LOG_NOTICE, "endorsement-asked", "peer=%s epoch=%llu", call->session->address,
+              (unsigned long long)authority_scope(call->session->tcd->authority)->epoch);
+    status = request_pack(call->session->tcd, evidence,
+                          protobuf_view(call->request->endorsement_ask->challenge), &request);
+    answer_request(call, status, bytes_view(&request));
+}
+
+/* Later, of any member that has the seed: a request for the next endorsement of the same seed,
+ * quoting what the member has booted now. */
+void admin_endorsement_ask(struct admin_call *call)
+{
+    const struct tcd *tcd = call->session->tcd;
+    const struct in_force *in_force = tcd_documents(tcd);
+    const struct view challenge = protobuf_view(call->request->endorsement_ask->challenge);
+    const struct manifest_member *member;
+    struct evidence_demand demand;
+    struct digest qualifying;
+    enum status status;
+
+    if (challenge.size != 0 && challenge.size != ENDORSEMENT_CHALLENGE_SIZE) {
+        answer_refusal(call, REFUSAL_MALFORMED, "the challenge has the wrong size");
+        return;
+    }
+    if (tcd->phase == PHASE_JOINING_AGAIN) {
+        answer_refusal(call, REFUSAL_WRONG_STATE,
+                       "this member cannot use its seed or its state: ask another one; `tccpctl "
+                       "cluster status` here says why");
+        return;
+    }
+    /* In these two phases the seed is known to be the endorsed one. */
+    if (tcd->phase != PHASE_RUNNING && tcd->phase != PHASE_ENDORSEMENT_EXPIRED) {
+        answer_refusal(
+            call, REFUSAL_WRONG_STATE,
+            "this member runs in no coordinator: `tccpctl cluster bootstrap` founds one");
+        return;
+    }
+    member = own_entry(tcd, in_force->bundle->manifest);
+    if (!member) {
+        answer_refusal(call, REFUSAL_EK_NOT_IN_MANIFEST,
+                       "the manifest in force does not name this member with this TPM: ask another "
+                       "one");
+        return;
+    }
+    demand = appraisal_demand(&in_force->bundle->manifest->member_policy->pcrs, NULL);
+    qualifying = request_qualifying(tcd->authority, member, challenge);
+    status = quoter_show(tcd->quoter, &qualifying, &demand, shown, call);
+    if (status == STATUS_BUSY) {
+        answer_refusal(call, REFUSAL_RATE, "its TPM is quoting for somebody else");
+    } else if (status != STATUS_OK) {
+        answer_refusal(call, REFUSAL_NOT_READY, "this member's TPM is in trouble: ask another one");
+    }
+}

@@ -1,0 +1,648 @@
+#include "tcd/server/lifecycle.h"
+
+#include "lib/base/log.h"
+#include "lib/base/protobuf.h"
+#include "lib/base/time_text.h"
+#include "lib/daemon/daemon.h"
+#include "lib/daemon/file.h"
+#include "lib/transport/timer.h"
+#include "tcd/keys/custody.h"
+#include "tcd/members/ek_ends.h"
+#include "tcd/members/leadership.h"
+#include "tcd/members/membership.h"
+#include "tcd/nodes/console_routes.h"
+#include "tcd/nodes/evidence_tap.h"
+#include "tcd/nodes/leases.h"
+#include "tcd/nodes/node_server.h"
+#include "tcd/nodes/refusals.h"
+#include "tcd/nodes/staged_verdicts.h"
+#include "tcd/reconcile/vm_orders.h"
+#include "tcd/server/api_server.h"
+#include "tcd/server/chores.h"
+#include "tcd/server/expiry.h"
+#include "tcd/server/joining.h"
+#include "tcd/server/startup.h"
+#include "tcd/server/survivor.h"
+#include "tcd/state/member_state.h"
+#include "tcd/state/proposals.h"
+#include "tcd/state/set_aside.h"
+#include "tcd/state/state_keeper.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    TICK_MS = 200,
+    TPM_PATIENCE_S = 3, /* at the end */
+};
+
+const char *tcd_phase_name(enum tcd_phase phase)
+{
+    static const char *const names[] = {
+        [PHASE_EMPTY] = "empty",
+        [PHASE_AWAITING_ENDORSEMENT] = "awaiting-endorsement",
+        [PHASE_JOINING_AGAIN] = "joining-again",
+        [PHASE_ENDORSEMENT_EXPIRED] = "endorsement-expired",
+        [PHASE_RUNNING] = "running",
+        [PHASE_STOPPING] = "stopping",
+    };
+    return names[phase];
+}
+
+const char *tcd_leader_address(const struct tcd *tcd)
+{
+    const struct registry *registry = tcd_registry(tcd);
+    uint64_t leader = tcd->replica ? replica_leader(tcd->replica) : 0;
+    const struct member *member = leader ? registry_member(registry, leader) : NULL;
+    const struct member_entry *entry =
+        member ? registry_member_entry(registry, member->name.text) : NULL;
+
+    return entry ? entry->address : "";
+}
+
+/* --- the TPM --- */
+
+/* As at a start: the seed opens where the TPM measured what it was sealed under, and nowhere else.
+ * A member that has none yet shows its boot to whoever admits it. */
+static enum status on_tpm_reset(void *argument, struct tpm *tpm)
+{
+    const struct tcd *tcd = argument;
+    OWN(authority) struct authority *authority = NULL;
+
+    log_event(LOG_WARNING, "tpm-reset", "member=%s", tcd->config.member);
+    if (!tcd->authority) {
+        return STATUS_OK;
+    }
+    TRY(authority_load(authority_scope(tcd->authority), tpm, tcd->config.state_directory,
+                       &authority));
+    return authority_require_keys(authority, authority_tc_sign_public(tcd->authority),
+                                  authority_tc_kem_point(tcd->authority));
+}
+
+enum status lifecycle_open_host(struct tcd *tcd, char *ret_error)
+{
+    return host_open(&(struct host_config){.loop = tcd->loop,
+                                           .tcti = tcd->config.tcti,
+                                           .ek_certificate_path = tcd->config.ek_certificate_path,
+                                           .event_log_path = tcd->config.event_log_path,
+                                           .ima_log_path = tcd->config.ima_log_path,
+                                           .on_reset = on_tpm_reset,
+                                           .reset_argument = tcd},
+                     &tcd->host, ret_error);
+}
+
+/* --- founding documents --- */
+
+static enum status read_founding(struct tcd *tcd, struct refusal *ret_refusal)
+{
+    OWN(bytes) struct bytes bytes = {0};
+    Tccp__PerimeterBundle *message;
+    enum status status = file_read(tcd->config.bundle_path, BUNDLE_SIZE_MAX, &bytes);
+
+    if (status != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "bundle %s: %s", tcd->config.bundle_path,
+                      status_text(status));
+    }
+    TRY(in_force_of_bundle(bytes_view(&bytes), &tcd->config.perimeter_id, time_wall_s(),
+                           &tcd->founding, ret_refusal));
+    message = (Tccp__PerimeterBundle *)protobuf_unpack(&tccp__perimeter_bundle__descriptor,
+                                                       bytes_view(&bytes), BUNDLE_SIZE_MAX);
+    if (!message) {
+        return STATUS_NO_MEMORY;
+    }
+    status = bytes_copy(protobuf_view(message->root), &tcd->founding_root);
+    if (status == STATUS_OK) {
+        status = protobuf_pack(&message->manifest->base, BUNDLE_SIZE_MAX, &tcd->founding_manifest);
+    }
+    if (status == STATUS_OK && message->endorsement) {
+        status =
+            protobuf_pack(&message->endorsement->base, BUNDLE_SIZE_MAX, &tcd->founding_endorsement);
+    }
+    tccp__perimeter_bundle__free_unpacked(message, NULL);
+    return status;
+}
+
+enum status lifecycle_with_endorsement(struct tcd *tcd, const Tccp__SignedDocument *endorsement,
+                                       struct in_force **ret_in_force, struct refusal *ret_refusal)
+{
+    OWN(in_force) struct in_force *in_force = NULL;
+    OWN(bytes) struct bytes bytes = {0};
+    const struct endorsement *endorsed;
+
+    TRY(protobuf_pack(&endorsement->base, BUNDLE_SIZE_MAX, &bytes));
+    TRY(in_force_new(
+        &(struct in_force_documents){
+            .root = bytes_view(&tcd->founding_root),
+            .manifest = bytes_view(&tcd->founding_manifest),
+            .endorsement = bytes_view(&bytes),
+        },
+        &tcd->config.perimeter_id, time_wall_s(), &in_force, ret_refusal));
+    if (!in_force->bundle->endorsed) {
+        return refuse(ret_refusal, REFUSAL_ENDORSEMENT_EXPIRED, "the endorsement is not valid now");
+    }
+    endorsed = &in_force->bundle->endorsement;
+    if (authority_require_keys(tcd->authority, perimeter_key_view(&endorsed->tc_sign),
+                               VIEW_OF_ARRAY(endorsed->tc_kem)) != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_ENDORSEMENT_MISSING,
+                      "the endorsement is for another seed than this member's");
+    }
+    bytes_free(&tcd->founding_endorsement);
+    tcd->founding_endorsement = TAKE(bytes);
+    *ret_in_force = TAKE(in_force);
+    return STATUS_OK;
+}
+
+/* --- running --- */
+
+/* What is in force gets the reference sets that are open, and the others are opened. */
+static void references_follow(struct tcd *tcd)
+{
+    struct in_force *in_force = machine_in_force(tcd->machine);
+
+    if (in_force) {
+        reference_sets_follow(tcd->reference_sets, tcd_registry(tcd), in_force->bundle->manifest);
+        in_force_take_references(in_force, tcd->reference_sets);
+    }
+}
+
+static void on_reference_opened(void *argument)
+{
+    references_follow(argument);
+}
+
+/* Others count on this member: they made it a voter when it had what they have. */
+static bool is_voter(const struct tcd *tcd)
+{
+    struct replica_member members[REPLICA_MEMBER_MAX];
+    size_t count = replica_members(tcd->replica, members);
+
+    for (size_t i = 0; i < count; i++) {
+        if (members[i].raft_id == tcd->raft_id) {
+            return members[i].role == REPLICA_VOTER;
+        }
+    }
+    return false;
+}
+
+/* Certificates carry the endorsement: with a new one, new certificates. */
+static enum status take_credentials(struct tcd *tcd, const struct in_force *in_force)
+{
+    struct credentials *credentials;
+
+    TRY(credentials_new(tcd->authority, in_force, tcd->config.member, tcd->raft_id, time_wall_s(),
+                        &credentials));
+    /* Connections that are being made still ask the old ones who their peer is. */
+    credentials->previous = tcd->credentials;
+    tcd->credentials = credentials;
+    return STATUS_OK;
+}
+
+/* A running member never goes back to an earlier endorsement, although its log passes through them
+ * all when it is replayed. */
+static void endorsement_show(struct tcd *tcd, const struct in_force *in_force)
+{
+    struct refusal refusal = {0};
+
+    if (tcd->phase != PHASE_RUNNING || !credentials_are_outdated(tcd->credentials, in_force) ||
+        take_credentials(tcd, in_force) != STATUS_OK) {
+        return;
+    }
+    log_event(LOG_NOTICE, "endorsement-renewed", "member=%s valid_until=%s", tcd->config.member,
+              time_show(tcd->credentials->endorsed_until_s).text);
+    replica_set_tls(tcd->replica, tcd->credentials->raft_server, tcd->credentials->raft_client);
+    if (api_server_listen(tcd->api_server, &refusal) != STATUS_OK) {
+        log_event(LOG_ERROR, "port-not-open", "detail=\"%s\"", refusal.detail);
+    }
+}
+
+static void on_tick(void *argument)
+{
+    struct tcd *tcd = argument;
+    OWN(in_force) struct in_force *endorsed = NULL;
+
+    if (tcd->starts_again) {
+        lifecycle_stop(tcd);
+        return;
+    }
+    timer_start(tcd->ticker, TICK_MS);
+    notify_watchdog();
+    endorsed = expiry_poll(tcd, time_boot_ms());
+    if (tcd->phase == PHASE_ENDORSEMENT_EXPIRED) {
+        /* It may have waited for days, so it checks its seed and its log again. */
+        tcd->starts_again = endorsed != NULL;
+        return;
+    }
+    if (endorsed) {
+        endorsement_show(tcd, endorsed);
+    }
+    state_keeper_tick(tcd->state_keeper, replica_term(tcd->replica), time_boot_ms());
+    if (tcd->has_set_aside && is_voter(tcd)) {
+        tcd->has_set_aside = false;
+        set_aside_drop(tcd->config.state_directory);
+    }
+    node_server_expire(tcd->node_server, time_boot_ms());
+    if (reference_sets_is_waiting(tcd->reference_sets)) {
+        references_follow(tcd);
+    }
+    addresses_tick(tcd, time_boot_ms());
+    leadership_tick(tcd, time_boot_ms());
+    survivor_tick(tcd);
+    if (tcd_leads(tcd)) {
+        membership_tick(tcd->membership);
+        chores_tick(tcd, time_boot_ms());
+    }
+}
+
+/* Not while the log is read at the start, nor before the endorsement of a new epoch. */
+static void seal_anew(struct tcd *tcd, struct in_force *in_force)
+{
+    if (tcd->phase == PHASE_RUNNING && in_force && in_force->bundle->endorsed &&
+        bundle_scope(in_force->bundle).epoch == authority_scope(tcd->authority)->epoch &&
+        in_force->bundle->manifest->version >= tcd->manifest_version) {
+        custody_follow(tcd, in_force);
+    }
+}
+
+static void on_applied(void *argument, const struct command *command, const struct outcome *outcome)
+{
+    struct tcd *tcd = argument;
+
+    leases_applied(tcd->leases, tcd_registry(tcd), command, outcome, time_boot_ms());
+    if (command->kind == COMMAND_REFERENCE_CHUNK && outcome->verdict == REFUSAL_NONE) {
+        references_follow(tcd);
+    }
+    if (command->kind == COMMAND_LEVEL_RAISED && outcome->verdict == REFUSAL_NONE) {
+        seal_anew(tcd, machine_in_force(tcd->machine));
+    }
+    refusals_applied(tcd->refusals, tcd_registry(tcd), command, outcome);
+    if (tcd->node_server) {
+        node_server_applied(tcd->node_server, command, outcome);
+    }
+    /* At once: a console follows its VM, and ends with its user. */
+    if (tcd->console_relay && outcome->verdict == REFUSAL_NONE) {
+        console_relay_review(tcd->console_relay);
+    }
+}
+
+static void on_restored(void *argument)
+{
+    struct tcd *tcd = argument;
+
+    leases_restart(tcd->leases, tcd_registry(tcd), time_boot_ms());
+}
+
+static void on_leadership(void *argument, bool is_leader, uint64_t term)
+{
+    struct tcd *tcd = argument;
+
+    log_event(LOG_NOTICE, is_leader ? "leading" : "following", "member=%s term=%llu",
+              tcd->config.member, (unsigned long long)term);
+    leases_restart(tcd->leases, tcd_registry(tcd), time_boot_ms());
+    evidence_tap_clear(tcd->evidence_tap);
+    vm_orders_restart(tcd->vm_orders, time_boot_ms());
+    console_relay_review(tcd->console_relay);
+    node_server_leadership(tcd->node_server, is_leader);
+    if (is_leader) {
+        notify_status("leads, term %llu", (unsigned long long)term);
+    } else {
+        notify_status("follows, term %llu", (unsigned long long)term);
+    }
+}
+
+/* Nothing may be done any more on a state that is in doubt: not even a clean end, which would
+ * write. */
+void lifecycle_halt(const struct tcd *tcd, const char *reason, const char *detail)
+{
+    static const char *const may_pass[] = {"disk", "log", "join"};
+    int status = LIFECYCLE_EXIT_HALTED;
+
+    for (size_t i = 0; i < ARRAY_SIZE(may_pass); i++) {
+        status = strcmp(reason, may_pass[i]) == 0 ? EXIT_FAILURE : status;
+    }
+    log_event(LOG_ERROR, "halted", "member=%s reason=%s detail=\"%s\"", tcd->config.member, reason,
+              detail);
+    _Exit(status);
+}
+
+static void on_fatal(void *argument, const char *reason, const char *detail)
+{
+    lifecycle_halt(argument, reason, detail);
+}
+
+static enum status identify_member(void *argument, struct view certificate, uint64_t *ret_raft_id,
+                                   struct refusal *ret_refusal)
+{
+    struct tcd *tcd = argument;
+    struct certificate content;
+
+    TRY(credentials_identify(tcd->credentials, certificate, time_wall_s(), &content, ret_refusal));
+    TRY(certificate_require_role(&content, ROLE_MEMBER, ret_refusal));
+    *ret_raft_id = content.registration_id;
+    return survivor_check_peer(tcd, *ret_raft_id, ret_refusal);
+}
+
+enum status lifecycle_keep_member(const struct tcd *tcd, const struct in_force *in_force,
+                                  uint64_t raft_id)
+{
+    struct member_state state = {.raft_id = raft_id, .bundle = in_force->bundle_bytes};
+
+    (void)snprintf(state.name, sizeof state.name, "%s", tcd->config.member);
+    return member_state_write(tcd->config.state_directory, &state);
+}
+
+static void kept_set(struct tcd *tcd, struct in_force *in_force)
+{
+    struct in_force *former = tcd->kept;
+
+    tcd->kept = in_force_hold(in_force);
+    in_force_release(former);
+}
+
+static void on_in_force(void *argument, struct in_force *in_force)
+{
+    struct tcd *tcd = argument;
+    struct refusal refusal = {0};
+
+    log_event(LOG_NOTICE, "in-force", "manifest=%llu epoch=%llu endorsed=%d",
+              (unsigned long long)in_force->bundle->manifest->version,
+              (unsigned long long)in_force->bundle->manifest->epoch, in_force->bundle->endorsed);
+    if (in_force->bundle->manifest->version >= tcd->manifest_version &&
+        manifest_memory_check(in_force->bundle->manifest, tcd->memory_is_locked, &refusal) !=
+            STATUS_OK) {
+        lifecycle_halt(tcd, refusal_name(refusal.code), refusal.detail);
+    }
+    tcd->ek_not_after_s = ek_ends_own_s(tcd, in_force);
+    staged_verdicts_follow(tcd->staged_verdicts, in_force->bundle->manifest);
+    references_follow(tcd);
+    seal_anew(tcd, in_force);
+    /* The log is replayed at each start. What it passes through must not replace what is newer. */
+    if (!in_force->bundle->has_endorsement ||
+        bundle_scope(in_force->bundle).epoch != authority_scope(tcd->authority)->epoch ||
+        in_force_is_older(in_force, tcd->kept)) {
+        return;
+    }
+    kept_set(tcd, in_force);
+    if (!tcd->starts_again && tcd->phase != PHASE_STOPPING &&
+        lifecycle_keep_member(tcd, in_force, tcd->raft_id) != STATUS_OK) {
+        log_event(LOG_ERROR, "member-file-not-written", "directory=%s",
+                  tcd->config.state_directory);
+    }
+    endorsement_show(tcd, in_force);
+}
+
+static bool matters(void *argument, struct view command)
+{
+    (void)argument;
+    return command_takes_trust(command);
+}
+
+static void keep(void *argument, void (*done)(void *done_argument), void *done_argument)
+{
+    const struct tcd *tcd = argument;
+
+    state_keeper_keep(tcd->state_keeper, done, done_argument);
+}
+
+static enum status open_replica(struct tcd *tcd, const struct manifest_member *entry, bool first,
+                                struct refusal *ret_refusal)
+{
+    char directory[STARTUP_PATH_SIZE], error[REPLICA_ERROR_SIZE] = "";
+    const char *listen = tcd->config.raft_listen;
+    enum status status;
+
+    if (startup_raft_directory(tcd, directory) != STATUS_OK ||
+        (mkdir(directory, 0700) != 0 && errno != EEXIST)) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "%s: %s", directory, strerror(errno));
+    }
+    if (first && replica_clear_founding(directory, error) != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "%s", error);
+    }
+    TRY(state_keeper_new(tcd->host, directory, &tcd->state_keeper));
+    status = replica_open(
+        &(struct replica_config){
+            .loop = tcd->loop,
+            .directory = directory,
+            .raft_id = tcd->raft_id,
+            .address = entry->raft_address,
+            .listen_address = listen[0] ? listen : NULL,
+            .server_tls = tcd->credentials->raft_server,
+            .client_tls = tcd->credentials->raft_client,
+            .identify = identify_member,
+            .identify_argument = tcd,
+            .machine = machine_interface(tcd->machine),
+            .callbacks = {.on_leadership = on_leadership, .on_fatal = on_fatal, .argument = tcd},
+            .memory = {.matters = matters, .keep = keep, .argument = tcd},
+            .talk = leadership_talk(tcd),
+        },
+        &tcd->replica, error);
+    if (status == STATUS_OK && first) {
+        status = replica_bootstrap(tcd->replica, error);
+        if (status == STATUS_EXISTS) {
+            status = STATUS_OK; /* A founding that was interrupted goes on. */
+        }
+    }
+    if (status == STATUS_OK) {
+        status = survivor_prepare(tcd, error);
+    }
+    if (status == STATUS_OK) {
+        status = replica_start(tcd->replica, error);
+    }
+    return status == STATUS_OK ? STATUS_OK : refuse(ret_refusal, REFUSAL_NOT_READY, "%s", error);
+}
+
+static enum status member_keep(const struct tcd *tcd, const struct in_force *in_force,
+                               struct refusal *ret_refusal)
+{
+    enum status status = lifecycle_keep_member(tcd, in_force, tcd->raft_id);
+
+    return status == STATUS_OK ? STATUS_OK
+                               : refuse(ret_refusal, REFUSAL_NOT_READY, "%s/member: %s",
+                                        tcd->config.state_directory, status_text(status));
+}
+
+/* `endorsed`: the documents whose endorsement it shows. */
+static enum status run(struct tcd *tcd, struct in_force *in_force, const struct in_force *endorsed,
+                       uint64_t raft_id, bool first, struct refusal *ret_refusal)
+{
+    const struct manifest_member *entry = addresses_begin(tcd, in_force->bundle->manifest);
+
+    if (!entry) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the manifest names no member %s",
+                      tcd->config.member);
+    }
+    if (!tcd->config.listen[0]) {
+        (void)snprintf(tcd->address, sizeof tcd->address, "%s", entry->address);
+        tcd->config.listen = tcd->address;
+    }
+    tcd->raft_id = raft_id;
+    tcd->manifest_version = in_force->bundle->manifest->version;
+    if (tcd->replica) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "the start failed half-way: restart tcd");
+    }
+    kept_set(tcd, in_force);
+    TRY(take_credentials(tcd, endorsed));
+    /* A port that is taken is found before anything is written. Nothing is read from it before
+     * this returns to the loop. */
+    TRY(api_server_listen(tcd->api_server, ret_refusal));
+    /* The file says that the member belongs to a cluster: for the founder after there is one, so
+     * that a founding that was cut off is done again; for who joins before it takes part. */
+    if (!first) {
+        TRY(member_keep(tcd, in_force, ret_refusal));
+    }
+    TRY(open_replica(tcd, entry, first, ret_refusal));
+    if (first) {
+        TRY(member_keep(tcd, in_force, ret_refusal));
+    }
+    tcd->phase = PHASE_RUNNING;
+    tcd->has_set_aside = set_aside_exists(tcd->config.state_directory);
+    timer_start(tcd->ticker, TICK_MS);
+    log_event(LOG_NOTICE, "running", "member=%s raft_id=%llu listen=%s", tcd->config.member,
+              (unsigned long long)raft_id, tcd->config.listen);
+    return STATUS_OK;
+}
+
+enum status lifecycle_run(struct tcd *tcd, struct in_force *in_force, uint64_t raft_id, bool first,
+                          struct refusal *ret_refusal)
+{
+    return run(tcd, in_force, in_force, raft_id, first, ret_refusal);
+}
+
+enum status lifecycle_resume(struct tcd *tcd, uint64_t raft_id, struct refusal *ret_refusal)
+{
+    OWN(in_force) struct in_force *kept = in_force_hold(tcd->kept);
+    OWN(in_force) struct in_force *endorsed = expiry_find_endorsed(tcd);
+
+    if (endorsed) {
+        return run(tcd, kept, endorsed, raft_id, false, ret_refusal);
+    }
+    tcd->phase = PHASE_ENDORSEMENT_EXPIRED;
+    timer_start(tcd->ticker, TICK_MS);
+    return STATUS_OK;
+}
+
+/* --- starting --- */
+
+static enum status make_parts(struct tcd *tcd, struct refusal *ret_refusal)
+{
+    struct machine_callbacks callbacks = {
+        .on_applied = on_applied,
+        .on_restored = on_restored,
+        .on_in_force = on_in_force,
+        .on_fatal = on_fatal,
+        .argument = tcd,
+    };
+    const struct reference_sets_config references = {
+        .worker = tcd->verifiers,
+        .open = reference_set_open,
+        .free = reference_set_free,
+        .on_opened = on_reference_opened,
+        .argument = tcd,
+    };
+
+    TRY(reference_sets_new(&references, &tcd->reference_sets));
+    TRY(machine_new(&tcd->config.perimeter_id, &callbacks, &tcd->machine));
+    TRY(leases_new(&tcd->leases));
+    TRY(refusals_new(&tcd->refusals));
+    TRY(staged_verdicts_new(&tcd->staged_verdicts));
+    TRY(evidence_tap_new(&tcd->evidence_tap));
+    TRY(quoter_new(tcd->host, &tcd->quoter));
+    TRY(node_server_new(tcd, &tcd->node_server));
+    TRY(console_routes_open(tcd, &tcd->console_relay));
+    TRY(membership_new(tcd, &tcd->membership));
+    TRY(vm_orders_new(tcd, &tcd->vm_orders));
+    TRY(timer_new(tcd->loop, on_tick, tcd, &tcd->ticker));
+    return api_server_new(tcd, &tcd->api_server, ret_refusal);
+}
+
+enum status lifecycle_start(struct tcd *tcd, struct refusal *ret_refusal)
+{
+    TRY(read_founding(tcd, ret_refusal));
+    TRY(make_parts(tcd, ret_refusal));
+    return startup_go_on(tcd, ret_refusal);
+}
+
+/* --- stopping --- */
+
+static void finish(struct tcd *tcd)
+{
+    /* The workers' last jobs may speak of sessions, and sessions of the quoter. */
+    worker_close(tcd->verifiers);
+    daemon_end_within(TPM_PATIENCE_S);
+    host_close(tcd->host);
+    state_keeper_free(tcd->state_keeper);
+    daemon_end_within(0);
+    reference_sets_free(tcd->reference_sets);
+    node_server_free(tcd->node_server);
+    console_relay_free(tcd->console_relay);
+    quoter_free(tcd->quoter);
+    membership_free(tcd->membership);
+    vm_orders_free(tcd->vm_orders);
+    leases_free(tcd->leases);
+    refusals_free(tcd->refusals);
+    staged_verdicts_free(tcd->staged_verdicts);
+    evidence_tap_free(tcd->evidence_tap);
+    machine_free(tcd->machine);
+    while (tcd->credentials) {
+        struct credentials *previous = tcd->credentials->previous;
+
+        credentials_free(tcd->credentials);
+        tcd->credentials = previous;
+    }
+    if (tcd->authority) {
+        authority_free(tcd->authority);
+    }
+    in_force_release(tcd->founding);
+    in_force_release(tcd->kept);
+    bytes_free(&tcd->founding_root);
+    bytes_free(&tcd->founding_manifest);
+    bytes_free(&tcd->founding_endorsement);
+    bytes_free(&tcd->said);
+    log_event(LOG_NOTICE, "stopped", "member=%s", tcd->config.member);
+}
+
+static void on_replica_closed(void *argument)
+{
+    struct tcd *tcd = argument;
+
+    tcd->replica = NULL;
+    finish(tcd);
+}
+
+static void on_api_closed(void *argument)
+{
+    struct tcd *tcd = argument;
+
+    if (tcd->replica) {
+        replica_close(tcd->replica, on_replica_closed, tcd);
+    } else {
+        finish(tcd);
+    }
+}
+
+void lifecycle_stop(struct tcd *tcd)
+{
+    tcd->phase = PHASE_STOPPING;
+    signals_close(tcd->signals);
+    timer_free(tcd->ticker);
+    joining_stop(tcd);
+    api_server_close(tcd->api_server, on_api_closed, tcd);
+}
+
+enum status lifecycle_start_again(struct tcd *tcd, uint64_t raft_id)
+{
+    OWN(member_state) struct member_state state = {0};
+
+    TRY(member_state_read(tcd->config.state_directory, &state));
+    state.raft_id = raft_id;
+    state.is_superseded = tcd->is_superseded;
+    TRY(member_state_write(tcd->config.state_directory, &state));
+    if (tcd->phase == PHASE_RUNNING) {
+        tcd->starts_again = true;
+        timer_start(tcd->ticker, 0);
+    }
+    return STATUS_OK;
+}

@@ -1,0 +1,278 @@
+#include "tcd/server/startup.h"
+
+#include "lib/base/log.h"
+#include "lib/daemon/daemon.h"
+#include "tcd/keys/custody.h"
+#include "tcd/members/levels.h"
+#include "tcd/server/joining.h"
+#include "tcd/server/lifecycle.h"
+#include "tcd/state/member_state.h"
+#include "tcd/state/state_number.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum status startup_raft_directory(const struct tcd *tcd, char ret_path[STARTUP_PATH_SIZE])
+{
+    return snprintf(ret_path, STARTUP_PATH_SIZE, "%s/raft", tcd->config.state_directory) <
+                   STARTUP_PATH_SIZE
+               ? STATUS_OK
+               : STATUS_TOO_LARGE;
+}
+
+/* Before the seed is in it. People see the detail alone. */
+static enum status memory_check(const struct tcd *tcd, const struct manifest *manifest,
+                                struct refusal *ret_refusal)
+{
+    return manifest_memory_check(manifest, tcd->memory_is_locked, NULL) == STATUS_OK
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_DEVELOPMENT, "%s: %s",
+                        refusal_sentence(REFUSAL_DEVELOPMENT), refusal_hint(REFUSAL_DEVELOPMENT));
+}
+
+/* The documents of the member's own file. A member that has outlived its epoch takes those of the
+ * configured one, has no seed for it, and so joins it. */
+static enum status kept_load(struct tcd *tcd, const struct member_state *state,
+                             struct refusal *ret_refusal)
+{
+    const struct bundle *configured = tcd->founding->bundle, *kept;
+
+    TRY(in_force_of_bundle(bytes_view(&state->bundle), &tcd->config.perimeter_id, time_wall_s(),
+                           &tcd->kept, ret_refusal));
+    kept = tcd->kept->bundle;
+    if (!kept->endorsed && configured->endorsed && configured->seen.epoch > kept->seen.epoch &&
+        perimeter_memory_check(&kept->seen, &configured->seen, NULL) == STATUS_OK) {
+        in_force_release(tcd->kept);
+        tcd->kept = in_force_hold(tcd->founding);
+    }
+    return STATUS_OK;
+}
+
+/*
+ * A member that cannot go on from what it has joins again, by attestation and under a new id. What
+ * it has stays as it is until another member has admitted it: the next start looks at it anew.
+ */
+static enum status join_again(struct tcd *tcd, const char *why, struct refusal *ret_refusal)
+{
+    const char *hint = tcd->is_seed_locked
+                           ? "its state is intact: reboot this machine into the approved boot that "
+                             "it last ran in, with the same TPM"
+                           : "it needs a leader, or its own latest state directory";
+
+    log_event(LOG_WARNING, "joining-again",
+              "member=%s reason=\"%s\" hint=\"%s. It rejoins by itself if another member leads and "
+              "the manifest allows this boot. Do not empty %s\"",
+              tcd->config.member, why, hint, tcd->config.state_directory);
+    if (tcd->founding->bundle->manifest->member_count == 1) {
+        return refuse(
+            ret_refusal, REFUSAL_NOT_READY,
+            "the only member cannot continue from %s; %s (see docs/operate/emergencies.md)",
+            tcd->config.state_directory, hint);
+    }
+    notify_status("cannot continue from its state: run `tccpctl cluster status` here");
+    (void)snprintf(tcd->rejoin_reason, sizeof tcd->rejoin_reason, "%s", why);
+    if (tcd->authority) {
+        authority_free(TAKE(tcd->authority));
+    }
+    tcd->phase = PHASE_JOINING_AGAIN;
+    return joining_start(tcd, &tcd->kept->bundle->seen);
+}
+
+/* Anybody can seal a seed to this TPM and the approved PCRs. A seed from the disk is the cluster's
+ * only if the key holders have endorsed its keys, however long ago. Otherwise STATUS_UNTRUSTED. */
+static enum status seed_load(struct tcd *tcd)
+{
+    const struct bundle *bundle = tcd->kept->bundle;
+    const struct scope scope = bundle_scope(bundle);
+    OWN(authority) struct authority *authority = NULL;
+
+    TRY(authority_load(&scope, host_tpm(tcd->host), tcd->config.state_directory, &authority));
+    if (!bundle->has_endorsement) {
+        return STATUS_UNTRUSTED;
+    }
+    TRY(authority_require_keys(authority, perimeter_key_view(&bundle->endorsement.tc_sign),
+                               VIEW_OF_ARRAY(bundle->endorsement.tc_kem)));
+    tcd->authority = TAKE(authority);
+    return STATUS_OK;
+}
+
+/* Why the seed cannot be used; NULL: it may open later. text: REPLICA_ERROR_SIZE characters. */
+static const char *seed_loss(const struct tcd *tcd, enum status status, char *text)
+{
+    struct refusal refusal = {0};
+
+    if (status == STATUS_REFUSED &&
+        custody_check_boot(tcd->kept->bundle->manifest, host_tpm(tcd->host), &refusal) ==
+            STATUS_REFUSED) {
+        (void)snprintf(text, REPLICA_ERROR_SIZE,
+                       "the sealed seed does not open, because the manifest does not allow this "
+                       "boot: %s",
+                       refusal.detail);
+        return text;
+    }
+    return status == STATUS_REFUSED     ? "the sealed seed does not open in this boot of this TPM"
+           : status == STATUS_NOT_FOUND ? "the sealed seed is missing"
+           : status == STATUS_MALFORMED ? "the sealed seed does not open: it is damaged"
+           : status == STATUS_UNTRUSTED ? "the sealed seed is not the one that was endorsed"
+                                        : NULL;
+}
+
+/* Before anything else, so that a TPM without a usable counter is not mistaken for another fault.
+ */
+static enum status counter_check(const struct tcd *tcd, const struct manifest *manifest,
+                                 struct refusal *ret_refusal)
+{
+    uint64_t value;
+    const enum status status = tpm_counter_read(host_tpm(tcd->host), &value);
+
+    return status == STATUS_UNSUPPORTED
+               ? state_number_require(status, manifest->development, ret_refusal)
+               : STATUS_OK;
+}
+
+/* `step`: state_number_check() or state_number_raise(). */
+static enum status number_step(const struct tcd *tcd, const struct manifest *manifest,
+                               enum status (*step)(const struct state_number_store *store),
+                               struct refusal *ret_refusal)
+{
+    char directory[STARTUP_PATH_SIZE];
+    struct state_number_place place = {directory, host_tpm(tcd->host)};
+    struct state_number_store store = state_number_store_of(&place);
+
+    TRY(startup_raft_directory(tcd, directory));
+    return state_number_require(step(&store), manifest->development, ret_refusal);
+}
+
+/* *ret_loss: why nothing can go on from the log. NULL: it can, with STATUS_OK, or that cannot be
+ * seen now. error: REPLICA_ERROR_SIZE characters. */
+static enum status log_check(const struct tcd *tcd, char *error, const char **ret_loss)
+{
+    char directory[STARTUP_PATH_SIZE];
+    enum status status;
+
+    TRY(startup_raft_directory(tcd, directory));
+    status = replica_check_files(directory, error);
+    if (status != STATUS_OK) {
+        *ret_loss = status == STATUS_NOT_FOUND   ? "the log is missing"
+                    : status == STATUS_MALFORMED ? error
+                                                 : NULL;
+        return status;
+    }
+    status = number_step(tcd, tcd->kept->bundle->manifest, state_number_check, NULL);
+    *ret_loss = state_number_loss(status);
+    return status;
+}
+
+/* Whom to ask, and what nobody may fall back behind: what this member saw last. */
+static void founding_replace(struct tcd *tcd, struct in_force *kept)
+{
+    if (perimeter_memory_check(&tcd->founding->bundle->seen, &kept->bundle->seen, NULL) ==
+        STATUS_OK) {
+        in_force_release(tcd->founding);
+        tcd->founding = in_force_hold(kept);
+    }
+}
+
+/* A member that was one before: its documents and its sealed seed. */
+static enum status restart(struct tcd *tcd, const struct member_state *state,
+                           struct refusal *ret_refusal)
+{
+    char error[REPLICA_ERROR_SIZE] = "";
+    enum status status;
+    const char *loss;
+
+    if (strcmp(state->name, tcd->config.member) != 0) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE, "%s belongs to member %s",
+                      tcd->config.state_directory, state->name);
+    }
+    TRY(kept_load(tcd, state, ret_refusal));
+    TRY(memory_check(tcd, tcd->kept->bundle->manifest, ret_refusal));
+    TRY(counter_check(tcd, tcd->kept->bundle->manifest, ret_refusal));
+    status = seed_load(tcd);
+    tcd->is_seed_locked = status == STATUS_REFUSED && !state->is_superseded;
+    loss = seed_loss(tcd, status, error);
+    if (status == STATUS_OK) {
+        status = log_check(tcd, error, &loss);
+    }
+    if (state->is_superseded) {
+        loss = "the coordinator was recovered without this member";
+    }
+    founding_replace(tcd, tcd->kept);
+    if (loss) {
+        return join_again(tcd, loss, ret_refusal);
+    }
+    if (status != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY,
+                      "the sealed seed and the log in %s cannot be opened now (%s)",
+                      tcd->config.state_directory, error[0] ? error : status_text(status));
+    }
+    TRY(lifecycle_resume(tcd, state->raft_id, ret_refusal));
+    if (tcd->phase != PHASE_RUNNING) {
+        return STATUS_OK;
+    }
+    /* Nothing has been said to anybody: that begins when this returns to the loop. */
+    status = number_step(tcd, tcd->kept->bundle->manifest, state_number_raise, ret_refusal);
+    if (status == STATUS_REFUSED) {
+        return status;
+    }
+    if (status != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "the number of the state in %s: %s",
+                      tcd->config.state_directory, status_text(status));
+    }
+    custody_follow(tcd, tcd->kept);
+    return STATUS_OK;
+}
+
+/* A seed without a member's file is from a founding that was interrupted, unless the TPM's counter
+ * has moved on. Then its endorsement would found a second cluster, which knows of no revocation. */
+static enum status founding_resume(struct tcd *tcd, struct refusal *ret_refusal)
+{
+    const enum status status =
+        number_step(tcd, tcd->founding->bundle->manifest, state_number_check, NULL);
+
+    if (status != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY,
+                      "%s has a sealed seed, but not the state that belongs to it (%s): put the "
+                      "latest state back, or move the directory away and let this member rejoin",
+                      tcd->config.state_directory, status_text(status));
+    }
+    tcd->phase = PHASE_AWAITING_ENDORSEMENT;
+    return STATUS_OK;
+}
+
+enum status startup_go_on(struct tcd *tcd, struct refusal *ret_refusal)
+{
+    OWN(member_state) struct member_state state = {0};
+    struct scope scope;
+    enum status status;
+
+    status = levels_load(tcd);
+    if (status != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_UNREADABLE,
+                      "%s/level-held: %s: remove it, and ask again "
+                      "with `tccpctl cluster hold-level`",
+                      tcd->config.state_directory, status_text(status));
+    }
+    status = member_state_read(tcd->config.state_directory, &state);
+    if (status == STATUS_OK) {
+        return restart(tcd, &state, ret_refusal);
+    }
+    if (status != STATUS_NOT_FOUND) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%s/member: %s", tcd->config.state_directory,
+                      status_text(status));
+    }
+    TRY(memory_check(tcd, tcd->founding->bundle->manifest, ret_refusal));
+    TRY(counter_check(tcd, tcd->founding->bundle->manifest, ret_refusal));
+    scope = bundle_scope(tcd->founding->bundle);
+    status =
+        authority_load(&scope, host_tpm(tcd->host), tcd->config.state_directory, &tcd->authority);
+    if (status == STATUS_OK) {
+        return founding_resume(tcd, ret_refusal);
+    }
+    if (status != STATUS_NOT_FOUND) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "the sealed seed in %s does not open (%s)",
+                      tcd->config.state_directory, status_text(status));
+    }
+    tcd->phase = PHASE_EMPTY;
+    return joining_start(tcd, &(struct perimeter_memory){0});
+}

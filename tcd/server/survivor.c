@@ -1,0 +1,307 @@
+#include "tcd/server/survivor.h"
+
+#include "lib/attest/evidence_message.h"
+#include "lib/base/log.h"
+#include "lib/base/protobuf.h"
+#include "lib/daemon/file.h"
+#include "lib/perimeter/recovery.h"
+#include "tcd/core/cluster/recovery.h"
+#include "tcd/server/expiry.h"
+#include "tcd/server/lifecycle.h"
+#include "tcd/state/proposals.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* --- the order, beside the log --- */
+
+static void order_path(const struct tcd *tcd, char ret_path[PATH_MAX])
+{
+    (void)snprintf(ret_path, PATH_MAX, "%s/recovery", tcd->config.state_directory);
+}
+
+/* STATUS_NOT_FOUND: this member did not get its raft id by one. */
+static enum status order_read(const struct tcd *tcd, struct recovery *ret_order,
+                              struct digest *ret_digest)
+{
+    OWN(bytes) struct bytes bytes = {0};
+    char path[PATH_MAX];
+
+    order_path(tcd, path);
+    TRY(file_read(path, RECOVERY_SIZE_MAX, &bytes));
+    TRY(recovery_parse(bytes_view(&bytes), ret_order, NULL));
+    *ret_digest = sha256(bytes_view(&bytes));
+    return era_floor(ret_order->era) == tcd->raft_id ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+/* --- asking --- */
+
+/* Without a leader a member that starts applies nothing: its state may be older than its file. */
+static const struct in_force *newest_documents(const struct tcd *tcd)
+{
+    const struct in_force *applied = machine_in_force(tcd->machine);
+
+    return applied && perimeter_memory_check(&tcd->founding->bundle->seen, &applied->bundle->seen,
+                                             NULL) == STATUS_OK
+               ? applied
+               : tcd->founding;
+}
+
+static uint64_t last_index(const struct tcd *tcd)
+{
+    struct replica_statistics statistics;
+
+    replica_statistics(tcd->replica, &statistics);
+    return statistics.last_index;
+}
+
+static uint64_t state_time_s(const struct tcd *tcd)
+{
+    OWN(command) struct command *command = NULL;
+    const uint64_t applied_s = registry_time_s(tcd_registry(tcd));
+    const struct view loaded = replica_last_loaded(tcd->replica);
+
+    return loaded.size > 0 && command_decode(loaded, &command) == STATUS_OK &&
+                   command->time_s > applied_s
+               ? command->time_s
+               : applied_s;
+}
+
+static enum status check_has_state(const struct tcd *tcd, struct refusal *ret_refusal)
+{
+    if (tcd->is_seed_locked) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "this member's state is intact, but its seed does not open in this boot: "
+                      "reboot the members into the approved boot that they last ran in; `tccpctl "
+                      "cluster status` names the cause");
+    }
+    if (tcd->phase == PHASE_ENDORSEMENT_EXPIRED ||
+        (tcd->phase == PHASE_RUNNING && !expiry_is_endorsed(tcd))) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "the endorsement has expired, so the members cannot reach each other: renew "
+                      "it first; `tccpctl cluster status` lists the steps");
+    }
+    if (tcd->phase != PHASE_RUNNING || tcd->is_superseded || last_index(tcd) == 0) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "this member has no state to recover from (%s): run `tccpctl cluster status` "
+                      "on each of the others, and ask one that is running",
+                      tcd_phase_name(tcd->phase));
+    }
+    return STATUS_OK;
+}
+
+static enum status check_is_alone(const struct tcd *tcd, struct refusal *ret_refusal)
+{
+    if (replica_leader(tcd->replica) != 0) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "a member leads, so a majority lives: those that were lost join again by "
+                      "themselves");
+    }
+    return STATUS_OK;
+}
+
+struct asking {
+    struct admin_call *call;
+    struct bytes draft;
+};
+
+static void asking_free(struct asking *asking)
+{
+    bytes_free(&asking->draft);
+    free(asking);
+}
+DEFINE_OWN_POINTER(asking, asking_free)
+
+static void shown(void *argument, enum status status, struct host_evidence *evidence)
+{
+    OWN(asking) struct asking *asking = argument;
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__RecoveryRequest request = TCCP__RECOVERY_REQUEST__INIT;
+    struct evidence_view view;
+    Tccp__Evidence message;
+
+    if (status != STATUS_OK) {
+        struct refusal refusal = refusal_make(REFUSAL_NOT_READY, "this member's TPM made no quote");
+
+        admin_refuse(asking->call, &refusal);
+        return;
+    }
+    view = host_evidence_view(evidence);
+    message = evidence_view_to_message(&view);
+    request.draft = protobuf_data(bytes_view(&asking->draft));
+    request.evidence = &message;
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_RECOVERY_REQUEST;
+    response.recovery_request = &request;
+    admin_answer(asking->call, &response);
+}
+
+static enum status ask(struct admin_call *call, struct refusal *ret_refusal)
+{
+    const struct tcd *tcd = call->session->tcd;
+    const struct manifest *manifest = newest_documents(tcd)->bundle->manifest;
+    const struct evidence_demand demand = appraisal_demand(&manifest->member_policy->pcrs, NULL);
+    OWN(asking) struct asking *asking = calloc(1, sizeof *asking);
+    struct recovery draft;
+    struct digest qualifying;
+
+    if (!asking) {
+        return STATUS_NO_MEMORY;
+    }
+    TRY(check_has_state(tcd, ret_refusal));
+    TRY(check_is_alone(tcd, ret_refusal));
+    draft = (struct recovery){
+        .scope = *authority_scope(tcd->authority),
+        .era = era_of(tcd->raft_id) + 1,
+        .raft_id = tcd->raft_id,
+        .last_index = last_index(tcd),
+        .state_time_s = state_time_s(tcd),
+        .manifest_version = manifest->version,
+        .requested_s = time_wall_s(),
+    };
+    (void)snprintf(draft.member, sizeof draft.member, "%s", tcd->config.member);
+    asking->call = call;
+    TRY(recovery_build(&draft, &asking->draft));
+    qualifying = recovery_request_qualifying(&draft.scope, bytes_view(&asking->draft));
+    if (quoter_show(tcd->quoter, &qualifying, &demand, shown, asking) != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_READY, "this member's TPM is busy, or in trouble");
+    }
+    (void)TAKE(asking); /* The quoter's. */
+    return STATUS_OK;
+}
+
+static void answer_failure(struct admin_call *call, enum status status,
+                           const struct refusal *refusal)
+{
+    if (status == STATUS_REFUSED) {
+        admin_refuse(call, refusal);
+    } else {
+        admin_fail(call, status);
+    }
+}
+
+void admin_recovery_ask(struct admin_call *call)
+{
+    struct refusal refusal = {0};
+    enum status status = ask(call, &refusal);
+
+    if (status != STATUS_OK) {
+        answer_failure(call, status, &refusal);
+    }
+}
+
+/* --- taking the order --- */
+
+static enum status order_take(struct tcd *tcd, const Tccp__SignedDocument *document,
+                              struct refusal *ret_refusal)
+{
+    struct recovery order;
+    char path[PATH_MAX];
+
+    TRY(check_has_state(tcd, ret_refusal));
+    TRY(recovery_check(document, &newest_documents(tcd)->bundle->root,
+                       authority_scope(tcd->authority)->epoch, time_wall_s(), &order, ret_refusal));
+    if (strcmp(order.member, tcd->config.member) != 0) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE, "the order is for member %s, this is %s",
+                      order.member, tcd->config.member);
+    }
+    if (era_floor(order.era) == tcd->raft_id) {
+        return STATUS_OK; /* It was taken before. */
+    }
+    TRY(check_is_alone(tcd, ret_refusal));
+    if (order.raft_id != tcd->raft_id || order.last_index != last_index(tcd)) {
+        return refuse(ret_refusal, REFUSAL_RECOVERY_VOID,
+                      "this member has been part of a majority since it asked");
+    }
+    order_path(tcd, path);
+    TRY(file_replace(path, protobuf_view(document->document)));
+    TRY(lifecycle_start_again(tcd, era_floor(order.era)));
+    log_event(LOG_WARNING, "recovering", "member=%s era=%" PRIu64 " last_index=%" PRIu64,
+              order.member, order.era, order.last_index);
+    return STATUS_OK;
+}
+
+void admin_recovery_order(struct admin_call *call)
+{
+    struct tcd *tcd = call->session->tcd;
+    Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__Done done = TCCP__DONE__INIT;
+    struct refusal refusal = {0};
+    enum status status = order_take(tcd, call->request->recovery_order, &refusal);
+
+    if (status != STATUS_OK) {
+        answer_failure(call, status, &refusal);
+        return;
+    }
+    done.name = protobuf_string(tcd->config.member);
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
+    response.done = &done;
+    admin_answer(call, &response);
+}
+
+/* --- carrying it out --- */
+
+enum status survivor_prepare(struct tcd *tcd, char *ret_error)
+{
+    struct recovery order;
+    struct digest digest;
+
+    /* Without its order it leads nobody, and can ask for another one. */
+    return order_read(tcd, &order, &digest) == STATUS_OK
+               ? replica_recover(tcd->replica, order.last_index, ret_error)
+               : STATUS_OK;
+}
+
+static void committed(void *argument, enum status status, const struct outcome *outcome)
+{
+    const struct tcd *tcd = argument;
+
+    /* STALE_VERSION: it was proposed again before the first one was applied. */
+    if (status == STATUS_OK && outcome->verdict != REFUSAL_NONE &&
+        outcome->verdict != REFUSAL_STALE_VERSION) {
+        lifecycle_halt(tcd, "recovery", outcome->detail);
+    }
+}
+
+void survivor_tick(struct tcd *tcd)
+{
+    const uint32_t level = registry_level(tcd_registry(tcd));
+    struct command command = {.kind = COMMAND_RECOVERED};
+    struct recovery order;
+
+    if (!replica_is_leader(tcd->replica) || tcd_is_in_its_era(tcd)) {
+        return;
+    }
+    if (order_read(tcd, &order, &command.recovered.order) != STATUS_OK) {
+        lifecycle_halt(tcd, "recovery", "the order in its state directory cannot be read");
+    }
+    command.recovered.era = order.era;
+    command.recovered.manifest_version = order.manifest_version;
+    (void)snprintf(command.recovered.member.text, sizeof command.recovered.member.text, "%s",
+                   tcd->config.member);
+    /* No other member is left that would have to know it. */
+    if (level < RECOVERY_LEVEL) {
+        command = (struct command){.kind = COMMAND_LEVEL_RAISED, .level_raised = {level + 1}};
+    }
+    propose(tcd->replica, &command, committed, tcd);
+}
+
+/* --- the others --- */
+
+enum status survivor_check_peer(struct tcd *tcd, uint64_t raft_id, struct refusal *ret_refusal)
+{
+    const uint64_t era = era_of(raft_id), own_era = era_of(tcd->raft_id);
+
+    if (era > own_era && !tcd->is_superseded) {
+        tcd->is_superseded = true;
+        if (lifecycle_start_again(tcd, tcd->raft_id) != STATUS_OK) {
+            lifecycle_halt(tcd, "disk", "cannot note that the coordinator went on without it");
+        }
+    }
+    return era == own_era
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                        "it is of era %" PRIu64 ", this member of era %" PRIu64, era, own_era);
+}

@@ -1,0 +1,413 @@
+/* What nodes say of VMs, and what the coordinator makes of it. What is proposed is caught here. */
+#include "tests/support/base/test.h"
+#include "tests/support/cluster/core_fixture.h"
+
+#include "lib/base/protobuf.h"
+#include "tcd/reconcile/vm_orders_internal.h"
+#include "tcd/state/proposals.h"
+
+#include "proto/node.pb-c.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct fixture_reports {
+    struct fixture core;
+    struct tcd tcd;
+    struct vm_orders orders;
+    struct command command; /* that was proposed last */
+    unsigned proposals;
+    char failure[CORE_DETAIL_LENGTH_MAX + 1]; /* of the migration */
+    Tccp__VmAction told;                      /* to the node */
+    uint64_t told_generation;
+};
+
+/* The functions that are played have no argument that leads to the test. */
+static struct fixture_reports *played;
+
+const struct registry *machine_registry(const struct machine *machine)
+{
+    (void)machine;
+    return played->core.registry;
+}
+
+void vm_orders_propose(struct vm_orders *orders, const struct vm *vm, const struct node *node,
+                       struct command *command)
+{
+    (void)orders;
+    (void)vm;
+    (void)node;
+    played->command = *command;
+    played->proposals++;
+}
+
+void vm_migrations_failed(struct vm_orders *orders, const struct node *node, const struct vm *vm,
+                          const char *detail)
+{
+    (void)orders;
+    (void)node;
+    (void)vm;
+    (void)snprintf(played->failure, sizeof played->failure, "%s", detail);
+}
+
+void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
+{
+    (void)replica;
+    assert_int_equal(command->kind, COMMAND_HOST_REPORTED);
+    played->command = *command;
+    played->proposals++;
+    done(argument, STATUS_OK, &played->core.outcome);
+}
+
+/* Not reached by these tests. */
+uint64_t vm_orders_fence_ms(const struct vm *vm, uint64_t lease_s)
+{
+    (void)vm, (void)lease_s;
+    fail();
+    return 0;
+}
+bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_t interval_ms)
+{
+    (void)orders, (void)last_ms, (void)interval_ms;
+    fail();
+    return false;
+}
+struct order_state *vm_orders_state(struct vm_orders *orders, const struct digest *vm)
+{
+    (void)orders;
+    (void)vm;
+    fail();
+    return NULL;
+}
+struct signer vm_orders_signer(const struct tcd *tcd)
+{
+    (void)tcd;
+    fail();
+    return (struct signer){0};
+}
+void vm_orders_log_failure(const char *event, const struct digest *vm, enum status status,
+                           const struct refusal *refusal)
+{
+    (void)event;
+    (void)vm;
+    (void)status;
+    (void)refusal;
+}
+void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
+                       const struct node *node, Tccp__VmAction action)
+{
+    (void)orders;
+    (void)vm;
+    (void)node;
+    played->told_generation = generation;
+    played->told = action;
+}
+void vm_disks_opened(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                     const Tccp__VmReport *report)
+{
+    (void)orders, (void)disk, (void)node, (void)report;
+    fail();
+}
+
+const struct disk *vm_disks_named(const struct vm *vm, const Tccp__VmReport *report)
+{
+    (void)report;
+    return &vm->disk;
+}
+
+void vm_disks_not_attached(struct vm_orders *orders, const struct disk *disk,
+                           const struct node *node, const Tccp__VmReport *report,
+                           const char *detail)
+{
+    (void)orders, (void)disk, (void)node, (void)report, (void)detail;
+    fail();
+}
+
+void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const struct node *node)
+{
+    (void)orders, (void)disk, (void)node;
+    fail();
+}
+
+void vm_labels_take(struct vm_orders *orders, const struct node *node,
+                    const Tccp__VmInventory *inventory)
+{
+    (void)orders, (void)node, (void)inventory;
+}
+
+void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command)
+{
+    (void)report, (void)command;
+    assert_false(vm_disk_lasts(vm));
+}
+
+void vm_snapshots_ended(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                        const Tccp__VmReport *report, const char *detail)
+{
+    (void)orders, (void)disk, (void)node, (void)report, (void)detail;
+    fail();
+}
+
+void vm_snapshots_tidied(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                         const Tccp__VmReport *report)
+{
+    (void)orders, (void)disk, (void)node, (void)report;
+    fail();
+}
+
+void vm_snapshots_copying(struct vm_orders *orders, const struct disk *disk,
+                          const struct node *node, const Tccp__VmReport *report)
+{
+    (void)orders, (void)disk, (void)node, (void)report;
+    fail();
+}
+
+void vm_exports_heard(struct vm_orders *orders, const struct disk *disk, const struct node *node,
+                      const Tccp__VmReport *report, const char *detail)
+{
+    (void)orders, (void)disk, (void)node, (void)report, (void)detail;
+    fail();
+}
+
+enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
+                                    struct merkle_proof *ret_proof)
+{
+    (void)machine;
+    (void)leaf_index;
+    (void)ret_proof;
+    fail();
+    return STATUS_IO;
+}
+
+static void start(struct fixture_reports *fixture)
+{
+    memset(fixture, 0, sizeof *fixture);
+    fixture->orders.tcd = &fixture->tcd;
+    vm_hosts_init(&fixture->orders);
+    fixture_start(&fixture->core, 2);
+    fixture_register(&fixture->core, 0);
+    fixture_register(&fixture->core, 1);
+    fixture_run(&fixture->core, 1, 0);
+    played = fixture;
+}
+
+static void report(struct fixture_reports *fixture, Tccp__VmEvent event, uint64_t generation,
+                   const char *detail)
+{
+    Tccp__VmReport message = TCCP__VM_REPORT__INIT;
+    OWN(bytes) struct bytes bytes = {0};
+
+    message.vm = protobuf_data(digest_view(&fixture_vm(&fixture->core, 1)->id));
+    message.generation = generation;
+    message.event = event;
+    message.detail = protobuf_string(detail);
+    assert_ok(protobuf_pack(&message.base, 4096, &bytes));
+    vm_orders_report(&fixture->orders, fixture_node(&fixture->core, 0), bytes_view(&bytes));
+}
+
+TEST(a_report_about_another_generation_is_ignored)
+{
+    struct fixture_reports fixture;
+
+    start(&fixture);
+    report(&fixture, TCCP__VM_EVENT__VM_EVENT_FAILED, 2, "QEMU ended");
+    report(&fixture, TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED, 2, "QEMU ended");
+    assert_int_equal(fixture.proposals, 0);
+    assert_string_equal(fixture.failure, "");
+    fixture_stop(&fixture.core);
+}
+
+/* What QEMU said may have line ends in it. */
+TEST(a_detail_with_control_characters_is_not_the_end_of_the_report)
+{
+    struct fixture_reports fixture;
+    char longest[400];
+
+    start(&fixture);
+    report(&fixture, TCCP__VM_EVENT__VM_EVENT_FAILED, 1, "one\ntwo\x7f three\t");
+    assert_int_equal(fixture.proposals, 1);
+    assert_int_equal(fixture.command.kind, COMMAND_VM_STOPPED);
+    assert_string_equal(fixture.command.vm.detail, "one two  three ");
+    report(&fixture, TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED, 1, "the\rlink\n");
+    assert_string_equal(fixture.failure, "the link ");
+    memset(longest, '\n', sizeof longest);
+    longest[sizeof longest - 1] = '\0';
+    report(&fixture, TCCP__VM_EVENT__VM_EVENT_FAILED, 1, longest);
+    assert_int_equal(strlen(fixture.command.vm.detail), 160);
+    assert_null(strchr(fixture.command.vm.detail, '\n'));
+    fixture_stop(&fixture.core);
+}
+
+TEST(a_vm_that_is_lost_or_failed_has_a_reason)
+{
+    struct fixture_reports fixture;
+
+    start(&fixture);
+    report(&fixture, TCCP__VM_EVENT__VM_EVENT_FAILED, 1, "");
+    assert_int_equal(fixture.command.vm.cause, STOP_FAILED);
+    assert_string_equal(fixture.command.vm.detail, "its node gave no reason");
+    /* Its node registers anew, and holds nothing. */
+    fixture_register(&fixture.core, 0);
+    vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), (struct view){0});
+    assert_int_equal(fixture.proposals, 2);
+    assert_int_equal(fixture.command.vm.cause, STOP_LOST);
+    assert_string_equal(fixture.command.vm.detail, "its node came back without it");
+    fixture_stop(&fixture.core);
+}
+
+/* Whether it is still there matters only where it could be started anew. */
+TEST(a_vm_that_had_ended_is_not_lost_again_with_each_registration)
+{
+    for (unsigned with_node = 0; with_node < 2; with_node++) {
+        struct fixture_reports fixture;
+        struct command command;
+
+        start(&fixture);
+        fixture_raise_level(fixture.core.registry);
+        if (with_node) {
+            fixture_expire(&fixture.core, 0);
+        } else {
+            command = fixture_vm_command(&fixture.core, COMMAND_VM_STOP_REQUESTED, 1);
+            assert_int_equal(fixture_do(&fixture.core, &command), REFUSAL_NONE);
+        }
+        command = fixture_vm_command(&fixture.core,
+                                     with_node ? COMMAND_VM_FENCED : COMMAND_VM_STOPPED, 1);
+        command.vm.cause = STOP_FAILED;
+        assert_int_equal(fixture_do(&fixture.core, &command), REFUSAL_NONE);
+        assert_int_equal(fixture_vm(&fixture.core, 1)->state, VM_LOST);
+        fixture_register(&fixture.core, 0);
+        vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), (struct view){0});
+        assert_int_equal(fixture.proposals, with_node);
+        fixture_stop(&fixture.core);
+    }
+}
+
+/* An agent that somebody starts by hand beside the launcher's holds nothing, while the VM runs. */
+TEST(a_vm_is_not_lost_with_its_node_for_an_agent_without_a_launcher)
+{
+    struct fixture_reports fixture;
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+    Tccp__HostReport host = TCCP__HOST_REPORT__INIT;
+    OWN(bytes) struct bytes bytes = {0};
+
+    start(&fixture);
+    host.accelerator = protobuf_string("none");
+    inventory.host = &host;
+    assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
+    fixture_register(&fixture.core, 0);
+    vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
+    assert_int_equal(fixture.command.kind, COMMAND_VM_STOPPED);
+    assert_int_equal(fixture.command.vm.cause, STOP_FAILED);
+    vm_hosts_clear(&fixture.orders, STATUS_NOT_LEADER);
+    table_free(&fixture.orders.hosts);
+    fixture_stop(&fixture.core);
+}
+
+static void show_inventory(struct fixture_reports *fixture, const struct digest *vm)
+{
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+    Tccp__VmCopy copy = TCCP__VM_COPY__INIT, *copies[] = {&copy};
+    OWN(bytes) struct bytes bytes = {0};
+
+    if (vm) {
+        copy.vm = protobuf_data(digest_view(vm));
+        copy.generation = 5;
+        inventory.copies = copies;
+        inventory.n_copies = 1;
+    }
+    assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
+    fixture->told = TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED;
+    vm_orders_inventory(&fixture->orders, fixture_node(&fixture->core, 0), bytes_view(&bytes));
+}
+
+/* Its coordinator lost its state: the VM is all that there is. */
+TEST(a_vm_that_the_state_does_not_know_is_frozen_until_people_decide)
+{
+    const struct digest vm = fixture_digest("vm", 77);
+    struct fixture_reports fixture;
+    size_t cursor = 0;
+
+    start(&fixture);
+    TABLE_INIT(&fixture.orders.unknown, struct unknown_vm, copy);
+    show_inventory(&fixture, &vm);
+    assert_int_equal(fixture.told, TCCP__VM_ACTION__VM_ACTION_PAUSE);
+    assert_int_equal(fixture.told_generation, 5);
+    assert_true(vm_orders_has_unknown(&fixture.orders, &vm));
+    vm_orders_destroy_unknown(&fixture.orders, &vm);
+    assert_int_equal(fixture.told, TCCP__VM_ACTION__VM_ACTION_DESTROY);
+    /* That may have been lost on its way. */
+    show_inventory(&fixture, &vm);
+    assert_int_equal(fixture.told, TCCP__VM_ACTION__VM_ACTION_DESTROY);
+    show_inventory(&fixture, NULL);
+    assert_null(vm_orders_unknown_next(&fixture.orders, &cursor));
+    table_free(&fixture.orders.unknown);
+    fixture_stop(&fixture.core);
+}
+
+/* What a node says that it has waits until all members understand it, and is proposed until the
+ * state has it. */
+TEST(what_a_node_has_is_brought_into_the_state)
+{
+    struct fixture_reports fixture;
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+    Tccp__HostReport host = TCCP__HOST_REPORT__INIT;
+    OWN(bytes) struct bytes bytes = {0};
+    char model[200];
+
+    start(&fixture);
+    memset(model, 'm', sizeof model);
+    model[1] = '\n';
+    model[sizeof model - 1] = '\0';
+    host.memory_size = 1 << 30;
+    host.accelerator = protobuf_string("kvm");
+    host.cpu_model = model;
+    inventory.host = &host;
+    assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
+    vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
+    assert_int_equal(fixture.proposals, 0);
+    fixture_raise_level(fixture.core.registry);
+    vm_hosts_tick(&fixture.orders);
+    assert_int_equal(fixture.proposals, 1);
+    assert_int_equal(fixture.command.host_reported.memory_size, 1 << 30);
+    assert_string_equal(fixture.command.host_reported.accelerator, "kvm");
+    assert_int_equal(strlen(fixture.command.host_reported.cpu_model), CORE_VALUE_LENGTH_MAX);
+    assert_int_equal(fixture.command.host_reported.cpu_model[1], '?');
+    assert_int_equal(fixture_do(&fixture.core, &fixture.command), REFUSAL_NONE);
+    vm_hosts_tick(&fixture.orders);
+    assert_int_equal(fixture.proposals, 1);
+    assert_int_equal(fixture.orders.hosts.count, 0);
+    table_free(&fixture.orders.hosts);
+    fixture_stop(&fixture.core);
+}
+
+/* It would keep the coordinator from everything else while it is compared. */
+TEST(an_inventory_of_more_copies_than_a_node_can_hold_is_ignored)
+{
+    enum { COPIES = 4097 };
+    static Tccp__VmCopy copies[COPIES], *list[COPIES];
+    static struct digest vms[COPIES];
+    struct fixture_reports fixture;
+    Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
+
+    start(&fixture);
+    TABLE_INIT(&fixture.orders.unknown, struct unknown_vm, copy);
+    for (unsigned i = 0; i < COPIES; i++) {
+        tccp__vm_copy__init(&copies[i]);
+        vms[i] = fixture_digest("unknown", i);
+        copies[i].vm = protobuf_data(digest_view(&vms[i]));
+        copies[i].generation = 1;
+        list[i] = &copies[i];
+    }
+    inventory.copies = list;
+    for (inventory.n_copies = COPIES; inventory.n_copies >= COPIES - 1; inventory.n_copies--) {
+        OWN(bytes) struct bytes bytes = {0};
+
+        assert_ok(protobuf_pack(&inventory.base, 1 << 20, &bytes));
+        vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
+        assert_int_equal(fixture.orders.unknown.count,
+                         inventory.n_copies == COPIES ? 0 : COPIES - 1);
+    }
+    vm_unknown_clear(&fixture.orders);
+    table_free(&fixture.orders.unknown);
+    fixture_stop(&fixture.core);
+}
