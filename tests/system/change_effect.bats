@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# What `perimeter apply` and `node revoke` say about a real VM and its local disk. The tests continue from one another.
+# What `perimeter apply` and `node revoke` say about a real VM and its local disk.
+# The tests of this file build on each other: they share one perimeter and one VM.
 
 load_support() {
     bats_require_minimum_version 1.5.0

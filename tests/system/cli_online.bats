@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # tccpctl with a running member (tcd on a software TPM): bootstrap, users, changes; what the client refuses to believe.
+# The tests of this file build on each other: later ones rely on the users and manifests that earlier ones add.
 
 # One member for all tests of the file: starting it takes longer than asking it.
 setup_file() {

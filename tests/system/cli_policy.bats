@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # tccpctl policy, offline: policies learned from captured boots, compiled, looked at, and tried on every other boot. With
 # which exit code, for which reason, and what it says in JSON.
+# Each test can run alone.
 
 setup_file() {
     evidence=$BATS_FILE_TMPDIR/evidence

@@ -4,6 +4,7 @@
 #
 # TCCP_FAULT_RUNS is their number, half of them for each place of a disk. TCCP_SEED is the turn of the first one: a
 # failure names its turn, and comes first with that.
+# Each test can run alone.
 
 load_support() {
     bats_require_minimum_version 1.5.0

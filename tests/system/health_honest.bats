@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Honest guests are never accused, through all programs: one that migrates, and a whole Debian. Each takes minutes, so
 # they run only with TCCP_CHECK_LEVEL=all. tests/system/test_scan_honest has the loads that need no cluster.
+# Each test can run alone.
 # network: its own
 
 # For an emulated boot on a machine that does nothing else.

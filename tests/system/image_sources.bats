@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Images that a node downloads, through all programs: one member, one node, and servers of the test's own on loopback
 # (tests/support/tools/image_server.c). The guests have nothing to boot.
+# Each test can run alone.
 
 load_support() {
     bats_require_minimum_version 1.5.0

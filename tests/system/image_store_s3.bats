@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # An image store that speaks S3: SeaweedFS, if its program `weed` is installed. It verifies each signature.
+# The tests of this file build on each other: they follow one image from sealing to removal.
 # network: its own
 
 load_support() {

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # A TPM that vanishes, hangs or is reset under a running member of the coordinator: who leads has to be able to show
 # itself to nodes, and nothing has to be restarted.
+# The tests of this file build on each other: later ones rely on the kernel that an earlier one approves.
 
 load_support() {
     # shellcheck source=tests/system/support.bash

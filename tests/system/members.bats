@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# Manifests that renumber, add and drop members of a running coordinator. The tests continue from one another.
+# Manifests that renumber, add and drop members of a running coordinator.
+# The tests of this file build on each other: each starts with the members that the previous one left.
 
 bats_require_minimum_version 1.5.0
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Images as people have them (tests/guest/build-cloud-image), each sealed, launched and reached. Building and booting
 # one takes minutes, so they run only with TCCP_CHECK_LEVEL=all.
+# Each test can run alone.
 # network: its own
 
 # For an emulated boot on a machine that does nothing else.

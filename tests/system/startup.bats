@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # What a program cannot start with: one clear line, a non-zero status, nothing half-started.
+# Each test can run alone.
 
 load_support() {
     # shellcheck source=tests/system/support.bash

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # A TPM that hangs, vanishes or is reset under a running agent, with a real coordinator: nobody is told more than a late
-# renewal, the log says once what is wrong, and once that it works again. One perimeter lives through all of it.
+# renewal, the log says once what is wrong, and once that it works again.
+# The tests of this file build on each other: the last one checks that the others did not disturb a second node.
 
 load_support() {
     # shellcheck source=tests/system/support.bash

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # The machine of guest version 3, and guests that do not boot, through all programs.
+# Each test can run alone.
 
 load_support() {
     bats_require_minimum_version 1.5.0
