@@ -276,7 +276,7 @@ static void vm_run_script(struct vm_handle *vm, struct qmp_script *script, vm_on
 
 /* --- keys --- */
 
-/* The key as a memfd that goes to QEMU and is closed here at once. */
+/* The key as a memfd that goes to QEMU. The script empties it when it ends. */
 static enum status key_memfd(struct view key, int *ret_fd)
 {
     int fd = memfd_create("key", MFD_CLOEXEC);
@@ -299,7 +299,7 @@ static enum status script_add_key(struct qmp_script *script, const char *id, str
     int fd;
 
     TRY(key_memfd(key, &fd));
-    qmp_script_add_fd(script, fd, fd_set, slot);
+    qmp_script_add_secret_fd(script, fd, fd_set, slot);
     (void)close(fd);
     arguments = qmp_arguments_new();
     qmp_arguments_string(arguments, "qom-type", "secret");
@@ -375,13 +375,19 @@ static void script_remove_origin_keys(struct qmp_script *script,
 
 /* --- disks --- */
 
+/* Not every file system takes O_DIRECT. */
+static bool set_direct(int fd)
+{
+    const int flags = fcntl(fd, F_GETFL);
+
+    return flags >= 0 && fcntl(fd, F_SETFL, flags | O_DIRECT) == 0;
+}
+
 bool vm_disk_is_direct(int fd)
 {
-    int flags = fcntl(fd, F_GETFL);
+    const int flags = fcntl(fd, F_GETFL);
 
-    /* Not every file system takes it. */
-    return flags >= 0 && fcntl(fd, F_SETFL, flags | O_DIRECT) == 0 &&
-           fcntl(fd, F_SETFL, flags) == 0;
+    return set_direct(fd) && fcntl(fd, F_SETFL, flags) == 0;
 }
 
 /* The file, then the format on it. `backing` NULL: it rests on nothing. */
@@ -401,8 +407,9 @@ static void script_add_image(struct qmp_script *script, const char *name, int fd
     qmp_arguments_flag(arguments, "auto-read-only", false);
     /* The two ends of a migration share the file, and not their page caches: what one has written
      * the other would read too late. Nobody else writes to a base, and it lies in the cache since
-     * its digest was computed. */
-    qmp_arguments_flag(arguments, "cache.direct", writable && vm_disk_is_direct(fd));
+     * its digest was computed. The flag stays on the descriptor: QEMU 10 takes one from a set only
+     * if its O_DIRECT agrees with this option. */
+    qmp_arguments_flag(arguments, "cache.direct", writable && set_direct(fd));
     qmp_script_add(script, "blockdev-add", arguments);
 
     arguments = qmp_arguments_new();

@@ -40,7 +40,7 @@ struct qmp *vm_qmp(struct vm_handle *vm);
 
 typedef void (*vm_on_done)(void *argument, enum status status, const char *error);
 
-/* Keys as LUKS in QEMU takes them: text. They are copied into memfds and not kept. */
+/* Keys as LUKS in QEMU takes them: text. They go in memfds that are emptied after use. */
 struct vm_keys {
     struct view base, overlay; /* the second is empty where a store encrypts what is written */
 };
@@ -55,9 +55,9 @@ bool vm_disk_is_direct(int fd);
 
 /*
  * Gives the guest its disk: `base_fd` (read-only, of the image that was verified) below
- * `overlay_fd` (read and write). Both stay the caller's. After it the keys are in QEMU's block
- * layer only, as ciphers: not as text. An incoming VM (is_incoming) opens the overlay without
- * touching it; the source still has it.
+ * `overlay_fd` (read and write). Both stay the caller's, and the second gets O_DIRECT where its
+ * file system has it. After it the keys are in QEMU's block layer only, as ciphers: not as text. An
+ * incoming VM (is_incoming) opens the overlay without touching it; the source still has it.
  *
  * Without a key for the overlay, `overlay_fd` is a socket to a store that speaks NBD, and the guest
  * is paused where that fails a request.

@@ -1,5 +1,8 @@
 #include "nodeagent/qmp/qmp_script.h"
 
+#include "lib/base/log.h"
+
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +16,7 @@ struct step {
     struct qmp_arguments *arguments;
     bool is_cleanup;
     int fd;
+    bool is_secret;  /* fd is a memfd that is emptied at the end */
     int result_slot; /* where QEMU's number of the descriptor goes */
     int used_slot;   /* which is put into the arguments at used_path */
     char used_path[QMP_PATH_SIZE_MAX];
@@ -42,16 +46,25 @@ struct qmp_script *qmp_script_new(unsigned timeout_ms)
     return script;
 }
 
+static void step_free(struct step *step)
+{
+    qmp_arguments_free(step->arguments);
+    if (step->fd < 0) {
+        return;
+    }
+    if (step->is_secret && ftruncate(step->fd, 0) != 0) {
+        log_event(LOG_WARNING, "key-not-erased", "error=\"%s\"", strerror(errno));
+    }
+    (void)close(step->fd);
+}
+
 void qmp_script_free(struct qmp_script *script)
 {
     if (!script) {
         return;
     }
     for (unsigned i = 0; i < script->count; i++) {
-        qmp_arguments_free(script->steps[i].arguments);
-        if (script->steps[i].fd >= 0) {
-            (void)close(script->steps[i].fd);
-        }
+        step_free(&script->steps[i]);
     }
     free(script);
 }
@@ -100,6 +113,12 @@ void qmp_script_add_fd(struct qmp_script *script, int fd, unsigned fd_set, unsig
     step = script_append(script, "add-fd", arguments);
     step_pass(script, step, fd);
     step->result_slot = (int)slot;
+}
+
+void qmp_script_add_secret_fd(struct qmp_script *script, int fd, unsigned fd_set, unsigned slot)
+{
+    qmp_script_add_fd(script, fd, fd_set, slot);
+    script->steps[script->count - 1].is_secret = true;
 }
 
 void qmp_script_get_fd(struct qmp_script *script, int fd, const char *name)

@@ -187,8 +187,21 @@ TEST(a_granted_guest_counts_on_its_encrypted_disk_and_no_key_is_seen)
     assert_false(folder_has(world->files.folder, "The contents of an encrypted disk"));
     assert_int_equal(process_memory_count(qemu, base_key), 0);
     assert_int_equal(process_memory_count(qemu, overlay_key), 0);
+    assert_int_equal(process_memfd_count(qemu, base_key), 0);
+    assert_int_equal(process_memfd_count(qemu, overlay_key), 0);
     /* The search finds what is there. */
     assert_true(process_memory_count(qemu, "guest: ready, counting from") > 0);
+}
+
+/* QEMU 7.2 closes a descriptor that was removed from its set only while the guest runs. */
+TEST(no_descriptor_of_qemu_holds_a_key_once_the_disk_is_open)
+{
+    struct world *world = *state;
+    const struct vm_keys *keys = &world->files.keys;
+
+    world_start(world, 1);
+    assert_int_equal(process_memfd_count(world->vm.qemu, (const char *)keys->base.data), 0);
+    assert_int_equal(process_memfd_count(world->vm.qemu, (const char *)keys->overlay.data), 0);
 }
 
 static bool status_has(pid_t pid, const char *line)

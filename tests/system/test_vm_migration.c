@@ -54,6 +54,9 @@ TEST(a_guest_goes_on_counting_where_it_was_migrated_to)
     assert_int_equal(process_memory_count(pair->destination.vm.qemu,
                                           (const char *)pair->files.keys.overlay.data),
                      0);
+    assert_int_equal(
+        process_memfd_count(pair->destination.vm.qemu, (const char *)pair->files.keys.base.data),
+        0);
     assert_int_equal(process_state(pair->source.vm.qemu), 'T');
 
     /* Resumed is committed: the source's copy goes. */

@@ -140,6 +140,43 @@ unsigned process_memory_count(pid_t pid, const char *needle)
     return count;
 }
 
+static bool is_memfd_with(int directory_fd, const char *name, const char *text)
+{
+    char target[64] = "", content[256] = "";
+    ssize_t size;
+    int fd;
+
+    if (readlinkat(directory_fd, name, target, sizeof target - 1) < 0 ||
+        strncmp(target, "/memfd:", strlen("/memfd:")) != 0) {
+        return false;
+    }
+    fd = openat(directory_fd, name, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        /* The process has closed it meanwhile. */
+        assert_int_equal(errno, ENOENT);
+        return false;
+    }
+    size = read(fd, content, sizeof content - 1);
+    (void)close(fd);
+    return size > 0 && strncmp(content, text, strlen(text)) == 0;
+}
+
+unsigned process_memfd_count(pid_t pid, const char *text)
+{
+    char path[64];
+    unsigned count = 0;
+    DIR *directory;
+
+    (void)snprintf(path, sizeof path, "/proc/%d/fd", (int)pid);
+    directory = opendir(path);
+    assert_non_null(directory);
+    for (const struct dirent *entry = readdir(directory); entry; entry = readdir(directory)) {
+        count += is_memfd_with(dirfd(directory), entry->d_name, text);
+    }
+    (void)closedir(directory);
+    return count;
+}
+
 pid_t process_child_named(pid_t parent, const char *name)
 {
     DIR *folder = opendir("/proc");

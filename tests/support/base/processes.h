@@ -19,6 +19,8 @@ void process_wait_state(uv_loop_t *loop, pid_t pid, const char *states, unsigned
 bool process_file_has(pid_t pid, const char *file, const char *needle);
 /* Copies of `needle` in the process's own memory (guest memory included). */
 unsigned process_memory_count(pid_t pid, const char *needle);
+/* How many of the process's descriptors are memfds that begin with `text`. */
+unsigned process_memfd_count(pid_t pid, const char *text);
 /* The QEMUs below a launcher. */
 pid_t process_child_named(pid_t parent, const char *name);
 
