@@ -10,6 +10,9 @@ PROTOCOL_TESTS = \
 check_PROGRAMS += $(PROTOCOL_TESTS)
 TESTS += $(PROTOCOL_TESTS)
 
+# Each check in the protocol pages has a test.
+TESTS += %D%/test_checks.sh
+
 tests_protocol_test_registration_SOURCES = %D%/test_registration.c %D%/run.c %D%/run.h %D%/hosts.c %D%/hosts.h
 tests_protocol_test_registration_LDADD = tests/support/libperimetertest.a tests/support/libsofttpm.a $(LINK_PROTOCOL) $(LINK_TEST)
 tests_protocol_test_registration_bundle_SOURCES = %D%/test_registration_bundle.c %D%/run.c %D%/run.h %D%/hosts.c %D%/hosts.h
