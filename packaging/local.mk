@@ -13,3 +13,6 @@ $(SYSTEMD_UNITS): %.service: %.service.in
 		-e 's|[@]libexecdir[@]|$(libexecdir)|g' $< >$@
 
 dist_man_MANS += docs/man/tcd.8 docs/man/tcd.conf.5 docs/man/manifest.5
+
+# tcd contains libraft, whose license requires the notice and both texts with every copy.
+dist_doc_DATA = LICENSE NOTICE docs/libraft/LGPL-3.0.txt docs/libraft/GPL-3.0.txt
