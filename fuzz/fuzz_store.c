@@ -93,6 +93,12 @@ static void use(struct store *store)
         ASSERT(status != STATUS_OK || (store_read(store, offset, read, sizeof read) == STATUS_OK &&
                                        memcmp(read, written, sizeof read) == 0));
     }
+    if (status == STATUS_OK) {
+        status = store_discard(store, 0, sizeof read);
+    }
+    if (status == STATUS_OK) {
+        status = store_reclaim(store);
+    }
     ASSERT(status == STATUS_OK || status == STATUS_UNTRUSTED || status == STATUS_CONFLICT);
     ASSERT(store_close(store) == STATUS_OK);
 }

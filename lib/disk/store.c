@@ -39,6 +39,12 @@ enum status store_check_request(const struct store *store, uint64_t offset, size
     return offset > STORE_SIZE_MAX || size > STORE_SIZE_MAX - offset ? STATUS_TOO_LARGE : STATUS_OK;
 }
 
+enum status store_check_writing(const struct store *store)
+{
+    TRY(check_whole(store));
+    return store->has_begun && !store->durable.closed ? STATUS_OK : STATUS_DENIED;
+}
+
 static enum status drain(struct store *store)
 {
     return store->files.drain ? store->files.drain(store->files.argument) : STATUS_OK;
@@ -83,7 +89,7 @@ enum status store_append(struct store *store, struct store_record *record)
     store->end_is_unsure = false;
     store_log_add(&store->log, record);
     store->is_unsynced = true;
-    store->has_unsynced_chunks |= record->chunk_count > 0;
+    store->has_unsynced_chunks |= record->kind == STORE_RECORD_WRITE && record->chunk_count > 0;
     return STATUS_OK;
 }
 

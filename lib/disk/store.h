@@ -41,6 +41,9 @@ struct store_files {
     enum status (*drain)(void *argument);
     /* May be NULL. Just this is about to be read. */
     void (*foresee)(void *argument, enum store_file file, uint64_t offset, size_t size);
+    /* May be NULL. These bytes of `data` are not needed any more, so their space may be freed. Any
+     * part of them may read as zeroes afterwards. */
+    void (*punch)(void *argument, uint64_t offset, size_t size);
 };
 
 struct store_config {
@@ -86,6 +89,16 @@ void store_foresee(struct store *store, uint64_t offset, size_t size);
 /* After a crash it is there whole or not at all. One that fails (STATUS_FULL, STATUS_IO) costs no
  * other, and may be tried again. STATUS_DENIED: the store is not writing. */
 WARN_UNUSED enum status store_write(struct store *store, uint64_t offset, struct view data);
+/*
+ * Makes the whole chunks in this range read as zeroes, and leaves its other blocks as they are. It
+ * is a write in every other respect, including the limit on its size. The files then need version 2
+ * of the format.
+ */
+WARN_UNUSED enum status store_discard(struct store *store, uint64_t offset, size_t size);
+/* Whether discarded chunks still take space. Later writes free it, and so does store_reclaim(). */
+bool store_can_reclaim(const struct store *store);
+/* Frees that space by applying the whole log. It fails as store_write() does. */
+WARN_UNUSED enum status store_reclaim(struct store *store);
 /* May be tried again. But once a sync has failed nobody knows what the files hold:
  * store_is_broken(). */
 WARN_UNUSED enum status store_flush(struct store *store);

@@ -227,10 +227,35 @@ static enum status settle_pages(struct store *store)
     return STATUS_OK;
 }
 
+/*
+ * The head in force says that these blocks are discarded, so no opening will read them. Nothing
+ * else can lie in their places before the next round: a later short write waits in the log, and a
+ * place that a later chunk has left is not a spare yet.
+ */
+static void punch_discarded(struct store *store)
+{
+    const struct store_move *moves = store->round.moves;
+
+    for (size_t at = 0, end; store->files.punch && at < store->round.move_count; at = end) {
+        end = at;
+        while (end < store->round.move_count && moves[end].place == moves[at].place + (end - at) &&
+               !store_seal_has_data(&version_of(store, &moves[end])->seal)) {
+            end++;
+        }
+        if (end == at) {
+            end++;
+        } else {
+            store->files.punch(store->files.argument, moves[at].place * STORE_BLOCK_SIZE,
+                               (end - at) * STORE_BLOCK_SIZE);
+        }
+    }
+}
+
 /* Only now are its records, and the places that their chunks have left, free. */
 static enum status end_round(struct store *store)
 {
     TRY(replace_head(store, &store->round.head));
+    punch_discarded(store);
     store->log.start = store->round.end;
     store_tree_switch(store->tree);
     free(store->round.moves);
@@ -286,6 +311,20 @@ enum status store_make_room(struct store *store, struct store_rings need)
     }
     while (!store_log_has_room(log, need)) {
         TRY(step(store, 1));
+    }
+    return STATUS_OK;
+}
+
+bool store_can_reclaim(const struct store *store)
+{
+    return store->log.discards_end > store->log.start.entries;
+}
+
+enum status store_reclaim(struct store *store)
+{
+    TRY(store_check_writing(store));
+    while (store_can_reclaim(store)) {
+        TRY(step(store, STORE_WRITE_BLOCKS_MAX));
     }
     return STATUS_OK;
 }

@@ -98,7 +98,7 @@ void store_head_pack(const struct store_keys *keys, const struct store_head *hea
     struct digest mac;
 
     memset(ret_block, 0, STORE_BLOCK_SIZE);
-    writer_u64(&writer, STORE_VERSION);
+    writer_u64(&writer, head->has_discards ? STORE_VERSION_DISCARDS : STORE_VERSION);
     writer_u64(&writer, head->number);
     writer_u64(&writer, head->log_blocks);
     writer_u64(&writer, head->position);
@@ -119,6 +119,7 @@ enum status store_head_parse(const struct store_keys *keys, struct view block,
     struct reader reader = reader_of(block);
     struct view bytes = reader_view(&reader, STORE_BLOCK_SIZE);
     struct digest mac;
+    uint64_t version;
 
     if (reader.bad) {
         return STATUS_NOT_FOUND;
@@ -129,9 +130,11 @@ enum status store_head_parse(const struct store_keys *keys, struct view block,
     }
     reader = reader_of(bytes);
     (void)reader_view(&reader, SHA256_SIZE);
-    if (reader_u64(&reader) != STORE_VERSION) {
+    version = reader_u64(&reader);
+    if (version != STORE_VERSION && version != STORE_VERSION_DISCARDS) {
         return STATUS_UNSUPPORTED;
     }
+    ret_head->has_discards = version == STORE_VERSION_DISCARDS;
     ret_head->number = read_number(&reader);
     ret_head->log_blocks = reader_u64(&reader);
     ret_head->position = read_number(&reader);
@@ -163,12 +166,16 @@ bool store_record_places(const struct store_record *record, size_t index)
     return index >= record->lead_blocks && index - record->lead_blocks < record->placed_blocks;
 }
 
+static size_t tags_size(const struct store_record *record)
+{
+    return record->kind == STORE_RECORD_WRITE ? record->block_count * AEAD_TAG_SIZE : 0;
+}
+
 static size_t body_size(const struct store_record *record)
 {
-    return record->kind == STORE_RECORD_MARK
-               ? MARK_BODY_SIZE
-               : WRITE_FIELDS_SIZE + record->block_count * AEAD_TAG_SIZE +
-                     record->chunk_count * sizeof record->left[0];
+    return record->kind == STORE_RECORD_MARK ? MARK_BODY_SIZE
+                                             : WRITE_FIELDS_SIZE + tags_size(record) +
+                                                   record->chunk_count * sizeof record->left[0];
 }
 
 size_t store_header_blocks(const struct store_record *record)
@@ -213,6 +220,7 @@ void store_record_pack(const struct store_keys *keys, const struct store_history
         writer_view(&writer, record->salt);
         break;
     case STORE_RECORD_WRITE:
+    case STORE_RECORD_DISCARD:
         writer_u64(&writer, record->sequence);
         writer_u64(&writer, record->synced);
         writer_u64(&writer, record->first_block);
@@ -242,7 +250,6 @@ static void read_write(struct reader *body, const struct store_layout *layout,
 {
     uint64_t count;
 
-    record->kind = STORE_RECORD_WRITE;
     record->sequence = read_number(body);
     record->synced = reader_u64(body);
     record->first_block = reader_u64(body);
@@ -256,7 +263,8 @@ static void read_write(struct reader *body, const struct store_layout *layout,
     }
     record->block_count = count;
     store_record_divide(record, layout);
-    record->tags = reader_view(body, record->block_count * AEAD_TAG_SIZE);
+    reader_require(body, record->kind == STORE_RECORD_WRITE || record->placed_blocks == count);
+    record->tags = reader_view(body, tags_size(record));
     for (size_t i = 0; i < record->chunk_count; i++) {
         record->left[i] = reader_u64(body);
         reader_require(body,
@@ -281,12 +289,18 @@ enum status store_record_parse(const struct store_keys *keys, const struct store
     body = reader_of(reader_sized32(&reader, bytes.size));
     if (kind == STORE_RECORD_MARK) {
         read_mark(&body, before, ret_record);
-    } else if (kind == STORE_RECORD_WRITE) {
+    } else if (kind == STORE_RECORD_WRITE || kind == STORE_RECORD_DISCARD) {
+        ret_record->kind = (enum store_record_kind)kind;
         read_write(&body, layout, before, ret_record);
     } else {
         return STATUS_UNSUPPORTED;
     }
     return reader_done(&body) ? STATUS_OK : STATUS_MALFORMED;
+}
+
+bool store_seal_has_data(const struct store_seal *seal)
+{
+    return seal->sequence != 0 && !view_is_zero(VIEW_OF_ARRAY(seal->key.bytes));
 }
 
 static struct reader slot_reader(const uint8_t *page, size_t slot, size_t size)

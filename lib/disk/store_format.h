@@ -7,7 +7,8 @@
 
 enum {
     STORE_VERSION = 1,
-    STORE_HEAD_PLACES = 2, /* the first blocks of the file `tree` */
+    STORE_VERSION_DISCARDS = 2, /* The tree may hold the seals of discarded blocks. */
+    STORE_HEAD_PLACES = 2,      /* the first blocks of the file `tree` */
     STORE_LOG_BLOCKS_MIN = 16,
     STORE_LOG_BLOCKS_MAX = 65536,
     STORE_WRITE_BLOCKS_MAX = STORE_WRITE_SIZE_MAX / STORE_BLOCK_SIZE,
@@ -46,7 +47,8 @@ struct store_reference {
 
 /* What data, leaves and tree hold, and where the log goes on from there. */
 struct store_head {
-    uint64_t number; /* counts heads, from 0 */
+    bool has_discards; /* It has STORE_VERSION_DISCARDS. */
+    uint64_t number;   /* counts heads, from 0 */
     uint64_t log_blocks;
     uint64_t position; /* in the log, of the first record that is not applied */
     struct store_history history;
@@ -64,7 +66,7 @@ WARN_UNUSED enum status store_head_parse(const struct store_keys *keys, struct v
 /* The MAC that belongs at the beginning of this block. */
 struct digest store_head_mac(const struct store_keys *keys, const uint8_t *head);
 
-enum store_record_kind { STORE_RECORD_MARK = 1, STORE_RECORD_WRITE = 2 };
+enum store_record_kind { STORE_RECORD_MARK = 1, STORE_RECORD_WRITE = 2, STORE_RECORD_DISCARD = 3 };
 
 /* A record's header. The blocks of a write that fill no chunk follow it in the log. */
 struct store_record {
@@ -73,7 +75,7 @@ struct store_record {
     /* Of a mark: */
     uint64_t writer;
     struct view salt;
-    /* Of a write: */
+    /* Of a write, and of a discard, which covers only whole chunks and has no tags: */
     uint64_t sequence;
     uint64_t synced; /* the sequence up to which all was durable before it */
     uint64_t first_block;
@@ -81,7 +83,7 @@ struct store_record {
     struct view tags;
     /* By store_record_divide(): the blocks before the first whole chunk, and those in such. */
     size_t lead_blocks, placed_blocks, chunk_count;
-    /* The place that each chunk leaves for the next spare. */
+    /* The place that each chunk leaves for the next spare. A discarded chunk keeps this place. */
     uint64_t left[STORE_WRITE_BLOCKS_MAX / STORE_CHUNK_BLOCKS_MIN];
 };
 /* In `left`: nothing of the chunk was written before, and it goes to its home. */
@@ -105,6 +107,13 @@ WARN_UNUSED enum status store_record_parse(const struct store_keys *keys,
 /* The MAC that belongs at the beginning of these bytes. STATUS_NOT_FOUND: they are too few. */
 WARN_UNUSED enum status store_record_mac(const struct store_keys *keys, const struct digest *link,
                                          struct view bytes, struct digest *ret_mac);
+
+/*
+ * False for a block that reads as zeroes. One that was never written has no sequence and no key.
+ * One that was discarded has a sequence and keeps its place, because its home may be in use by
+ * another chunk, but it has no key either.
+ */
+bool store_seal_has_data(const struct store_seal *seal);
 
 /* The slots of a page whose digest holds: seals in a leaf, references in the others. */
 struct store_seal store_page_seal(const uint8_t *page, size_t slot);

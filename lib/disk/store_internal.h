@@ -51,6 +51,8 @@ WARN_UNUSED enum status store_sync(struct store *store, enum store_file file);
 /* Whether a read or write of these bytes can be tried at all. */
 WARN_UNUSED enum status store_check_request(const struct store *store, uint64_t offset,
                                             size_t size);
+/* STATUS_DENIED unless the store is writing. */
+WARN_UNUSED enum status store_check_writing(const struct store *store);
 /* The buffer holds what follows the record in the log, after room for its header. */
 WARN_UNUSED enum status store_append(struct store *store, struct store_record *record);
 

@@ -28,14 +28,18 @@ void store_log_rewind(struct store_log *log, const struct store_head *head)
 {
     log->start = log->end = (struct store_rings){.blocks = head->position};
     log->history = head->history;
+    log->has_discards = head->has_discards;
+    log->discards_end = 0;
     memset(log->buckets, 0, log->size.entries * sizeof *log->buckets);
     memcpy(log->spares, head->spares, log->size.spares * sizeof *log->spares);
 }
 
 void store_log_next_head(const struct store_log *log, struct store_head *ret_head)
 {
-    *ret_head = (struct store_head){
-        .log_blocks = log->size.blocks, .position = log->end.blocks, .history = log->history};
+    *ret_head = (struct store_head){.has_discards = log->has_discards,
+                                    .log_blocks = log->size.blocks,
+                                    .position = log->end.blocks,
+                                    .history = log->history};
     for (size_t i = 0; i < log->size.spares; i++) {
         ret_head->spares[i] = log->spares[(log->end.spares + i) % log->size.spares];
     }
@@ -84,7 +88,7 @@ enum status store_log_write(const struct store_log *log, const uint8_t *data, si
 struct store_rings store_log_need(const struct store_record *record)
 {
     return (struct store_rings){store_record_blocks(record), record->block_count,
-                                record->chunk_count};
+                                record->kind == STORE_RECORD_WRITE ? record->chunk_count : 0};
 }
 
 struct store_rings store_log_used(const struct store_log *log)
@@ -167,6 +171,25 @@ static void add_versions(struct store_log *log, const struct store_record *recor
     }
 }
 
+static void add_discards(struct store_log *log, const struct store_record *record)
+{
+    const size_t chunk = log->layout.chunk_blocks;
+
+    log->has_discards = true;
+    for (size_t i = 0; i < record->block_count; i++) {
+        struct store_version *version;
+
+        if (record->left[i / chunk] == STORE_NO_PLACE) {
+            continue;
+        }
+        version = append_version(log, record->first_block + i);
+        version->position = STORE_NO_POSITION;
+        version->seal.sequence = record->sequence;
+        version->seal.place = record->left[i / chunk] + i % chunk;
+        log->discards_end = log->end.entries;
+    }
+}
+
 void store_log_add(struct store_log *log, const struct store_record *record)
 {
     switch (record->kind) {
@@ -176,6 +199,10 @@ void store_log_add(struct store_log *log, const struct store_record *record)
     case STORE_RECORD_WRITE:
         store_history_add_write(&log->history, &record->mac, record->sequence);
         add_versions(log, record);
+        break;
+    case STORE_RECORD_DISCARD:
+        store_history_add_write(&log->history, &record->mac, record->sequence);
+        add_discards(log, record);
         break;
     }
     log->end.blocks += store_record_blocks(record);

@@ -33,6 +33,8 @@ struct store_log {
     struct store_rings size;
     struct store_rings start, end; /* of the records that are not applied */
     struct store_history history;  /* at the end */
+    bool has_discards;             /* as the next head will say */
+    uint64_t discards_end; /* 1 + the number of the last entry that is a discarded block, or 0 */
     struct store_log_entry *entries;
     uint64_t *buckets; /* 1 + the number of the latest entry, or 0 */
     /* From start to end the places that chunks have left, to which the head in force or a record
@@ -72,7 +74,7 @@ void store_log_add(struct store_log *log, const struct store_record *record);
 const struct store_log_entry *store_log_at(const struct store_log *log, uint64_t number);
 /* A block's latest version among the records; NULL if it has none. */
 const struct store_version *store_log_find(const struct store_log *log, uint64_t block);
-/* The same of those versions that lie in `data`. */
+/* The same of those versions that have a place in `data`. */
 const struct store_version *store_log_find_placed(const struct store_log *log, uint64_t block);
 
 #endif

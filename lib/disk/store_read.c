@@ -31,7 +31,7 @@ static bool lies_after(const struct store_version *first, const struct store_ver
     if (first->position != STORE_NO_POSITION) {
         return second->position == first->position + 1;
     }
-    return second->position == STORE_NO_POSITION && second->seal.sequence != 0 &&
+    return second->position == STORE_NO_POSITION && store_seal_has_data(&second->seal) &&
            second->seal.place == first->seal.place + 1;
 }
 
@@ -40,7 +40,7 @@ static size_t run_end(const struct store_version *versions, size_t count, size_t
 {
     size_t end = at + 1;
 
-    while (versions[at].seal.sequence != 0 && end < count &&
+    while (store_seal_has_data(&versions[at].seal) && end < count &&
            lies_after(&versions[end - 1], &versions[end])) {
         end++;
     }
@@ -64,7 +64,7 @@ enum status store_read_versions(struct store *store, const struct store_version 
     ASSERT(count <= STORE_WRITE_BLOCKS_MAX);
     for (size_t at = 0, end; at < count; at = end) {
         end = run_end(versions, count, at);
-        if (versions[at].seal.sequence == 0) {
+        if (!store_seal_has_data(&versions[at].seal)) {
             memset(ret_data + at * STORE_BLOCK_SIZE, 0, STORE_BLOCK_SIZE);
             continue;
         }
@@ -100,7 +100,7 @@ void store_foresee(struct store *store, uint64_t offset, size_t size)
     }
     for (size_t at = 0, end; at < count; at = end) {
         end = run_end(versions, count, at);
-        if (versions[at].seal.sequence != 0 && versions[at].position == STORE_NO_POSITION) {
+        if (store_seal_has_data(&versions[at].seal) && versions[at].position == STORE_NO_POSITION) {
             store->files.foresee(store->files.argument, STORE_FILE_DATA,
                                  versions[at].seal.place * STORE_BLOCK_SIZE,
                                  (end - at) * STORE_BLOCK_SIZE);

@@ -1,7 +1,7 @@
 /*
  * A write (docs/internals/disk-engine.md, "Writing"). Its whole chunks go to places to which
  * nothing leads, and its other blocks follow its record in the log. So until it has that record it
- * changes nothing.
+ * changes nothing. A discard is a record alone.
  */
 #include "lib/disk/store_internal.h"
 
@@ -68,20 +68,50 @@ static enum status write_chunks(struct store *store, const struct store_record *
     return STATUS_OK;
 }
 
-static enum status write_record(struct store *store, struct store_record record,
-                                const uint8_t *data)
+/* Makes room for a record that has its kind and its blocks, and fills in the rest but the tags. */
+static enum status record_prepare(struct store *store, struct store_record *record)
 {
-    uint8_t tags[STORE_WRITE_BLOCKS_MAX][AEAD_TAG_SIZE];
-    uint64_t block = record.first_block + record.lead_blocks;
+    struct store_rings need;
+    uint64_t block;
 
-    for (size_t i = 0; i < record.chunk_count; i++, block += store->log.layout.chunk_blocks) {
-        TRY(find_chunk(store, block, &record.left[i]));
+    store_record_divide(record, &store->log.layout);
+    need = store_log_need(record);
+    need.blocks += MARK_RESERVE;
+    if (!store_log_can_hold(&store->log, need)) {
+        return STATUS_TOO_LARGE;
+    }
+    TRY(store_make_room(store, need));
+    block = record->first_block + record->lead_blocks;
+    for (size_t i = 0; i < record->chunk_count; i++, block += store->log.layout.chunk_blocks) {
+        TRY(find_chunk(store, block, &record->left[i]));
     }
     /* The sequence is in the nonces, so it is spent whatever becomes of the write. */
-    record.sequence = ++store->spent;
-    record.synced = store->durable.sequence;
+    record->sequence = ++store->spent;
+    record->synced = store->durable.sequence;
+    return STATUS_OK;
+}
+
+static enum status check_change(const struct store *store, uint64_t offset, size_t size)
+{
+    TRY(store_check_request(store, offset, size));
+    TRY(store_check_writing(store));
+    return size > STORE_WRITE_SIZE_MAX ? STATUS_TOO_LARGE : STATUS_OK;
+}
+
+enum status store_write(struct store *store, uint64_t offset, struct view data)
+{
+    uint8_t tags[STORE_WRITE_BLOCKS_MAX][AEAD_TAG_SIZE];
+    struct store_record record = {.kind = STORE_RECORD_WRITE,
+                                  .first_block = offset / STORE_BLOCK_SIZE,
+                                  .block_count = data.size / STORE_BLOCK_SIZE};
+
+    TRY(check_change(store, offset, data.size));
+    if (record.block_count == 0) {
+        return STATUS_OK;
+    }
+    TRY(record_prepare(store, &record));
     record.tags = (struct view){(const uint8_t *)tags, record.block_count * AEAD_TAG_SIZE};
-    TRY(encrypt_blocks(store, &record, data, tags));
+    TRY(encrypt_blocks(store, &record, data.data, tags));
     TRY(write_chunks(store, &record));
     TRY(store_append(store, &record));
     store_recent_add(&store->recent, &store->log, &record,
@@ -89,29 +119,19 @@ static enum status write_record(struct store *store, struct store_record record,
     return STATUS_OK;
 }
 
-enum status store_write(struct store *store, uint64_t offset, struct view data)
+enum status store_discard(struct store *store, uint64_t offset, size_t size)
 {
-    struct store_record record = {.kind = STORE_RECORD_WRITE,
+    struct store_record record = {.kind = STORE_RECORD_DISCARD,
                                   .first_block = offset / STORE_BLOCK_SIZE,
-                                  .block_count = data.size / STORE_BLOCK_SIZE};
-    struct store_rings need;
+                                  .block_count = size / STORE_BLOCK_SIZE};
 
-    TRY(store_check_request(store, offset, data.size));
-    if (!store->has_begun || store->durable.closed) {
-        return STATUS_DENIED;
-    }
-    if (record.block_count == 0) {
+    TRY(check_change(store, offset, size));
+    store_record_divide(&record, &store->log.layout);
+    if (record.chunk_count == 0) {
         return STATUS_OK;
     }
-    if (record.block_count > STORE_WRITE_BLOCKS_MAX) {
-        return STATUS_TOO_LARGE;
-    }
-    store_record_divide(&record, &store->log.layout);
-    need = store_log_need(&record);
-    need.blocks += MARK_RESERVE;
-    if (!store_log_can_hold(&store->log, need)) {
-        return STATUS_TOO_LARGE;
-    }
-    TRY(store_make_room(store, need));
-    return write_record(store, record, data.data);
+    record.first_block += record.lead_blocks;
+    record.block_count = record.placed_blocks;
+    TRY(record_prepare(store, &record));
+    return store_append(store, &record);
 }

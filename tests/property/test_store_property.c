@@ -27,7 +27,7 @@ enum {
 };
 #define UNREADABLE UINT32_MAX
 
-/* Which write each block holds; 0: none. */
+/* Which write each block holds; 0: none, or it was discarded. */
 struct version {
     uint32_t blocks[BLOCKS];
     uint64_t writer;
@@ -44,13 +44,15 @@ struct memory {
 struct counts {
     uint64_t runs, cuts, begun, rounds, failed_writes, put_back, newer, older, changed;
     uint64_t mixed, mixed_taken, failed_reads, nonces;
-    uint64_t placed, copied;      /* blocks that came to `data` at once, and from the log */
+    uint64_t placed, copied; /* blocks that came to `data` at once, and from the log */
+    uint64_t discards, reclaims, punched;
     uint64_t first_writes, moves; /* writes with whole chunks, all new or all written before */
 };
 
 struct world {
     uint64_t seed, chance, log_size, areas[AREAS];
     uint64_t long_writes; /* so many in four are of a whole area, and use up the spares */
+    uint64_t discards;    /* so many changes in eight are discards */
     struct counts *counts;
     struct store_folder folder;
     struct store *store; /* NULL: off */
@@ -132,7 +134,26 @@ static enum status read_blocks(struct world *world, struct store *store, size_t 
     return STATUS_OK;
 }
 
-/* Also in the version, whatever becomes of it. */
+/* Three or four blocks, so that there is a whole chunk among them. Only such become zeroes. */
+static enum status discard_blocks(struct world *world, struct store *store, struct version *version)
+{
+    const size_t count = AREA_BLOCKS - below(world, 2), area = below(world, AREAS);
+    const size_t first = area * AREA_BLOCKS + below(world, AREA_BLOCKS - count + 1);
+    const uint64_t chunk_size = STORE_CHUNK_BLOCKS_MIN * STORE_BLOCK_SIZE;
+    const uint64_t from = offset_of(world, first), to = from + count * STORE_BLOCK_SIZE;
+
+    for (size_t block = first; block < first + count; block++) {
+        const uint64_t chunk_at = offset_of(world, block) / chunk_size * chunk_size;
+
+        if (chunk_at >= from && chunk_at + chunk_size <= to) {
+            world->counts->discards += version->blocks[block] != 0;
+            version->blocks[block] = 0;
+        }
+    }
+    return store_discard(store, from, to - from);
+}
+
+/* A write or a discard. Also in the version, whatever becomes of it. */
 static enum status write_blocks(struct world *world, struct store *store, struct version *version)
 {
     bool is_long = below(world, 4) < world->long_writes;
@@ -140,6 +161,9 @@ static enum status write_blocks(struct world *world, struct store *store, struct
     size_t count = is_long ? AREA_BLOCKS : 1 + below(world, AREA_BLOCKS - first % AREA_BLOCKS);
     uint8_t data[AREA_BLOCKS][STORE_BLOCK_SIZE];
 
+    if (below(world, 8) < world->discards) {
+        return discard_blocks(world, store, version);
+    }
     world->writes++;
     for (size_t i = 0; i < count; i++) {
         version->blocks[first + i] = world->writes;
@@ -337,6 +361,7 @@ static void watch(void *argument, enum store_file file, struct view data)
 static void switch_off(struct world *world, struct store_folder folder)
 {
     store_free(TAKE(world->store));
+    world->counts->punched += world->folder.blocks_punched;
     store_folder_free(&world->folder);
     world->folder = folder;
     world->folder.chance = below(world, UINT64_MAX);
@@ -462,6 +487,19 @@ static void guest_writes(struct world *world)
     }
 }
 
+static void reclaim(struct world *world)
+{
+    const uint64_t durable = store_state(world->store).sequence;
+
+    world->counts->reclaims++;
+    if (went_well(world, store_reclaim(world->store))) {
+        expect(world, !store_can_reclaim(world->store));
+    }
+    if (store_state(world->store).sequence != durable) {
+        note_flush(world);
+    }
+}
+
 static void guest_reads(struct world *world)
 {
     struct version seen = world->versions[world->current];
@@ -476,7 +514,9 @@ static void run_guest(struct world *world)
 {
     uint64_t choice = below(world, 20);
 
-    if (choice < 12) {
+    if (store_can_reclaim(world->store) && below(world, 8) == 0) {
+        reclaim(world);
+    } else if (choice < 12) {
         guest_writes(world);
     } else if (choice < 15) {
         guest_reads(world);
@@ -735,6 +775,7 @@ static void run(uint64_t seed, struct counts *counts)
     world->counts = counts;
     world->log_size = (16 + below(world, 24)) * STORE_BLOCK_SIZE;
     world->long_writes = seed % 2 * (2 + below(world, 3));
+    world->discards = seed % 3;
     second = below(world, 2);
     world->areas[0] = 0;
     world->areas[1] = areas[second];
@@ -778,11 +819,14 @@ TEST(what_was_flushed_is_there_and_what_is_there_was_written)
     printf("# %" PRIu64 " first writes and %" PRIu64 " overwrites of chunks, %" PRIu64
            " blocks written once, %" PRIu64 " copied from the log\n",
            counts.first_writes, counts.moves, counts.placed, counts.copied);
+    printf("# %" PRIu64 " blocks discarded, %" PRIu64 " reclaims, %" PRIu64 " blocks punched\n",
+           counts.discards, counts.reclaims, counts.punched);
     /* The histories are worth something. */
     assert_true(counts.begun > counts.runs && counts.rounds > counts.runs);
     assert_true(counts.failed_writes > 0 && counts.put_back > 0 && counts.nonces > 0);
     assert_true(counts.first_writes > counts.runs && counts.moves > counts.rounds);
     assert_true(counts.copied > counts.rounds);
+    assert_true(counts.discards > counts.runs && counts.reclaims > 0 && counts.punched > 0);
     assert_true(counts.older > 0 && counts.newer > 0 && counts.changed > 0);
     assert_true(counts.mixed_taken > 0 && counts.failed_reads > 0);
 }

@@ -63,7 +63,14 @@ enum status test_store_release(struct test_store *store);
 
 /* --- as QEMU --- */
 
-enum { NBD_READ = 0, NBD_WRITE = 1, NBD_FLUSH = 3, NBD_FUA = 1 << 16, NBD_HEAD_SIZE = 28 };
+enum {
+    NBD_READ = 0,
+    NBD_WRITE = 1,
+    NBD_FLUSH = 3,
+    NBD_TRIM = 4,
+    NBD_FUA = 1 << 16,
+    NBD_HEAD_SIZE = 28
+};
 
 /* What a client says from its flags to its choice of the export, and how long the answer is. */
 struct view nbd_client_greeting(void);

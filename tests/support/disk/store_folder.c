@@ -323,13 +323,34 @@ static enum status folder_drain(void *argument)
     return STATUS_OK;
 }
 
+/* Until the next sync, a cut may bring any of the blocks back. Some punches do nothing. */
+static void folder_punch(void *argument, uint64_t offset, size_t size)
+{
+    struct store_folder *folder = argument;
+
+    check_aligned(offset, NULL, size);
+    for (size_t at = 0; at < size && !has_no_power(folder); at += STORE_BLOCK_SIZE) {
+        struct folder_block *block =
+            block_find(&folder->files[STORE_FILE_DATA], (offset + at) / STORE_BLOCK_SIZE);
+
+        if (block && !happens(folder, folder->write_fails)) {
+            block->content = content_new(zeroes, block->content);
+            folder->blocks_punched++;
+        }
+    }
+    if (folder->watch) {
+        folder->watch(folder->watch_argument, STORE_FILE_DATA, (struct view){0});
+    }
+}
+
 struct store_files store_folder_files(struct store_folder *folder)
 {
     return (struct store_files){.read = folder_read,
                                 .write = folder_write,
                                 .sync = folder_sync,
                                 .argument = folder,
-                                .drain = folder_drain};
+                                .drain = folder_drain,
+                                .punch = folder_punch};
 }
 
 void store_folder_load(struct store_folder *folder, struct view image)

@@ -32,12 +32,13 @@ struct store_folder {
     uint64_t cut_at;
     uint64_t failing_read; /* if not 0, the one that fails */
 
-    /* Called after each write, whatever became of it, and before each sync, without data. */
+    /* Called after each write, whatever became of it. Called without data before each sync and
+     * after each punch. */
     void (*watch)(void *argument, enum store_file file, struct view data);
     void *watch_argument;
 
     uint64_t changes; /* writes and syncs */
-    uint64_t reads, writes, syncs, blocks_read, blocks_written;
+    uint64_t reads, writes, syncs, blocks_read, blocks_written, blocks_punched;
 };
 
 /* From 0 to below the bound. */

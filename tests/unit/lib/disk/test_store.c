@@ -329,7 +329,7 @@ static void forge_head(size_t place, size_t at, uint8_t value)
 TEST(a_later_format_is_not_read)
 {
     start_empty();
-    forge_head(1, SHA256_SIZE + 7, STORE_VERSION + 1);
+    forge_head(1, SHA256_SIZE + 7, STORE_VERSION_DISCARDS + 1);
     assert_status(reopen(flushed()), STATUS_UNSUPPORTED);
 }
 
@@ -794,6 +794,176 @@ TEST(files_of_version_1_are_opened_and_written_on)
         for (size_t i = 0; i < 16; i++) {
             assert_ok(put(300, 1 + i % 2, 7));
         }
+        assert_ok(reopen(closed()));
+    }
+}
+
+/* --- discards --- */
+
+enum { CHUNK = STORE_CHUNK_BLOCKS_MAX };
+
+static enum status discard(uint64_t block, size_t count)
+{
+    return store_discard(the.store, block * BLOCK, count * BLOCK);
+}
+
+static size_t blocks_in_data(void)
+{
+    const struct folder_file *file = &the.folder.files[STORE_FILE_DATA];
+    size_t count = 0;
+
+    for (size_t i = 0; i < file->count; i++) {
+        const uint8_t *bytes =
+            store_folder_get(&the.folder, STORE_FILE_DATA, file->blocks[i].index);
+
+        count += !view_is_zero((struct view){bytes, BLOCK});
+    }
+    return count;
+}
+
+/* The version follows the MAC. */
+static unsigned highest_head_version(void)
+{
+    const uint8_t first = store_folder_get(&the.folder, STORE_FILE_TREE, 0)[SHA256_SIZE + 7];
+    const uint8_t second = store_folder_get(&the.folder, STORE_FILE_TREE, 1)[SHA256_SIZE + 7];
+
+    return first > second ? first : second;
+}
+
+TEST(a_discard_zeroes_whole_chunks_and_leaves_the_blocks_around_them)
+{
+    the.log_size = 4 * MIB;
+    start_empty();
+    assert_ok(put(0, 4 * CHUNK, 1));
+    assert_ok(discard(CHUNK - 3, 2 * CHUNK + 6));
+    for (int pass = 0; pass < 3; pass++) {
+        assert_holds(0, CHUNK, 1);
+        assert_holds(CHUNK, 2 * CHUNK, 0);
+        assert_holds(3 * CHUNK, CHUNK, 1);
+        assert_ok(reopen(closed()));
+        assert_ok(begin(2 + pass));
+        /* The first opening found the discard in the log, and the second finds it in the tree. */
+        assert_ok(pass == 0 ? STATUS_OK : store_reclaim(the.store));
+    }
+    assert_int_equal(blocks_in_data(), 2 * CHUNK);
+}
+
+TEST(space_is_freed_only_under_a_durable_head)
+{
+    for (uint64_t cut = 1;; cut++) {
+        enum status status;
+
+        store_free(TAKE(the.store));
+        store_folder_free(&the.folder);
+        the.folder = (struct store_folder){0};
+        start_empty();
+        assert_ok(put(0, 8, 1));
+        assert_ok(discard(2, 4));
+        (void)flushed();
+        the.folder.cut_at = the.folder.changes + cut;
+        status = store_reclaim(the.store);
+        assert_int_equal(blocks_in_data(), status == STATUS_OK ? 4 : 8);
+        if (status == STATUS_OK) {
+            assert_true(cut > 1);
+            return;
+        }
+    }
+}
+
+TEST(a_hole_that_the_host_punches_is_not_a_discard)
+{
+    static const uint8_t hole[BLOCK];
+
+    start_empty();
+    assert_ok(put(0, 6, 1));
+    assert_ok(discard(2, 2));
+    assert_ok(store_reclaim(the.store));
+    store_folder_put(&the.folder, STORE_FILE_DATA, home_of(4), hole);
+    assert_int_equal(get(4, 1), STATUS_UNTRUSTED);
+}
+
+TEST(files_from_before_a_remembered_discard_are_refused)
+{
+    struct disk_state remembered;
+
+    start_empty();
+    assert_ok(put(0, 4, 1));
+    (void)flushed();
+    keep_folder();
+    assert_ok(discard(0, 4));
+    remembered = flushed();
+    swap_folders();
+    assert_refused_as(remembered, REFUSAL_DISK_OLDER);
+}
+
+/* Overwrites hand the first chunk's home on to other chunks. */
+TEST(a_discarded_chunk_does_not_return_to_a_home_that_another_chunk_uses)
+{
+    const size_t spares = store_layout_of(SMALL_LOG / BLOCK).spare_count;
+
+    start_empty();
+    assert_ok(put(0, 2, 1));
+    assert_ok(put(0, 2, 2));
+    for (size_t i = 1; i <= spares; i++) {
+        assert_ok(put(2 * i, 2, 3));
+        assert_ok(put(2 * i, 2, 4));
+    }
+    assert_ok(discard(0, 2));
+    assert_ok(store_reclaim(the.store));
+    assert_ok(put(1, 1, 5));
+    push_out();
+    assert_holds(0, 1, 0);
+    assert_holds(1, 1, 5);
+    assert_ok(discard(0, 2));
+    assert_ok(put(0, 2, 6));
+    assert_holds(0, 2, 6);
+    assert_holds(2, 2 * spares, 4);
+}
+
+TEST(files_keep_version_1_until_something_is_discarded)
+{
+    start_empty();
+    assert_ok(put(0, 4, 1));
+    assert_ok(discard(1, 2)); /* It covers no whole chunk. */
+    push_out();
+    assert_int_equal(highest_head_version(), STORE_VERSION);
+    assert_ok(discard(0, 2));
+    assert_ok(store_reclaim(the.store));
+    assert_ok(reopen(closed()));
+    assert_ok(begin(2));
+    push_out();
+    push_out();
+    assert_int_equal(highest_head_version(), STORE_VERSION_DISCARDS);
+}
+
+TEST(a_store_that_is_not_writing_neither_discards_nor_frees)
+{
+    start_empty();
+    assert_ok(put(0, 4, 1));
+    assert_ok(discard(0, 2));
+    (void)closed();
+    assert_int_equal(discard(2, 2), STATUS_DENIED);
+    assert_int_equal(store_reclaim(the.store), STATUS_DENIED);
+    assert_int_equal(blocks_in_data(), 4);
+}
+
+/* tests/vectors/store/README.md */
+TEST(files_of_version_2_are_opened_and_written_on)
+{
+    OWN(bytes) struct bytes image = vector_load("store/version-2.bin");
+    struct reader reader = reader_of(bytes_view(&image));
+    struct disk_state remembered = {.writer = 1, .sequence = 4, .closed = true};
+
+    reader_copy(&reader, remembered.chain.bytes, SHA256_SIZE);
+    store_folder_load(&the.folder, reader_rest(&reader));
+    assert_ok(reopen(remembered));
+    for (uint64_t writer = 2; writer <= 3; writer++) {
+        assert_holds(0, 2, 1);
+        assert_holds(2, 3, 0);
+        assert_holds(5, 1, 2);
+        assert_holds(6, 2, 0);
+        assert_ok(begin(writer));
+        assert_ok(store_reclaim(the.store));
         assert_ok(reopen(closed()));
     }
 }
