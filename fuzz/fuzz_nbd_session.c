@@ -32,6 +32,14 @@ static enum status on_write(UNUSED void *argument, uint64_t offset, struct view 
     return range_check(offset, data.size);
 }
 
+static enum status on_discard(void *argument, uint64_t offset, size_t size)
+{
+    (void)argument;
+    ASSERT(size > 0 && size <= DISK_DISCARD_SIZE_MAX && offset <= STORE_SIZE_MAX - size);
+    ASSERT((offset | size) % STORE_BLOCK_SIZE == 0);
+    return STATUS_OK;
+}
+
 static enum status on_flush(UNUSED void *argument)
 {
     return STATUS_OK;
@@ -44,8 +52,8 @@ static void on_foresee(UNUSED void *argument, uint64_t offset, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    const struct nbd_export export = {on_read,        on_write,         on_flush,  NULL,
-                                      STORE_SIZE_MAX, STORE_BLOCK_SIZE, on_foresee};
+    const struct nbd_export export = {on_read,        on_write,         on_flush,   NULL,
+                                      STORE_SIZE_MAX, STORE_BLOCK_SIZE, on_foresee, on_discard};
     OWN(nbd_session) struct nbd_session *session = NULL;
     struct reader reader = reader_of((struct view){data, size});
     const size_t piece = reader_u8(&reader) + 1U;

@@ -12,4 +12,7 @@ enum {
     DISK_IMAGE_OFFSET = 4 << 20, /* the qcow2, up to the store's end */
 };
 
+/* The most bytes that one request may discard, so that tccp-disk is never busy with it for long. */
+enum { DISK_DISCARD_SIZE_MAX = 16 << 20 };
+
 #endif

@@ -106,11 +106,19 @@ static void files_foresee(void *argument, enum store_file file, uint64_t offset,
     files.foresee(files.argument, file, offset, size);
 }
 
+/* A copy that already has these bytes keeps them. Its head says that they are discarded, too. */
+static void files_punch(void *argument, uint64_t offset, size_t size)
+{
+    const struct store_files files = own_calls(argument);
+
+    files.punch(files.argument, offset, size);
+}
+
 struct store_files disk_copier_init(struct disk_copier *copier, struct disk_files *files)
 {
     *copier = (struct disk_copier){.cargo.own = files};
-    return (struct store_files){files_read, files_write, files_sync,
-                                copier,     files_drain, files_foresee};
+    return (struct store_files){files_read,  files_write,   files_sync, copier,
+                                files_drain, files_foresee, files_punch};
 }
 
 /* --- to local files --- */

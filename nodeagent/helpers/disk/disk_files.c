@@ -165,6 +165,19 @@ static enum status files_sync(void *argument, enum store_file file)
     return fdatasync(files->fds[file]) == 0 ? STATUS_OK : failed(files, file, errno);
 }
 
+/* Where the file system cannot punch holes, the space stays in use and nothing else changes. */
+static void files_punch(void *argument, uint64_t offset, size_t size)
+{
+    struct disk_files *files = argument;
+
+    if (files_drain(files) == STATUS_OK &&
+        fallocate(files->fds[STORE_FILE_DATA], FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                  (off_t)offset, (off_t)size) != 0 &&
+        errno != EOPNOTSUPP) {
+        (void)failed(files, STORE_FILE_DATA, errno);
+    }
+}
+
 struct store_files disk_files_take(struct disk_files *files, const int fds[STORE_FILE_COUNT])
 {
     *files = (struct disk_files){.is_direct = true};
@@ -179,8 +192,8 @@ struct store_files disk_files_take(struct disk_files *files, const int fds[STORE
 
 struct store_files disk_files_calls(struct disk_files *files)
 {
-    return (struct store_files){files_read, files_write, files_sync,
-                                files,      files_drain, files_foresee};
+    return (struct store_files){files_read,  files_write,   files_sync, files,
+                                files_drain, files_foresee, files_punch};
 }
 
 void disk_files_overlap(struct disk_files *files)

@@ -136,6 +136,37 @@ static enum status export_write(void *argument, uint64_t offset, struct view dat
     return outcome_keep(layer, ACCESS_WRITE, offset, status);
 }
 
+/* QEMU ignores a discard that fails, so the guest does not wait and there is no problem to report.
+ */
+static enum status export_discard(void *argument, uint64_t offset, size_t size)
+{
+    struct disk_layer *layer = argument;
+    const uint64_t end = DISK_IMAGE_OFFSET + offset + size;
+
+    if (!layer->may_write) {
+        return STATUS_DENIED;
+    }
+    TRY(disk_variables_save(&layer->variables, layer->store));
+    /* The parts end at multiples of their size, so that none of them divides a chunk. */
+    for (uint64_t from = DISK_IMAGE_OFFSET + offset, to; from < end; from = to) {
+        to = (from / STORE_WRITE_SIZE_MAX + 1) * STORE_WRITE_SIZE_MAX;
+        TRY(store_discard(layer->store, from, (size_t)((to < end ? to : end) - from)));
+    }
+    return STATUS_OK;
+}
+
+bool disk_layer_can_reclaim(const struct disk_layer *layer)
+{
+    return layer->may_write && store_can_reclaim(layer->store);
+}
+
+void disk_layer_reclaim(struct disk_layer *layer)
+{
+    if (disk_layer_can_reclaim(layer)) {
+        (void)!store_reclaim(layer->store);
+    }
+}
+
 /* What the store has is flushed even if it cannot take the variables. */
 static enum status all_flush(struct disk_layer *layer)
 {
@@ -164,7 +195,8 @@ struct nbd_export disk_layer_export(struct disk_layer *layer)
                                .argument = layer,
                                .size = STORE_SIZE_MAX - DISK_IMAGE_OFFSET,
                                .block_size = STORE_BLOCK_SIZE,
-                               .foresee = export_foresee};
+                               .foresee = export_foresee,
+                               .discard = export_discard};
 }
 
 static enum status variables_read(void *argument, uint64_t offset, void *ret_data, size_t size)

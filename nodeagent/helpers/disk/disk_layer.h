@@ -32,6 +32,11 @@ bool disk_layer_has_begun(const struct disk_layer *layer);
 /* Of one that has. Until the next write, the files open in just this closed state. */
 WARN_UNUSED enum status disk_layer_cut(struct disk_layer *layer, struct disk_state *ret_state);
 
+/* Whether discarded clusters still take space that this node may free. */
+bool disk_layer_can_reclaim(const struct disk_layer *layer);
+/* Frees it. After a failure the space stays in use until the next call. */
+void disk_layer_reclaim(struct disk_layer *layer);
+
 /* Writes nothing. NULL is fine. */
 void disk_layer_free(struct disk_layer *layer);
 DEFINE_OWN_POINTER(disk_layer, disk_layer_free)

@@ -2,6 +2,7 @@
 
 #include "lib/base/log.h"
 #include "lib/crypto/entropy.h"
+#include "nodeagent/helpers/disk/disk_clock.h"
 #include "nodeagent/helpers/disk/disk_copier.h"
 #include "nodeagent/helpers/disk/disk_layer.h"
 
@@ -16,6 +17,9 @@
 
 /* Calls on QEMU's socket between two looks at the others: a request takes two or more. */
 enum { NBD_STEPS_MAX = 16 };
+
+/* Freeing space costs several syncs, so discards are gathered for this long. */
+enum { RECLAIM_DELAY_MS = 2000 };
 
 enum { LINK_DISK, LINK_VARIABLES, LINK_COUNT };
 enum { END_COPY = LINK_COUNT };
@@ -35,6 +39,7 @@ struct disk_unit {
     struct disk_state cut; /* closed: in which the last copy opens, until the agent has heard it */
     struct disk_layer *layer;
     struct nbd_link links[LINK_COUNT];
+    uint64_t reclaim_due_ms; /* 0: there is no space to free */
 };
 
 bool disk_unit_is_broken(const struct disk_unit *unit)
@@ -158,6 +163,8 @@ static enum status copy_begin(struct disk_unit *unit, const struct disk_request 
     if (!disk_layer_has_begun(unit->layer)) {
         return STATUS_NOT_READY;
     }
+    /* What the guest has discarded is not to be copied. */
+    disk_layer_reclaim(unit->layer);
     return request->kind == DISK_REQUEST_SEND ? disk_copier_send(copier, fds[0], request->key)
                                               : disk_copier_copy(copier, fds);
 }
@@ -251,13 +258,42 @@ static void copy_failure_log(struct disk_unit *unit)
     unit->logged_copy = copy->state;
 }
 
+/* Returns the shorter of `timeout_ms` and the time until space is to be freed; -1 is for ever. */
+static int reclaim_watch(struct disk_unit *unit, int timeout_ms)
+{
+    uint64_t now_ms;
+    int left_ms;
+
+    if (!disk_layer_can_reclaim(unit->layer)) {
+        unit->reclaim_due_ms = 0;
+        return timeout_ms;
+    }
+    now_ms = disk_now_ms();
+    if (unit->reclaim_due_ms == 0) {
+        unit->reclaim_due_ms = now_ms + RECLAIM_DELAY_MS;
+    }
+    left_ms = unit->reclaim_due_ms > now_ms ? (int)(unit->reclaim_due_ms - now_ms) : 0;
+    return timeout_ms >= 0 && timeout_ms < left_ms ? timeout_ms : left_ms;
+}
+
+static void reclaim_step(struct disk_unit *unit)
+{
+    if (unit->reclaim_due_ms != 0 && disk_now_ms() >= unit->reclaim_due_ms) {
+        unit->reclaim_due_ms = 0;
+        /* Like the guest's writes, it must not add to what a migration has not sent yet. */
+        if (!disk_copier_is_behind(&unit->copier)) {
+            disk_layer_reclaim(unit->layer);
+        }
+    }
+}
+
 int disk_unit_watch(struct disk_unit *unit, struct pollfd *ret_ends)
 {
     disk_files_submit(&unit->files);
     for (unsigned i = 0; i < LINK_COUNT; i++) {
         ret_ends[i] = nbd_watch(unit, &unit->links[i]);
     }
-    return disk_copier_watch(&unit->copier, &ret_ends[END_COPY]);
+    return reclaim_watch(unit, disk_copier_watch(&unit->copier, &ret_ends[END_COPY]));
 }
 
 void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends)
@@ -267,6 +303,7 @@ void disk_unit_step(struct disk_unit *unit, const struct pollfd *ends)
             nbd_serve(unit, &unit->links[i]);
         }
     }
+    reclaim_step(unit);
     disk_copier_step(&unit->copier);
     copy_failure_log(unit);
     file_error_log(unit);

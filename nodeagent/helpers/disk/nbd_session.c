@@ -13,8 +13,14 @@ enum { HANDSHAKE_FIXED_NEWSTYLE = 1, HANDSHAKE_NO_ZEROES = 2 };
 enum { OPTION_EXPORT_NAME = 1, OPTION_ABORT = 2, OPTION_INFO = 6, OPTION_GO = 7 };
 enum { REPLY_ACK = 1, REPLY_INFO = 3 };
 enum { INFO_EXPORT = 0, INFO_BLOCK_SIZE = 3 };
-enum { EXPORT_HAS_FLAGS = 1, EXPORT_FLUSH = 4, EXPORT_FUA = 8 };
-enum { COMMAND_READ = 0, COMMAND_WRITE = 1, COMMAND_DISCONNECT = 2, COMMAND_FLUSH = 3 };
+enum { EXPORT_HAS_FLAGS = 1, EXPORT_FLUSH = 4, EXPORT_FUA = 8, EXPORT_TRIM = 32 };
+enum {
+    COMMAND_READ = 0,
+    COMMAND_WRITE = 1,
+    COMMAND_DISCONNECT = 2,
+    COMMAND_FLUSH = 3,
+    COMMAND_TRIM = 4
+};
 enum { COMMAND_FLAG_FUA = 1 };
 enum { ERROR_NONE = 0, ERROR_EPERM = 1, ERROR_EIO = 5, ERROR_EINVAL = 22, ERROR_ENOSPC = 28 };
 
@@ -115,7 +121,9 @@ static void export_describe(struct nbd_session *session)
     option_reply(session, REPLY_INFO, INFO_EXPORT_SIZE);
     put(session, INFO_EXPORT, 2);
     put(session, session->export.size, 8);
-    put(session, EXPORT_HAS_FLAGS | EXPORT_FLUSH | EXPORT_FUA, 2);
+    put(session,
+        EXPORT_HAS_FLAGS | EXPORT_FLUSH | EXPORT_FUA | (session->export.discard ? EXPORT_TRIM : 0),
+        2);
     option_reply(session, REPLY_INFO, INFO_BLOCK_SIZE_SIZE);
     put(session, INFO_BLOCK_SIZE, 2);
     put(session, session->export.block_size, 4); /* the least, the preferred, the most */
@@ -173,7 +181,10 @@ static uint32_t error_of(enum status status)
 
 static bool is_shaped(const struct nbd_export *export, const struct request *request)
 {
-    return request->size > 0 && request->size <= STORE_WRITE_SIZE_MAX &&
+    const uint32_t size_max =
+        request->command == COMMAND_TRIM ? DISK_DISCARD_SIZE_MAX : STORE_WRITE_SIZE_MAX;
+
+    return request->size > 0 && request->size <= size_max &&
            (request->offset | request->size) % export->block_size == 0;
 }
 
@@ -188,6 +199,8 @@ static uint32_t request_do(struct nbd_session *session)
     const struct nbd_export *export = &session->export;
     const struct request *request = &session->request;
     const bool is_write = request->command == COMMAND_WRITE;
+    const bool is_read = request->command == COMMAND_READ;
+    const bool is_trim = request->command == COMMAND_TRIM && export->discard;
     enum status status;
 
     if (request->flags & ~COMMAND_FLAG_FUA) {
@@ -196,18 +209,19 @@ static uint32_t request_do(struct nbd_session *session)
     if (request->command == COMMAND_FLUSH) {
         return error_of(export->flush(export->argument));
     }
-    if ((!is_write && request->command != COMMAND_READ) || !is_shaped(export, request)) {
+    if (!(is_read || is_write || is_trim) || !is_shaped(export, request)) {
         return ERROR_EINVAL;
     }
     if (!is_within(export, request)) {
         return is_write ? ERROR_ENOSPC : ERROR_EINVAL;
     }
-    if (!is_write) {
+    if (is_read) {
         return error_of(
             export->read(export->argument, request->offset, session->data, request->size));
     }
-    status = export->write(export->argument, request->offset,
-                           (struct view){session->data, request->size});
+    status = is_trim ? export->discard(export->argument, request->offset, request->size)
+                     : export->write(export->argument, request->offset,
+                                     (struct view){session->data, request->size});
     if (status == STATUS_OK && (request->flags & COMMAND_FLAG_FUA)) {
         status = export->flush(export->argument);
     }

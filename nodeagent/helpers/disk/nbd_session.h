@@ -1,6 +1,6 @@
 /*
  * SANS-IO. The server's side of one NBD connection: fixed newstyle, one export of any name, simple
- * replies; read, write, flush and FUA. The client is QEMU, and may say anything.
+ * replies; read, write, trim, flush and FUA. The client is QEMU, and may say anything.
  *
  * It is at one message at a time: either it has output, or it has room for input. So a client that
  * stops anywhere, or does not read, costs its caller no waiting and no memory.
@@ -9,6 +9,7 @@
 #define TCCP_NODEAGENT_DISK_NBD_SESSION_H
 
 #include "lib/disk/store.h"
+#include "lib/protocol/disk/disk_layout.h"
 
 /* Offsets and sizes are multiples of `block_size` within `size`; a size is not 0 and at
  * most STORE_WRITE_SIZE_MAX. The client is told STATUS_FULL as ENOSPC, STATUS_DENIED as EPERM, and
@@ -22,6 +23,8 @@ struct nbd_export {
     uint32_t block_size; /* bytes; a power of two from 512 to STORE_BLOCK_SIZE */
     /* May be NULL. That read will come, after those that were foreseen before it. */
     void (*foresee)(void *argument, uint64_t offset, size_t size);
+    /* NULL: the client is not offered trim. Here the size is at most DISK_DISCARD_SIZE_MAX. */
+    enum status (*discard)(void *argument, uint64_t offset, size_t size);
 };
 
 struct nbd_session;

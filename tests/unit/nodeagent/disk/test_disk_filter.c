@@ -33,6 +33,8 @@ static int claims_try(const char *path, int fd)
         is_denied(syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0)),
         is_denied(socket(AF_UNIX, SOCK_STREAM, 0)),
         is_denied(syscall(SYS_mmap, 0, 4096, PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)),
+        is_denied(fallocate(fd, 0, 0, 4096)),
+        !is_denied(fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, 4096)),
         pwrite(fd, "x", 1, 0) == 1,
         fdatasync(fd) == 0,
     };

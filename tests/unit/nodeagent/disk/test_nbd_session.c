@@ -39,6 +39,11 @@ static enum status on_flush(UNUSED void *argument)
     return called('f');
 }
 
+static enum status on_discard(UNUSED void *argument, UNUSED uint64_t offset, UNUSED size_t size)
+{
+    return called('d');
+}
+
 static void on_foresee(UNUSED void *argument, uint64_t offset, UNUSED size_t size)
 {
     (void)called((char)('0' + offset / BLOCK));
@@ -67,9 +72,9 @@ static int renew(UNUSED void **state)
 {
     nbd_session_free(peer.session);
     memset(&peer, 0, sizeof peer);
-    assert_ok(nbd_session_new(
-        &(struct nbd_export){on_read, on_write, on_flush, NULL, STORE_SIZE_MAX, BLOCK, on_foresee},
-        &peer.session));
+    assert_ok(nbd_session_new(&(struct nbd_export){on_read, on_write, on_flush, NULL,
+                                                   STORE_SIZE_MAX, BLOCK, on_foresee, on_discard},
+                              &peer.session));
     drain();
     return 0;
 }
@@ -120,7 +125,7 @@ TEST(options_that_are_unknown_or_wrong_are_declined_and_the_sizes_are_told)
     assert_ok(say(TEXT("IHAVEOPT\0\0\0\6\0\0\0\6\0\0\0\0\0\0")));
     peer.output_size = 0;
     assert_ok(say(TEXT("IHAVEOPT\0\0\0\7\0\0\0\11\0\0\0\1x\0\1\0\3")));
-    assert_memory_equal(peer.output + 20, "\0\0\0\0\x20\0\0\0\0\0\0\15", 12);
+    assert_memory_equal(peer.output + 20, "\0\0\0\0\x20\0\0\0\0\0\0\55", 12);
     assert_memory_equal(peer.output + 52, "\0\3\0\0\x10\0\0\0\x10\0\0\x10\0\0", 14);
     assert_int_equal(ask(NBD_FLUSH, 0, 0), 0);
 }
@@ -169,7 +174,10 @@ TEST(a_request_outside_the_rules_never_reaches_the_store)
         {NBD_WRITE, 0, 0, EINVAL},
         {NBD_WRITE, STORE_SIZE_MAX - BLOCK, 2 * BLOCK, ENOSPC},
         {NBD_WRITE | NBD_FUA << 1, 0, BLOCK, EINVAL},
-        {4, 0, BLOCK, EINVAL},
+        {NBD_TRIM, 512, BLOCK, EINVAL},
+        {NBD_TRIM, 0, DISK_DISCARD_SIZE_MAX + BLOCK, EINVAL},
+        {NBD_TRIM, STORE_SIZE_MAX - BLOCK, 2 * BLOCK, EINVAL},
+        {5, 0, BLOCK, EINVAL},
     };
     uint8_t head[NBD_HEAD_SIZE];
 
@@ -189,6 +197,8 @@ TEST(fua_flushes_and_a_failure_has_its_errno_and_no_data)
     assert_string_equal(peer.calls, "w");
     assert_int_equal(ask(NBD_WRITE | NBD_FUA, 0, BLOCK), 0);
     assert_string_equal(peer.calls, "wf");
+    assert_int_equal(ask(NBD_TRIM | NBD_FUA, 0, DISK_DISCARD_SIZE_MAX), 0);
+    assert_string_equal(peer.calls, "df");
     assert_int_equal(ask(NBD_READ, STORE_SIZE_MAX - BLOCK, BLOCK), 0);
     assert_true(peer.output[16] == 7 && peer.output[16 + BLOCK - 1] == 7);
     peer.status = STATUS_UNTRUSTED;
