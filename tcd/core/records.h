@@ -247,7 +247,8 @@ struct second_disk {
     uint64_t held_until_s; /* a copy of its last VM that nobody sees may write it so long */
     uint64_t changed_at_s; /* when it was attached, detached or removed */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
-    bool shares_name; /* it was found after a recovery, when another disk had its name */
+    bool shares_name;       /* it was found after a recovery, when another disk had its name */
+    bool may_have_discards; /* Then only nodes that run GUEST_VERSION_DISCARD can open its files. */
 };
 bool second_disk_is_owned_by(const struct second_disk *second, const struct digest *key_id);
 bool second_disk_is_removed(const struct second_disk *second);

@@ -925,7 +925,8 @@ LAYOUT(second_disk_record, struct second_disk,
     VALUE(changed_at_s, changed_at_s),
     TEXT(detail, detail),
     BYTES(origin, origin, 0, CORE_ORIGIN_SIZE_MAX),
-    VALUE(shares_name, shares_name));
+    VALUE(shares_name, shares_name),
+    VALUE(may_have_discards, may_have_discards));
 
 LAYOUT(network_record, struct network,
     PART(settings, settings, network_settings),

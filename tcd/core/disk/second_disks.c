@@ -105,6 +105,7 @@ static void attach_in_slot(struct registry *registry, struct second_disk *second
     second_disks_enlist(vm, second);
     give_up_search(vm);
     second->vm = vm->id;
+    second->may_have_discards |= vm->guest_version >= GUEST_VERSION_DISCARD;
     second->key_box = state_copy(key_box);
     second->changed_at_s = registry->time_s;
     state_text(second->detail, sizeof second->detail, "");
@@ -328,6 +329,12 @@ static enum refusal_code check_fit(struct registry *registry, const struct secon
         !node_find(registry, vm->owner.node)->host.disk_backups) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its node is of a release without second disks in backups");
+    }
+    if (second->may_have_discards && is_bound_to_node(vm) &&
+        node_find(registry, vm->owner.node)->host.guest_version < GUEST_VERSION_DISCARD) {
+        return state_refuse(registry, REFUSAL_NO_PLACEMENT,
+                            "the disk was used by a VM of format 3, and this VM's node cannot read "
+                            "it until the operator upgrades the node");
     }
     if (registry->time_s < second->held_until_s) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,

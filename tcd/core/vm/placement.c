@@ -28,6 +28,9 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
     }
     for (unsigned i = 0; i < vm->second_count; i++) {
         demand.is_of_backup |= vm->seconds[i]->origin.size > 0;
+        if (vm->seconds[i]->may_have_discards && demand.guest_version < GUEST_VERSION_DISCARD) {
+            demand.guest_version = GUEST_VERSION_DISCARD;
+        }
     }
     if (vm_disk_is_local(vm) && runs_on) {
         demand.moving = vm;
@@ -365,7 +368,7 @@ static void write_objection(struct writer *writer, const struct placement_demand
         [OBJECTION_POLICY] = "not what its policy asks for",
         [OBJECTION_IDLE] = "without a tccp-launcher, and so without VMs",
         [OBJECTION_CORDONED] = "cordoned",
-        [OBJECTION_RELEASE] = "of a release without networks, consoles and boot data",
+        [OBJECTION_RELEASE] = "of a release that is too old for the VM or its disks",
         [OBJECTION_SECOND_DISKS] = "of a release without second disks",
         [OBJECTION_DISK_BACKUPS] = "of a release without second disks in backups",
         [OBJECTION_FIRMWARE] = "without the firmware",

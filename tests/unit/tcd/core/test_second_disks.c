@@ -99,6 +99,44 @@ TEST(a_disk_goes_to_no_vm_that_counts_for_another_customer)
                    "different customers");
 }
 
+static void node_runs_format(unsigned node, unsigned format)
+{
+    struct command command = fixture_storage(&fixture, node, "nfs", 0);
+
+    command.host_reported = fixture_node(&fixture, node)->host;
+    command.host_reported.guest_version = format;
+    assert_done(command);
+}
+
+static enum objection objection_to_other_vm(unsigned node)
+{
+    const struct placement_demand demand =
+        placement_demand_of(fixture_vm(&fixture, OTHER_VM), fixture_node(&fixture, SHARING));
+
+    return placement_objection(fixture.registry, fixture_node(&fixture, node), &demand);
+}
+
+/* A released node could not open its files after a discard. */
+TEST(a_disk_that_a_vm_of_format_3_has_used_stays_off_older_nodes)
+{
+    struct command launch = fixture_lasting_launch(&fixture, VM, SHARING);
+
+    node_runs_format(SHARING, GUEST_VERSION_DISCARD);
+    launch.launch_authorized.guest.traits.version = GUEST_VERSION_DISCARD;
+    assert_done(launch);
+    fixture_bring_up(&fixture, VM);
+    assert_done(OF_DISK(COMMAND_DISK_ADDED, DATA));
+    assert_done(OF_DISK(COMMAND_DISKS_OPENED, DATA));
+    detach_data();
+    run_other_on(SHARING);
+    assert_int_equal(objection_to_other_vm(ALSO_SHARING), OBJECTION_NONE);
+    node_runs_format(SHARING, GUEST_VERSION_SETUP);
+    assert_refusal(of_disk_on(COMMAND_DISK_ATTACHED, OTHER_VM, DATA), "no-placement", "format 3");
+    node_runs_format(SHARING, GUEST_VERSION_DISCARD);
+    assert_done(of_disk_on(COMMAND_DISK_ATTACHED, OTHER_VM, DATA));
+    assert_int_equal(objection_to_other_vm(ALSO_SHARING), OBJECTION_RELEASE);
+}
+
 TEST(an_operator_removes_only_what_a_former_customer_has_left)
 {
     run_with_data_on(SHARING);
