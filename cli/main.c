@@ -186,29 +186,20 @@ static enum exit_code command_line_read(struct cli *cli, struct words *words)
 {
     while (words->at < words->count) {
         const char *word = words->words[words->at++];
-        enum exit_code exit_code;
 
         if (!words->only_arguments && strcmp(word, "--") == 0) {
             words->only_arguments = true;
             continue;
         }
-        exit_code = !words->only_arguments && word[0] == '-' && word[1]
-                        ? option_read(cli, words, word)
-                        : word_read(cli, words, word);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(!words->only_arguments && word[0] == '-' && word[1] ? option_read(cli, words, word)
+                                                                    : word_read(cli, words, word));
     }
     return EXIT_DONE;
 }
 
 static enum exit_code run(struct cli *cli, struct words *words)
 {
-    enum exit_code exit_code = command_line_read(cli, words);
-
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(command_line_read(cli, words));
     if (option_is_set(cli, "help")) {
         if (cli->command) {
             help_command(cli->command, stdout);
@@ -222,10 +213,7 @@ static enum exit_code run(struct cli *cli, struct words *words)
     if (option_is_set(cli, "version")) {
         return version_run(cli);
     }
-    exit_code = settings_read(cli);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(settings_read(cli));
     if (!cli->command) {
         return words->noun ? report_verb(cli, words, NULL)
                            : report_usage(cli, "a command is missing");
@@ -233,8 +221,8 @@ static enum exit_code run(struct cli *cli, struct words *words)
     if (cli->argument_count < cli->command->argument_min) {
         return report_usage(cli, "an argument is missing: %s", cli->command->arguments);
     }
-    exit_code = command_line_check(cli);
-    return exit_code == EXIT_DONE ? cli->command->run(cli) : exit_code;
+    CLI_TRY(command_line_check(cli));
+    return cli->command->run(cli);
 }
 
 int main(int argc, char **argv)

@@ -310,15 +310,11 @@ enum exit_code backup_seal_disk(const struct cli *cli, const struct backup_sourc
     OWN(disk_sealing)
     struct disk_sealing sealing = {
         .source = source, .store_fds = {[0 ... STORE_FILE_COUNT - 1] = -1}, .target_fd = -1};
-    const enum exit_code exit_code = copy->stored_size > 0
-                                         ? copy_download(cli, copy, work, &sealing)
-                                         : copy_open(cli, copy, &sealing);
     struct meter meter;
     enum status status;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(copy->stored_size > 0 ? copy_download(cli, copy, work, &sealing)
+                                  : copy_open(cli, copy, &sealing));
     sealing.target_fd = open(work->disk_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (sealing.target_fd < 0) {
         return report_errno(cli, "write", work->out);

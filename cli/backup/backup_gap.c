@@ -89,15 +89,12 @@ enum exit_code backup_gap_tell(const struct cli *cli, const struct image_folder 
     char path[IMAGE_PATH_SIZE];
     struct name_list names;
     const struct cli telling = loud(cli);
-    enum exit_code exit_code = path_in(cli, backup->path, file_name, path);
 
-    if (exit_code != EXIT_DONE || !file_exists(path)) {
-        return exit_code;
+    CLI_TRY(path_in(cli, backup->path, file_name, path));
+    if (!file_exists(path)) {
+        return EXIT_DONE;
     }
-    exit_code = file_load(cli, path, sizeof names + VM_BOX_OVERHEAD, &box);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_load(cli, path, sizeof names + VM_BOX_OVERHEAD, &box));
     if (!names_open(backup, image_key, bytes_view(&box), &names)) {
         return report(cli, EXIT_UNTRUSTED,
                       "it only names second disks that the backup lacks: remove it to go on",

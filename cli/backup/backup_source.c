@@ -79,11 +79,7 @@ static enum exit_code second_open(const struct cli *cli, struct cli_session *ses
     enum status status = digest_of_view(protobuf_view(disk.status->id), &id);
 
     if (status == STATUS_OK) {
-        const enum exit_code exit_code = disks_ask(cli, session, hex_digest(&id).text, &response);
-
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(disks_ask(cli, session, hex_digest(&id).text, &response));
         if (response->disks->n_disks != 1) {
             backup_gap_warn(cli, disk.name, "only its owners can read it");
             return EXIT_DONE;
@@ -104,17 +100,17 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
     const enum status status = listed->n_second_disks <= SECOND_DISK_COUNT_MAX
                                    ? first_open(vm, source_add(sources, listed_disk_first(listed)))
                                    : STATUS_MALFORMED;
-    enum exit_code exit_code = status == STATUS_OK
-                                   ? store_client_open(cli, session, &sources->store)
-                                   : report_status(cli, "open the VM's disk", status);
     struct listed_disk disk;
     const char *name, *snapshot = option_value(cli, "snapshot");
 
-    for (size_t i = 0; exit_code == EXIT_DONE && (name = option_value_at(cli, "leave-out", i));
-         i++) {
-        exit_code = vm_disk_named(cli, listed, name, &disk);
+    if (status != STATUS_OK) {
+        return report_status(cli, "open the VM's disk", status);
     }
-    for (size_t i = 0; exit_code == EXIT_DONE && i < listed->n_second_disks; i++) {
+    CLI_TRY(store_client_open(cli, session, &sources->store));
+    for (size_t i = 0; (name = option_value_at(cli, "leave-out", i)); i++) {
+        CLI_TRY(vm_disk_named(cli, listed, name, &disk));
+    }
+    for (size_t i = 0; i < listed->n_second_disks; i++) {
         disk = listed_disk_second(listed, listed->second_disks[i]);
         if (disk_is_left_out(cli, disk.name)) {
             continue;
@@ -124,10 +120,10 @@ enum exit_code backup_sources_open(const struct cli *cli, struct cli_session *se
         } else if (snapshot && !snapshot_find(disk.status, snapshot)) {
             backup_gap_warn(cli, disk.name, "it has no snapshot of that name");
         } else {
-            exit_code = second_open(cli, session, vm, disk, sources);
+            CLI_TRY(second_open(cli, session, vm, disk, sources));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* --- what they began as --- */
@@ -280,21 +276,16 @@ static enum exit_code vm_image_fetch(const struct cli *cli, const struct owned_v
     const struct blob_place place = {
         image_folder_of_vm(cli, vm), first->store,
         store_client_directory(first->store, vm->request.image_location)};
-    enum exit_code exit_code;
 
     if (!place.folder && !place.directory) {
         return report(cli, EXIT_NOT_FOUND, image_hint, "the VM's image lies on a server: %s",
                       vm->request.image_location);
     }
     note(cli, "verifying the image of %s ...", vm->name);
-    exit_code = blob_keep(cli, &place, &manifest->kernel, work);
-    if (exit_code == EXIT_DONE) {
-        exit_code = blob_keep(cli, &place, &manifest->initrd, work);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = profile_keep(cli, &place, work);
-    }
-    return exit_code == EXIT_DONE ? base_fetch(cli, image_words, &place, work, first) : exit_code;
+    CLI_TRY(blob_keep(cli, &place, &manifest->kernel, work));
+    CLI_TRY(blob_keep(cli, &place, &manifest->initrd, work));
+    CLI_TRY(profile_keep(cli, &place, work));
+    return base_fetch(cli, image_words, &place, work, first);
 }
 
 /* It may be of another backup than the VM's image: --image counts where that has its file. */
@@ -325,12 +316,11 @@ static enum exit_code origin_fetch(const struct cli *cli, const struct image_wor
 enum exit_code backup_sources_fetch(const struct cli *cli, const struct owned_vm *vm,
                                     struct backup_sources *sources, struct image_work *work)
 {
-    enum exit_code exit_code = vm_image_fetch(cli, vm, &sources->at[0], work);
-
-    for (unsigned i = 1; exit_code == EXIT_DONE && i < sources->count; i++) {
+    CLI_TRY(vm_image_fetch(cli, vm, &sources->at[0], work));
+    for (unsigned i = 1; i < sources->count; i++) {
         if (sources->at[i].origin.blob.size > 0) {
-            exit_code = origin_fetch(cli, work, &sources->at[i]);
+            CLI_TRY(origin_fetch(cli, work, &sources->at[i]));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }

@@ -32,52 +32,44 @@ static enum exit_code snapshot_drop(struct cli_session *session, const struct li
                                     const char *name)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
     enum exit_code exit_code;
 
     message.vm = disk->vm->vm;
     message.disk = disk->status->id;
     message.name = protobuf_string(name);
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_DELETE;
-    request.vm_snapshot_delete = &message;
-    exit_code =
-        session_ask(session, SESSION_CHANGE, "delete the export's snapshot", &request, &response);
+    exit_code = session_ask(session, SESSION_CHANGE, "delete the export's snapshot",
+                            ADMIN_REQUEST(vm_snapshot_delete, &message), &response);
     return session_refusal(session) == REFUSAL_NOT_FOUND ? EXIT_DONE : exit_code;
 }
 
 static enum exit_code leftovers_drop(const struct cli *cli, struct cli_session *session,
                                      const struct listed_disk *disk)
 {
-    enum exit_code exit_code = EXIT_DONE;
-
-    for (size_t i = 0; exit_code == EXIT_DONE && i < disk->status->n_snapshots; i++) {
+    for (size_t i = 0; i < disk->status->n_snapshots; i++) {
         const char *name = disk->status->snapshots[i]->name;
 
         if (is_of_an_export(name)) {
             note(cli, "deleting the snapshot %s, which another export has left", name);
-            exit_code = snapshot_drop(session, disk, name);
+            CLI_TRY(snapshot_drop(session, disk, name));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code snapshots_drop(struct cli_session *session,
                                      const struct export_copies *copies)
 {
-    enum exit_code exit_code = EXIT_DONE;
-
-    for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
-        exit_code = snapshot_drop(session, copies->at[i].disk, copies->snapshot);
+    for (unsigned i = 0; i < copies->count; i++) {
+        CLI_TRY(snapshot_drop(session, copies->at[i].disk, copies->snapshot));
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* A first disk alone is asked for as members of all releases know it. */
 static enum exit_code snapshots_create(struct cli_session *session, struct export_copies *copies)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotCreate one = TCCP__VM_SNAPSHOT_CREATE__INIT;
     Tccp__VmSnapshotsCreate all = TCCP__VM_SNAPSHOTS_CREATE__INIT;
     ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX];
@@ -93,14 +85,10 @@ static enum exit_code snapshots_create(struct cli_session *session, struct expor
     for (unsigned i = 1; i < copies->count; i++) {
         ids[all.n_second_disks++] = copies->at[i].disk->status->id;
     }
-    if (copies->count == 1) {
-        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
-        request.vm_snapshot_create = &one;
-    } else {
-        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOTS_CREATE;
-        request.vm_snapshots_create = &all;
-    }
-    exit_code = session_ask(session, SESSION_CHANGE, what, &request, &response);
+    exit_code = session_ask(session, SESSION_CHANGE, what,
+                            copies->count == 1 ? ADMIN_REQUEST(vm_snapshot_create, &one)
+                                               : ADMIN_REQUEST(vm_snapshots_create, &all),
+                            &response);
     copies->owns_snapshots = session_refusal(session) == REFUSAL_NONE;
     return exit_code;
 }
@@ -306,7 +294,6 @@ enum exit_code export_copies_begin(struct cli *cli, struct cli_session *session,
 static enum exit_code files_ask(struct cli_session *session, const struct export_copy *copy,
                                 bool releases, Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmExport message = TCCP__VM_EXPORT__INIT;
 
     message.vm = copy->disk->vm->vm;
@@ -315,10 +302,8 @@ static enum exit_code files_ask(struct cli_session *session, const struct export
     message.release = releases;
     message.knows_second_disks = true;
     message.through_store = copy->through_store;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_EXPORT;
-    request.vm_export = &message;
     return session_ask(session, SESSION_READ, releases ? "have the exported files removed" : what,
-                       &request, ret_response);
+                       ADMIN_REQUEST(vm_export, &message), ret_response);
 }
 
 static bool status_take(const Tccp__VmExportStatus *status, struct export_copy *copy)
@@ -351,11 +336,8 @@ static enum exit_code look_for_files(const struct cli *cli, struct cli_session *
     if (session_refusal(session) != REFUSAL_NONE) {
         return report_refusal(cli, what, session_refusal_said(session));
     }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_VM_EXPORT ||
-        !status_take(response->vm_export, copy)) {
+    CLI_TRY(exit_code);
+    if (!status_take(response->vm_export, copy)) {
         return report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
     }
     status = response->vm_export;

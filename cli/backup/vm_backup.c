@@ -51,22 +51,15 @@ static enum exit_code settings_take(const struct cli *cli, struct vm_backup *bac
 static enum exit_code backup_open(const struct cli *cli, struct vm_backup *backup)
 {
     const char *snapshot = option_value(cli, "snapshot");
-    enum exit_code exit_code =
-        snapshot ? typed_check(cli, "--snapshot", TYPED_NAME, snapshot) : EXIT_DONE;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &backup->session);
+    if (snapshot) {
+        CLI_TRY(typed_check(cli, "--snapshot", TYPED_NAME, snapshot));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_owner_open(cli, backup->session, argument_at(cli, 0), &backup->vm);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_lasting_check(cli, what, backup->vm.status);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = backup_sources_open(cli, backup->session, &backup->vm, &backup->sources);
-    }
-    return exit_code == EXIT_DONE ? settings_take(cli, backup) : exit_code;
+    CLI_TRY(cli_session_open(cli, false, &backup->session));
+    CLI_TRY(vm_owner_open(cli, backup->session, argument_at(cli, 0), &backup->vm));
+    CLI_TRY(vm_lasting_check(cli, what, backup->vm.status));
+    CLI_TRY(backup_sources_open(cli, backup->session, &backup->vm, &backup->sources));
+    return settings_take(cli, backup);
 }
 
 static enum exit_code settings_store(const struct cli *cli, const struct vm_backup *backup,
@@ -109,19 +102,14 @@ static struct value *backup_value(const struct cli *cli, const struct vm_backup 
 static enum exit_code disks_write(struct cli *cli, struct vm_backup *backup,
                                   struct export_copies *copies, struct image_work *work)
 {
-    enum exit_code exit_code = backup_sources_fetch(cli, &backup->vm, &backup->sources, work);
-
-    if (exit_code == EXIT_DONE) {
-        exit_code = export_copies_begin(cli, backup->session, copies);
-    }
-    for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
-        exit_code = export_copy_get(cli, backup->session, copies, &copies->at[i]);
-        if (exit_code == EXIT_DONE) {
-            exit_code = backup_seal_disk(cli, &backup->sources.at[i], &copies->at[i], work);
-        }
+    CLI_TRY(backup_sources_fetch(cli, &backup->vm, &backup->sources, work));
+    CLI_TRY(export_copies_begin(cli, backup->session, copies));
+    for (unsigned i = 0; i < copies->count; i++) {
+        CLI_TRY(export_copy_get(cli, backup->session, copies, &copies->at[i]));
+        CLI_TRY(backup_seal_disk(cli, &backup->sources.at[i], &copies->at[i], work));
     }
     backup->settings.policy = copies->at[0].policy;
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, const char *folder,
@@ -129,31 +117,18 @@ static enum exit_code backup_write(struct cli *cli, struct vm_backup *backup, co
 {
     OWN(image_work) struct image_work work = {.manifest = backup->vm.request.manifest};
     const struct digest perimeter_id = session_trust(backup->session)->root.id;
-    enum exit_code exit_code = image_work_begin(cli, what, folder, &work);
 
+    CLI_TRY(image_work_begin(cli, what, folder, &work));
     work.manifest.vcpu_count = backup->vm.status->vcpu_count;
     work.manifest.memory_size = backup->vm.status->memory_size;
     work.manifest.second_disk_count = 0;
-    if (exit_code == EXIT_DONE) {
-        exit_code = disks_write(cli, backup, copies, &work);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            image_work_sign(cli, &work, session_identity(backup->session)->key, &perimeter_id);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = settings_store(cli, backup, &work);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = backup_gap_store(cli, backup->vm.status, &work);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_work_end(cli, &work);
-    }
-    if (exit_code == EXIT_DONE) {
-        backup->made = backup_value(cli, backup, &copies->at[0], &work);
-    }
-    return exit_code;
+    CLI_TRY(disks_write(cli, backup, copies, &work));
+    CLI_TRY(image_work_sign(cli, &work, session_identity(backup->session)->key, &perimeter_id));
+    CLI_TRY(settings_store(cli, backup, &work));
+    CLI_TRY(backup_gap_store(cli, backup->vm.status, &work));
+    CLI_TRY(image_work_end(cli, &work));
+    backup->made = backup_value(cli, backup, &copies->at[0], &work);
+    return EXIT_DONE;
 }
 
 static enum exit_code backup_make(struct cli *cli, struct vm_backup *backup, const char *folder)
@@ -190,14 +165,13 @@ static enum exit_code vm_export(struct cli *cli)
     };
     OWN(vm_backup) struct vm_backup backup = {0};
     const char *folder = argument_at(cli, 1);
-    enum exit_code exit_code =
-        *folder ? backup_open(cli, &backup)
-                : report_usage(cli, "DIR is empty: is a variable of the shell not set?");
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = backup_make(cli, &backup, folder);
+    if (!*folder) {
+        return report_usage(cli, "DIR is empty: is a variable of the shell not set?");
     }
-    return exit_code == EXIT_DONE ? output_object(cli, backup.made, columns) : exit_code;
+    CLI_TRY(backup_open(cli, &backup));
+    CLI_TRY(backup_make(cli, &backup, folder));
+    return output_object(cli, backup.made, columns);
 }
 
 static enum exit_code vm_import(struct cli *cli)
@@ -237,23 +211,14 @@ static enum exit_code vm_copy(struct cli *cli)
     static const struct launch_policy lenient = {.may_migrate = true};
     OWN(vm_backup) struct vm_backup backup = {.settings.policy = lenient};
     const char *name = argument_at(cli, 1), *folder = option_value(cli, "out") ?: name;
-    enum exit_code exit_code = name_give(cli, name);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = backup_open(cli, &backup);
-    }
-    if (exit_code == EXIT_DONE) {
-        /* A snapshot may be smaller than the disk is now, and never than its image. */
-        exit_code = vm_launch_foresee(cli, backup.session, &backup.settings,
-                                      option_is_set(cli, "snapshot") ? DISK_SECTOR_SIZE
-                                                                     : backup.vm.status->disk_size);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = backup_make(cli, &backup, folder);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(name_give(cli, name));
+    CLI_TRY(backup_open(cli, &backup));
+    /* A snapshot may be smaller than the disk is now, and never than its image. */
+    CLI_TRY(vm_launch_foresee(cli, backup.session, &backup.settings,
+                              option_is_set(cli, "snapshot") ? DISK_SECTOR_SIZE
+                                                             : backup.vm.status->disk_size));
+    CLI_TRY(backup_make(cli, &backup, folder));
     note(cli,
          "%s is the image of %s, and has to stay; should the launch fail, `tccpctl vm import` "
          "goes on from there",

@@ -26,13 +26,10 @@ enum { POLL_MS = 100 };
 
 static enum exit_code status_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_STATUS;
-    request.status = &status;
-    return ask_once(cli, SESSION_READ, "ask for the status", &request,
-                    TCCP__ADMIN_RESPONSE__KIND_STATUS, ret_response);
+    return ask_once(cli, SESSION_READ, "ask for the status", ADMIN_REQUEST(status, &status),
+                    ret_response);
 }
 
 /* Into the file that --out names. `next`: the command that takes the endorsement; NULL: none does,
@@ -48,16 +45,12 @@ static enum exit_code request_store(const struct cli *cli, const Tccp__Endorseme
     OWN(value) struct value *object = value_object();
     const char *out = option_value(cli, "out");
     struct digest perimeter_id;
-    enum exit_code exit_code;
 
     out = out ? out : "endorsement-request";
     if (digest_of_view(protobuf_view(made->perimeter_id), &perimeter_id) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "the member made no endorsement request");
     }
-    exit_code = file_store_message(cli, out, &tccp__endorsement_request__descriptor, bytes);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_store_message(cli, out, &tccp__endorsement_request__descriptor, bytes));
     value_set_string(object, "file", out);
     value_set_perimeter(object, "perimeter", &perimeter_id);
     value_set_number(object, "epoch", made->epoch);
@@ -81,19 +74,12 @@ static enum exit_code request_store(const struct cli *cli, const Tccp__Endorseme
 
 static enum exit_code bootstrap_begin(const struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__BootstrapBegin begin = TCCP__BOOTSTRAP_BEGIN__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes bytes = {0};
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_BEGIN;
-    request.bootstrap_begin = &begin;
-    exit_code = ask_once(cli, SESSION_READ, "begin the bootstrap", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_ENDORSEMENT_REQUEST, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_READ, "begin the bootstrap",
+                     ADMIN_REQUEST(bootstrap_begin, &begin), &response));
     if (protobuf_pack(&response->endorsement_request->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) !=
         STATUS_OK) {
         return report_status(cli, "keep the request", STATUS_TOO_LARGE);
@@ -108,7 +94,6 @@ static enum exit_code bootstrap_begin(const struct cli *cli)
 static enum exit_code request_try(const struct cli *cli, const Tccp__EndorsementRequest *made,
                                   struct view bytes, bool *ret_is_endorsed)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bundle) struct bundle *bundle = NULL;
@@ -116,16 +101,10 @@ static enum exit_code request_try(const struct cli *cli, const Tccp__Endorsement
         .now_s = now_s(), .tolerate_expired_manifest = true, .tolerate_no_endorsement = true};
     struct endorsement_request read;
     struct refusal refusal = {0};
-    enum exit_code exit_code;
     enum status status;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET;
-    request.perimeter_get = &get;
-    exit_code = ask_once(cli, SESSION_READ, "read the perimeter", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_PERIMETER, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_READ, "read the perimeter", ADMIN_REQUEST(perimeter_get, &get),
+                     &response));
     status = digest_of_view(protobuf_view(made->perimeter_id), &expectation.perimeter_id);
     if (status == STATUS_OK) {
         status = bundle_check_message(response->perimeter, &expectation, &bundle, &refusal);
@@ -145,7 +124,6 @@ static enum exit_code request_try(const struct cli *cli, const Tccp__Endorsement
 
 static enum exit_code cluster_request(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__EndorsementAsk ask = TCCP__ENDORSEMENT_ASK__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes bytes = {0};
@@ -153,19 +131,11 @@ static enum exit_code cluster_request(struct cli *cli)
     uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
     struct view challenge;
     bool is_endorsed = false;
-    enum exit_code exit_code = challenge_option(cli, buffer, &challenge);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(challenge_option(cli, buffer, &challenge));
     ask.challenge = protobuf_data(challenge);
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_ENDORSEMENT_ASK;
-    request.endorsement_ask = &ask;
-    exit_code = ask_once(cli, SESSION_READ, "get an endorsement request", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_ENDORSEMENT_REQUEST, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_READ, "get an endorsement request",
+                     ADMIN_REQUEST(endorsement_ask, &ask), &response));
     made = response->endorsement_request;
     if (!view_equal(protobuf_view(made->challenge), challenge)) {
         return report(cli, EXIT_FAILED,
@@ -177,10 +147,8 @@ static enum exit_code cluster_request(struct cli *cli)
     if (protobuf_pack(&made->base, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes) != STATUS_OK) {
         return report_status(cli, "keep the request", STATUS_TOO_LARGE);
     }
-    exit_code = request_try(cli, made, bytes_view(&bytes), &is_endorsed);
-    return exit_code == EXIT_DONE ? request_store(cli, made, bytes_view(&bytes),
-                                                  is_endorsed ? "perimeter apply" : NULL)
-                                  : exit_code;
+    CLI_TRY(request_try(cli, made, bytes_view(&bytes), &is_endorsed));
+    return request_store(cli, made, bytes_view(&bytes), is_endorsed ? "perimeter apply" : NULL);
 }
 
 /* --- cluster bootstrap, the second step --- */
@@ -213,11 +181,8 @@ static enum exit_code running_wait(const struct cli *cli)
     for (uint64_t waited_ms = 0; waited_ms < cli->timeout_s * UINT64_C(1000);
          waited_ms += POLL_MS) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
-        enum exit_code exit_code = status_ask(cli, &response);
 
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(status_ask(cli, &response));
         is_running = response->status->manifest_version && *response->status->leader;
         if (is_running && !level_is_rising(response->status)) {
             break;
@@ -231,24 +196,16 @@ static enum exit_code running_wait(const struct cli *cli)
 
 static enum exit_code bootstrap_complete(const struct cli *cli, const char *path)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__BootstrapComplete complete = TCCP__BOOTSTRAP_COMPLETE__INIT;
     OWN(signed_document) Tccp__SignedDocument *endorsement = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = signed_document_load(cli, path, &endorsement);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signed_document_load(cli, path, &endorsement));
     complete.endorsement = endorsement;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_BOOTSTRAP_COMPLETE;
-    request.bootstrap_complete = &complete;
-    exit_code = ask_once(cli, SESSION_READ, "complete the bootstrap", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    if (exit_code == EXIT_DONE) {
-        exit_code = running_wait(cli);
-    }
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    CLI_TRY(ask_once(cli, SESSION_READ, "complete the bootstrap",
+                     ADMIN_REQUEST(bootstrap_complete, &complete), &response));
+    CLI_TRY(running_wait(cli));
+    return done_show(cli, response->done);
 }
 
 /* Both steps can be asked for again, see tcd: that is why they are asked like reads. */
@@ -263,13 +220,10 @@ static enum exit_code cluster_bootstrap(struct cli *cli)
 
 static enum exit_code members_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__MembersList list = TCCP__MEMBERS_LIST__INIT;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_MEMBERS_LIST;
-    request.members_list = &list;
-    return ask_once(cli, SESSION_READ, "list the members", &request,
-                    TCCP__ADMIN_RESPONSE__KIND_MEMBERS, ret_response);
+    return ask_once(cli, SESSION_READ, "list the members", ADMIN_REQUEST(members_list, &list),
+                    ret_response);
 }
 
 /* null: not known. */
@@ -309,11 +263,8 @@ static enum exit_code cluster_members(struct cli *cli)
         {NULL, NULL, 0}};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code = members_ask(cli, &response);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(members_ask(cli, &response));
     for (size_t i = 0; i < response->members->n_members; i++) {
         const Tccp__MemberStatus *member = response->members->members[i];
         struct value *object = answer_value(&member->base, member_rules);
@@ -438,11 +389,8 @@ static enum exit_code cluster_status(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
     struct report_lists lists;
-    enum exit_code exit_code = status_ask(cli, &response);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(status_ask(cli, &response));
     object = status_value(response->status, response->status->members, &lists);
     return output_object(cli, object, status_columns);
 }
@@ -474,7 +422,7 @@ static void references_look(const struct cli *cli, struct report_lists *lists)
     struct problem problem = {.code = "references-unknown", .subject = ""};
 
     if (cli_session_open(cli, false, &session) != EXIT_DONE ||
-        policy_store_list(cli, session, &response) != EXIT_DONE) {
+        policy_store_list(session, &response) != EXIT_DONE) {
         (void)snprintf(problem.text, sizeof problem.text,
                        "the reference sets could not be read: whether some end soon is not known");
         problem_add(lists, &problem);
@@ -492,12 +440,9 @@ enum exit_code status_run(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *members = NULL;
     OWN(value) struct value *object = NULL;
     struct report_lists lists;
-    enum exit_code exit_code = status_ask(cli, &response);
     bool is_led;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(status_ask(cli, &response));
     is_led = *response->status->leader;
     object =
         status_value(response->status,
@@ -512,46 +457,31 @@ enum exit_code status_run(struct cli *cli)
 
 static enum exit_code cluster_step_down(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__StepDown step_down = TCCP__STEP_DOWN__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_STEP_DOWN;
-    request.step_down = &step_down;
     /* Asked again it would depose the next leader as well. */
-    exit_code = ask_once(cli, SESSION_ONCE, "make the leader step down", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    CLI_TRY(ask_once(cli, SESSION_ONCE, "make the leader step down",
+                     ADMIN_REQUEST(step_down, &step_down), &response));
+    return done_show(cli, response->done);
 }
 
 /* Any member that is asked remembers it; one is enough. */
 static enum exit_code cluster_hold_level(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__LevelHold hold = TCCP__LEVEL_HOLD__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_LEVEL_HOLD;
-    request.level_hold = &hold;
-    exit_code = ask_once(cli, SESSION_READ, "hold the command level", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    CLI_TRY(ask_once(cli, SESSION_READ, "hold the command level", ADMIN_REQUEST(level_hold, &hold),
+                     &response));
+    return done_show(cli, response->done);
 }
 
 static enum exit_code cluster_raise_level(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__LevelRaise raise = TCCP__LEVEL_RAISE__INIT;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_LEVEL_RAISE;
-    request.level_raise = &raise;
-    exit_code = ask_once(cli, SESSION_CHANGE, "raise the command level", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    return change_once(cli, "raise the command level", ADMIN_REQUEST(level_raise, &raise));
 }
 
 /* --- the commands --- */

@@ -49,32 +49,21 @@ static enum exit_code recovery_show(const struct cli *cli, struct value *object,
 
 static enum exit_code request_get(const struct cli *cli, const char *out)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__RecoveryAsk ask = TCCP__RECOVERY_ASK__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes bytes = {0};
     struct recovery draft;
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_RECOVERY_ASK;
-    request.recovery_ask = &ask;
-    exit_code = ask_once(cli, SESSION_READ, "ask for a recovery", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_RECOVERY_REQUEST, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_READ, "ask for a recovery", ADMIN_REQUEST(recovery_ask, &ask),
+                     &response));
     if (recovery_parse(protobuf_view(response->recovery_request->draft), &draft, NULL) !=
             STATUS_OK ||
         protobuf_pack(&response->recovery_request->base, RECOVERY_REQUEST_SIZE_MAX, &bytes) !=
             STATUS_OK) {
         return report(cli, EXIT_FAILED, "", "the member made no request for a recovery");
     }
-    exit_code =
-        file_store_message(cli, out, &tccp__recovery_request__descriptor, bytes_view(&bytes));
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_store_message(cli, out, &tccp__recovery_request__descriptor, bytes_view(&bytes)));
     note(cli,
          "Now the key holders run `tccpctl ete recover %s --manifest SIGNED --key KEY`,\nand then "
          "`tccpctl cluster recover --order %s.order` has this member go on.",
@@ -110,7 +99,6 @@ static enum exit_code order_sign(const struct cli *cli, const struct signing *si
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes document = {0};
     enum status status = recovery_build(order, &document);
-    enum exit_code exit_code;
     struct digest digest;
     size_t count = 0;
 
@@ -119,19 +107,10 @@ static enum exit_code order_sign(const struct cli *cli, const struct signing *si
     }
     job.document = bytes_view(&document);
     digest = sha256(job.document);
-    exit_code = signing_look(cli, signing, &job, &so_far);
-    if (exit_code == EXIT_DONE) {
-        exit_code = order_confirm(cli, order);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = ledger_note(cli, signing->key_path, LEDGER_RECOVERY, order->era, &digest);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = signing_end(cli, signing, &job, so_far, &count);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signing_look(cli, signing, &job, &so_far));
+    CLI_TRY(order_confirm(cli, order));
+    CLI_TRY(ledger_note(cli, signing->key_path, LEDGER_RECOVERY, order->era, &digest));
+    CLI_TRY(signing_end(cli, signing, &job, so_far, &count));
     signing_describe(object, signing, &job, count);
     return recovery_show(cli, object, order);
 }
@@ -146,23 +125,15 @@ enum exit_code ete_recover(struct cli *cli)
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct recovery order;
     char out_path[PATH_MAX], *end = NULL;
-    enum exit_code exit_code;
     enum status status;
 
     if (snprintf(out_path, sizeof out_path, "%s%s", out ? out : path, out ? "" : ".order") >=
         (int)sizeof out_path) {
         return report_usage(cli, "the path %s is too long", path);
     }
-    exit_code = file_load(cli, path, RECOVERY_REQUEST_SIZE_MAX, &bytes);
-    if (exit_code == EXIT_DONE) {
-        exit_code = signing_begin(cli, &signing);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = signing_manifest(cli, &signing, &manifest);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_load(cli, path, RECOVERY_REQUEST_SIZE_MAX, &bytes));
+    CLI_TRY(signing_begin(cli, &signing));
+    CLI_TRY(signing_manifest(cli, &signing, &manifest));
     status = recovery_request_check(bytes_view(&bytes), manifest, now_s(), &order, &refusal);
     if (status != STATUS_OK) {
         return report_either(cli, "order this recovery", status, &refusal);
@@ -182,24 +153,20 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000L * 1000};
     OWN(cli_session) struct cli_session *session = NULL;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
+    enum exit_code exit_code = EXIT_DONE;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
     session_set_waiting(session, "the member has taken the order, and does not lead yet",
                         "`journalctl -u tcd` shows what it does");
     while (exit_code == EXIT_DONE || exit_code == EXIT_NOT_READY) {
-        Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
         Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
         (void)nanosleep(&pause, NULL);
-        request.kind_case = TCCP__ADMIN_REQUEST__KIND_STATUS;
-        request.status = &status;
-        exit_code = session_ask(session, SESSION_READ, "ask for the status", &request, &response);
-        if (exit_code == EXIT_DONE && response->kind_case == TCCP__ADMIN_RESPONSE__KIND_STATUS &&
-            response->status->era >= order->era && *response->status->leader) {
+        exit_code = session_ask(session, SESSION_READ, "ask for the status",
+                                ADMIN_REQUEST(status, &status), &response);
+        if (exit_code == EXIT_DONE && response->status->era >= order->era &&
+            *response->status->leader) {
             break;
         }
     }
@@ -208,30 +175,19 @@ static enum exit_code era_wait(const struct cli *cli, const struct recovery *ord
 
 static enum exit_code order_bring(const struct cli *cli, const char *path)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = value_object();
-    enum exit_code exit_code = signed_document_load(cli, path, &document);
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct recovery order;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signed_document_load(cli, path, &document));
     if (recovery_parse(protobuf_view(document->document), &order, &refusal) != STATUS_OK) {
         return report_refusal(cli, "recover", &refusal);
     }
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_RECOVERY_ORDER;
-    request.recovery_order = document;
-    exit_code = ask_once(cli, SESSION_READ, "recover", &request, TCCP__ADMIN_RESPONSE__KIND_DONE,
-                         &response);
-    if (exit_code == EXIT_DONE) {
-        exit_code = era_wait(cli, &order);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(
+        ask_once(cli, SESSION_READ, "recover", ADMIN_REQUEST(recovery_order, document), &response));
+    CLI_TRY(era_wait(cli, &order));
     note(cli, "The coordinator goes on. `tccpctl status` says what is left to do.");
     return recovery_show(cli, object, &order);
 }

@@ -25,6 +25,19 @@ enum exit_code {
     EXIT_USAGE = 64,
 };
 
+/*
+ * TRY for functions that return an exit code: returns the result of `call` from the calling
+ * function unless it is EXIT_DONE. The function that failed has already reported why. Only OWN
+ * variables are cleaned up on the way out.
+ */
+#define CLI_TRY(call)                                                                              \
+    do {                                                                                           \
+        const enum exit_code try_exit_code_ = (call);                                              \
+        if (try_exit_code_ != EXIT_DONE) {                                                         \
+            return try_exit_code_;                                                                 \
+        }                                                                                          \
+    } while (0)
+
 enum output_format { FORMAT_TABLE, FORMAT_WIDE, FORMAT_JSON, FORMAT_YAML, FORMAT_NAME };
 
 enum { ARGUMENT_COUNT_MAX = 256, OPTION_COUNT_MAX = 64, ADDRESS_COUNT_MAX = 16 };

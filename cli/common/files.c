@@ -57,7 +57,6 @@ enum exit_code file_load(const struct cli *cli, const char *path, size_t size_ma
 {
     OWN(descriptor) struct descriptor file = {file_open(path)};
     OWN(bytes) struct bytes content = {0};
-    enum exit_code exit_code;
 
     if (file.fd < 0) {
         return report_errno(cli, "open", path);
@@ -66,11 +65,9 @@ enum exit_code file_load(const struct cli *cli, const char *path, size_t size_ma
     if (!content.data) {
         return report_status(cli, "read a file", STATUS_NO_MEMORY);
     }
-    exit_code = read_all(cli, path, file.fd, content.data, size_max, &content.size);
-    if (exit_code == EXIT_DONE) {
-        *ret_content = TAKE(content);
-    }
-    return exit_code;
+    CLI_TRY(read_all(cli, path, file.fd, content.data, size_max, &content.size));
+    *ret_content = TAKE(content);
+    return EXIT_DONE;
 }
 
 enum exit_code file_load_text(const struct cli *cli, const char *path, size_t size_max,
@@ -78,11 +75,10 @@ enum exit_code file_load_text(const struct cli *cli, const char *path, size_t si
 {
     OWN(bytes) struct bytes saved = {0};
     struct text_error error;
-    enum exit_code exit_code = file_load(cli, path, size_max, &saved);
 
-    return exit_code != EXIT_DONE ||
-                   plain_text_decode(bytes_view(&saved), ret_text, &error) == STATUS_OK
-               ? exit_code
+    CLI_TRY(file_load(cli, path, size_max, &saved));
+    return plain_text_decode(bytes_view(&saved), ret_text, &error) == STATUS_OK
+               ? EXIT_DONE
                : report_text(cli, path, &error);
 }
 
@@ -90,7 +86,6 @@ enum exit_code file_load_secret(const struct cli *cli, const char *path, struct 
 {
     OWN(descriptor) struct descriptor file = {file_open(path)};
     OWN(secret) struct secret content = {0}, exact = {0};
-    enum exit_code exit_code;
     size_t size;
 
     if (file.fd < 0) {
@@ -99,10 +94,7 @@ enum exit_code file_load_secret(const struct cli *cli, const char *path, struct 
     if (secret_new(SECRET_SIZE_MAX, &content) != STATUS_OK) {
         return report_status(cli, "read a file", STATUS_NO_MEMORY);
     }
-    exit_code = read_all(cli, path, file.fd, content.data, SECRET_SIZE_MAX - 1, &size);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(read_all(cli, path, file.fd, content.data, SECRET_SIZE_MAX - 1, &size));
     if (size == 0) {
         return report(cli, EXIT_FAILED, "", "%s is empty", path);
     }
@@ -207,12 +199,9 @@ enum exit_code file_store_message(const struct cli *cli, const char *path,
 
     if (strcmp(path, "-") != 0 && stat(path, &info) == 0 && S_ISREG(info.st_mode) &&
         info.st_size > 0) {
-        enum exit_code exit_code = file_load(cli, path, PRESENT_SIZE_MAX, &present);
         ProtobufCMessage *older;
 
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(file_load(cli, path, PRESENT_SIZE_MAX, &present));
         older = protobuf_unpack_strict(kind, bytes_view(&present), present.size);
         if (!older) {
             return report(cli, EXIT_FAILED, "name another file, or remove this one",

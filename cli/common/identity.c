@@ -34,7 +34,6 @@ enum exit_code identity_load(const struct cli *cli, bool bare, struct identity *
 {
     const char *path = setting_identity(cli);
     char certificate[PATH_MAX];
-    enum exit_code exit_code;
 
     if (!path) {
         return report(cli, EXIT_USAGE,
@@ -43,19 +42,14 @@ enum exit_code identity_load(const struct cli *cli, bool bare, struct identity *
                       "no identity is given: the file of your private key");
     }
     (void)snprintf(ret_identity->path, sizeof ret_identity->path, "%s", path);
-    exit_code = certificate_path(cli, ret_identity, certificate);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(certificate_path(cli, ret_identity, certificate));
     if (!bare && file_exists(path) && !file_exists(certificate)) {
         return report(cli, EXIT_DENIED, "run `tccpctl user enroll`",
                       "no certificate was issued for %s yet", path);
     }
-    exit_code = key_load(cli, path, &ret_identity->key);
-    if (exit_code != EXIT_DONE || !bare) {
-        return exit_code == EXIT_DONE
-                   ? file_load(cli, certificate, CERTIFICATE_SIZE_MAX, &ret_identity->certificate)
-                   : exit_code;
+    CLI_TRY(key_load(cli, path, &ret_identity->key));
+    if (!bare) {
+        return file_load(cli, certificate, CERTIFICATE_SIZE_MAX, &ret_identity->certificate);
     }
     return identity_make_bare(cli, ret_identity);
 }
@@ -87,9 +81,9 @@ enum exit_code identity_store_certificate(const struct cli *cli, const struct id
                                           struct view certificate)
 {
     char path[PATH_MAX];
-    enum exit_code exit_code = certificate_path(cli, identity, path);
 
-    return exit_code == EXIT_DONE ? file_store(cli, path, 0644, certificate) : exit_code;
+    CLI_TRY(certificate_path(cli, identity, path));
+    return file_store(cli, path, 0644, certificate);
 }
 
 void identity_renew_certificate(const struct cli *cli, struct identity *identity,

@@ -54,7 +54,6 @@ static enum exit_code owner_read(const struct cli *cli, const char *word, struct
 {
     OWN(public_key) struct public_key *key = NULL;
     struct digest key_id;
-    enum exit_code exit_code;
 
     if (is_key_id(word)) {
         (void)snprintf(scope->key_id, sizeof scope->key_id, "%s", word);
@@ -64,12 +63,10 @@ static enum exit_code owner_read(const struct cli *cli, const char *word, struct
         scope->user = word;
         return typed_check(cli, "--owner", TYPED_NAME, word);
     }
-    exit_code = public_key_load(cli, word, &key);
-    if (exit_code == EXIT_DONE) {
-        key_id = sha256(public_key_spki(key));
-        hex_encode(digest_view(&key_id), scope->key_id);
-    }
-    return exit_code;
+    CLI_TRY(public_key_load(cli, word, &key));
+    key_id = sha256(public_key_spki(key));
+    hex_encode(digest_view(&key_id), scope->key_id);
+    return EXIT_DONE;
 }
 
 enum exit_code name_scope_read(const struct cli *cli, const struct cli_session *session,

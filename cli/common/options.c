@@ -91,7 +91,6 @@ static enum exit_code value_check(const struct cli *cli, const char *what, const
 enum exit_code command_line_check(const struct cli *cli)
 {
     const char *takes = cli->command->arguments;
-    enum exit_code exit_code = EXIT_DONE;
     struct typed_fault fault;
     char what[64];
 
@@ -99,14 +98,13 @@ enum exit_code command_line_check(const struct cli *cli)
         if (strcmp(takes, "NAME") == 0 && !typed_is_valid(TYPED_NAME, cli->arguments[0], &fault)) {
             return report_usage(cli, "%.80s is no name: %s", cli->arguments[0], fault.text);
         }
-        exit_code = value_check(cli, takes, takes, cli->arguments[0]);
+        CLI_TRY(value_check(cli, takes, takes, cli->arguments[0]));
     }
-    for (size_t i = 0; exit_code == EXIT_DONE && i < cli->option_count; i++) {
+    for (size_t i = 0; i < cli->option_count; i++) {
         if (cli->options[i].value) {
             (void)snprintf(what, sizeof what, "--%s", cli->options[i].spec->name);
-            exit_code =
-                value_check(cli, what, cli->options[i].spec->argument, cli->options[i].value);
+            CLI_TRY(value_check(cli, what, cli->options[i].spec->argument, cli->options[i].value));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }

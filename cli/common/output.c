@@ -208,3 +208,27 @@ enum exit_code output_text(const struct cli *cli, const char *key, struct view t
     }
     return output_end(cli);
 }
+
+static const struct column done_columns[] = {
+    {"REVISION", "revision", 0},
+    {"AUDIT LEAF", "audit_leaf", 0},
+    {"NAME", "name", 0},
+    {NULL, NULL, 0},
+};
+
+static const struct answer_rule done_rules[] = {
+    {"leaf_index", .key = "audit_leaf"},
+    {"name", .show = SHOW_IF_SET},
+    {"id", .show = SHOW_NEVER},
+    {0},
+};
+
+enum exit_code done_show(const struct cli *cli, const Tccp__Done *done)
+{
+    OWN(value) struct value *object = answer_value(&done->base, done_rules);
+
+    if (option_is_set(cli, "if-needed")) {
+        value_set_bool(object, "changed", true);
+    }
+    return output_object(cli, object, done_columns);
+}

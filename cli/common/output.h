@@ -6,6 +6,8 @@
 #include "cli/common/cli.h"
 #include "cli/common/value.h"
 
+#include "proto/admin.pb-c.h"
+
 enum {
     COLUMN_WIDE = 1 << 0, /* with -o wide only */
     /* What a number counts. People see the unit (512M, 20s); JSON and YAML have the number. */
@@ -43,6 +45,9 @@ enum exit_code output_object(const struct cli *cli, const struct value *object,
                              const struct column *columns);
 /* Text as it is (a manifest, a difference); with -o json or yaml under this key of an object. */
 enum exit_code output_text(const struct cli *cli, const char *key, struct view text);
+
+/* What the coordinator says of a change that it carried out. */
+enum exit_code done_show(const struct cli *cli, const Tccp__Done *done);
 
 /* Everything was written; full disks and closed pipes show here. */
 enum exit_code output_end(const struct cli *cli);

@@ -95,9 +95,9 @@ static enum exit_code of_file(const struct cli *cli, const char *path,
                               struct secret *ret_passphrase)
 {
     OWN(secret) struct secret content = {0};
-    enum exit_code exit_code = file_load_secret(cli, path, &content);
 
-    return exit_code == EXIT_DONE ? of_content(cli, &content, ret_passphrase) : exit_code;
+    CLI_TRY(file_load_secret(cli, path, &content));
+    return of_content(cli, &content, ret_passphrase);
 }
 
 static enum exit_code report_no_key(const struct cli *cli, const char *path)
@@ -147,24 +147,17 @@ static enum exit_code key_decrypt(const struct cli *cli, const char *path, struc
     OWN(secret) struct secret content = {0}, passphrase = {0};
     char prompt[PATH_MAX + 32];
     struct view bytes;
-    enum exit_code exit_code;
     enum status status;
 
     (void)snprintf(prompt, sizeof prompt, "Passphrase of %s: ", path);
-    exit_code = file      ? file_load_secret(cli, file, &content)
-                : command ? command_read(cli, command, &content)
-                          : ask(cli, prompt, &content);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file      ? file_load_secret(cli, file, &content)
+            : command ? command_read(cli, command, &content)
+                      : ask(cli, prompt, &content));
     /* First the very bytes: keys exist whose passphrase ends with the CR of its file. */
     bytes = line_of(&content);
     status = private_key_of_pem(pem, bytes, ret_key);
     if (status == STATUS_DENIED) {
-        exit_code = of_content(cli, &content, &passphrase);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(of_content(cli, &content, &passphrase));
         if (!secret_equal(bytes, secret_view(&passphrase))) {
             status = private_key_of_pem(pem, secret_view(&passphrase), ret_key);
         }
@@ -198,11 +191,8 @@ static enum exit_code block_load(const struct cli *cli, const char *path, const 
     struct text_error error = {0};
     struct pem_block second;
     size_t at = 0;
-    enum exit_code exit_code = file_load_secret(cli, path, &saved);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_load_secret(cli, path, &saved));
     if (plain_text_decode_secret(secret_view(&saved), ret_text, &error) != STATUS_OK ||
         pem_block_parse(secret_view(ret_text), &at, ret_block, &error) != STATUS_OK) {
         return report(cli, EXIT_FAILED, hint, "%s is no %s: line %u: %s", path, wanted, error.line,
@@ -219,12 +209,9 @@ enum exit_code key_load(const struct cli *cli, const char *path, struct private_
     OWN(secret) struct secret text = {0}, pem = {0};
     OWN(public_key) struct public_key *public_half = NULL;
     struct pem_block block = {.label = ""};
-    enum exit_code exit_code = block_load(cli, path, "private key", PRIVATE_HINT, &text, &block);
     enum status status;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(block_load(cli, path, "private key", PRIVATE_HINT, &text, &block));
     if (public_key_of_block(&block, &public_half)) {
         return report(cli, EXIT_FAILED, "give the file without .pub",
                       "%s is no private key: it is the public half of one", path);
@@ -245,22 +232,15 @@ static enum exit_code new_passphrase(const struct cli *cli, const char *key_path
     const char *path = option_value(cli, "passphrase-file");
     OWN(secret) struct secret first = {0}, again = {0};
     char prompt[PATH_MAX + 32];
-    enum exit_code exit_code;
 
     (void)snprintf(prompt, sizeof prompt, "New passphrase of %s: ", key_path);
-    exit_code = path ? of_file(cli, path, &first) : ask(cli, prompt, &first);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(path ? of_file(cli, path, &first) : ask(cli, prompt, &first));
     if (first.size < PASSPHRASE_SIZE_MIN) {
         return report(cli, EXIT_FAILED, "", "the passphrase has fewer than %d characters",
                       PASSPHRASE_SIZE_MIN);
     }
     if (!path) {
-        exit_code = ask(cli, "Once more: ", &again);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(ask(cli, "Once more: ", &again));
         if (!secret_equal(secret_view(&first), secret_view(&again))) {
             return report(cli, EXIT_FAILED, "", "the two passphrases differ");
         }
@@ -281,7 +261,6 @@ static enum exit_code public_key_store(const struct cli *cli, const char *path, 
 enum exit_code key_store(const struct cli *cli, const char *path, const struct private_key *key)
 {
     OWN(secret) struct secret passphrase = {0}, pem = {0};
-    enum exit_code exit_code = EXIT_DONE;
     char public_path[PATH_MAX];
 
     if (snprintf(public_path, sizeof public_path, "%s.pub", path) >= (int)sizeof public_path) {
@@ -297,27 +276,23 @@ enum exit_code key_store(const struct cli *cli, const char *path, const struct p
     if (option_is_set(cli, "no-passphrase")) {
         note(cli, "warning: %s is not encrypted: whoever can read the file has the key", path);
     } else {
-        exit_code = new_passphrase(cli, path, &passphrase);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+        CLI_TRY(new_passphrase(cli, path, &passphrase));
     }
     if (private_key_to_pem(key, secret_view(&passphrase), &pem) != STATUS_OK) {
         return report_status(cli, "encode a key", STATUS_CRYPTO);
     }
-    exit_code = file_create(cli, path, 0600, secret_view(&pem));
-    return exit_code == EXIT_DONE ? public_key_store(cli, public_path, private_key_spki(key))
-                                  : exit_code;
+    CLI_TRY(file_create(cli, path, 0600, secret_view(&pem)));
+    return public_key_store(cli, public_path, private_key_spki(key));
 }
 
 enum exit_code public_key_load(const struct cli *cli, const char *path, struct public_key **ret_key)
 {
     OWN(secret) struct secret text = {0};
     struct pem_block block = {.label = ""};
-    enum exit_code exit_code = block_load(cli, path, "public key", PUBLIC_HINT, &text, &block);
 
-    if (exit_code != EXIT_DONE || public_key_of_block(&block, ret_key)) {
-        return exit_code;
+    CLI_TRY(block_load(cli, path, "public key", PUBLIC_HINT, &text, &block));
+    if (public_key_of_block(&block, ret_key)) {
+        return EXIT_DONE;
     }
     if (strstr(block.label, "PRIVATE KEY")) {
         return report(cli, EXIT_FAILED,

@@ -28,16 +28,13 @@ enum exit_code remember_load(const struct cli *cli, const struct digest *perimet
 {
     OWN(bytes) struct bytes text = {0};
     char path[PATH_MAX];
-    enum exit_code exit_code = path_of(cli, perimeter_id, path);
 
+    CLI_TRY(path_of(cli, perimeter_id, path));
     *ret_memory = (struct perimeter_memory){0};
-    if (exit_code != EXIT_DONE || !file_exists(path)) {
-        return exit_code;
+    if (!file_exists(path)) {
+        return EXIT_DONE;
     }
-    exit_code = file_load(cli, path, PERIMETER_MEMORY_TEXT_SIZE, &text);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_load(cli, path, PERIMETER_MEMORY_TEXT_SIZE, &text));
     if (perimeter_memory_parse(bytes_view(&text), ret_memory) != STATUS_OK) {
         return report(cli, EXIT_FAILED,
                       "remove it only if you know that the perimeter you are shown is the newest",
@@ -51,15 +48,12 @@ enum exit_code remember(const struct cli *cli, const struct digest *perimeter_id
 {
     char path[PATH_MAX], text[PERIMETER_MEMORY_TEXT_SIZE];
     struct perimeter_memory memory;
-    enum exit_code exit_code = remember_load(cli, perimeter_id, &memory);
 
-    if (exit_code != EXIT_DONE || !perimeter_memory_raise(&memory, seen)) {
-        return exit_code;
+    CLI_TRY(remember_load(cli, perimeter_id, &memory));
+    if (!perimeter_memory_raise(&memory, seen)) {
+        return EXIT_DONE;
     }
-    exit_code = path_of(cli, perimeter_id, path);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(path_of(cli, perimeter_id, path));
     folders_make(path);
     perimeter_memory_print(&memory, text);
     return file_store(cli, path, 0600, view_string(text));

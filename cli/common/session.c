@@ -1,5 +1,6 @@
 #include "cli/common/session.h"
 
+#include "cli/common/output.h"
 #include "cli/common/remember.h"
 #include "cli/common/settings.h"
 
@@ -534,19 +535,12 @@ static enum exit_code ask(struct cli_session *session, enum session_kind kind,
 /* A change needs a session that the coordinator knows: one for each run of the program. */
 static enum exit_code request_id_fill(struct cli_session *session, Tccp__RequestId *ret_id)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__SessionOpen open = TCCP__SESSION_OPEN__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
     if (session->server_session == 0) {
-        request.kind_case = TCCP__ADMIN_REQUEST__KIND_SESSION_OPEN;
-        request.session_open = &open;
         /* Asked twice it opens two sessions, which does no harm. */
-        exit_code = ask(session, SESSION_READ, &request, &response);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(ask(session, SESSION_READ, ADMIN_REQUEST(session_open, &open), &response));
         if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_SESSION_OPENED ||
             response->session_opened->session == 0) {
             return report(session->cli, EXIT_FAILED, "", "the coordinator opened no session");
@@ -581,41 +575,42 @@ enum exit_code session_ask(struct cli_session *session, enum session_kind kind, 
         request->id = NULL;
         /* A node was renewed meanwhile, say: nothing was changed, and the same is asked anew. */
     } while (session->moves > moves);
-    if (exit_code == EXIT_DONE && session->trusted) {
-        exit_code = remember(session->cli, &session->trust.root.id, &session->trust.seen);
+    CLI_TRY(exit_code);
+    if (session->trusted) {
+        CLI_TRY(remember(session->cli, &session->trust.root.id, &session->trust.seen));
     }
-    return exit_code;
+    if ((*ret_response)->kind_case != admin_request_response_kind(request)) {
+        return report(session->cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind",
+                      what);
+    }
+    return EXIT_DONE;
 }
 
 enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
-                        Tccp__AdminRequest *request, Tccp__AdminResponse__KindCase expected,
-                        Tccp__AdminResponse **ret_response)
+                        Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
 {
     OWN(cli_session) struct cli_session *session = NULL;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = session_ask(session, kind, what, request, ret_response);
-    }
-    if (exit_code == EXIT_DONE && (*ret_response)->kind_case != expected) {
-        exit_code = report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
-    }
-    return exit_code;
+    CLI_TRY(cli_session_open(cli, false, &session));
+    return session_ask(session, kind, what, request, ret_response);
+}
+
+enum exit_code change_once(const struct cli *cli, const char *what, Tccp__AdminRequest *request)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    CLI_TRY(ask_once(cli, SESSION_CHANGE, what, request, &response));
+    return done_show(cli, response->done);
 }
 
 /* --- opening and closing --- */
 
 static enum exit_code settings_load(struct cli_session *session, bool bare)
 {
-    enum exit_code exit_code =
-        setting_perimeter_id(session->cli, &session->expectation.perimeter_id);
-
-    if (exit_code == EXIT_DONE) {
-        exit_code = remember_load(session->cli, &session->expectation.perimeter_id,
-                                  &session->expectation.memory);
-    }
-    return exit_code == EXIT_DONE ? identity_load(session->cli, bare, &session->identity)
-                                  : exit_code;
+    CLI_TRY(setting_perimeter_id(session->cli, &session->expectation.perimeter_id));
+    CLI_TRY(remember_load(session->cli, &session->expectation.perimeter_id,
+                          &session->expectation.memory));
+    return identity_load(session->cli, bare, &session->identity);
 }
 
 static enum exit_code tls_open(struct cli_session *session)
@@ -641,11 +636,10 @@ static enum exit_code tls_open(struct cli_session *session)
 
 static enum exit_code connect_start(struct cli_session *session)
 {
-    const enum exit_code exit_code = session->identity.key ? tls_open(session) : EXIT_DONE;
     enum status status;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    if (session->identity.key) {
+        CLI_TRY(tls_open(session));
     }
     status = client_open(
         &(struct client_config){
@@ -684,20 +678,15 @@ enum exit_code cli_session_open(const struct cli *cli, bool bare, struct cli_ses
 {
     OWN(cli_session) struct cli_session *session = NULL;
     bool needs_tls = bare;
-    enum exit_code exit_code = session_new(cli, &session);
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < session->addresses.count; i++) {
+    CLI_TRY(session_new(cli, &session));
+    for (size_t i = 0; i < session->addresses.count; i++) {
         needs_tls |= strncmp(session->addresses.items[i], "unix:", 5) != 0;
     }
-    if (exit_code == EXIT_DONE && needs_tls) {
-        exit_code = settings_load(session, bare);
+    if (needs_tls) {
+        CLI_TRY(settings_load(session, bare));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = connect_start(session);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(connect_start(session));
     session_restart_timeout(session);
     *ret_session = TAKE(session);
     return EXIT_DONE;
@@ -724,24 +713,13 @@ void cli_session_close(struct cli_session *session)
 enum exit_code session_enroll(struct cli_session *session, const char *what, struct bytes *ret_der,
                               struct certificate *ret_certificate)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__Enroll enroll = TCCP__ENROLL__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct refusal refusal = {0};
     struct view der;
-    enum exit_code exit_code;
     enum status status;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_ENROLL;
-    request.enroll = &enroll;
-    exit_code = session_ask(session, SESSION_READ, what, &request, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_ENROLLED) {
-        return report(session->cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind",
-                      what);
-    }
+    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(enroll, &enroll), &response));
     if (!session->trusted) {
         return report(session->cli, EXIT_UNTRUSTED, "", "the coordinator was not verified");
     }
@@ -761,11 +739,9 @@ static enum exit_code certificate_fetch(const struct cli_session *session, struc
 {
     OWN(cli_session) struct cli_session *bare = NULL;
     struct certificate certificate;
-    enum exit_code exit_code = session_new(session->cli, &bare);
+    enum exit_code exit_code;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(session_new(session->cli, &bare));
     bare->expectation = session->expectation;
     bare->identity = session->identity;
     bare->identity.certificate = (struct bytes){0};
@@ -786,11 +762,8 @@ static enum exit_code certificate_fetch(const struct cli_session *session, struc
 static enum exit_code certificate_renew(struct cli_session *session)
 {
     struct bytes der = {0};
-    const enum exit_code exit_code = certificate_fetch(session, &der);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(certificate_fetch(session, &der));
     if (session->cli->verbose) {
         note(session->cli, "renewed the certificate of %s", session->identity.path);
     }

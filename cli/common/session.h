@@ -7,6 +7,7 @@
 #define TCCP_CLI_SESSION_H
 
 #include "cli/common/identity.h"
+#include "cli/common/request.h"
 
 #include "lib/perimeter/bundle.h"
 
@@ -27,9 +28,9 @@ enum session_kind {
 };
 
 /*
- * `what`: "list the nodes". `request`: its kind is set; tag and id are filled in. The response is
- * never a Failure; the caller frees it with tccp__admin_response__free_unpacked(), or
- * OWN(admin_response).
+ * `what`: "list the nodes". `request` comes from ADMIN_REQUEST(); its tag and id are filled in
+ * here. After success, the response is of the kind that admin_request_response_kind() names. The
+ * caller frees it in either case, with OWN(admin_response).
  */
 enum exit_code session_ask(struct cli_session *session, enum session_kind kind, const char *what,
                            Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response);
@@ -67,10 +68,12 @@ void session_begin_anew(struct cli_session *session);
  * failure. */
 void session_heed_interruptions(struct cli_session *session, bool heeds);
 
-/* Opens, asks and closes. *ret_response is of the kind `expected`, or it is reported. */
+/* Opens a session, calls session_ask() and closes the session. */
 enum exit_code ask_once(const struct cli *cli, enum session_kind kind, const char *what,
-                        Tccp__AdminRequest *request, Tccp__AdminResponse__KindCase expected,
-                        Tccp__AdminResponse **ret_response);
+                        Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response);
+
+/* The same for a SESSION_CHANGE that is answered with Done, which is then printed. */
+enum exit_code change_once(const struct cli *cli, const char *what, Tccp__AdminRequest *request);
 
 /* --- many requests and answers at once, through changes of leader --- */
 

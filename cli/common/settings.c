@@ -244,12 +244,9 @@ static enum exit_code timeout_read(struct cli *cli)
 
 enum exit_code settings_read(struct cli *cli)
 {
-    enum exit_code exit_code = context_read(cli);
     const char *format;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(context_read(cli));
     format = setting(cli, "output", "TCCP_FORMAT", "format");
     if (format && !format_set(cli, format)) {
         return report_usage(cli, "unknown format %s: table, wide, json, yaml or name", format);
@@ -277,14 +274,10 @@ enum exit_code config_run(struct cli *cli)
     OWN(value) struct value *object = value_object();
     struct address_list addresses;
     struct value *list = value_list();
-    enum exit_code exit_code;
 
     value_set_string(object, "format", format_names[cli->format]);
     value_set(object, "addresses", list);
-    exit_code = setting_addresses(cli, &addresses);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(setting_addresses(cli, &addresses));
     for (size_t i = 0; i < addresses.count; i++) {
         value_add(list, value_string(addresses.items[i]));
     }

@@ -68,13 +68,9 @@ static struct view last_lines(struct view text, uint64_t count)
 static enum exit_code show_last_words(struct watch *watch)
 {
     OWN(owned_vm) struct owned_vm now = {0};
-    const enum exit_code exit_code =
-        vm_owner_open(watch->cli, watch->session, hex_digest(&watch->vm.id).text, &now);
     char text[NOTICE_SIZE];
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_owner_open(watch->cli, watch->session, hex_digest(&watch->vm.id).text, &now));
     if (now.last_words.size == 0) {
         const struct refusal refusal = refusal_make(
             REFUSAL_NO_CONSOLE, "%s has ended, and neither its node nor the coordinator has a log",
@@ -138,7 +134,8 @@ static enum exit_code watch_stream(struct watch *watch)
 {
     OWN(console_stream) struct console_stream *stream = NULL;
     enum stream_end end = STREAM_STOPPED;
-    enum exit_code exit_code = console_stream_open(
+
+    CLI_TRY(console_stream_open(
         &(struct console_stream_config){
             .cli = watch->cli,
             .session = watch->session,
@@ -152,21 +149,15 @@ static enum exit_code watch_stream(struct watch *watch)
             .on_room = watch->types ? on_room : NULL,
             .argument = watch,
         },
-        &stream);
-
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+        &stream));
     watch->stream = stream;
-    exit_code = watch->types ? type_until_end(watch, &end) : console_stream_run(stream, &end);
-    if (exit_code == EXIT_DONE) {
-        exit_code = tell_end(watch, end);
-    }
-    if (exit_code == EXIT_DONE && watch->has_lost_input) {
+    CLI_TRY(watch->types ? type_until_end(watch, &end) : console_stream_run(stream, &end));
+    CLI_TRY(tell_end(watch, end));
+    if (watch->has_lost_input) {
         return report(watch->cli, EXIT_FAILED, "`tccpctl vm log` shows what it has answered",
                       "not all of the input is known to have reached %s", watch->vm.name);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code watch_run(struct watch *watch)
@@ -208,18 +199,18 @@ static enum exit_code vm_log(struct cli *cli)
 {
     struct watch watch = {
         .cli = cli, .line_count = CONSOLE_ALL_LINES, .follows = option_is_set(cli, "follow")};
-    const enum exit_code exit_code = tail_read(cli, &watch.line_count);
 
-    return exit_code == EXIT_DONE ? watch_run(&watch) : exit_code;
+    CLI_TRY(tail_read(cli, &watch.line_count));
+    return watch_run(&watch);
 }
 
 static enum exit_code vm_console(struct cli *cli)
 {
     struct watch watch = {
         .cli = cli, .line_count = CONSOLE_LINE_COUNT, .follows = true, .types = true};
-    const enum exit_code exit_code = tail_read(cli, &watch.line_count);
 
-    return exit_code == EXIT_DONE ? watch_run(&watch) : exit_code;
+    CLI_TRY(tail_read(cli, &watch.line_count));
+    return watch_run(&watch);
 }
 
 OPTIONS(vm_log_options) = {

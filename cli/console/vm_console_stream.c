@@ -86,13 +86,10 @@ static void end(struct console_stream *stream, enum stream_end how)
 static enum status send_frame(void *argument, const struct console_frame *frame)
 {
     const struct console_stream *stream = argument;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__ConsoleFrame message = console_frame_message(frame);
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_CONSOLE;
-    request.console = &message;
     /* Where it cannot be sent the connection is lost, which is told by itself. */
-    session_stream_send(stream->config.session, &request);
+    session_stream_send(stream->config.session, ADMIN_REQUEST(console, &message));
     return STATUS_OK;
 }
 

@@ -76,23 +76,15 @@ enum exit_code vm_disk_again(const struct cli *cli, const struct listed_disk *di
 
 /* --- among all second disks --- */
 
-static enum exit_code page_ask(const struct cli *cli, struct cli_session *session, const char *word,
+static enum exit_code page_ask(struct cli_session *session, const char *word,
                                ProtobufCBinaryData after, Tccp__AdminResponse **ret_response)
 {
     static const char what[] = "list the second disks";
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__DisksList list = TCCP__DISKS_LIST__INIT;
-    enum exit_code exit_code;
 
     list.word = protobuf_string(word);
     list.after = after;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_DISKS_LIST;
-    request.disks_list = &list;
-    exit_code = session_ask(session, SESSION_READ, what, &request, ret_response);
-    if (exit_code == EXIT_DONE && (*ret_response)->kind_case != TCCP__ADMIN_RESPONSE__KIND_DISKS) {
-        exit_code = report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
-    }
-    return exit_code;
+    return session_ask(session, SESSION_READ, what, ADMIN_REQUEST(disks_list, &list), ret_response);
 }
 
 /* Moves the disks of `more` to the end of `disks`. */
@@ -117,18 +109,17 @@ static enum exit_code page_append(const struct cli *cli, Tccp__DisksReply *disks
 enum exit_code disks_ask(const struct cli *cli, struct cli_session *session, const char *word,
                          Tccp__AdminResponse **ret_response)
 {
-    enum exit_code exit_code = page_ask(cli, session, word, (ProtobufCBinaryData){0}, ret_response);
-    Tccp__DisksReply *disks = exit_code == EXIT_DONE ? (*ret_response)->disks : NULL;
+    Tccp__DisksReply *disks;
 
-    while (exit_code == EXIT_DONE && disks->has_more && disks->n_disks > 0) {
+    CLI_TRY(page_ask(session, word, (ProtobufCBinaryData){0}, ret_response));
+    disks = (*ret_response)->disks;
+    while (disks->has_more && disks->n_disks > 0) {
         OWN(admin_response) Tccp__AdminResponse *more = NULL;
 
-        exit_code = page_ask(cli, session, word, disks->disks[disks->n_disks - 1]->id, &more);
-        if (exit_code == EXIT_DONE) {
-            exit_code = page_append(cli, disks, more->disks);
-        }
+        CLI_TRY(page_ask(session, word, disks->disks[disks->n_disks - 1]->id, &more));
+        CLI_TRY(page_append(cli, disks, more->disks));
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* Those of the scope's preferred owner, or all the others. */
@@ -165,19 +156,15 @@ enum exit_code disk_look_up(const struct cli *cli, struct cli_session *session, 
     const Tccp__DisksReply *disks;
     struct name_scope scope;
     size_t count;
-    enum exit_code exit_code;
 
     if (!word_may_name(word)) {
         return report_no_disk(cli, word);
     }
-    exit_code = disks_ask(cli, session, word, ret_response);
+    CLI_TRY(disks_ask(cli, session, word, ret_response));
     if (vm) {
         scope = name_scope_of_customer(protobuf_view(vm->customer));
-    } else if (exit_code == EXIT_DONE) {
-        exit_code = name_scope_read(cli, session, &scope);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    } else {
+        CLI_TRY(name_scope_read(cli, session, &scope));
     }
     disks = (*ret_response)->disks;
     count = disks_match(disks, word, &scope, true, ret_disk)

@@ -60,11 +60,7 @@ enum exit_code disk_options_read(const struct cli *cli, uint64_t image_size,
         .size = image_size,
     };
     if (text) {
-        const enum exit_code exit_code = asked_size_read(cli, text, image_size, &ret_options->size);
-
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(asked_size_read(cli, text, image_size, &ret_options->size));
     }
     if (ret_options->lasts && !disk_size_is_good(ret_options->size)) {
         return report(cli, EXIT_FAILED, "--ephemeral gives it a disk that ends with each stop",

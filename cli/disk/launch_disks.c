@@ -8,7 +8,6 @@ enum exit_code launch_disks_check(const struct cli *cli, const struct image_fold
                                   bool lasts)
 {
     const struct image_manifest *manifest = &image->manifest;
-    enum exit_code exit_code = EXIT_DONE;
     const char *name;
 
     for (size_t i = 0; (name = option_value_at(cli, "leave-out", i)); i++) {
@@ -17,7 +16,7 @@ enum exit_code launch_disks_check(const struct cli *cli, const struct image_fold
                           "the image has no second disk %.80s", name);
         }
     }
-    for (unsigned i = 0; exit_code == EXIT_DONE && i < manifest->second_disk_count; i++) {
+    for (unsigned i = 0; i < manifest->second_disk_count; i++) {
         const struct image_disk *disk = &manifest->second_disks[i];
 
         if (disk_is_left_out(cli, disk->name)) {
@@ -31,10 +30,10 @@ enum exit_code launch_disks_check(const struct cli *cli, const struct image_fold
                               : "the image's disk is not in the folder");
         }
         if (!option_is_set(cli, "location")) {
-            exit_code = image_folder_check_disk(cli, image, disk, false);
+            CLI_TRY(image_folder_check_disk(cli, image, disk, false));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 void launch_disks_free(struct launch_disks *disks)

@@ -1,10 +1,10 @@
 /* `vm disk`: its verbs, and the two that serve any disk of a VM. */
 #include "cli/commands.h"
+#include "cli/common/output.h"
 #include "cli/common/size_text.h"
 #include "cli/disk/disk_find.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_disk_text.h"
-#include "cli/perimeter/perimeter.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/disk_message.h"
@@ -23,11 +23,10 @@ static enum exit_code look_for_size(void *argument, const Tccp__VmStatus *vm, bo
 {
     const struct growth *growth = argument;
     struct listed_disk disk;
-    const enum exit_code exit_code = vm_disk_again(growth->cli, &growth->disk, vm, &disk);
 
-    *ret_is_over =
-        exit_code == EXIT_DONE && (vm_has_ended(vm) || disk.status->guest_size >= growth->size);
-    return exit_code;
+    CLI_TRY(vm_disk_again(growth->cli, &growth->disk, vm, &disk));
+    *ret_is_over = vm_has_ended(vm) || disk.status->guest_size >= growth->size;
+    return EXIT_DONE;
 }
 
 static enum exit_code vm_disk_resize(struct cli *cli)
@@ -36,49 +35,34 @@ static enum exit_code vm_disk_resize(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDiskResize resize = TCCP__VM_DISK_RESIZE__INIT;
     struct vm_subject subject;
     struct listed_disk disk;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = disk_size_read(cli, "SIZE", argument_at(cli, 1), &resize.size);
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_RESIZE;
-    request.vm_disk_resize = &resize;
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
+    CLI_TRY(disk_size_read(cli, "SIZE", argument_at(cli, 1), &resize.size));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_disk_choose(cli, what, vm, &disk));
+    if (resize.size < disk.size) {
+        return report(cli, EXIT_FAILED, "SIZE is the whole new size, not what is added",
+                      "cannot %s: it has %s, and never gets smaller", what,
+                      size_show(disk.size).text);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_disk_choose(cli, what, vm, &disk);
-    }
-    if (exit_code == EXIT_DONE && resize.size < disk.size) {
-        exit_code =
-            report(cli, EXIT_FAILED, "SIZE is the whole new size, not what is added",
-                   "cannot %s: it has %s, and never gets smaller", what, size_show(disk.size).text);
-    }
-    if (exit_code == EXIT_DONE) {
-        resize.disk = disk.status->id;
-        exit_code =
-            vm_change_listed(cli, session, what, vm, &request, &resize.vm, &subject, &response);
-    }
-    if (exit_code == EXIT_DONE && option_is_set(cli, "wait") && !vm_has_ended(vm)) {
+    resize.disk = disk.status->id;
+    CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_disk_resize, &resize),
+                             &resize.vm, &subject, &response));
+    if (option_is_set(cli, "wait") && !vm_has_ended(vm)) {
         vm_wait_patiently(cli, session);
-        exit_code =
-            vm_wait(cli, session,
-                    &(struct vm_wait){
-                        .subject = &subject,
-                        .until = "sees the new size",
-                        .hint = "it goes on: `tccpctl vm disk list` shows what becomes of it",
-                        .look = look_for_size,
-                        .argument = &(struct growth){cli, disk, resize.size},
-                        .takes_end = true,
-                    });
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+        CLI_TRY(vm_wait(cli, session,
+                        &(struct vm_wait){
+                            .subject = &subject,
+                            .until = "sees the new size",
+                            .hint = "it goes on: `tccpctl vm disk list` shows what becomes of it",
+                            .look = look_for_size,
+                            .argument = &(struct growth){cli, disk, resize.size},
+                            .takes_end = true,
+                        }));
     }
     note(cli, "%s grows to %s%s; partition and file system are the guest's to grow%s",
          listed_disk_title(&disk).text, size_show(resize.size).text,
@@ -146,32 +130,18 @@ static enum exit_code vm_disk_accept(struct cli *cli)
     static const char what[] = "accept the disk";
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDiskAccept accept = TCCP__VM_DISK_ACCEPT__INIT;
     struct listed_disk disk;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = vm_look_up_once(cli, &vms, &vm);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_disk_choose(cli, what, vm, &disk);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = accept_confirm(cli, what, &disk);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_look_up_once(cli, &vms, &vm));
+    CLI_TRY(vm_disk_choose(cli, what, vm, &disk));
+    CLI_TRY(accept_confirm(cli, what, &disk));
     /* This VM and this state, whatever has happened while its owner thought about it. */
     accept.vm = vm->vm;
     accept.disk = disk.status->id;
     accept.found = disk.status->found;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_ACCEPT;
-    request.vm_disk_accept = &accept;
-    exit_code =
-        ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_disk_accept, &accept), &response));
     note(cli, "accepted: `tccpctl vm start %s` goes on from it", argument_at(cli, 0));
     return done_show(cli, response->done);
 }

@@ -99,11 +99,8 @@ static enum exit_code list_of_vm(const struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
     const Tccp__VmStatus *vm;
-    const enum exit_code exit_code = vm_look_up_once(cli, &response, &vm);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_look_up_once(cli, &response, &vm));
     if (!vm->disk_lasts) {
         note(cli, "the disk of %s does not last: each start begins from its image", vm->name);
     }
@@ -130,17 +127,10 @@ static enum exit_code list_of_all(const struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
     struct name_scope scope;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = disks_ask(cli, session, "", &response);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = name_scope_read(cli, session, &scope);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(disks_ask(cli, session, "", &response));
+    CLI_TRY(name_scope_read(cli, session, &scope));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const struct listed_disk disk = listed_disk_second(NULL, response->disks->disks[i]);
 

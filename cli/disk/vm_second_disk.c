@@ -6,7 +6,6 @@
 #include "cli/disk/disk_key.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_snapshot.h"
-#include "cli/perimeter/perimeter.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -40,13 +39,10 @@ DEFINE_OWN_VALUE(attachment, attachment_free)
 static enum exit_code attachment_begin(struct attachment *attachment)
 {
     const struct cli *cli = attachment->cli;
-    enum exit_code exit_code = cli_session_open(cli, false, &attachment->session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_owner_open(cli, attachment->session, argument_at(cli, 0), &attachment->vm);
-    }
-    return exit_code == EXIT_DONE ? vm_lasting_check(cli, attachment->what, attachment->vm.status)
-                                  : exit_code;
+    CLI_TRY(cli_session_open(cli, false, &attachment->session));
+    CLI_TRY(vm_owner_open(cli, attachment->session, argument_at(cli, 0), &attachment->vm));
+    return vm_lasting_check(cli, attachment->what, attachment->vm.status);
 }
 
 /* A disk that its node could not give to the guest is detached again, and says why. */
@@ -55,17 +51,14 @@ static enum exit_code report_detached(const struct attachment *attachment)
     const struct cli *cli = attachment->cli;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__LastingDisk *disk;
-    const enum exit_code exit_code =
-        disk_look_up(cli, attachment->session, hex_digest(&attachment->key.id).text,
-                     attachment->vm.status, &response, &disk);
 
-    return exit_code != EXIT_DONE
-               ? exit_code
-               : report(cli, EXIT_FAILED,
-                        "the disk is not harmed: `tccpctl vm disk attach` tries again. If its "
-                        "files were refused, attach it while the VM is stopped, and start that",
-                        "%s did not get the disk %s: %s", attachment->vm.name, disk->name,
-                        *disk->detail ? disk->detail : "it was detached meanwhile");
+    CLI_TRY(disk_look_up(cli, attachment->session, hex_digest(&attachment->key.id).text,
+                         attachment->vm.status, &response, &disk));
+    return report(cli, EXIT_FAILED,
+                  "the disk is not harmed: `tccpctl vm disk attach` tries again. If its "
+                  "files were refused, attach it while the VM is stopped, and start that",
+                  "%s did not get the disk %s: %s", attachment->vm.name, disk->name,
+                  *disk->detail ? disk->detail : "it was detached meanwhile");
 }
 
 static enum exit_code look_for_disk(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
@@ -125,81 +118,61 @@ static enum exit_code attachment_ask(struct attachment *attachment, Tccp__AdminR
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const enum status status = disk_key_box(&attachment->key, &attachment->vm, &attachment->box);
     struct vm_subject subject;
-    enum exit_code exit_code;
 
     if (status != STATUS_OK) {
         return report_status(cli, "seal the disk's key", status);
     }
     *box = protobuf_data(bytes_view(&attachment->box));
-    exit_code =
-        vm_wait_for_rest(cli, attachment->session, attachment->what, vm, &attachment->has_ended);
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_change_listed(cli, attachment->session, attachment->what, vm, request, vm_id,
-                                     &subject, &response);
-    }
-    if (exit_code == EXIT_DONE && option_is_set(cli, "wait") && !attachment->has_ended) {
+    CLI_TRY(
+        vm_wait_for_rest(cli, attachment->session, attachment->what, vm, &attachment->has_ended));
+    CLI_TRY(vm_change_listed(cli, attachment->session, attachment->what, vm, request, vm_id,
+                             &subject, &response));
+    if (option_is_set(cli, "wait") && !attachment->has_ended) {
         vm_wait_patiently(cli, attachment->session);
-        exit_code =
-            vm_wait(cli, attachment->session,
-                    &(struct vm_wait){
-                        .subject = &subject,
-                        .until = "has the disk",
-                        .hint = "it goes on: `tccpctl vm disk list` shows what becomes of it",
-                        .look = look_for_disk,
-                        .argument = attachment,
-                        .takes_end = true,
-                    });
+        CLI_TRY(vm_wait(cli, attachment->session,
+                        &(struct vm_wait){
+                            .subject = &subject,
+                            .until = "has the disk",
+                            .hint = "it goes on: `tccpctl vm disk list` shows what becomes of it",
+                            .look = look_for_disk,
+                            .argument = attachment,
+                            .takes_end = true,
+                        }));
     }
-    return exit_code == EXIT_DONE ? attachment_show(attachment, response->done) : exit_code;
+    return attachment_show(attachment, response->done);
 }
 
 enum exit_code vm_disk_add(struct cli *cli)
 {
     OWN(attachment) struct attachment attachment = {.cli = cli, .what = "add the disk"};
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDiskAdd add = TCCP__VM_DISK_ADD__INIT;
     const char *name = argument_at(cli, 1);
-    enum exit_code exit_code = disk_name_check(cli, "DISK", name);
     enum status status;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = disk_size_read(cli, "SIZE", argument_at(cli, 2), &attachment.size);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = attachment_begin(&attachment);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(disk_name_check(cli, "DISK", name));
+    CLI_TRY(disk_size_read(cli, "SIZE", argument_at(cli, 2), &attachment.size));
+    CLI_TRY(attachment_begin(&attachment));
     status = disk_key_make(&attachment.vm, name, &attachment.key);
     if (status != STATUS_OK) {
         return report_status(cli, "make the disk's key", status);
     }
     add.deed = protobuf_data(bytes_view(&attachment.key.deed));
     add.size = attachment.size;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_ADD;
-    request.vm_disk_add = &add;
-    return attachment_ask(&attachment, &request, &add.vm, &add.key_box);
+    return attachment_ask(&attachment, ADMIN_REQUEST(vm_disk_add, &add), &add.vm, &add.key_box);
 }
 
 enum exit_code vm_disk_attach(struct cli *cli)
 {
     OWN(attachment) struct attachment attachment = {.cli = cli, .what = "attach the disk"};
     OWN(admin_response) Tccp__AdminResponse *disks = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDiskAttach attach = TCCP__VM_DISK_ATTACH__INIT;
     const Tccp__LastingDisk *disk;
     struct refusal refusal = {0};
-    enum exit_code exit_code = attachment_begin(&attachment);
     enum status status;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = disk_look_up(cli, attachment.session, argument_at(cli, 1), attachment.vm.status,
-                                 &disks, &disk);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(attachment_begin(&attachment));
+    CLI_TRY(disk_look_up(cli, attachment.session, argument_at(cli, 1), attachment.vm.status, &disks,
+                         &disk));
     if (option_is_set(cli, "if-needed") &&
         view_equal(protobuf_view(disk->vm), digest_view(&attachment.vm.id))) {
         return unchanged_show(cli, "%s has the disk %s", attachment.vm.name, disk->name);
@@ -215,9 +188,8 @@ enum exit_code vm_disk_attach(struct cli *cli)
     attachment.size = disk->size;
     attach.disk = disk->id;
     attach.knows_origins = true;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_ATTACH;
-    request.vm_disk_attach = &attach;
-    return attachment_ask(&attachment, &request, &attach.vm, &attach.key_box);
+    return attachment_ask(&attachment, ADMIN_REQUEST(vm_disk_attach, &attach), &attach.vm,
+                          &attach.key_box);
 }
 
 /* --- detach --- */
@@ -228,37 +200,22 @@ enum exit_code vm_disk_detach(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDiskDetach detach = TCCP__VM_DISK_DETACH__INIT;
     struct vm_subject subject;
     struct listed_disk disk;
     const Tccp__VmStatus *vm;
     bool has_ended;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DISK_DETACH;
-    request.vm_disk_detach = &detach;
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
-    }
-    if (exit_code == EXIT_DONE && option_is_set(cli, "if-needed") &&
-        !listed_disk_named(vm, argument_at(cli, 1), &disk)) {
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    if (option_is_set(cli, "if-needed") && !listed_disk_named(vm, argument_at(cli, 1), &disk)) {
         return unchanged_show(cli, "%s has no such disk", vm->name);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_disk_named(cli, vm, argument_at(cli, 1), &disk);
-    }
-    if (exit_code == EXIT_DONE) {
-        detach.disk = disk.status->id;
-        exit_code = vm_wait_for_rest(cli, session, what, vm, &has_ended);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            vm_change_listed(cli, session, what, vm, &request, &detach.vm, &subject, &response);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_disk_named(cli, vm, argument_at(cli, 1), &disk));
+    detach.disk = disk.status->id;
+    CLI_TRY(vm_wait_for_rest(cli, session, what, vm, &has_ended));
+    CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_disk_detach, &detach),
+                             &detach.vm, &subject, &response));
     note(cli,
          "%s keeps what it holds, and counts in the quota until it is removed: `tccpctl vm disk "
          "attach VM %s` gives it to a VM",
@@ -273,11 +230,9 @@ static enum exit_code look_up_once(const struct cli *cli, Tccp__AdminResponse **
                                    const Tccp__LastingDisk **ret_disk)
 {
     OWN(cli_session) struct cli_session *session = NULL;
-    const enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    return exit_code == EXIT_DONE
-               ? disk_look_up(cli, session, argument_at(cli, 0), NULL, ret_response, ret_disk)
-               : exit_code;
+    CLI_TRY(cli_session_open(cli, false, &session));
+    return disk_look_up(cli, session, argument_at(cli, 0), NULL, ret_response, ret_disk);
 }
 
 static enum exit_code remove_confirm(const struct cli *cli, const char *what,
@@ -309,26 +264,14 @@ enum exit_code vm_disk_remove(struct cli *cli)
     static const char what[] = "remove the disk";
     OWN(admin_response) Tccp__AdminResponse *disks = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__DiskRemove message = TCCP__DISK_REMOVE__INIT;
     const Tccp__LastingDisk *disk;
-    enum exit_code exit_code = look_up_once(cli, &disks, &disk);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = remove_confirm(cli, what, disk);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(look_up_once(cli, &disks, &disk));
+    CLI_TRY(remove_confirm(cli, what, disk));
     /* This disk, whichever has got the name while its owner thought about it. */
     message.disk = disk->id;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_DISK_REMOVE;
-    request.disk_remove = &message;
-    exit_code =
-        ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(disk_remove, &message), &response));
     note(cli,
          "%s is erased as soon as a node reaches its files: `tccpctl vm disk list --all` says so "
          "until then",

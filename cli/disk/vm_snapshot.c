@@ -4,7 +4,6 @@
 #include "cli/commands.h"
 #include "cli/common/output.h"
 #include "cli/disk/vm_disk_text.h"
-#include "cli/perimeter/perimeter.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -71,17 +70,10 @@ enum exit_code snapshot_look_up(const struct cli *cli, const char *what, bool ne
     const char *name = argument_at(cli, 1);
     const Tccp__VmStatus *vm;
     struct snapshot_set chosen;
-    enum exit_code exit_code = name_check(cli);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up_once(cli, ret_response, &vm);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = disks_choose(cli, what, vm, &chosen);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(name_check(cli));
+    CLI_TRY(vm_look_up_once(cli, ret_response, &vm));
+    CLI_TRY(disks_choose(cli, what, vm, &chosen));
     ret_set->count = 0;
     for (size_t i = 0; i < chosen.count; i++) {
         const Tccp__SnapshotStatus *snapshot = snapshot_find(chosen.disks[i].status, name);
@@ -143,22 +135,16 @@ static enum exit_code vm_snapshot_list(struct cli *cli)
     OWN(value) struct value *list = value_list();
     const Tccp__VmStatus *vm;
     struct listed_disk disk;
-    enum exit_code exit_code = vm_look_up_once(cli, &response, &vm);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_look_up_once(cli, &response, &vm));
     disk = listed_disk_first(vm);
     if (option_is_set(cli, "disk")) {
-        exit_code = vm_disk_named(cli, vm, option_value(cli, "disk"), &disk);
+        CLI_TRY(vm_disk_named(cli, vm, option_value(cli, "disk"), &disk));
     } else if (!vm->disk_lasts) {
         note(cli, "%s has no disk that lasts, and so no snapshots", vm->name);
     } else if (vm->n_second_disks) {
         note(cli, "these are of its first disk; --disk shows those of: %s",
              second_disk_names_of(vm).text);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
     }
     for (size_t i = 0; i < disk.status->n_snapshots; i++) {
         value_add(list, snapshot_value(&disk, disk.status->snapshots[i]));
@@ -242,9 +228,7 @@ static enum exit_code takings_await(struct cli *cli, struct cli_session *session
         const enum exit_code exit_code = taking_await(cli, session, subject, &taking);
         OWN(value) struct value *taken = taking.taken;
 
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(exit_code);
         if (set->count > 1 && taking.generation != vm->generation) {
             return report(cli, EXIT_FAILED,
                           "`tccpctl vm snapshot delete --all-disks` removes them; then try again",
@@ -265,7 +249,6 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *s
                                     struct vm_subject *ret_subject)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotCreate one = TCCP__VM_SNAPSHOT_CREATE__INIT;
     Tccp__VmSnapshotsCreate all = TCCP__VM_SNAPSHOTS_CREATE__INIT;
     ProtobufCBinaryData ids[SECOND_DISK_COUNT_MAX];
@@ -276,14 +259,9 @@ static enum exit_code snapshots_ask(const struct cli *cli, struct cli_session *s
     for (size_t i = 1; i < set->count; i++) {
         ids[all.n_second_disks++] = set->disks[i].status->id;
     }
-    if (set->count == 1) {
-        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_CREATE;
-        request.vm_snapshot_create = &one;
-    } else {
-        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOTS_CREATE;
-        request.vm_snapshots_create = &all;
-    }
-    return vm_change_listed(cli, session, what, set->disks[0].vm, &request,
+    return vm_change_listed(cli, session, what, set->disks[0].vm,
+                            set->count == 1 ? ADMIN_REQUEST(vm_snapshot_create, &one)
+                                            : ADMIN_REQUEST(vm_snapshots_create, &all),
                             set->count == 1 ? &one.vm : &all.vm, ret_subject, &response);
 }
 
@@ -295,23 +273,12 @@ static enum exit_code vm_snapshot_create(struct cli *cli)
     struct vm_subject subject;
     struct snapshot_set set;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = name_check(cli);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = disks_choose(cli, what, vm, &set);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = snapshots_ask(cli, session, what, &set, &subject);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(name_check(cli));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(disks_choose(cli, what, vm, &set));
+    CLI_TRY(snapshots_ask(cli, session, what, &set, &subject));
     if (set.count == 1 && !*set.disks[0].name && vm->n_second_disks) {
         note(cli, "it has the first disk only; --all-disks takes all, and --disk one of: %s",
              second_disk_names_of(vm).text);
@@ -326,34 +293,28 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
     static const char what[] = "delete the snapshot";
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
     char question[sizeof(struct disk_phrase) + NAME_LENGTH_MAX + 128];
     struct snapshot_set set;
-    enum exit_code exit_code = snapshot_look_up(cli, what, false, &vms, &set);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(snapshot_look_up(cli, what, false, &vms, &set));
     (void)snprintf(question, sizeof question,
                    "Delete the snapshot %s of %s%s? The disk stays as it is, and can never go back "
                    "to it; go on",
                    set.snapshots[0]->name, set.count > 1 ? "each disk of " : "",
                    set.count > 1 ? set.disks[0].vm->name : listed_disk_holder(&set.disks[0]).text);
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_DELETE;
-    request.vm_snapshot_delete = &message;
-    exit_code = confirm(cli, question);
-    for (size_t i = 0; exit_code == EXIT_DONE && i < set.count; i++) {
+    CLI_TRY(confirm(cli, question));
+    for (size_t i = 0; i < set.count; i++) {
         /* This VM and this snapshot, whatever happens while its owner thinks about it. */
         message.vm = set.disks[i].vm->vm;
         message.disk = set.disks[i].status->id;
         message.name = set.snapshots[i]->name;
         message.number = snapshot_is_in(set.snapshots[i], "taking") ? 0 : set.snapshots[i]->number;
         tccp__admin_response__free_unpacked(TAKE(response), NULL);
-        exit_code = ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE,
-                             &response);
+        CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_snapshot_delete, &message),
+                         &response));
     }
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    return done_show(cli, response->done);
 }
 
 /* --- cancel-restore --- */
@@ -363,27 +324,16 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
     static const char what[] = "cancel the restore";
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
     struct listed_disk disk;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = vm_look_up_once(cli, &vms, &vm);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_disk_choose(cli, what, vm, &disk);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_look_up_once(cli, &vms, &vm));
+    CLI_TRY(vm_disk_choose(cli, what, vm, &disk));
     cancel.vm = vm->vm;
     cancel.disk = disk.status->id;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_RESTORE_CANCEL;
-    request.vm_restore_cancel = &cancel;
-    exit_code =
-        ask_once(cli, SESSION_CHANGE, what, &request, TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(
+        ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_restore_cancel, &cancel), &response));
     note(cli,
          "`tccpctl vm start %s` goes on from the disk as it was, unless a start has replaced its "
          "files already",

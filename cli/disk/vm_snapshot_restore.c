@@ -4,8 +4,8 @@
  * first, and who is left between two of them is told how to go on.
  */
 #include "cli/commands.h"
+#include "cli/common/output.h"
 #include "cli/disk/vm_snapshot.h"
-#include "cli/perimeter/perimeter.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -45,17 +45,15 @@ static Tccp__VmSnapshotRestore message_of(const struct restore *restore, size_t 
 static enum exit_code restore_ask(struct restore *restore, struct cli_session *session,
                                   Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     enum exit_code exit_code = EXIT_DONE;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE;
     for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count; i++) {
         Tccp__VmSnapshotRestore message = message_of(restore, i);
 
-        request.vm_snapshot_restore = &message;
         tccp__admin_response__free_unpacked(TAKE(*ret_response), NULL);
-        exit_code = vm_change_listed(restore->cli, session, what, restore->disk.vm, &request,
-                                     &message.vm, &restore->subject, ret_response);
+        exit_code = vm_change_listed(restore->cli, session, what, restore->disk.vm,
+                                     ADMIN_REQUEST(vm_snapshot_restore, &message), &message.vm,
+                                     &restore->subject, ret_response);
         if (exit_code != EXIT_DONE && i > 0) {
             note(restore->cli,
                  "only %zu of its disks would go back at the next start: repeat this command, or "
@@ -68,20 +66,15 @@ static enum exit_code restore_ask(struct restore *restore, struct cli_session *s
 
 static enum exit_code restore_check(const struct restore *restore)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    enum exit_code exit_code = EXIT_DONE;
-
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_SNAPSHOT_RESTORE;
-    for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count; i++) {
+    for (size_t i = 0; i < restore->set.count; i++) {
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
         Tccp__VmSnapshotRestore message = message_of(restore, i);
 
         message.only_check = true;
-        request.vm_snapshot_restore = &message;
-        exit_code = ask_once(restore->cli, SESSION_READ, what, &request,
-                             TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
+        CLI_TRY(ask_once(restore->cli, SESSION_READ, what,
+                         ADMIN_REQUEST(vm_snapshot_restore, &message), &response));
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code restore_confirm(const struct restore *restore)
@@ -120,31 +113,25 @@ static enum exit_code plan_again(struct restore *restore, struct cli_session *se
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const bool was_to_start = restore->starts;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = restore_check(restore);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up(restore->cli, session, hex_digest(&restore->subject.vm).text, false,
-                               &response, &vm);
-    }
-    if (exit_code == EXIT_DONE) {
-        plan(restore, vm);
-        restore->starts &= was_to_start;
-    }
-    return exit_code;
+    CLI_TRY(restore_check(restore));
+    CLI_TRY(vm_look_up(restore->cli, session, hex_digest(&restore->subject.vm).text, false,
+                       &response, &vm));
+    plan(restore, vm);
+    restore->starts &= was_to_start;
+    return EXIT_DONE;
 }
 
 static enum exit_code stop_by_force(struct restore *restore, struct cli_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
     enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_STOP;
-    request.vm_stop = &stop;
     session_keep_refusals(session, true);
-    exit_code = vm_change_listed(restore->cli, session, "stop the VM", restore->disk.vm, &request,
-                                 &stop.vm, &restore->subject, &response);
+    exit_code =
+        vm_change_listed(restore->cli, session, "stop the VM", restore->disk.vm,
+                         ADMIN_REQUEST(vm_stop, &stop), &stop.vm, &restore->subject, &response);
     session_keep_refusals(session, false);
     /* It has ended since the last look; if not, the restore is refused. */
     if (session_refusal(session) == REFUSAL_WRONG_STATE) {
@@ -163,14 +150,12 @@ static enum exit_code stop_by_force(struct restore *restore, struct cli_session 
 static enum exit_code start_again(struct restore *restore, struct cli_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStart start = TCCP__VM_START__INIT;
     enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_START;
-    request.vm_start = &start;
-    exit_code = vm_change_listed(restore->cli, session, "start the VM", restore->disk.vm, &request,
-                                 &start.vm, &restore->subject, &response);
+    exit_code =
+        vm_change_listed(restore->cli, session, "start the VM", restore->disk.vm,
+                         ADMIN_REQUEST(vm_start, &start), &start.vm, &restore->subject, &response);
     if (exit_code != EXIT_DONE) {
         note(restore->cli, "%s is stopped, and goes back to %s at `tccpctl vm start %s`",
              restore->disk.vm->name, restore->snapshot->name, argument_at(restore->cli, 0));
@@ -186,16 +171,14 @@ static enum exit_code restore_run(struct restore *restore)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct cli *cli = restore->cli;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
+    enum exit_code exit_code;
 
-    if (exit_code == EXIT_DONE && restore->stops && !cli->assume_yes) {
-        exit_code = plan_again(restore, session);
+    CLI_TRY(cli_session_open(cli, false, &session));
+    if (restore->stops && !cli->assume_yes) {
+        CLI_TRY(plan_again(restore, session));
     }
-    if (exit_code == EXIT_DONE && restore->stops) {
-        exit_code = stop_by_force(restore, session);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    if (restore->stops) {
+        CLI_TRY(stop_by_force(restore, session));
     }
     exit_code = restore_ask(restore, session, &response);
     if (exit_code != EXIT_DONE && restore->stops) {
@@ -205,9 +188,7 @@ static enum exit_code restore_run(struct restore *restore)
     if (exit_code == EXIT_DONE && restore->starts) {
         exit_code = start_again(restore, session);
     }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(exit_code);
     note(cli,
          restore->starts ? "%s runs from the snapshot %s"
                          : "%s goes back to the snapshot %s at its next start",
@@ -220,19 +201,13 @@ enum exit_code vm_snapshot_restore(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     struct restore restore = {.cli = cli};
-    enum exit_code exit_code = snapshot_look_up(cli, what, true, &vms, &restore.set);
 
-    if (exit_code == EXIT_DONE) {
-        restore.disk = restore.set.disks[0];
-        restore.snapshot = restore.set.snapshots[0];
-        exit_code = vm_subject_of(cli, what, restore.disk.vm, &restore.subject);
-    }
-    if (exit_code == EXIT_DONE) {
-        plan(&restore, restore.disk.vm);
-        exit_code = restore_check(&restore);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = restore_confirm(&restore);
-    }
-    return exit_code == EXIT_DONE ? restore_run(&restore) : exit_code;
+    CLI_TRY(snapshot_look_up(cli, what, true, &vms, &restore.set));
+    restore.disk = restore.set.disks[0];
+    restore.snapshot = restore.set.snapshots[0];
+    CLI_TRY(vm_subject_of(cli, what, restore.disk.vm, &restore.subject));
+    plan(&restore, restore.disk.vm);
+    CLI_TRY(restore_check(&restore));
+    CLI_TRY(restore_confirm(&restore));
+    return restore_run(&restore);
 }

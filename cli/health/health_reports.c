@@ -91,23 +91,21 @@ enum exit_code health_reports_take(const struct cli *cli, struct cli_session *se
 {
     OWN(bundle) struct bundle *bundle = NULL;
     struct refusal refusal = {0};
-    enum exit_code exit_code = bundle_ask(cli, session, &reports->file.bundle);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = bundle_verify(cli, trust, bytes_view(&reports->file.bundle), &bundle);
-    }
+    CLI_TRY(bundle_ask(cli, session, &reports->file.bundle));
+    CLI_TRY(bundle_verify(cli, trust, bytes_view(&reports->file.bundle), &bundle));
     reports->file.kept_at_s = now_s();
-    for (size_t i = 0; i < answer->n_properties && exit_code == EXIT_DONE; i++) {
+    for (size_t i = 0; i < answer->n_properties; i++) {
         const enum status status =
             answer->properties[i]->report.len == 0
                 ? STATUS_OK
                 : take_one(owned, answer->properties[i], bundle, nonce, reports, &refusal);
 
         if (status != STATUS_OK) {
-            exit_code = distrust(cli, trust, status, &refusal);
+            return distrust(cli, trust, status, &refusal);
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* --- files --- */
@@ -141,15 +139,10 @@ enum exit_code health_reports_load(const struct cli *cli, const char *path,
     struct refusal refusal = {0};
     struct digest perimeter_id;
     char what[256];
-    enum exit_code exit_code = setting_perimeter_id(cli, &perimeter_id);
     enum status status;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_load(cli, path, HEALTH_FILE_SIZE_MAX, &bytes);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
+    CLI_TRY(file_load(cli, path, HEALTH_FILE_SIZE_MAX, &bytes));
     (void)snprintf(what, sizeof what, "trust %s", path);
     status = check_file(bytes_view(&bytes), &perimeter_id, nonce, reports, &refusal);
     return status == STATUS_OK ? EXIT_DONE : distrust(cli, what, status, &refusal);

@@ -283,24 +283,20 @@ static enum exit_code print_section(const struct cli *cli, const char *title,
 enum exit_code health_print(const struct cli *cli, const struct value *object)
 {
     const struct value *properties = value_get(object, "properties");
-    enum exit_code exit_code;
 
     if (cli->format == FORMAT_JSON || cli->format == FORMAT_YAML) {
         return output_object(cli, object, property_columns);
     }
-    exit_code = output_list(cli, properties, property_columns);
-    if (exit_code != EXIT_DONE || cli->format == FORMAT_NAME) {
-        return exit_code;
+    CLI_TRY(output_list(cli, properties, property_columns));
+    if (cli->format == FORMAT_NAME) {
+        return EXIT_DONE;
     }
     for (size_t i = 0; i < value_count(properties); i++) {
         print_details(value_at(properties, i));
     }
-    exit_code = print_section(cli, "Its policy responds:", value_get(object, "responses"),
-                              response_columns);
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            print_section(cli, "What has changed, the oldest first:", value_get(object, "history"),
-                          history_columns);
-    }
-    return exit_code == EXIT_DONE ? output_end(cli) : exit_code;
+    CLI_TRY(print_section(cli, "Its policy responds:", value_get(object, "responses"),
+                          response_columns));
+    CLI_TRY(print_section(cli, "What has changed, the oldest first:", value_get(object, "history"),
+                          history_columns));
+    return output_end(cli);
 }

@@ -4,7 +4,6 @@
 #include "cli/health/health_options.h"
 #include "cli/health/health_show.h"
 #include "cli/health/health_text.h"
-#include "cli/perimeter/perimeter.h"
 #include "cli/vm/vm_hints.h"
 
 #include "lib/base/protobuf.h"
@@ -70,66 +69,40 @@ static enum exit_code nonce_read(const struct cli *cli, struct digest *nonce)
 
 static enum exit_code question_read(const struct cli *cli, struct question *question)
 {
-    enum exit_code exit_code = properties_read(cli, question);
-
+    CLI_TRY(properties_read(cli, question));
     entropy_fill(question->nonce.bytes, sizeof question->nonce.bytes);
-    if (exit_code == EXIT_DONE) {
-        exit_code = nonce_read(cli, &question->nonce);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = option_duration(cli, "every", HEALTH_PERIOD_MAX_S, &question->period_s);
-    }
-    if (exit_code == EXIT_DONE && option_is_set(cli, "stop") &&
-        (option_is_set(cli, "every") || option_is_set(cli, "out"))) {
+    CLI_TRY(nonce_read(cli, &question->nonce));
+    CLI_TRY(option_duration(cli, "every", HEALTH_PERIOD_MAX_S, &question->period_s));
+    if (option_is_set(cli, "stop") && (option_is_set(cli, "every") || option_is_set(cli, "out"))) {
         return report_usage(cli, "--stop goes with neither --every nor --out");
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* --- asking --- */
-
-static enum exit_code ask(const struct cli *cli, struct cli_session *session, const char *what,
-                          const struct owned_vm *owned, Tccp__AdminRequest *request,
-                          Tccp__AdminResponse__KindCase expected,
-                          Tccp__AdminResponse **ret_response)
-{
-    const enum exit_code exit_code =
-        vm_ask(cli, session,
-               request->kind_case == TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_WATCH ? SESSION_CHANGE
-                                                                               : SESSION_READ,
-               what, owned->status, request, ret_response);
-
-    return exit_code == EXIT_DONE && (*ret_response)->kind_case != expected
-               ? report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what)
-               : exit_code;
-}
 
 static enum exit_code subscribe(const struct cli *cli, struct cli_session *session,
                                 const struct owned_vm *owned, struct question *question,
                                 Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmHealthWatch watch = TCCP__VM_HEALTH_WATCH__INIT;
-    enum exit_code exit_code;
 
     watch.vm = protobuf_data(digest_view(&owned->id));
     watch.properties = question->properties;
     watch.n_properties = question->property_count;
     watch.nonce = protobuf_data(digest_view(&question->nonce));
     watch.period_s = (uint32_t)question->period_s;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_WATCH;
-    request.vm_health_watch = &watch;
-    exit_code = ask(cli, session, "change how the VM is watched", owned, &request,
-                    TCCP__ADMIN_RESPONSE__KIND_DONE, ret_response);
-    if (exit_code == EXIT_DONE && question->period_s > 0) {
+    CLI_TRY(vm_ask(cli, session, SESSION_CHANGE, "change how the VM is watched", owned->status,
+                   ADMIN_REQUEST(vm_health_watch, &watch), ret_response));
+    if (question->period_s > 0) {
         note(cli,
              "%s is looked at every %s while it runs: `tccpctl vm health %s` shows the verdicts",
              owned->name, duration_show(question->period_s).text, argument_at(cli, 0));
-    } else if (exit_code == EXIT_DONE) {
+    } else {
         note(cli, "that has ended; what the policy of %s has a response for is still looked at",
              owned->name);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* A kernel's integrity says little without that of its start. */
@@ -146,7 +119,6 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
                            const struct owned_vm *owned, struct question *question, bool waits,
                            Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmAttest attest = TCCP__VM_ATTEST__INIT;
 
     add_what_goes_along(question);
@@ -155,11 +127,8 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     attest.n_properties = question->property_count;
     attest.nonce = protobuf_data(digest_view(&question->nonce));
     attest.wait = waits;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_ATTEST;
-    request.vm_attest = &attest;
-    return ask(cli, session, "have the VM looked at", owned, &request,
-               waits ? TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH : TCCP__ADMIN_RESPONSE__KIND_DONE,
-               ret_response);
+    return vm_ask(cli, session, SESSION_READ, "have the VM looked at", owned->status,
+                  ADMIN_REQUEST(vm_attest, &attest), ret_response);
 }
 
 /* --- answering --- */
@@ -217,18 +186,13 @@ static enum exit_code answer_show(const struct cli *cli, struct cli_session *ses
 {
     OWN(health_reports) struct health_reports reports = {0};
     OWN(value) struct value *object = NULL;
-    enum exit_code exit_code = health_reports_take(cli, session, owned, answer,
-                                                   question ? &question->nonce : NULL, &reports);
 
-    if (exit_code == EXIT_DONE && question) {
-        exit_code = check_whole(cli, question, &reports);
+    CLI_TRY(health_reports_take(cli, session, owned, answer, question ? &question->nonce : NULL,
+                                &reports));
+    if (question) {
+        CLI_TRY(check_whole(cli, question, &reports));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = keep(cli, owned->status, &reports);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(keep(cli, owned->status, &reports));
     warn(cli, &reports);
     object = health_value(owned->name, &reports, answer);
     value_set_hex(object, "vm", digest_view(&owned->id));
@@ -238,10 +202,10 @@ static enum exit_code answer_show(const struct cli *cli, struct cli_session *ses
         value_set_time(object, "grace_ends_at", owned->status->health_grace_ends_at_s);
         health_value_add_past(object, answer);
     }
-    exit_code = health_print(cli, object);
-    return exit_code == EXIT_DONE && (question || option_is_set(cli, "healthy"))
+    CLI_TRY(health_print(cli, object));
+    return (question || option_is_set(cli, "healthy"))
                ? verdict_demand(cli, owned->name, health_verdict_in(&reports, answer))
-               : exit_code;
+               : EXIT_DONE;
 }
 
 /* --- the verbs --- */
@@ -255,25 +219,21 @@ static enum exit_code vm_attest(struct cli *cli)
     const bool stops = option_is_set(cli, "stop");
     const bool waits = !stops && (option_is_set(cli, "wait") || option_is_set(cli, "out"));
     struct question question = {0};
-    enum exit_code exit_code = question_read(cli, &question);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
+    CLI_TRY(question_read(cli, &question));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &owned));
+    if (stops || question.period_s > 0) {
+        CLI_TRY(subscribe(cli, session, &owned, &question, &subscribed));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_owner_open(cli, session, argument_at(cli, 0), &owned);
-    }
-    if (exit_code == EXIT_DONE && (stops || question.period_s > 0)) {
-        exit_code = subscribe(cli, session, &owned, &question, &subscribed);
-    }
-    if (exit_code != EXIT_DONE || (subscribed && !waits)) {
-        return exit_code == EXIT_DONE ? done_show(cli, subscribed->done) : exit_code;
+    if (subscribed && !waits) {
+        return done_show(cli, subscribed->done);
     }
     if (waits) {
         vm_wait_patiently(cli, session);
     }
-    exit_code = look(cli, session, &owned, &question, waits, &looked);
-    if (exit_code == EXIT_DONE && !waits) {
+    CLI_TRY(look(cli, session, &owned, &question, waits, &looked));
+    if (!waits) {
         static const struct column columns[] = {
             {"NAME", "name", 0}, {"VM", "vm", 0}, {NULL, NULL, 0}};
         OWN(value) struct value *object = value_object();
@@ -284,8 +244,7 @@ static enum exit_code vm_attest(struct cli *cli)
              argument_at(cli, 0));
         return output_object(cli, object, columns);
     }
-    return exit_code == EXIT_DONE ? answer_show(cli, session, &owned, &question, looked->vm_health)
-                                  : exit_code;
+    return answer_show(cli, session, &owned, &question, looked->vm_health);
 }
 
 static enum exit_code health_verify(const struct cli *cli, const char *path)
@@ -293,18 +252,14 @@ static enum exit_code health_verify(const struct cli *cli, const char *path)
     OWN(health_reports) struct health_reports reports = {0};
     OWN(value) struct value *object = NULL;
     struct digest nonce = {{0}};
-    enum exit_code exit_code = option_is_set(cli, "out") || option_is_set(cli, "current")
-                                   ? report_usage(cli, "--out and --current need a VM, not a file")
-                                   : nonce_read(cli, &nonce);
+    enum exit_code exit_code;
     enum exit_code demanded;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            health_reports_load(cli, path, digest_is_zero(&nonce) ? NULL : &nonce, &reports);
+    if (option_is_set(cli, "out") || option_is_set(cli, "current")) {
+        return report_usage(cli, "--out and --current need a VM, not a file");
     }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(nonce_read(cli, &nonce));
+    CLI_TRY(health_reports_load(cli, path, digest_is_zero(&nonce) ? NULL : &nonce, &reports));
     warn(cli, &reports);
     note(cli, "the coordinator has signed these reports about the VM %s",
          hex_digest(&reports.reports[0].vm).text);
@@ -330,9 +285,7 @@ static enum exit_code vm_health(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(owned_vm) struct owned_vm owned = {0};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
-    enum exit_code exit_code;
 
     if (cli->argument_count == 2 && strcmp(argument_at(cli, 0), "verify") == 0) {
         return health_verify(cli, argument_at(cli, 1));
@@ -341,28 +294,20 @@ static enum exit_code vm_health(struct cli *cli)
         return report_usage(cli, "`vm health NAME` or `vm health verify FILE [--nonce HEX]` is "
                                  "expected");
     }
-    exit_code = cli_session_open(cli, false, &session);
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_owner_open(cli, session, argument_at(cli, 0), &owned);
-    }
-    if (exit_code == EXIT_DONE) {
-        get.vm = protobuf_data(digest_view(&owned.id));
-        request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_GET;
-        request.vm_health_get = &get;
-        exit_code = ask(cli, session, "get the VM's health", &owned, &request,
-                        TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH, &response);
-    }
-    if (exit_code == EXIT_DONE && !vm_is_in(owned.status, "running")) {
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &owned));
+    get.vm = protobuf_data(digest_view(&owned.id));
+    CLI_TRY(vm_ask(cli, session, SESSION_READ, "get the VM's health", owned.status,
+                   ADMIN_REQUEST(vm_health_get, &get), &response));
+    if (!vm_is_in(owned.status, "running")) {
         note(cli, "%s is %s%s%s", owned.name, owned.status->state,
              *owned.status->detail ? ": " : "", owned.status->detail);
     }
-    if (exit_code == EXIT_DONE && owned.status->health_grace_ends_at_s) {
+    if (owned.status->health_grace_ends_at_s) {
         note(cli, "%s is %s", owned.name, health_remark(owned.status).text);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = answer_show(cli, session, &owned, NULL, response->vm_health);
-    }
-    return exit_code == EXIT_DONE ? stale_tell(cli, owned.status, response->vm_health) : exit_code;
+    CLI_TRY(answer_show(cli, session, &owned, NULL, response->vm_health));
+    return stale_tell(cli, owned.status, response->vm_health);
 }
 
 /* Its policy may suspend it again before it is seen to run. */
@@ -383,17 +328,13 @@ static enum exit_code grace_check_level(const struct cli *cli, struct cli_sessio
 {
     enum { GRACE_LEVEL = 7 };
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
     struct refusal refusal;
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_STATUS;
-    request.status = &status;
-    exit_code = session_ask(session, SESSION_READ, "resume the VM", &request, &response);
-    if (exit_code != EXIT_DONE || (response->kind_case == TCCP__ADMIN_RESPONSE__KIND_STATUS &&
-                                   response->status->level >= GRACE_LEVEL)) {
-        return exit_code;
+    CLI_TRY(session_ask(session, SESSION_READ, "resume the VM", ADMIN_REQUEST(status, &status),
+                        &response));
+    if (response->status->level >= GRACE_LEVEL) {
+        return EXIT_DONE;
     }
     refusal = refusal_make(REFUSAL_LEVEL, "--for needs command level %d", GRACE_LEVEL);
     return report_refusal_with(cli, "resume the VM", &refusal,
@@ -404,41 +345,34 @@ static enum exit_code vm_resume(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmResume resume = TCCP__VM_RESUME__INIT;
     struct vm_subject subject;
     uint64_t grace_s = 0;
-    enum exit_code exit_code = option_duration(cli, "for", HEALTH_GRACE_MAX_S, &grace_s);
 
+    CLI_TRY(option_duration(cli, "for", HEALTH_GRACE_MAX_S, &grace_s));
     resume.grace_s = (uint32_t)grace_s;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_RESUME;
-    request.vm_resume = &resume;
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
+    CLI_TRY(cli_session_open(cli, false, &session));
+    if (grace_s > 0) {
+        CLI_TRY(grace_check_level(cli, session));
     }
-    if (exit_code == EXIT_DONE && grace_s > 0) {
-        exit_code = grace_check_level(cli, session);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            vm_change(cli, session, "resume the VM", &request, &resume.vm, &subject, &response);
-    }
-    if (exit_code == EXIT_DONE && grace_s > 0) {
+    CLI_TRY(vm_change(cli, session, "resume the VM", ADMIN_REQUEST(vm_resume, &resume), &resume.vm,
+                      &subject, &response));
+    if (grace_s > 0) {
         note(cli,
              "the health policy of %s does not respond for %s; `tccpctl vm resume %s` ends "
              "that early",
              subject.name, duration_show(grace_s).text, argument_at(cli, 0));
     }
-    if (exit_code == EXIT_DONE && option_is_set(cli, "wait")) {
+    if (option_is_set(cli, "wait")) {
         vm_wait_patiently(cli, session);
-        exit_code = vm_wait(cli, session,
-                            &(struct vm_wait){.subject = &subject,
-                                              .until = "runs",
-                                              .hint = "`tccpctl vm get` shows what becomes of it",
-                                              .look = look_for_run,
-                                              .argument = cli});
+        CLI_TRY(vm_wait(cli, session,
+                        &(struct vm_wait){.subject = &subject,
+                                          .until = "runs",
+                                          .hint = "`tccpctl vm get` shows what becomes of it",
+                                          .look = look_for_run,
+                                          .argument = cli}));
     }
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    return done_show(cli, response->done);
 }
 
 /* --- the commands --- */

@@ -23,26 +23,19 @@ static const struct column columns[] = {
 };
 
 /* Zeroes where the VM has none. */
-static enum exit_code present_ask(const struct cli *cli, struct cli_session *session,
-                                  const struct owned_vm *owned, struct digest *ret_digest)
+static enum exit_code present_ask(struct cli_session *session, const struct owned_vm *owned,
+                                  struct digest *ret_digest)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmHealthGet get = TCCP__VM_HEALTH_GET__INIT;
-    enum exit_code exit_code;
 
     get.vm = protobuf_data(digest_view(&owned->id));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_HEALTH_GET;
-    request.vm_health_get = &get;
-    exit_code = session_ask(session, SESSION_READ, what, &request, &response);
-    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH) {
-        return report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
-    }
-    if (exit_code == EXIT_DONE &&
-        digest_of_view(protobuf_view(response->vm_health->profile), ret_digest) != STATUS_OK) {
+    CLI_TRY(
+        session_ask(session, SESSION_READ, what, ADMIN_REQUEST(vm_health_get, &get), &response));
+    if (digest_of_view(protobuf_view(response->vm_health->profile), ret_digest) != STATUS_OK) {
         *ret_digest = owned->request.manifest.kernel_profile;
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static void drop_last(const struct cli *cli, struct kernel_profiles *profiles)
@@ -120,14 +113,13 @@ static enum exit_code file_keep(const struct cli *cli, const struct profile_plac
     const struct digest digest = sha256(file);
     const struct hex_digest name = hex_digest(&digest);
     struct refusal refusal;
-    enum exit_code exit_code =
-        path_in(cli, place->folder ?: owned->request.image_location, name.text, ret_path);
 
-    if (exit_code == EXIT_DONE && place->folder) {
-        exit_code = file_store(cli, ret_path, 0644, file);
+    CLI_TRY(path_in(cli, place->folder ?: owned->request.image_location, name.text, ret_path));
+    if (place->folder) {
+        CLI_TRY(file_store(cli, ret_path, 0644, file));
     }
-    if (exit_code != EXIT_DONE || !place->directory) {
-        return exit_code;
+    if (!place->directory) {
+        return EXIT_DONE;
     }
     return store_client_report(
         place->store, "upload the profile",
@@ -139,7 +131,6 @@ static enum exit_code commit(const struct cli *cli, struct cli_session *session,
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(secret) struct secret box_key = {0};
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmProfileSet set = TCCP__VM_PROFILE_SET__INIT;
     const enum status status = vm_box_key(owned->secret.key, BOX_HEALTH, &owned->id, &box_key);
     struct vm_subject subject;
@@ -151,10 +142,8 @@ static enum exit_code commit(const struct cli *cli, struct cli_session *session,
     mac = health_profile_mac(secret_view(&box_key), digest);
     set.profile = protobuf_data(digest_view(digest));
     set.mac = protobuf_data(digest_view(&mac));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_PROFILE_SET;
-    request.vm_profile_set = &set;
-    return vm_change_listed(cli, session, what, owned->status, &request, &set.vm, &subject,
-                            &response);
+    return vm_change_listed(cli, session, what, owned->status, ADMIN_REQUEST(vm_profile_set, &set),
+                            &set.vm, &subject, &response);
 }
 
 static enum exit_code add_to(const struct cli *cli, struct cli_session *session,
@@ -166,31 +155,19 @@ static enum exit_code add_to(const struct cli *cli, struct cli_session *session,
     OWN(value) struct value *object = value_object();
     char path[IMAGE_PATH_SIZE];
     struct digest digest;
-    enum exit_code exit_code = store_client_open(cli, session, &store);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(store_client_open(cli, session, &store));
     place.directory = store_client_directory(&store, owned->request.image_location);
     if (!place.folder && !place.directory) {
         return report_usage(cli,
                             "the image of %s lies at %s: name a copy of its folder with --image",
                             owned->name, owned->request.image_location);
     }
-    exit_code = present_ask(cli, session, owned, &digest);
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_make(cli, &place, &digest, added, &file);
-    }
-    if (exit_code == EXIT_DONE) {
-        digest = sha256(bytes_view(&file));
-        exit_code = file_keep(cli, &place, owned, bytes_view(&file), path);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = commit(cli, session, owned, &digest);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(present_ask(session, owned, &digest));
+    CLI_TRY(file_make(cli, &place, &digest, added, &file));
+    digest = sha256(bytes_view(&file));
+    CLI_TRY(file_keep(cli, &place, owned, bytes_view(&file), path));
+    CLI_TRY(commit(cli, session, owned, &digest));
     if (option_is_set(cli, "image") && !place.directory) {
         note(cli,
              "its node looks for that file at %s: until it is there, runtime-integrity is unknown",
@@ -208,15 +185,11 @@ static enum exit_code vm_profile_add(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(owned_vm) struct owned_vm owned = {0};
     OWN(bytes) struct bytes added = {0};
-    enum exit_code exit_code = image_profile_of_kernel(cli, argument_at(cli, 1), &added);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_owner_open(cli, session, argument_at(cli, 0), &owned);
-    }
-    return exit_code == EXIT_DONE ? add_to(cli, session, &owned, bytes_view(&added)) : exit_code;
+    CLI_TRY(image_profile_of_kernel(cli, argument_at(cli, 1), &added));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 0), &owned));
+    return add_to(cli, session, &owned, bytes_view(&added));
 }
 
 OPTIONS(vm_profile_add_options) = {

@@ -141,17 +141,14 @@ static enum exit_code disk_examine(const struct cli *cli, struct view kernel,
                                    const struct disk_image *disk, int disk_fd,
                                    struct image_work *work, struct bytes *ret_profile)
 {
-    enum exit_code exit_code = EXIT_DONE;
-
     if (kernel.size > 0) {
-        exit_code =
-            architecture_check(cli, option_value(cli, "kernel"), disk_foreign_kernel(kernel));
+        CLI_TRY(architecture_check(cli, option_value(cli, "kernel"), disk_foreign_kernel(kernel)));
     } else if (disk->has_efi_partition && !disk->has_boot_sector) {
-        exit_code = architecture_check(cli, argument_at(cli, 0), disk_foreign_loader(disk_fd));
+        CLI_TRY(architecture_check(cli, argument_at(cli, 0), disk_foreign_loader(disk_fd)));
     }
-    return exit_code == EXIT_DONE && !option_is_set(cli, "no-kernel-profile")
+    return !option_is_set(cli, "no-kernel-profile")
                ? image_profile_make(cli, kernel, disk_fd, work, ret_profile)
-               : exit_code;
+               : EXIT_DONE;
 }
 
 /* grub-fstest opens nothing that has no name, so a scratch file gets one for as long as it takes.
@@ -184,14 +181,9 @@ static enum exit_code disk_seal(const struct cli *cli, struct view kernel, struc
                                 struct bytes *ret_profile)
 {
     OWN(plain_disk) struct plain_disk plain = {.fd = -1};
-    enum exit_code exit_code = plain_disk_open(cli, work, &plain);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = disk_examine_named(cli, kernel, &plain, work, ret_profile);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(plain_disk_open(cli, work, &plain));
+    CLI_TRY(disk_examine_named(cli, kernel, &plain, work, ret_profile));
     if (work->manifest.kernel.size == 0) {
         platform_fit_disk(cli, &plain.image, &work->manifest.platform);
     }
@@ -203,17 +195,13 @@ static enum exit_code blob_copy(const struct cli *cli, const struct image_work *
                                 struct image_blob *ret_blob)
 {
     const char *source = option_value(cli, option);
-    enum exit_code exit_code;
 
     if (!source) {
         return EXIT_DONE;
     }
-    exit_code = file_load(cli, source, IMAGE_KERNEL_SIZE_MAX, ret_content);
-    if (exit_code == EXIT_DONE && ret_content->size == 0) {
-        exit_code = report(cli, EXIT_FAILED, "", "%s is empty", source);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    CLI_TRY(file_load(cli, source, IMAGE_KERNEL_SIZE_MAX, ret_content));
+    if (ret_content->size == 0) {
+        return report(cli, EXIT_FAILED, "", "%s is empty", source);
     }
     if (ret_blob == &work->manifest.initrd && disk_is_kernel(bytes_view(ret_content))) {
         return report_usage(
@@ -228,30 +216,16 @@ static enum exit_code seal(const struct cli *cli, const struct image_manifest *s
     OWN(image_work) struct image_work work = {.manifest = *shape};
     OWN(bytes) struct bytes kernel = {0}, initrd = {0}, profile = {0};
     OWN(value) struct value *object = NULL;
-    enum exit_code exit_code =
-        image_work_begin(cli, "seal the image", option_value(cli, "out"), &work);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = blob_copy(cli, &work, "kernel", &kernel, &work.manifest.kernel);
+    CLI_TRY(image_work_begin(cli, "seal the image", option_value(cli, "out"), &work));
+    CLI_TRY(blob_copy(cli, &work, "kernel", &kernel, &work.manifest.kernel));
+    CLI_TRY(blob_copy(cli, &work, "initrd", &initrd, &work.manifest.initrd));
+    if (work.manifest.kernel.size && !work.manifest.initrd.size) {
+        return report_usage(cli, "--kernel needs --initrd: nodes start no kernel without one");
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = blob_copy(cli, &work, "initrd", &initrd, &work.manifest.initrd);
-    }
-    if (exit_code == EXIT_DONE && work.manifest.kernel.size && !work.manifest.initrd.size) {
-        exit_code = report_usage(cli, "--kernel needs --initrd: nodes start no kernel without one");
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = disk_seal(cli, bytes_view(&kernel), &work, &profile);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_work_sign(cli, &work, key, perimeter_id);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_work_end(cli, &work);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(disk_seal(cli, bytes_view(&kernel), &work, &profile));
+    CLI_TRY(image_work_sign(cli, &work, key, perimeter_id));
+    CLI_TRY(image_work_end(cli, &work));
     object = manifest_value(&work.manifest, bytes_view(&profile), &work.image);
     value_set_string(object, "key_file", work.key_path);
     return output_object(cli, object, columns);
@@ -264,21 +238,15 @@ static enum exit_code image_seal(struct cli *cli)
     struct image_manifest shape = {.vcpu_count = 0};
     struct digest perimeter_id;
     sigset_t before;
-    enum exit_code exit_code = shape_read(cli, &shape);
+    enum exit_code exit_code;
 
-    if (exit_code == EXIT_DONE && !identity) {
-        exit_code = report_usage(cli, "--identity is missing: the key that signs the image");
+    CLI_TRY(shape_read(cli, &shape));
+    if (!identity) {
+        return report_usage(cli, "--identity is missing: the key that signs the image");
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = setting_perimeter_id(cli, &perimeter_id);
-    }
+    CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
     /* While Ctrl-C still ends the question for a passphrase. */
-    if (exit_code == EXIT_DONE) {
-        exit_code = key_load(cli, identity, &key);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(key_load(cli, identity, &key));
     before = interruptions_hold();
     exit_code = seal(cli, &shape, key, &perimeter_id);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
@@ -301,11 +269,8 @@ static enum exit_code image_inspect(struct cli *cli)
 {
     OWN(image_folder) struct image_folder folder = {.path = ""};
     OWN(value) struct value *object = NULL;
-    enum exit_code exit_code = image_folder_load(cli, argument_at(cli, 0), &folder);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(image_folder_load(cli, argument_at(cli, 0), &folder));
     note(cli, "neither signature nor files were verified: `tccpctl image verify` does that");
     object = folder_value(&folder);
     return output_object(cli, object, columns);
@@ -332,23 +297,12 @@ static enum exit_code image_verify(struct cli *cli)
     OWN(public_key) struct public_key *key = NULL;
     OWN(value) struct value *object = NULL;
     struct digest perimeter_id;
-    enum exit_code exit_code = setting_perimeter_id(cli, &perimeter_id);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = signer_load(cli, &key);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_folder_load(cli, argument_at(cli, 0), &folder);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_folder_check_signature(cli, &folder, &perimeter_id, key);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_folder_check_blobs(cli, &folder, true);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
+    CLI_TRY(signer_load(cli, &key));
+    CLI_TRY(image_folder_load(cli, argument_at(cli, 0), &folder));
+    CLI_TRY(image_folder_check_signature(cli, &folder, &perimeter_id, key));
+    CLI_TRY(image_folder_check_blobs(cli, &folder, true));
     object = folder_value(&folder);
     value_set_bool(object, "verified", true);
     return output_object(cli, object, columns);

@@ -118,29 +118,22 @@ enum exit_code image_delivery_upload(struct store_client *client, const struct i
     struct image_upload upload = {client, image,
                                   image_store_image_path(&client->customer, &image->image), 0};
     struct refusal refusal;
-    enum exit_code exit_code =
-        store_client_report(client, what, small_files_upload(&upload, &refusal), &refusal);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = blob_upload(&upload, "kernel", &manifest->kernel);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = blob_upload(&upload, "initrd", &manifest->initrd);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = blob_upload(&upload, "disk", &manifest->disk);
-    }
-    for (unsigned i = 0; exit_code == EXIT_DONE && i < manifest->second_disk_count; i++) {
+    CLI_TRY(store_client_report(client, what, small_files_upload(&upload, &refusal), &refusal));
+    CLI_TRY(blob_upload(&upload, "kernel", &manifest->kernel));
+    CLI_TRY(blob_upload(&upload, "initrd", &manifest->initrd));
+    CLI_TRY(blob_upload(&upload, "disk", &manifest->disk));
+    for (unsigned i = 0; i < manifest->second_disk_count; i++) {
         const struct image_disk *disk = &manifest->second_disks[i];
         char title[sizeof "data disk " + sizeof disk->name];
 
         (void)snprintf(title, sizeof title, "data disk %s", disk->name);
         if (!disk_is_left_out(client->cli, disk->name)) {
-            exit_code = blob_upload(&upload, title, &disk->blob);
+            CLI_TRY(blob_upload(&upload, title, &disk->blob));
         }
     }
     *ret_sent_size = upload.sent_size;
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* --- for a launch --- */
@@ -149,21 +142,16 @@ static enum exit_code directory_check(const struct store_client *client,
                                       struct cli_session *session, const struct image_folder *image)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__ImageSearch search = TCCP__IMAGE_SEARCH__INIT;
     char hint[320];
     struct refusal refusal;
-    enum exit_code exit_code;
 
     search.directory = protobuf_string(image->path);
     search.blob = protobuf_data(digest_view(&image->manifest.disk.digest));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_IMAGE_SEARCH;
-    request.image_search = &search;
-    exit_code = session_ask_if_known(client->cli, session, "launch the VM", &request, &response);
-    if (exit_code != EXIT_DONE || !response ||
-        response->kind_case != TCCP__ADMIN_RESPONSE__KIND_IMAGE_SEARCH ||
-        !response->image_search->is_missing) {
-        return exit_code;
+    CLI_TRY(session_ask_if_known(client->cli, session, "launch the VM",
+                                 ADMIN_REQUEST(image_search, &search), &response));
+    if (!response || !response->image_search->is_missing) {
+        return EXIT_DONE;
     }
     refusal = refusal_make(REFUSAL_IMAGE_SOURCE, "no node can read %.200s", image->path);
     (void)snprintf(hint, sizeof hint,
@@ -185,10 +173,7 @@ enum exit_code image_delivery_arrange(const struct cli *cli, struct cli_session 
     if (option_is_set(cli, "location")) {
         return EXIT_DONE;
     }
-    exit_code = store_client_open(cli, session, &client);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(store_client_open(cli, session, &client));
     if (!store_client_has_login(&client)) {
         return snprintf(location, IMAGE_LOCATION_SIZE, "file://%s", image->path) <
                            IMAGE_LOCATION_SIZE &&

@@ -36,9 +36,9 @@ static enum exit_code load(const struct cli *cli, const char *folder, const char
                            size_t size_max, struct bytes *ret_content)
 {
     char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(cli, folder, name, path);
 
-    return exit_code == EXIT_DONE ? file_load(cli, path, size_max, ret_content) : exit_code;
+    CLI_TRY(path_in(cli, folder, name, path));
+    return file_load(cli, path, size_max, ret_content);
 }
 
 enum exit_code image_folder_load(const struct cli *cli, const char *path,
@@ -48,7 +48,6 @@ enum exit_code image_folder_load(const struct cli *cli, const char *path,
     struct refusal refusal = {.code = REFUSAL_NONE};
     char *absolute = realpath(path, NULL);
     struct stat about;
-    enum exit_code exit_code;
     enum status status;
 
     if (!absolute || strlen(absolute) >= sizeof folder.path) {
@@ -62,15 +61,9 @@ enum exit_code image_folder_load(const struct cli *cli, const char *path,
         return report(cli, EXIT_FAILED, "`tccpctl image seal` makes one of a disk",
                       "%s is a file, not the folder of a sealed image", path);
     }
-    exit_code = load(cli, folder.path, IMAGE_MANIFEST_FILE, IMAGE_MANIFEST_SIZE_MAX,
-                     &folder.manifest_bytes);
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            load(cli, folder.path, IMAGE_SIGNATURE_FILE, SIGNATURE_SIZE_MAX, &folder.signature);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(load(cli, folder.path, IMAGE_MANIFEST_FILE, IMAGE_MANIFEST_SIZE_MAX,
+                 &folder.manifest_bytes));
+    CLI_TRY(load(cli, folder.path, IMAGE_SIGNATURE_FILE, SIGNATURE_SIZE_MAX, &folder.signature));
     status = image_manifest_parse(bytes_view(&folder.manifest_bytes), &folder.manifest, &refusal);
     if (status != STATUS_OK) {
         return report_either(cli, "read the image's manifest", status, &refusal);
@@ -129,7 +122,6 @@ static enum exit_code blob_check(const struct cli *cli, const struct image_folde
 {
     char name[HEX_SIZE(SHA256_SIZE)], path[IMAGE_PATH_SIZE], sentence[64];
     struct refusal refusal = {.code = REFUSAL_NONE};
-    enum exit_code exit_code;
     enum status status;
     uint64_t disk_size;
     int fd;
@@ -139,10 +131,7 @@ static enum exit_code blob_check(const struct cli *cli, const struct image_folde
     }
     (void)snprintf(sentence, sizeof sentence, "trust the image's %s", what);
     hex_encode(digest_view(&blob->digest), name);
-    exit_code = path_in(cli, folder->path, name, path);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(path_in(cli, folder->path, name, path));
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         return report(cli, errno == ENOENT ? EXIT_NOT_FOUND : EXIT_FAILED, "",
@@ -236,18 +225,14 @@ enum exit_code image_folder_check_blobs(const struct cli *cli, const struct imag
                                         bool whole)
 {
     const struct image_manifest *manifest = &folder->manifest;
-    enum exit_code exit_code = blob_check(cli, folder, "disk", &manifest->disk, whole);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = blob_check(cli, folder, "kernel", &manifest->kernel, whole);
+    CLI_TRY(blob_check(cli, folder, "disk", &manifest->disk, whole));
+    CLI_TRY(blob_check(cli, folder, "kernel", &manifest->kernel, whole));
+    CLI_TRY(blob_check(cli, folder, "initrd", &manifest->initrd, whole));
+    for (unsigned i = 0; whole && i < manifest->second_disk_count; i++) {
+        CLI_TRY(image_folder_check_disk(cli, folder, &manifest->second_disks[i], true));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = blob_check(cli, folder, "initrd", &manifest->initrd, whole);
-    }
-    for (unsigned i = 0; whole && exit_code == EXIT_DONE && i < manifest->second_disk_count; i++) {
-        exit_code = image_folder_check_disk(cli, folder, &manifest->second_disks[i], true);
-    }
-    return exit_code == EXIT_DONE ? profile_check(cli, folder, whole) : exit_code;
+    return profile_check(cli, folder, whole);
 }
 
 uint64_t image_folder_disk_size(const struct image_folder *folder)
@@ -277,28 +262,22 @@ enum exit_code vm_key_load(const struct cli *cli, const char *folder, struct sec
     const char *path = option_value(cli, "key-file");
     OWN(secret) struct secret key = {0};
     char inside[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = EXIT_DONE;
     struct stat about;
 
     if (!path) {
-        exit_code = path_in(cli, folder, IMAGE_KEY_FILE, inside);
+        CLI_TRY(path_in(cli, folder, IMAGE_KEY_FILE, inside));
         path = inside;
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
     }
     if (stat(path, &about) == 0 && (about.st_mode & 077)) {
         return report(cli, EXIT_DENIED,
                       "chmod 600 it, if nobody read it; else seal the image again",
                       "the image's key %s can be read by others", path);
     }
-    exit_code = file_load_secret(cli, path, &key);
-    if (exit_code == EXIT_DONE && (key.size != VM_KEY_SIZE || view_is_zero(secret_view(&key)))) {
-        exit_code = report(cli, EXIT_FAILED, "", "%s is no key of an image: %d bytes are expected",
-                           path, VM_KEY_SIZE);
+    CLI_TRY(file_load_secret(cli, path, &key));
+    if (key.size != VM_KEY_SIZE || view_is_zero(secret_view(&key))) {
+        return report(cli, EXIT_FAILED, "", "%s is no key of an image: %d bytes are expected", path,
+                      VM_KEY_SIZE);
     }
-    if (exit_code == EXIT_DONE) {
-        *ret_key = TAKE(key);
-    }
-    return exit_code;
+    *ret_key = TAKE(key);
+    return EXIT_DONE;
 }

@@ -77,10 +77,10 @@ enum exit_code image_profile_of_kernel(const struct cli *cli, const char *path,
 {
     OWN(bytes) struct bytes kernel = {0};
     struct refusal refusal;
-    const enum exit_code exit_code = file_load(cli, path, IMAGE_KERNEL_SIZE_MAX, &kernel);
 
-    return exit_code != EXIT_DONE || profile_of(cli, bytes_view(&kernel), ret_file, &refusal)
-               ? exit_code
+    CLI_TRY(file_load(cli, path, IMAGE_KERNEL_SIZE_MAX, &kernel));
+    return profile_of(cli, bytes_view(&kernel), ret_file, &refusal)
+               ? EXIT_DONE
                : report(cli, EXIT_FAILED,
                         "name the file that the guest boots, as /boot/vmlinuz-...",
                         "cannot make a profile of %s: %s", path, refusal.detail);
@@ -136,14 +136,11 @@ static enum exit_code guest_kernels_add(const struct cli *cli, struct profile_se
 
     for (size_t i = 0; (path = option_value_at(cli, "guest-kernel", i)); i++) {
         OWN(bytes) struct bytes file = {0};
-        const enum exit_code exit_code =
-            set->profiles.count == KERNEL_PROFILES_COUNT_MAX
-                ? report_usage(cli, "a profile has at most %d kernels", KERNEL_PROFILES_COUNT_MAX)
-                : image_profile_of_kernel(cli, path, &file);
 
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
+        if (set->profiles.count == KERNEL_PROFILES_COUNT_MAX) {
+            return report_usage(cli, "a profile has at most %d kernels", KERNEL_PROFILES_COUNT_MAX);
         }
+        CLI_TRY(image_profile_of_kernel(cli, path, &file));
         set_add(set, &file);
     }
     return EXIT_DONE;

@@ -27,21 +27,19 @@ DEFINE_OWN_VALUE(store_command, store_command_free)
 static enum exit_code command_begin(const struct cli *cli, struct store_command *command)
 {
     const struct store_client *client = &command->client;
-    enum exit_code exit_code = cli_session_open(cli, false, &command->session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = store_client_open(cli, command->session, &command->client);
-    }
-    if (exit_code == EXIT_DONE && !client->objects) {
+    CLI_TRY(cli_session_open(cli, false, &command->session));
+    CLI_TRY(store_client_open(cli, command->session, &command->client));
+    if (!client->objects) {
         return report(cli, EXIT_NOT_FOUND, "the operator can name one in tcd.conf",
                       "this perimeter has no image store");
     }
-    if (exit_code == EXIT_DONE && !store_client_has_login(client)) {
+    if (!store_client_has_login(client)) {
         return report(cli, EXIT_DENIED, "ask the operator for one",
                       "the key %s has no login to the image store",
                       hex_digest(&client->customer).text);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* --- image push --- */
@@ -52,20 +50,17 @@ static enum exit_code push_check(const struct cli *cli, const struct store_comma
 {
     const bool is_thorough = option_is_set(cli, "replace");
     OWN(public_key) struct public_key *key = NULL;
-    enum exit_code exit_code;
 
     if (private_key_public(session_identity(command->session)->key, &key) != STATUS_OK) {
         return report_status(cli, "use the identity's key", STATUS_CRYPTO);
     }
-    exit_code =
-        image_folder_check_signature(cli, image, &session_trust(command->session)->root.id, key);
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_folder_check_blobs(cli, image, is_thorough);
+    CLI_TRY(
+        image_folder_check_signature(cli, image, &session_trust(command->session)->root.id, key));
+    CLI_TRY(image_folder_check_blobs(cli, image, is_thorough));
+    for (unsigned i = 0; i < image->manifest.second_disk_count; i++) {
+        CLI_TRY(image_folder_check_disk(cli, image, &image->manifest.second_disks[i], false));
     }
-    for (unsigned i = 0; exit_code == EXIT_DONE && i < image->manifest.second_disk_count; i++) {
-        exit_code = image_folder_check_disk(cli, image, &image->manifest.second_disks[i], false);
-    }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code image_push(struct cli *cli)
@@ -81,20 +76,11 @@ static enum exit_code image_push(struct cli *cli)
     OWN(value) struct value *object = value_object();
     char location[IMAGE_LOCATION_SIZE];
     uint64_t sent_size = 0;
-    enum exit_code exit_code = image_folder_load(cli, argument_at(cli, 0), &image);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = command_begin(cli, &command);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = push_check(cli, &command, &image);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_delivery_upload(&command.client, &image, &sent_size);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(image_folder_load(cli, argument_at(cli, 0), &image));
+    CLI_TRY(command_begin(cli, &command));
+    CLI_TRY(push_check(cli, &command, &image));
+    CLI_TRY(image_delivery_upload(&command.client, &image, &sent_size));
     image_delivery_location(&command.client, &image.image, location);
     value_set_hex(object, "image", digest_view(&image.image));
     value_set_string(object, "location", location);
@@ -195,21 +181,17 @@ static enum exit_code image_list(struct cli *cli)
     OWN(store_command) struct store_command command = {0};
     OWN(value) struct value *users = value_list(), *rows = value_list();
     OWN(object_list) struct object_list images = {0};
-    enum exit_code exit_code = command_begin(cli, &command);
     struct digest image;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_users_find(cli, command.session, users);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = images_list(&command.client, &images);
-    }
-    for (size_t i = 0; exit_code == EXIT_DONE && i < images.count; i++) {
+    CLI_TRY(command_begin(cli, &command));
+    CLI_TRY(image_users_find(cli, command.session, users));
+    CLI_TRY(images_list(&command.client, &images));
+    for (size_t i = 0; i < images.count; i++) {
         if (entry_is_image(&images.entries[i], &image)) {
-            exit_code = row_add(&command.client, &image, users, rows);
+            CLI_TRY(row_add(&command.client, &image, users, rows));
         }
     }
-    return exit_code == EXIT_DONE ? output_list(cli, rows, columns) : exit_code;
+    return output_list(cli, rows, columns);
 }
 
 /* --- image remove --- */
@@ -285,27 +267,19 @@ static enum exit_code image_remove(struct cli *cli)
     struct store_client *client = &command.client;
     struct hex_digest prefix;
     struct refusal refusal;
+    struct object_path directory;
     struct digest image;
-    enum exit_code exit_code = prefix_read(cli, &prefix);
+    enum status status;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = command_begin(cli, &command);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = image_find(client, prefix.text, &image);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = unused_check(cli, &command, &image);
-    }
-    if (exit_code == EXIT_DONE) {
-        const struct object_path directory = image_store_image_path(&client->customer, &image);
-        const enum status status =
-            objects_remove_directory(client->objects, directory.text, &refusal);
-
-        exit_code = store_client_report(client, "remove the image", status, &refusal);
-        value_set_hex(object, "image", digest_view(&image));
-    }
-    return exit_code == EXIT_DONE ? output_object(cli, object, columns) : exit_code;
+    CLI_TRY(prefix_read(cli, &prefix));
+    CLI_TRY(command_begin(cli, &command));
+    CLI_TRY(image_find(client, prefix.text, &image));
+    CLI_TRY(unused_check(cli, &command, &image));
+    directory = image_store_image_path(&client->customer, &image);
+    status = objects_remove_directory(client->objects, directory.text, &refusal);
+    CLI_TRY(store_client_report(client, "remove the image", status, &refusal));
+    value_set_hex(object, "image", digest_view(&image));
+    return output_object(cli, object, columns);
 }
 
 /* --- the commands --- */

@@ -24,10 +24,9 @@ static enum exit_code vm_add(const struct cli *cli, struct cli_session *session,
                              const struct digest *id, struct value *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const enum exit_code exit_code =
-        vms_ask_about(cli, session, hex_digest(id).text, true, &response);
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
+    CLI_TRY(vms_ask_about(cli, session, hex_digest(id).text, true, &response));
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
         OWN(launch_request) struct launch_request request = {0};
         struct refusal refusal;
@@ -43,7 +42,7 @@ static enum exit_code vm_add(const struct cli *cli, struct cli_session *session,
             user_add(users, "VM", vm->name, request.image_location);
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum status origin_open(const struct cli_session *session, const Tccp__LastingDisk *disk,
@@ -64,9 +63,9 @@ static enum exit_code disk_add(const struct cli *cli, struct cli_session *sessio
                                const struct digest *id, struct value *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const enum exit_code exit_code = disks_ask(cli, session, hex_digest(id).text, &response);
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->disks->n_disks; i++) {
+    CLI_TRY(disks_ask(cli, session, hex_digest(id).text, &response));
+    for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = response->disks->disks[i];
         OWN(disk_origin) struct disk_origin origin = {0};
         struct refusal refusal = {0};
@@ -77,43 +76,43 @@ static enum exit_code disk_add(const struct cli *cli, struct cli_session *sessio
         }
         user_add(users, "disk", disk->name, origin.location);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code disks_add(const struct cli *cli, struct cli_session *session,
                                 struct value *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = disks_ask(cli, session, "", &response);
     struct digest id;
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->disks->n_disks; i++) {
+    CLI_TRY(disks_ask(cli, session, "", &response));
+    for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = response->disks->disks[i];
 
         if (disk->has_origin && !disk->removed &&
             digest_of_view(protobuf_view(disk->id), &id) == STATUS_OK) {
-            exit_code = disk_add(cli, session, &id, users);
+            CLI_TRY(disk_add(cli, session, &id, users));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 enum exit_code image_users_find(const struct cli *cli, struct cli_session *session,
                                 struct value *users)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = vms_ask(cli, session, &response);
     struct digest id;
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
+    CLI_TRY(vms_ask(cli, session, &response));
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
         if (!vm_is_in(vm, "deleted") && digest_of_view(protobuf_view(vm->vm), &id) == STATUS_OK) {
             session_restart_timeout(session);
-            exit_code = vm_add(cli, session, &id, users);
+            CLI_TRY(vm_add(cli, session, &id, users));
         }
     }
-    return exit_code == EXIT_DONE ? disks_add(cli, session, users) : exit_code;
+    return disks_add(cli, session, users);
 }
 
 struct value *image_users_at(const struct value *users, const char *location)

@@ -113,16 +113,11 @@ enum exit_code image_work_begin(const struct cli *cli, const char *what, const c
                                 struct image_work *work)
 {
     const char *key_file = option_value(cli, "key-file");
-    enum exit_code exit_code = folder_begin(cli, what, out, work);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = path_in(cli, work->folder, "disk", work->disk_path);
-    }
-    if (exit_code == EXIT_DONE && !key_file) {
-        exit_code = path_in(cli, work->out, IMAGE_KEY_FILE, work->key_path);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    CLI_TRY(folder_begin(cli, what, out, work));
+    CLI_TRY(path_in(cli, work->folder, "disk", work->disk_path));
+    if (!key_file) {
+        CLI_TRY(path_in(cli, work->out, IMAGE_KEY_FILE, work->key_path));
     }
     if (key_file && snprintf(work->key_path, sizeof work->key_path, "%s", key_file) >=
                         (int)sizeof work->key_path) {
@@ -154,9 +149,9 @@ enum exit_code image_work_store(const struct cli *cli, const struct image_work *
                                 const char *name, struct view content)
 {
     char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(cli, work->folder, name, path);
 
-    return exit_code == EXIT_DONE ? file_store(cli, path, IMAGE_BLOB_MODE, content) : exit_code;
+    CLI_TRY(path_in(cli, work->folder, name, path));
+    return file_store(cli, path, IMAGE_BLOB_MODE, content);
 }
 
 enum exit_code image_work_store_blob(const struct cli *cli, const struct image_work *work,
@@ -195,16 +190,13 @@ enum exit_code image_work_take_disk(const struct cli *cli, const struct image_wo
                                     struct image_blob *ret_blob)
 {
     char target[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = sealed_hash(cli, work->disk_path, ret_blob);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = path_in(cli, work->folder, hex_digest(&ret_blob->digest).text, target);
+    CLI_TRY(sealed_hash(cli, work->disk_path, ret_blob));
+    CLI_TRY(path_in(cli, work->folder, hex_digest(&ret_blob->digest).text, target));
+    if (chmod(work->disk_path, IMAGE_BLOB_MODE) != 0 || rename(work->disk_path, target) != 0) {
+        return report_errno(cli, "write", target);
     }
-    if (exit_code == EXIT_DONE &&
-        (chmod(work->disk_path, IMAGE_BLOB_MODE) != 0 || rename(work->disk_path, target) != 0)) {
-        exit_code = report_errno(cli, "write", target);
-    }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 enum exit_code image_work_sign(const struct cli *cli, struct image_work *work,
@@ -212,7 +204,6 @@ enum exit_code image_work_sign(const struct cli *cli, struct image_work *work,
 {
     OWN(bytes) struct bytes document = {0}, signature = {0};
     const struct signer signer = signer_of_key(key);
-    enum exit_code exit_code;
     enum status status = image_manifest_build(&work->manifest, &document);
 
     if (status == STATUS_OK) {
@@ -222,10 +213,8 @@ enum exit_code image_work_sign(const struct cli *cli, struct image_work *work,
         return report_status(cli, "make the image's manifest", status);
     }
     work->image = image_manifest_digest(bytes_view(&document));
-    exit_code = image_work_store(cli, work, IMAGE_SIGNATURE_FILE, bytes_view(&signature));
-    return exit_code == EXIT_DONE
-               ? image_work_store(cli, work, IMAGE_MANIFEST_FILE, bytes_view(&document))
-               : exit_code;
+    CLI_TRY(image_work_store(cli, work, IMAGE_SIGNATURE_FILE, bytes_view(&signature)));
+    return image_work_store(cli, work, IMAGE_MANIFEST_FILE, bytes_view(&document));
 }
 
 static enum exit_code key_write(const struct cli *cli, struct image_work *work)
@@ -258,11 +247,7 @@ static void name_sync(const char *path)
 
 enum exit_code image_work_end(const struct cli *cli, struct image_work *work)
 {
-    const enum exit_code exit_code = key_write(cli, work);
-
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(key_write(cli, work));
     if (interruption_waits()) {
         return report_interruption(cli);
     }

@@ -27,8 +27,7 @@ static bool on_progress(void *argument, uint64_t done, uint64_t total)
 
 static enum status answer_take(struct store_client *client, Tccp__AdminResponse *response)
 {
-    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_IMAGE_STORE ||
-        !image_store_of_message(response->image_store, &client->store)) {
+    if (!image_store_of_message(response->image_store, &client->store)) {
         return STATUS_MALFORMED;
     }
     client->ca = protobuf_take(&response->image_store->ca);
@@ -49,17 +48,14 @@ enum exit_code store_client_open(const struct cli *cli, struct cli_session *sess
 {
     static const char what[] = "ask for the image store";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__ImageStoreGet get = TCCP__IMAGE_STORE_GET__INIT;
-    enum exit_code exit_code;
     enum status status;
 
     client->cli = cli;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_IMAGE_STORE_GET;
-    request.image_store_get = &get;
-    exit_code = session_ask_if_known(cli, session, what, &request, &response);
-    if (exit_code != EXIT_DONE || !response) {
-        return exit_code;
+    CLI_TRY(
+        session_ask_if_known(cli, session, what, ADMIN_REQUEST(image_store_get, &get), &response));
+    if (!response) {
+        return EXIT_DONE;
     }
     client->customer = session_caller(session);
     status = answer_take(client, response);

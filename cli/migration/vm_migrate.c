@@ -143,20 +143,13 @@ static enum exit_code await(const struct cli *cli, struct cli_session *session,
 static enum exit_code begin(const struct cli *cli, struct cli_session *session,
                             struct vm_migrate *migrate, Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmMigrate message = TCCP__VM_MIGRATE__INIT;
     const char *node = option_value(cli, "node");
-    enum exit_code exit_code;
 
     message.node = protobuf_string(node ? node : "");
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_MIGRATE;
-    request.vm_migrate = &message;
     migrate->begun_ms = time_boot_ms();
-    exit_code = vm_change(cli, session, "migrate the VM", &request, &message.vm, &migrate->subject,
-                          ret_response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_change(cli, session, "migrate the VM", ADMIN_REQUEST(vm_migrate, &message),
+                      &message.vm, &migrate->subject, ret_response));
     migrate->done = (*ret_response)->done;
     migrate->migration = migrate->done->id;
     (void)snprintf(migrate->node, sizeof migrate->node, "%s", migrate->done->name);
@@ -171,14 +164,9 @@ enum exit_code vm_migrate(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct vm_migrate migrate = {.outcome = OUTCOME_OPEN};
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = begin(cli, session, &migrate, &response);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(begin(cli, session, &migrate, &response));
     if (option_is_set(cli, "wait")) {
         vm_wait_patiently(cli, session);
         return await(cli, session, &migrate);

@@ -4,7 +4,6 @@
 #include "cli/common/output.h"
 #include "cli/common/session.h"
 #include "cli/common/size_text.h"
-#include "cli/perimeter/perimeter.h"
 
 #include "lib/base/ip_range.h"
 #include "lib/base/protobuf.h"
@@ -147,21 +146,19 @@ static enum exit_code limits_take(const struct cli *cli, Tccp__NetworkAdd *add)
 
 static enum exit_code lists_take(const struct cli *cli, struct words *dns, struct words *customers)
 {
-    enum exit_code exit_code = option_words(cli, "dns", CARD_DNS_COUNT_MAX, dns);
     struct ip_address address;
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < dns->count; i++) {
+    CLI_TRY(option_words(cli, "dns", CARD_DNS_COUNT_MAX, dns));
+    for (size_t i = 0; i < dns->count; i++) {
         if (!ip_address_parse(view_string(dns->texts[i]), &address)) {
-            exit_code = report_usage(cli, "--dns takes addresses, not %s", dns->texts[i]);
+            return report_usage(cli, "--dns takes addresses, not %s", dns->texts[i]);
         }
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = option_words(cli, "for", WORD_COUNT_MAX, customers);
+    CLI_TRY(option_words(cli, "for", WORD_COUNT_MAX, customers));
+    for (size_t i = 0; i < customers->count; i++) {
+        CLI_TRY(typed_check(cli, "--for", TYPED_NAME, customers->texts[i]));
     }
-    for (size_t i = 0; exit_code == EXIT_DONE && i < customers->count; i++) {
-        exit_code = typed_check(cli, "--for", TYPED_NAME, customers->texts[i]);
-    }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static void added_note(const struct cli *cli, const Tccp__NetworkAdd *add)
@@ -178,37 +175,22 @@ static void added_note(const struct cli *cli, const Tccp__NetworkAdd *add)
 
 static enum exit_code network_add_run(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NetworkAdd add = TCCP__NETWORK_ADD__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct words dns = {0}, customers = {0};
-    enum exit_code exit_code = subnet_take(cli, IP4_SIZE, &add.range, &add.gateway);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = subnet_take(cli, IP6_SIZE, &add.range6, &add.gateway6);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = limits_take(cli, &add);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = lists_take(cli, &dns, &customers);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(subnet_take(cli, IP4_SIZE, &add.range, &add.gateway));
+    CLI_TRY(subnet_take(cli, IP6_SIZE, &add.range6, &add.gateway6));
+    CLI_TRY(limits_take(cli, &add));
+    CLI_TRY(lists_take(cli, &dns, &customers));
     add.name = protobuf_string(argument_at(cli, 0));
     add.dns = dns.pointers;
     add.n_dns = dns.count;
     add.customers = customers.pointers;
     add.n_customers = customers.count;
     add.open = option_is_set(cli, "open");
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NETWORK_ADD;
-    request.network_add = &add;
-    exit_code = ask_once(cli, SESSION_CHANGE, "add the network", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_CHANGE, "add the network", ADMIN_REQUEST(network_add, &add),
+                     &response));
     added_note(cli, &add);
     return done_show(cli, response->done);
 }
@@ -265,19 +247,12 @@ static struct value *network_value(const struct cli *cli, const Tccp__NetworkSta
 
 static enum exit_code network_list_run(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NetworksList networks = TCCP__NETWORKS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NETWORKS_LIST;
-    request.networks_list = &networks;
-    exit_code = ask_once(cli, SESSION_READ, "list the networks", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_NETWORKS, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_READ, "list the networks",
+                     ADMIN_REQUEST(networks_list, &networks), &response));
     for (size_t i = 0; i < response->networks->n_networks; i++) {
         value_add(list, network_value(cli, response->networks->networks[i]));
     }
@@ -286,17 +261,10 @@ static enum exit_code network_list_run(struct cli *cli)
 
 static enum exit_code network_remove_run(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NetworkRemove message = TCCP__NETWORK_REMOVE__INIT;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
     message.name = protobuf_string(argument_at(cli, 0));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NETWORK_REMOVE;
-    request.network_remove = &message;
-    exit_code = ask_once(cli, SESSION_CHANGE, "remove the network", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    return change_once(cli, "remove the network", ADMIN_REQUEST(network_remove, &message));
 }
 
 /* --- the commands --- */

@@ -6,7 +6,6 @@
 #include "cli/common/output.h"
 #include "cli/node/node_evidence.h"
 #include "cli/perimeter/effect.h"
-#include "cli/perimeter/perimeter.h"
 
 #include "lib/base/protobuf.h"
 
@@ -178,12 +177,9 @@ static struct value *detail_value(const Tccp__NodeDetail *detail)
 
 enum exit_code nodes_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodesList list = TCCP__NODES_LIST__INIT;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODES_LIST;
-    request.nodes_list = &list;
-    return ask_once(cli, SESSION_READ, "list the nodes", &request, TCCP__ADMIN_RESPONSE__KIND_NODES,
+    return ask_once(cli, SESSION_READ, "list the nodes", ADMIN_REQUEST(nodes_list, &list),
                     ret_response);
 }
 
@@ -191,11 +187,8 @@ static enum exit_code node_list(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code = nodes_ask(cli, &response);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(nodes_ask(cli, &response));
     for (size_t i = 0; i < response->nodes->n_nodes; i++) {
         value_add(list, node_value(response->nodes->nodes[i]));
     }
@@ -204,21 +197,17 @@ static enum exit_code node_list(struct cli *cli)
 
 enum exit_code node_ask(const struct cli *cli, Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodeGet get = TCCP__NODE_GET__INIT;
-    enum exit_code exit_code;
 
     get.node = protobuf_string(argument_at(cli, 0));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_GET;
-    request.node_get = &get;
-    exit_code = ask_once(cli, SESSION_READ, "look at the node", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_NODE, ret_response);
-    if (exit_code == EXIT_DONE && !(*ret_response)->node->status) {
+    CLI_TRY(ask_once(cli, SESSION_READ, "look at the node", ADMIN_REQUEST(node_get, &get),
+                     ret_response));
+    if (!(*ret_response)->node->status) {
         tccp__admin_response__free_unpacked(*ret_response, NULL);
         *ret_response = NULL;
         return report(cli, EXIT_FAILED, "", "cannot look at the node: the answer is incomplete");
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* --- node get --save-evidence --- */
@@ -257,18 +246,12 @@ static enum exit_code evidence_save(const struct cli *cli, const char *path)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(node_evidence) struct node_evidence evidence = {0};
-    enum exit_code exit_code = evidence_folder_check_new(cli, path);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = node_evidence_fetch(cli, session, argument_at(cli, 0), &evidence);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = evidence_folder_store(cli, path, &evidence.folder);
-    }
-    return exit_code == EXIT_DONE ? evidence_show(cli, path, &evidence) : exit_code;
+    CLI_TRY(evidence_folder_check_new(cli, path));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(node_evidence_fetch(cli, session, argument_at(cli, 0), &evidence));
+    CLI_TRY(evidence_folder_store(cli, path, &evidence.folder));
+    return evidence_show(cli, path, &evidence);
 }
 
 static enum exit_code node_get(struct cli *cli)
@@ -276,16 +259,11 @@ static enum exit_code node_get(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
     const char *folder = option_value(cli, "save-evidence");
-    enum exit_code exit_code;
 
     if (folder) {
         return evidence_save(cli, folder);
     }
-    exit_code = node_ask(cli, &response);
-
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(node_ask(cli, &response));
     object = detail_value(response->node);
     return output_object(cli, object, detail_columns);
 }
@@ -293,33 +271,23 @@ static enum exit_code node_get(struct cli *cli)
 enum exit_code node_set_cordoned(struct cli_session *session, const char *node, bool cordoned,
                                  Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodeCordon node_cordon_request;
 
     tccp__node_cordon__init(&node_cordon_request);
     node_cordon_request.node = protobuf_string(node);
     node_cordon_request.cordoned = cordoned;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_CORDON;
-    request.node_cordon = &node_cordon_request;
     return session_ask(session, SESSION_CHANGE, cordoned ? "cordon the node" : "uncordon the node",
-                       &request, ret_response);
+                       ADMIN_REQUEST(node_cordon, &node_cordon_request), ret_response);
 }
 
 static enum exit_code cordon(const struct cli *cli, bool cordoned)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = node_set_cordoned(session, argument_at(cli, 0), cordoned, &response);
-    }
-    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_DONE) {
-        exit_code =
-            report(cli, EXIT_FAILED, "", "cannot %s the node: the answer is of another kind",
-                   cordoned ? "cordon" : "uncordon");
-    }
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(node_set_cordoned(session, argument_at(cli, 0), cordoned, &response));
+    return done_show(cli, response->done);
 }
 
 static enum exit_code node_cordon(struct cli *cli)
@@ -334,7 +302,6 @@ static enum exit_code node_uncordon(struct cli *cli)
 
 static enum exit_code node_revoke(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodeRevoke revoke;
     const char *reason = option_value(cli, "reason");
     char question[160];
@@ -344,12 +311,10 @@ static enum exit_code node_revoke(struct cli *cli)
     tccp__node_revoke__init(&revoke);
     revoke.node = protobuf_string(argument_at(cli, 0));
     revoke.reason = protobuf_string(reason ? reason : "");
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE;
-    request.node_revoke = &revoke;
     return reviewed_change_run(cli, &(struct reviewed_change){
                                         .what = "revoke the node",
-                                        .request = &request,
-                                        .preview = TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE_PREVIEW,
+                                        .request = ADMIN_REQUEST(node_revoke, &revoke),
+                                        .preview = ADMIN_REQUEST(node_revoke_preview, &revoke),
                                         .question = question,
                                     });
 }

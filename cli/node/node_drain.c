@@ -77,26 +77,22 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
 
 static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmMigrate message = TCCP__VM_MIGRATE__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     enum exit_code exit_code;
 
     message.vm = protobuf_data(digest_view(&vm->subject.vm));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_MIGRATE;
-    request.vm_migrate = &message;
     session_keep_refusals(drain->session, true);
-    exit_code = session_ask(drain->session, SESSION_CHANGE, "move a VM", &request, &response);
+    exit_code = session_ask(drain->session, SESSION_CHANGE, "move a VM",
+                            ADMIN_REQUEST(vm_migrate, &message), &response);
     session_keep_refusals(drain->session, false);
-    if (exit_code == EXIT_DONE && response->kind_case == TCCP__ADMIN_RESPONSE__KIND_DONE) {
+    if (exit_code == EXIT_DONE) {
         vm->migration = response->done->id;
         vm->state = DRAIN_MOVES;
         return EXIT_DONE;
     }
     if (session_refusal(drain->session) == REFUSAL_NONE) {
-        return exit_code == EXIT_DONE ? report(drain->cli, EXIT_FAILED, "",
-                                               "cannot move a VM: the answer is of another kind")
-                                      : exit_code;
+        return exit_code;
     }
     /* In another state than a moment ago: the next look tells. */
     if (session_refusal(drain->session) != REFUSAL_WRONG_STATE) {
@@ -177,46 +173,37 @@ static enum exit_code vm_add(struct drain *drain, const Tccp__VmStatus *status)
 /* How many VMs and copies of VMs the node has, by its own reports. */
 static enum exit_code node_look(struct drain *drain)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodeGet get = TCCP__NODE_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
+    uint64_t count;
 
     get.node = protobuf_string(drain->node);
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_GET;
-    request.node_get = &get;
-    exit_code = session_ask(drain->session, SESSION_READ, "look at the node", &request, &response);
-    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_NODE) {
-        exit_code = report(drain->cli, EXIT_FAILED, "",
-                           "cannot look at the node: the answer is of another kind");
-    }
-    if (exit_code == EXIT_DONE) {
-        const uint64_t count = response->node->vm_count;
-
-        drain->held = count > drain->resting ? count - drain->resting : 0;
-    }
-    return exit_code;
+    CLI_TRY(session_ask(drain->session, SESSION_READ, "look at the node",
+                        ADMIN_REQUEST(node_get, &get), &response));
+    count = response->node->vm_count;
+    drain->held = count > drain->resting ? count - drain->resting : 0;
+    return EXIT_DONE;
 }
 
 static enum exit_code look(struct drain *drain)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = vms_ask(drain->cli, drain->session, &response);
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < drain->count; i++) {
+    CLI_TRY(vms_ask(drain->cli, drain->session, &response));
+    for (size_t i = 0; i < drain->count; i++) {
         struct drain_vm *vm = &drain->vms[i];
 
         drain_vm_look(vm, status_of(response->vms, &vm->subject.vm), drain->node);
     }
     drain->resting = 0;
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *status = response->vms->vms[i];
 
         drain->resting += (is_state(status, "stopped") || is_state(status, "lost")) &&
                           strcmp(status->node, drain->node) == 0;
-        exit_code = vm_add(drain, status);
+        CLI_TRY(vm_add(drain, status));
     }
-    return exit_code == EXIT_DONE ? node_look(drain) : exit_code;
+    return node_look(drain);
 }
 
 static void progress_tell(struct drain *drain)
@@ -251,34 +238,25 @@ static void tell(struct drain *drain, bool is_first)
 
 static enum exit_code move_some(struct drain *drain)
 {
-    enum exit_code exit_code = EXIT_DONE;
-
-    for (size_t i = 0;
-         exit_code == EXIT_DONE && i < drain->count && count_of(drain, DRAIN_MOVES) < MOVING_MAX;
-         i++) {
+    for (size_t i = 0; i < drain->count && count_of(drain, DRAIN_MOVES) < MOVING_MAX; i++) {
         if (drain->vms[i].state == DRAIN_WAITS) {
-            exit_code = vm_ask_away(drain, &drain->vms[i]);
+            CLI_TRY(vm_ask_away(drain, &drain->vms[i]));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code drain_run(struct drain *drain)
 {
     const struct timespec pause = {.tv_nsec = PAUSE_NS};
-    enum exit_code exit_code;
 
     for (bool is_first = true;; is_first = false) {
-        exit_code = look(drain);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(look(drain));
         tell(drain, is_first);
-        exit_code = move_some(drain);
-        if (exit_code != EXIT_DONE ||
-            (count_of(drain, DRAIN_WAITS) == 0 && count_of(drain, DRAIN_MOVES) == 0 &&
-             (drain->held == 0 || count_of(drain, DRAIN_LEFT) > 0))) {
-            return exit_code;
+        CLI_TRY(move_some(drain));
+        if (count_of(drain, DRAIN_WAITS) == 0 && count_of(drain, DRAIN_MOVES) == 0 &&
+            (drain->held == 0 || count_of(drain, DRAIN_LEFT) > 0)) {
+            return EXIT_DONE;
         }
         (void)nanosleep(&pause, NULL);
     }
@@ -342,13 +320,8 @@ enum exit_code node_drain(struct cli *cli)
     if (!option_is_set(cli, "timeout")) {
         cli->timeout_s = TIMEOUT_S;
     }
-    exit_code = cli_session_open(cli, false, &session);
-    if (exit_code == EXIT_DONE) {
-        exit_code = node_set_cordoned(session, drain.node, true, &cordoned);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(node_set_cordoned(session, drain.node, true, &cordoned));
     drain.session = session;
     session_set_waiting(session, drain.waiting, hint);
     progress_tell_interrupt(cli, hint);

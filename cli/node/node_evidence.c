@@ -36,23 +36,14 @@ struct token {
 static enum exit_code ask_for(const struct cli *cli, struct cli_session *session, const char *node,
                               struct token *ret_token)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__EvidenceGet get = TCCP__EVIDENCE_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
     struct view token;
 
     get.node = protobuf_string(node);
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_EVIDENCE_GET;
-    request.evidence_get = &get;
-    exit_code =
-        session_ask(session, SESSION_READ, "ask for the node's evidence", &request, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    token = response->kind_case == TCCP__ADMIN_RESPONSE__KIND_EVIDENCE_TAP
-                ? protobuf_view(response->evidence_tap->token)
-                : (struct view){0};
+    CLI_TRY(session_ask(session, SESSION_READ, "ask for the node's evidence",
+                        ADMIN_REQUEST(evidence_get, &get), &response));
+    token = protobuf_view(response->evidence_tap->token);
     if (token.size == 0 || token.size > TOKEN_SIZE_MAX) {
         return report(cli, EXIT_FAILED, "", "the coordinator's answer is of another kind");
     }
@@ -66,24 +57,16 @@ static enum exit_code piece_get(const struct cli *cli, struct cli_session *sessi
                                 const struct token *token, struct writer *content,
                                 uint64_t *ret_size)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__EvidencePart part = TCCP__EVIDENCE_PART__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__EvidencePiece *piece;
-    enum exit_code exit_code;
 
     part.token = protobuf_data((struct view){token->bytes, token->size});
     part.offset = content->size;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_EVIDENCE_PART;
-    request.evidence_part = &part;
-    exit_code = session_ask(session, SESSION_READ, "read the node's evidence", &request, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    piece = response->kind_case == TCCP__ADMIN_RESPONSE__KIND_EVIDENCE_PIECE
-                ? response->evidence_piece
-                : NULL;
-    if (!piece || piece->size > EVIDENCE_SIZE_MAX || (piece->size == 0) != (piece->data.len == 0)) {
+    CLI_TRY(session_ask(session, SESSION_READ, "read the node's evidence",
+                        ADMIN_REQUEST(evidence_part, &part), &response));
+    piece = response->evidence_piece;
+    if (piece->size > EVIDENCE_SIZE_MAX || (piece->size == 0) != (piece->data.len == 0)) {
         return report(cli, EXIT_FAILED, "", "the coordinator's answer is of another kind");
     }
     writer_view(content, protobuf_view(piece->data));
@@ -280,18 +263,12 @@ enum exit_code evidence_named_load(const struct cli *cli, const char *name,
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(node_evidence) struct node_evidence evidence = {0};
-    enum exit_code exit_code;
 
     if (file_exists(name) || strchr(name, '/') || !setting_perimeter(cli)) {
         return evidence_folder_load(cli, name, ret_folder);
     }
-    exit_code = cli_session_open(cli, false, &session);
-    if (exit_code == EXIT_DONE) {
-        exit_code = node_evidence_fetch(cli, session, name, &evidence);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(node_evidence_fetch(cli, session, name, &evidence));
     if (!node_evidence_is_accepted(&evidence)) {
         note(cli, "%s is refused by the coordinator (%s): %s", name, evidence.reason,
              evidence.detail);

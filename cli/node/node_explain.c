@@ -290,13 +290,10 @@ enum exit_code node_explain(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
     struct node_explanation explanation;
-    enum exit_code exit_code = node_ask(cli, &response);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(node_ask(cli, &response));
     explanation = node_explain_detail(response->node);
     object = explanation_value(&explanation, response->node->status);
-    exit_code = output_object(cli, object, columns);
-    return exit_code == EXIT_DONE && !explanation.is_good ? EXIT_UNTRUSTED : exit_code;
+    CLI_TRY(output_object(cli, object, columns));
+    return explanation.is_good ? EXIT_DONE : EXIT_UNTRUSTED;
 }

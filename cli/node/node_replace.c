@@ -72,19 +72,13 @@ enum exit_code node_replace(struct cli *cli)
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct text_error error;
     struct tpm_name ek_name;
-    enum exit_code exit_code;
     enum status status;
 
     if (!path) {
         return report_usage(cli, "--manifest takes the manifest's text");
     }
-    exit_code = ek_read(cli, &ek_name);
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_load(cli, path, MANIFEST_TEXT_SIZE_MAX, &before);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ek_read(cli, &ek_name));
+    CLI_TRY(file_load(cli, path, MANIFEST_TEXT_SIZE_MAX, &before));
     status = manifest_edit_replace(bytes_view(&before), argument_at(cli, 0), &ek_name, &after,
                                    &error, &refusal);
     if (status == STATUS_MALFORMED) {
@@ -93,6 +87,6 @@ enum exit_code node_replace(struct cli *cli)
     if (status != STATUS_OK) {
         return report_either(cli, "replace the node", status, &refusal);
     }
-    exit_code = file_rewrite(cli, path, bytes_view(&after));
-    return exit_code == EXIT_DONE ? answer(cli, path, bytes_view(&after)) : exit_code;
+    CLI_TRY(file_rewrite(cli, path, bytes_view(&after)));
+    return answer(cli, path, bytes_view(&after));
 }

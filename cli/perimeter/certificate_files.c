@@ -9,12 +9,9 @@ enum exit_code certificate_files_load(const struct cli *cli, const char *option,
 
     for (size_t i = 0; (path = option_value_at(cli, option, i)); i++) {
         OWN(bytes) struct bytes content = {0};
-        enum exit_code exit_code = file_load(cli, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content);
         enum status status;
 
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(file_load(cli, path, CERTIFICATE_LIST_INPUT_SIZE_MAX, &content));
         status = certificate_list_parse(list, bytes_view(&content));
         if (status != STATUS_OK) {
             return report(cli, EXIT_FAILED, "fetch it again from the TPM's manufacturer", "%s %s",

@@ -34,14 +34,11 @@ enum exit_code signed_document_load(const struct cli *cli, const char *path,
                                     Tccp__SignedDocument **ret_document)
 {
     OWN(bytes) struct bytes bytes = {0};
-    enum exit_code exit_code = file_load(cli, path, SIGNED_DOCUMENT_SIZE_MAX, &bytes);
     struct refusal refusal = {.code = REFUSAL_NONE};
     enum status status;
     char what[PATH_MAX + 16];
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_load(cli, path, SIGNED_DOCUMENT_SIZE_MAX, &bytes));
     (void)snprintf(what, sizeof what, "read %s", path);
     status = is_text(bytes_view(&bytes))
                  ? refuse(&refusal, REFUSAL_MALFORMED,
@@ -57,7 +54,6 @@ static enum exit_code succession_load(const struct cli *cli, struct root_files *
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
     struct refusal refusal = {.code = REFUSAL_NONE};
     char name[32], path[PATH_MAX], what[PATH_MAX + 16];
-    enum exit_code exit_code;
     enum status status;
 
     (void)snprintf(name, sizeof name, "succession-%zu.signed", files->succession_count + 1);
@@ -66,10 +62,7 @@ static enum exit_code succession_load(const struct cli *cli, struct root_files *
     if (files->succession_count == SUCCESSION_COUNT_MAX || !file_exists(path)) {
         return EXIT_DONE;
     }
-    exit_code = signed_document_load(cli, path, &document);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signed_document_load(cli, path, &document));
     status = root_apply_succession(&files->root, document, &refusal);
     if (status == STATUS_REFUSED && refusal.code == REFUSAL_TOO_FEW_SIGNATURES) {
         note(cli, "%s is not in force yet: %s", path, refusal.detail);
@@ -90,7 +83,6 @@ enum exit_code root_files_load(const struct cli *cli, const char *beside,
     const char *path = option_value(cli, "root");
     struct refusal refusal = {.code = REFUSAL_NONE};
     char what[PATH_MAX + 16];
-    enum exit_code exit_code;
     enum status status;
     bool more = true;
 
@@ -104,20 +96,14 @@ enum exit_code root_files_load(const struct cli *cli, const char *beside,
                       "give --root with the perimeter.root that `tccpctl ete init` made",
                       "cannot open %s: %s", ret_files->path, strerror(errno));
     }
-    exit_code = file_load(cli, ret_files->path, PERIMETER_ROOT_SIZE_MAX, &ret_files->root_bytes);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_load(cli, ret_files->path, PERIMETER_ROOT_SIZE_MAX, &ret_files->root_bytes));
     status = root_parse(bytes_view(&ret_files->root_bytes), &ret_files->root, &refusal);
     if (status != STATUS_OK) {
         (void)snprintf(what, sizeof what, "read %s", ret_files->path);
         return report_either(cli, what, status, &refusal);
     }
     while (more) {
-        exit_code = succession_load(cli, ret_files, &more);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(succession_load(cli, ret_files, &more));
     }
     return EXIT_DONE;
 }
@@ -171,23 +157,19 @@ enum exit_code manifest_file_load(const struct cli *cli, const char *path,
     OWN(bytes) struct bytes content = {0}, compiled = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
     char what[PATH_MAX + 16];
-    enum exit_code exit_code;
     enum status status;
 
-    exit_code = file_load(cli, path, MANIFEST_TEXT_SIZE_MAX, &content);
-    if (exit_code == EXIT_DONE && is_text(bytes_view(&content))) {
-        exit_code = text_load(cli, path, bytes_view(&content), &compiled);
-    } else if (exit_code == EXIT_DONE) {
+    CLI_TRY(file_load(cli, path, MANIFEST_TEXT_SIZE_MAX, &content));
+    if (is_text(bytes_view(&content))) {
+        CLI_TRY(text_load(cli, path, bytes_view(&content), &compiled));
+    } else {
         ret_file->document = document_of(bytes_view(&content), &ret_file->is_bundle);
         if (!ret_file->document) {
-            exit_code = report(cli, EXIT_FAILED, "",
-                               "%s is neither the text of a manifest nor a signed one nor a bundle "
-                               "with one",
-                               path);
+            return report(cli, EXIT_FAILED, "",
+                          "%s is neither the text of a manifest nor a signed one nor a bundle "
+                          "with one",
+                          path);
         }
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
     }
     status = manifest_parse(ret_file->document ? protobuf_view(ret_file->document->document)
                                                : bytes_view(&compiled),

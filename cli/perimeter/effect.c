@@ -198,25 +198,6 @@ static const Tccp__Consequence *first_unaccepted(const struct accepted *accepted
 
 /* --- asking --- */
 
-static enum exit_code ask(const struct cli *cli, struct cli_session *session,
-                          const struct reviewed_change *change, bool is_preview,
-                          Tccp__AdminResponse **ret_response)
-{
-    Tccp__AdminRequest request = *change->request;
-    const Tccp__AdminResponse__KindCase expected =
-        is_preview ? TCCP__ADMIN_RESPONSE__KIND_CHANGE_EFFECT : TCCP__ADMIN_RESPONSE__KIND_DONE;
-    enum exit_code exit_code;
-
-    /* A preview is a kind of its own, because an older leader would ignore a flag and go ahead. */
-    request.kind_case = is_preview ? change->preview : request.kind_case;
-    exit_code = session_ask(session, is_preview ? SESSION_READ : SESSION_CHANGE, change->what,
-                            &request, ret_response);
-    return exit_code == EXIT_DONE && (*ret_response)->kind_case != expected
-               ? report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind",
-                        change->what)
-               : exit_code;
-}
-
 /* If the preview is refused, the request itself is sent all the same: the leader may be too old for
  * previews, and otherwise it refuses the request too, and records that. */
 static enum exit_code preview(const struct cli *cli, struct cli_session *session,
@@ -227,7 +208,7 @@ static enum exit_code preview(const struct cli *cli, struct cli_session *session
     enum exit_code exit_code;
 
     session_keep_refusals(session, !is_dry_run);
-    exit_code = ask(cli, session, change, true, ret_response);
+    exit_code = session_ask(session, SESSION_READ, change->what, change->preview, ret_response);
     session_keep_refusals(session, false);
     return !is_dry_run && session_refusal(session) != REFUSAL_NONE ? EXIT_DONE : exit_code;
 }
@@ -251,45 +232,36 @@ static enum exit_code review(const struct cli *cli, struct cli_session *session,
 {
     const Tccp__Consequence *consequence = first_unaccepted(change->accepted, effect);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = EXIT_DONE;
 
     if (consequence || option_is_set(cli, "dry-run")) {
-        exit_code = show(cli, NULL, effect);
+        const enum exit_code exit_code = show(cli, NULL, effect);
+
         if (!consequence) {
             note(cli, "This was a dry run: nothing was changed.");
         }
         return consequence ? report_consequence(cli, change, effect, consequence) : exit_code;
     }
     if (change->question && can_ask(cli)) {
-        exit_code = confirm_effect(cli, change->question, effect);
+        CLI_TRY(confirm_effect(cli, change->question, effect));
         session_restart_timeout(session);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = ask(cli, session, change, false, &response);
-    }
-    if (exit_code == EXIT_DONE && !effect) {
+    CLI_TRY(session_ask(session, SESSION_CHANGE, change->what, change->request, &response));
+    if (!effect) {
         note(cli, "warning: the leader did not report the effect of this change");
     }
-    return exit_code == EXIT_DONE ? show(cli, response->done, effect) : exit_code;
+    return show(cli, response->done, effect);
 }
 
 enum exit_code reviewed_change_run(const struct cli *cli, const struct reviewed_change *change)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = EXIT_DONE;
 
     /* A script without --yes fails before anything is sent. A person sees the effect first. */
     if (change->question && !can_ask(cli) && !option_is_set(cli, "dry-run")) {
-        exit_code = confirm(cli, change->question);
+        CLI_TRY(confirm(cli, change->question));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = preview(cli, session, change, &response);
-    }
-    return exit_code == EXIT_DONE
-               ? review(cli, session, change, response ? response->change_effect : NULL)
-               : exit_code;
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(preview(cli, session, change, &response));
+    return review(cli, session, change, response ? response->change_effect : NULL);
 }

@@ -18,8 +18,9 @@ enum exit_code accepted_read(const struct cli *cli, struct accepted *ret_accepte
 struct reviewed_change {
     const char *what; /* "revoke the node" */
     Tccp__AdminRequest *request;
-    Tccp__AdminRequest__KindCase
-        preview;                     /* the kind that asks for the effect of the same message */
+    /* Asks for the effect of the same message. A preview is a kind of its own, because an older
+     * leader would ignore a flag and go ahead. */
+    Tccp__AdminRequest *preview;
     const struct accepted *accepted; /* NULL: no consequence holds up this change */
     const char *question;            /* to confirm it with; NULL: none is asked */
 };

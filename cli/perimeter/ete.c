@@ -82,7 +82,6 @@ static enum exit_code root_make(const struct cli *cli, const char *folder,
     OWN(bytes) struct bytes bytes = {0};
     struct perimeter_root root;
     char path[PATH_MAX];
-    enum exit_code exit_code;
 
     entropy_fill(salt, sizeof salt);
     for (unsigned i = 0; i < count; i++) {
@@ -95,10 +94,7 @@ static enum exit_code root_make(const struct cli *cli, const char *folder,
             PERIMETER_NAME_SIZE - 1);
     }
     (void)snprintf(path, sizeof path, "%s/perimeter.root", folder);
-    exit_code = file_create(cli, path, 0644, bytes_view(&bytes));
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_create(cli, path, 0644, bytes_view(&bytes)));
     note(cli, "Give each key to another person, offline. Customers pin the perimeter's id.");
     return root_show(cli, &root, path);
 }
@@ -114,17 +110,10 @@ static enum exit_code ete_init(struct cli *cli)
     if (!option_value(cli, "name")) {
         return report_usage(cli, "--name is missing");
     }
-    exit_code = option_count(cli, "keys", PERIMETER_KEY_COUNT_MAX, &count);
+    CLI_TRY(option_count(cli, "keys", PERIMETER_KEY_COUNT_MAX, &count));
     threshold = count / 2 + 1;
-    if (exit_code == EXIT_DONE) {
-        exit_code = option_count(cli, "threshold", count, &threshold);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = typed_check(cli, "--name", TYPED_ASCII, option_value(cli, "name"));
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(option_count(cli, "threshold", count, &threshold));
+    CLI_TRY(typed_check(cli, "--name", TYPED_ASCII, option_value(cli, "name")));
     if (strlen(folder) > PATH_MAX - 64) {
         return report_usage(cli, "the path %s is too long", folder);
     }
@@ -154,11 +143,10 @@ static enum exit_code ete_show(struct cli *cli)
     OWN(root_files) struct root_files files = {.path = ""};
     const char *folder = argument_at(cli, 0);
     char beside[PATH_MAX];
-    enum exit_code exit_code;
 
     (void)snprintf(beside, sizeof beside, "%s/", folder ? folder : ".");
-    exit_code = root_files_load(cli, beside, &files);
-    return exit_code == EXIT_DONE ? root_show(cli, &files.root, files.path) : exit_code;
+    CLI_TRY(root_files_load(cli, beside, &files));
+    return root_show(cli, &files.root, files.path);
 }
 
 static enum exit_code ete_new_key(struct cli *cli)
@@ -168,15 +156,11 @@ static enum exit_code ete_new_key(struct cli *cli)
     OWN(private_key) struct private_key *key = NULL;
     OWN(value) struct value *object = value_object();
     struct digest key_id;
-    enum exit_code exit_code;
 
     if (private_key_generate(KEY_ECDSA_P256, &key) != STATUS_OK) {
         return report_status(cli, "make a key", STATUS_CRYPTO);
     }
-    exit_code = key_store(cli, argument_at(cli, 0), key);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(key_store(cli, argument_at(cli, 0), key));
     key_id = sha256(private_key_spki(key));
     value_set_string(object, "file", argument_at(cli, 0));
     value_set_hex(object, "key_id", digest_view(&key_id));

@@ -55,14 +55,10 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
     struct refusal refusal = {.code = REFUSAL_NONE};
     const uint64_t longest_s = ENDORSEMENT_VALIDITY_MAX_S - CLOCK_TOLERANCE_S;
     uint64_t validity_s = longest_s;
-    enum exit_code exit_code;
     enum status status;
 
     if (file_exists(out_path)) {
-        exit_code = signed_document_load(cli, out_path, &present);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(signed_document_load(cli, out_path, &present));
         status = endorsement_parse(protobuf_view(present->document), &there, &refusal);
         if (status != STATUS_OK) {
             return report_either(cli, "add to this endorsement", status, &refusal);
@@ -73,10 +69,7 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
             return report(cli, EXIT_FAILED, "remove it, or give another --out",
                           "the endorsement in %s has expired", out_path);
         }
-        exit_code = leftover_check(cli, signing, present, out_path, &there);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(leftover_check(cli, signing, present, out_path, &there));
     } else {
         if (option_duration(cli, "validity", ENDORSEMENT_VALIDITY_MAX_S, &validity_s) !=
             EXIT_DONE) {
@@ -115,19 +108,12 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     struct digest seed = sha256_two(perimeter_key_view(&request->endorsement.tc_sign),
                                     VIEW_OF_ARRAY(request->endorsement.tc_kem));
     char question[160];
-    enum exit_code exit_code;
     size_t count = 0;
 
-    exit_code = document_of(cli, signing, &request->endorsement, out_path, &document);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(document_of(cli, signing, &request->endorsement, out_path, &document));
     job.scope = (struct scope){signing->files.root.id, request->endorsement.epoch};
     job.document = bytes_view(&document);
-    exit_code = signing_look(cli, signing, &job, &so_far);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signing_look(cli, signing, &job, &so_far));
     note(cli, "Member %s was appraised: its quote covers this seed, and its PCRs are allowed.",
          request->member->name);
     note(cli,
@@ -136,16 +122,11 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
              : "The quote may be of any age. For a renewal, see `tccpctl help ete challenge`.");
     (void)snprintf(question, sizeof question, "Endorse the seed of %s for epoch %" PRIu64,
                    request->member->name, request->endorsement.epoch);
-    exit_code = confirm(cli, question);
-    if (exit_code == EXIT_DONE) {
-        exit_code = ledger_note(cli, signing->key_path, LEDGER_ENDORSEMENT,
-                                request->endorsement.epoch, &seed);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = signing_end(cli, signing, &job, so_far, &count);
-    }
-    return exit_code == EXIT_DONE ? answer(cli, signing, &job, request->member->name, count)
-                                  : exit_code;
+    CLI_TRY(confirm(cli, question));
+    CLI_TRY(
+        ledger_note(cli, signing->key_path, LEDGER_ENDORSEMENT, request->endorsement.epoch, &seed));
+    CLI_TRY(signing_end(cli, signing, &job, so_far, &count));
+    return answer(cli, signing, &job, request->member->name, count);
 }
 
 enum exit_code ete_endorse(struct cli *cli)
@@ -159,26 +140,16 @@ enum exit_code ete_endorse(struct cli *cli)
     char out_path[PATH_MAX], what[PATH_MAX + 32];
     uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
     struct view challenge;
-    enum exit_code exit_code;
     enum status status;
 
     if (snprintf(out_path, sizeof out_path, "%s%s", out ? out : path, out ? "" : ".endorsement") >=
         (int)sizeof out_path) {
         return report_usage(cli, "the path %s is too long", path);
     }
-    exit_code = challenge_option(cli, buffer, &challenge);
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_load(cli, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = signing_begin(cli, &signing);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = signing_manifest(cli, &signing, &manifest);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(challenge_option(cli, buffer, &challenge));
+    CLI_TRY(file_load(cli, path, ENDORSEMENT_REQUEST_SIZE_MAX, &bytes));
+    CLI_TRY(signing_begin(cli, &signing));
+    CLI_TRY(signing_manifest(cli, &signing, &manifest));
     (void)snprintf(what, sizeof what, "endorse %s", path);
     status = endorsement_request_check(bytes_view(&bytes), manifest, challenge, &request, &refusal);
     if (status != STATUS_OK) {

@@ -110,14 +110,10 @@ static enum exit_code changes_find(const struct cli *cli, const struct manifest 
 {
     const char *path = option_value(cli, "previous");
     struct refusal undeclared = {.code = REFUSAL_NONE};
-    enum exit_code exit_code;
     enum status status;
 
     if (path) {
-        exit_code = manifest_file_load(cli, path, previous);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(manifest_file_load(cli, path, previous));
         if (previous->manifest->version >= manifest->version) {
             struct refusal refusal = {.code = REFUSAL_NONE};
 
@@ -162,16 +158,10 @@ enum exit_code ete_sign(struct cli *cli)
     OWN(value) struct value *warnings = value_list();
     struct signing_job job = {.kind = DOCUMENT_MANIFEST};
     char out_path[PATH_MAX], question[128];
-    enum exit_code exit_code;
     size_t count = 0;
 
-    exit_code = manifest_file_load(cli, argument_at(cli, 0), &file);
-    if (exit_code == EXIT_DONE) {
-        exit_code = signing_begin(cli, &signing);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(manifest_file_load(cli, argument_at(cli, 0), &file));
+    CLI_TRY(signing_begin(cli, &signing));
     if (!digest_equal(&file.manifest->perimeter_id, &signing.files.root.id)) {
         struct refusal refusal = {.code = REFUSAL_NONE};
 
@@ -182,17 +172,10 @@ enum exit_code ete_sign(struct cli *cli)
     job.scope = (struct scope){file.manifest->perimeter_id, file.manifest->epoch};
     job.document = bytes_view(&file.manifest->bytes);
     job.out_path = out_path;
-    exit_code = signing_look(cli, &signing, &job, &so_far);
-    if (exit_code == EXIT_DONE) {
-        exit_code = changes_find(cli, file.manifest, &previous, &changes);
-    }
-    if (exit_code == EXIT_DONE) {
-        warnings_add(warnings, file.manifest);
-        exit_code = policies_review(cli, file.manifest, previous.manifest, warnings);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signing_look(cli, &signing, &job, &so_far));
+    CLI_TRY(changes_find(cli, file.manifest, &previous, &changes));
+    warnings_add(warnings, file.manifest);
+    CLI_TRY(policies_review(cli, file.manifest, previous.manifest, warnings));
     if (changes.size) {
         note(cli, "%s:\n%.*s", previous.manifest ? "Changes" : "The whole manifest",
              (int)changes.size, (const char *)changes.data);
@@ -204,15 +187,9 @@ enum exit_code ete_sign(struct cli *cli)
     warnings_note(cli, warnings);
     (void)snprintf(question, sizeof question, "Sign version %" PRIu64 " of epoch %" PRIu64,
                    file.manifest->version, file.manifest->epoch);
-    exit_code = confirm(cli, question);
-    if (exit_code == EXIT_DONE) {
-        exit_code = ledger_note(cli, signing.key_path, LEDGER_MANIFEST, file.manifest->version,
-                                &file.manifest->digest);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = signing_end(cli, &signing, &job, so_far, &count);
-    }
-    return exit_code == EXIT_DONE ? answer(cli, &signing, &job, file.manifest, count,
-                                           bytes_view(&changes), TAKE(warnings))
-                                  : exit_code;
+    CLI_TRY(confirm(cli, question));
+    CLI_TRY(ledger_note(cli, signing.key_path, LEDGER_MANIFEST, file.manifest->version,
+                        &file.manifest->digest));
+    CLI_TRY(signing_end(cli, &signing, &job, so_far, &count));
+    return answer(cli, &signing, &job, file.manifest, count, bytes_view(&changes), TAKE(warnings));
 }

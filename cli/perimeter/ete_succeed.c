@@ -62,11 +62,8 @@ static enum exit_code key_add(const struct cli *cli, struct successor *successor
 {
     OWN(public_key) struct public_key *key = NULL;
     struct perimeter_key *place = &successor->keys[successor->count];
-    enum exit_code exit_code = public_key_load(cli, path, &key);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(public_key_load(cli, path, &key));
     if (successor->count == PERIMETER_KEY_COUNT_MAX) {
         return report_usage(cli, "more than %d keys", PERIMETER_KEY_COUNT_MAX);
     }
@@ -84,7 +81,6 @@ static enum exit_code document_new(const struct cli *cli, const struct perimeter
     struct view keys[PERIMETER_KEY_COUNT_MAX];
     const char *value, *text = option_value(cli, "threshold");
     unsigned threshold = root->threshold;
-    enum exit_code exit_code;
 
     if (!option_is_set(cli, "add") && !option_is_set(cli, "remove") && !text) {
         return report_usage(cli, "nothing is to be changed: give --add, --remove or --threshold");
@@ -94,16 +90,10 @@ static enum exit_code document_new(const struct cli *cli, const struct perimeter
     }
     memcpy(successor.keys, root->keys, sizeof successor.keys);
     for (size_t i = 0; (value = option_value_at(cli, "remove", i)); i++) {
-        exit_code = key_remove(cli, &successor, value);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(key_remove(cli, &successor, value));
     }
     for (size_t i = 0; (value = option_value_at(cli, "add", i)); i++) {
-        exit_code = key_add(cli, &successor, value);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(key_add(cli, &successor, value));
     }
     for (size_t i = 0; i < successor.count; i++) {
         keys[i] = perimeter_key_view(&successor.keys[i]);
@@ -121,11 +111,8 @@ static enum exit_code document_present(const struct cli *cli, const char *path,
                                        struct bytes *ret_document)
 {
     OWN(signed_document) Tccp__SignedDocument *present = NULL;
-    enum exit_code exit_code = signed_document_load(cli, path, &present);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signed_document_load(cli, path, &present));
     if (option_is_set(cli, "add") || option_is_set(cli, "remove") ||
         option_is_set(cli, "threshold")) {
         return report_usage(cli, "%s exists already: it can be signed, not changed", path);
@@ -181,35 +168,20 @@ enum exit_code ete_succeed(struct cli *cli)
     struct signing_job job = {.kind = DOCUMENT_SUCCESSION};
     char name[48], path[PATH_MAX];
     const char *out = option_value(cli, "out");
-    enum exit_code exit_code = signing_begin(cli, &signing);
     size_t count = 0;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signing_begin(cli, &signing));
     (void)snprintf(name, sizeof name, "succession-%zu.signed", signing.files.succession_count + 1);
     path_beside(signing.files.path, name, sizeof path, path);
     job.out_path = out ? out : path;
-    exit_code = file_exists(job.out_path) ? document_present(cli, job.out_path, &document)
-                                          : document_new(cli, &signing.files.root, &document);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_exists(job.out_path) ? document_present(cli, job.out_path, &document)
+                                      : document_new(cli, &signing.files.root, &document));
     job.scope = (struct scope){signing.files.root.id, 0};
     job.document = bytes_view(&document);
-    exit_code = signing_look(cli, &signing, &job, &so_far);
-    if (exit_code == EXIT_DONE) {
-        exit_code = describe(cli, &signing, job.document, object);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = confirm(cli, "Put these keys in the place of those in force");
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = signing_end(cli, &signing, &job, so_far, &count);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signing_look(cli, &signing, &job, &so_far));
+    CLI_TRY(describe(cli, &signing, job.document, object));
+    CLI_TRY(confirm(cli, "Put these keys in the place of those in force"));
+    CLI_TRY(signing_end(cli, &signing, &job, so_far, &count));
     signing_describe(object, &signing, &job, count);
     if (count >= signing.files.root.threshold) {
         note(cli, "Now have manifest and endorsement signed by the new keys, and apply all three "

@@ -44,16 +44,12 @@ enum exit_code ledger_note(const struct cli *cli, const char *key_path, enum led
     OWN(writer) struct writer writer = writer_new(LEDGER_SIZE_MAX);
     char path[PATH_MAX], prefix[64], hex[HEX_SIZE(SHA256_SIZE)];
     struct view known;
-    enum exit_code exit_code;
 
     if (snprintf(path, sizeof path, "%s.ledger", key_path) >= (int)sizeof path) {
         return report_usage(cli, "the path %s is too long", key_path);
     }
     if (file_exists(path)) {
-        exit_code = file_load_text(cli, path, LEDGER_SIZE_MAX, &before);
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(file_load_text(cli, path, LEDGER_SIZE_MAX, &before));
     }
     hex_encode(digest_view(what), hex);
     (void)snprintf(prefix, sizeof prefix, "%s %" PRIu64 " ", kinds[kind].name, number);

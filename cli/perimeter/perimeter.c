@@ -74,15 +74,10 @@ enum exit_code bundle_verify(const struct cli *cli, const char *what, struct vie
         .tolerate_no_endorsement = option_is_set(cli, "allow-unendorsed"),
     };
     struct refusal refusal = {.code = REFUSAL_NONE};
-    enum exit_code exit_code = setting_perimeter_id(cli, &expectation.perimeter_id);
     enum status status;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = remember_load(cli, &expectation.perimeter_id, &expectation.memory);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(setting_perimeter_id(cli, &expectation.perimeter_id));
+    CLI_TRY(remember_load(cli, &expectation.perimeter_id, &expectation.memory));
     status = bundle_check(bytes, &expectation, ret_bundle, &refusal);
     return status == STATUS_OK ? remember(cli, &expectation.perimeter_id, &(*ret_bundle)->seen)
                                : report_either(cli, what, status, &refusal);
@@ -94,14 +89,11 @@ enum exit_code perimeter_verify(struct cli *cli)
     OWN(bundle) struct bundle *bundle = NULL;
     const char *path = argument_at(cli, 0);
     char what[PATH_MAX + 16];
-    enum exit_code exit_code = file_load(cli, path, BUNDLE_SIZE_MAX, &bytes);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_load(cli, path, BUNDLE_SIZE_MAX, &bytes));
     (void)snprintf(what, sizeof what, "verify %s", path);
-    exit_code = bundle_verify(cli, what, bytes_view(&bytes), &bundle);
-    return exit_code == EXIT_DONE ? bundle_show(cli, bundle) : exit_code;
+    CLI_TRY(bundle_verify(cli, what, bytes_view(&bytes), &bundle));
+    return bundle_show(cli, bundle);
 }
 
 /* --- perimeter bundle --- */
@@ -126,7 +118,6 @@ static enum exit_code bundle_write(const struct cli *cli, const struct root_file
         .now_s = now_s(),
         .tolerate_no_endorsement = message->endorsement == NULL,
     };
-    enum exit_code exit_code;
     enum status status = protobuf_pack(&message->base, BUNDLE_SIZE_MAX, &bytes);
 
     if (status == STATUS_OK) {
@@ -135,9 +126,8 @@ static enum exit_code bundle_write(const struct cli *cli, const struct root_file
     if (status != STATUS_OK) {
         return report_either(cli, "make this bundle", status, &refusal);
     }
-    exit_code =
-        file_store_message(cli, path, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes));
-    return exit_code == EXIT_DONE ? bundle_show(cli, bundle) : exit_code;
+    CLI_TRY(file_store_message(cli, path, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes)));
+    return bundle_show(cli, bundle);
 }
 
 static enum exit_code perimeter_bundle(struct cli *cli)
@@ -147,21 +137,13 @@ static enum exit_code perimeter_bundle(struct cli *cli)
     OWN(signed_document) Tccp__SignedDocument *endorsement = NULL;
     Tccp__PerimeterBundle message = TCCP__PERIMETER_BUNDLE__INIT;
     const char *manifest_path = option_value(cli, "manifest");
-    enum exit_code exit_code;
 
     if (!manifest_path) {
         return report_usage(cli, "--manifest is missing: the signed manifest");
     }
-    exit_code = root_files_load(cli, manifest_path, &files);
-    if (exit_code == EXIT_DONE) {
-        exit_code = optional_document(cli, "manifest", &manifest);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = optional_document(cli, "endorsement", &endorsement);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(root_files_load(cli, manifest_path, &files));
+    CLI_TRY(optional_document(cli, "manifest", &manifest));
+    CLI_TRY(optional_document(cli, "endorsement", &endorsement));
     message.root = protobuf_data(bytes_view(&files.root_bytes));
     message.successions = files.successions;
     message.n_successions = files.succession_count;
@@ -177,15 +159,10 @@ static enum exit_code perimeter_diff(struct cli *cli)
     OWN(manifest_file) struct manifest_file before = {.manifest = NULL};
     OWN(manifest_file) struct manifest_file after = {.manifest = NULL};
     OWN(bytes) struct bytes changes = {0};
-    enum exit_code exit_code = manifest_file_load(cli, argument_at(cli, 0), &before);
     enum status status;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = manifest_file_load(cli, argument_at(cli, 1), &after);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(manifest_file_load(cli, argument_at(cli, 0), &before));
+    CLI_TRY(manifest_file_load(cli, argument_at(cli, 1), &after));
     status = manifest_diff(before.manifest, after.manifest, &changes);
     return status == STATUS_OK ? output_text(cli, "changes", bytes_view(&changes))
                                : report_status(cli, "compare the manifests", status);

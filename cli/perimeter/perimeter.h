@@ -13,7 +13,4 @@ enum exit_code bundle_verify(const struct cli *cli, const char *what, struct vie
 /* Prints what a verified bundle says; with --text the manifest's text. */
 enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle);
 
-/* What the coordinator says of a change that it carried out. */
-enum exit_code done_show(const struct cli *cli, const Tccp__Done *done);
-
 #endif

@@ -186,14 +186,9 @@ static enum exit_code identity_add(struct draft *draft, const char *path)
     struct text_error error = {0};
     const long begin = ftell(draft->text);
     char *suffix;
-    enum exit_code exit_code = file_load_text(draft->cli, path, PART_SIZE_MAX, &identity);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = name_of_file(draft->cli, path, "machine's", machine.name);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_load_text(draft->cli, path, PART_SIZE_MAX, &identity));
+    CLI_TRY(name_of_file(draft->cli, path, "machine's", machine.name));
     (void)snprintf(machine.host, sizeof machine.host, "%s", base_name(path));
     /* Editors add it unasked, and no domain ends so. */
     suffix = strrchr(machine.host, '.');
@@ -223,17 +218,12 @@ static enum exit_code operator_add(const struct draft *draft, const char *path)
 {
     OWN(public_key) struct public_key *key = NULL;
     char name[NAME_MAX + 1], text[BASE64_SIZE(SPKI_SIZE_MAX)];
-    enum exit_code exit_code = public_key_load(draft->cli, path, &key);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = name_of_file(draft->cli, path, "operator's", name);
-    }
-    if (exit_code == EXIT_DONE) {
-        base64_encode(public_key_spki(key), text);
-        (void)fprintf(draft->text, "operator %s {\n    role = operator\n    key = %s\n}\n", name,
-                      text);
-    }
-    return exit_code;
+    CLI_TRY(public_key_load(draft->cli, path, &key));
+    CLI_TRY(name_of_file(draft->cli, path, "operator's", name));
+    base64_encode(public_key_spki(key), text);
+    (void)fprintf(draft->text, "operator %s {\n    role = operator\n    key = %s\n}\n", name, text);
+    return EXIT_DONE;
 }
 
 static void policy_add(struct draft *draft, const char *path, struct view text)
@@ -251,11 +241,8 @@ static enum exit_code policy_load(const struct cli *cli, const char *path, struc
     struct text_error error = {0};
     struct statement_reader reader = {.error = &error};
     struct statement statement = {0};
-    enum exit_code exit_code = file_load_text(cli, path, PART_SIZE_MAX, ret_text);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_load_text(cli, path, PART_SIZE_MAX, ret_text));
     reader.bytes = reader_of(bytes_view(ret_text));
     while (reader.bytes.left > 0 && statement.count == 0) {
         if (statement_read(&reader, &statement) != STATUS_OK) {
@@ -281,22 +268,17 @@ static enum exit_code draft_write(struct draft *draft, const struct digest *peri
                *nodes = option_value(cli, "node-policy");
     OWN(bytes) struct bytes member_policy = {0};
     OWN(bytes) struct bytes node_policy = {0};
-    enum exit_code exit_code = policy_load(cli, members, &member_policy, draft->member_policy);
 
-    if (exit_code == EXIT_DONE && nodes) {
-        exit_code = policy_load(cli, nodes, &node_policy, draft->node_policy);
+    CLI_TRY(policy_load(cli, members, &member_policy, draft->member_policy));
+    if (nodes) {
+        CLI_TRY(policy_load(cli, nodes, &node_policy, draft->node_policy));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = head_add(draft, perimeter_id);
+    CLI_TRY(head_add(draft, perimeter_id));
+    for (size_t i = 0; i < cli->argument_count; i++) {
+        CLI_TRY(identity_add(draft, argument_at(cli, i)));
     }
-    for (size_t i = 0; exit_code == EXIT_DONE && i < cli->argument_count; i++) {
-        exit_code = identity_add(draft, argument_at(cli, i));
-    }
-    for (size_t i = 0; exit_code == EXIT_DONE && option_value_at(cli, "operator", i); i++) {
-        exit_code = operator_add(draft, option_value_at(cli, "operator", i));
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    for (size_t i = 0; option_value_at(cli, "operator", i); i++) {
+        CLI_TRY(operator_add(draft, option_value_at(cli, "operator", i)));
     }
     policy_add(draft, members, bytes_view(&member_policy));
     if (nodes && strcmp(draft->member_policy, draft->node_policy) != 0) {
@@ -323,7 +305,6 @@ static enum exit_code answer(const struct draft *draft, struct view text)
     OWN(value) struct value *object = value_object();
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct text_error error;
-    enum exit_code exit_code;
     enum status status = manifest_text_compile(text, &bytes, &error);
 
     if (status != STATUS_OK) {
@@ -336,10 +317,7 @@ static enum exit_code answer(const struct draft *draft, struct view text)
     if (!out) {
         return output_text(cli, "manifest", text);
     }
-    exit_code = file_create(cli, out, 0644, text);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(file_create(cli, out, 0644, text));
     note(cli, "Read it, and change what is to be otherwise; then `tccpctl ete sign %s`.", out);
     manifest_describe(object, manifest);
     value_set_string(object, "file", out);
@@ -360,10 +338,7 @@ enum exit_code perimeter_draft(struct cli *cli)
             return report_usage(cli, "--%s is missing", needed[i]);
         }
     }
-    exit_code = setting_perimeter_id(cli, &perimeter_id);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
     draft.text = open_memstream(&text, &size);
     if (!draft.text) {
         return report_status(cli, "write a draft", STATUS_NO_MEMORY);

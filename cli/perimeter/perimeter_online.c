@@ -38,30 +38,23 @@ static enum exit_code shown_verify(const struct cli *cli, const Tccp__PerimeterB
 
 static enum exit_code show_online(const struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes bytes = {0};
     OWN(bundle) struct bundle *bundle = NULL;
     const char *out = option_value(cli, "out");
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET;
-    request.perimeter_get = &get;
-    exit_code = ask_once(cli, SESSION_READ, "read the perimeter", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_PERIMETER, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_READ, "read the perimeter", ADMIN_REQUEST(perimeter_get, &get),
+                     &response));
     if (protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, &bytes) != STATUS_OK) {
         return report_status(cli, "read the perimeter", STATUS_TOO_LARGE);
     }
-    exit_code = shown_verify(cli, response->perimeter, bytes_view(&bytes), &bundle);
-    if (exit_code == EXIT_DONE && out) {
-        exit_code =
-            file_store_message(cli, out, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes));
+    CLI_TRY(shown_verify(cli, response->perimeter, bytes_view(&bytes), &bundle));
+    if (out) {
+        CLI_TRY(
+            file_store_message(cli, out, &tccp__perimeter_bundle__descriptor, bytes_view(&bytes)));
     }
-    return exit_code == EXIT_DONE ? bundle_show(cli, bundle) : exit_code;
+    return bundle_show(cli, bundle);
 }
 
 enum exit_code perimeter_show(struct cli *cli)
@@ -91,86 +84,54 @@ static enum exit_code change_load(const struct cli *cli, struct change *ret_chan
 {
     const char *manifest = argument_at(cli, 0), *endorsement = option_value(cli, "endorsement");
     const char *succession;
-    enum exit_code exit_code = EXIT_DONE;
 
     if (!manifest && !endorsement) {
         return report_usage(cli, "nothing is to be applied: give a signed manifest, or "
                                  "--endorsement");
     }
     if (manifest) {
-        exit_code = signed_document_load(cli, manifest, &ret_change->manifest);
+        CLI_TRY(signed_document_load(cli, manifest, &ret_change->manifest));
     }
-    if (exit_code == EXIT_DONE && endorsement) {
-        exit_code = signed_document_load(cli, endorsement, &ret_change->endorsement);
+    if (endorsement) {
+        CLI_TRY(signed_document_load(cli, endorsement, &ret_change->endorsement));
     }
-    while (exit_code == EXIT_DONE && ret_change->succession_count < SUCCESSION_COUNT_MAX &&
+    while (ret_change->succession_count < SUCCESSION_COUNT_MAX &&
            (succession = option_value_at(cli, "succession", ret_change->succession_count))) {
-        exit_code = signed_document_load(cli, succession,
-                                         &ret_change->successions[ret_change->succession_count]);
-        ret_change->succession_count += exit_code == EXIT_DONE;
+        CLI_TRY(signed_document_load(cli, succession,
+                                     &ret_change->successions[ret_change->succession_count]));
+        ret_change->succession_count++;
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* The reference sets that the manifest names, or some of them. */
 static enum exit_code references_upload(const struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
-    enum exit_code exit_code = EXIT_DONE;
     const char *path;
 
     if (option_value(cli, "with")) {
-        exit_code = cli_session_open(cli, false, &session);
+        CLI_TRY(cli_session_open(cli, false, &session));
     }
-    for (size_t i = 0; exit_code == EXIT_DONE && (path = option_value_at(cli, "with", i)); i++) {
+    for (size_t i = 0; (path = option_value_at(cli, "with", i)); i++) {
         OWN(value) struct value *shown = NULL;
 
-        exit_code = policy_store_upload(cli, session, path, &shown);
+        CLI_TRY(policy_store_upload(cli, session, path, &shown));
     }
-    return exit_code;
-}
-
-static const struct column done_columns[] = {
-    {"REVISION", "revision", 0},
-    {"AUDIT LEAF", "audit_leaf", 0},
-    {"NAME", "name", 0},
-    {NULL, NULL, 0},
-};
-
-static const struct answer_rule done_rules[] = {
-    {"leaf_index", .key = "audit_leaf"},
-    {"name", .show = SHOW_IF_SET},
-    {"id", .show = SHOW_NEVER},
-    {0},
-};
-
-enum exit_code done_show(const struct cli *cli, const Tccp__Done *done)
-{
-    OWN(value) struct value *object = answer_value(&done->base, done_rules);
-
-    if (option_is_set(cli, "if-needed")) {
-        value_set_bool(object, "changed", true);
-    }
-    return output_object(cli, object, done_columns);
+    return EXIT_DONE;
 }
 
 enum exit_code perimeter_apply_run(struct cli *cli)
 {
     OWN(change) struct change change = {.manifest = NULL};
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__PerimeterApply apply = TCCP__PERIMETER_APPLY__INIT;
     const bool is_dry_run = option_is_set(cli, "dry-run");
     struct accepted accepted;
-    enum exit_code exit_code = accepted_read(cli, &accepted);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = change_load(cli, &change);
-    }
-    if (exit_code == EXIT_DONE && !is_dry_run) {
-        exit_code = references_upload(cli);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    CLI_TRY(accepted_read(cli, &accepted));
+    CLI_TRY(change_load(cli, &change));
+    if (!is_dry_run) {
+        CLI_TRY(references_upload(cli));
     }
     apply.manifest = change.manifest;
     apply.endorsement = change.endorsement;
@@ -179,12 +140,10 @@ enum exit_code perimeter_apply_run(struct cli *cli)
     apply.n_accept = accepted.count;
     apply.accept = accepted.names;
     apply.references_follow = is_dry_run && option_is_set(cli, "with");
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_PERIMETER_APPLY;
-    request.perimeter_apply = &apply;
     return reviewed_change_run(cli, &(struct reviewed_change){
                                         .what = "apply this",
-                                        .request = &request,
-                                        .preview = TCCP__ADMIN_REQUEST__KIND_PERIMETER_PREVIEW,
+                                        .request = ADMIN_REQUEST(perimeter_apply, &apply),
+                                        .preview = ADMIN_REQUEST(perimeter_preview, &apply),
                                         .accepted = &accepted,
                                     });
 }

@@ -19,19 +19,12 @@ void signing_free(struct signing *signing)
 
 enum exit_code signing_begin(const struct cli *cli, struct signing *ret_signing)
 {
-    enum exit_code exit_code;
-
     ret_signing->key_path = option_value(cli, "key");
     if (!ret_signing->key_path) {
         return report_usage(cli, "--key is missing: the file of the key that signs");
     }
-    exit_code = root_files_load(cli, ret_signing->key_path, &ret_signing->files);
-    if (exit_code == EXIT_DONE) {
-        exit_code = key_load(cli, ret_signing->key_path, &ret_signing->key);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(root_files_load(cli, ret_signing->key_path, &ret_signing->files));
+    CLI_TRY(key_load(cli, ret_signing->key_path, &ret_signing->key));
     ret_signing->key_id = sha256(private_key_spki(ret_signing->key));
     if (!root_key(&ret_signing->files.root, &ret_signing->key_id)) {
         struct refusal refusal = {.code = REFUSAL_NONE};
@@ -50,16 +43,12 @@ enum exit_code signing_manifest(const struct cli *cli, const struct signing *sig
     OWN(manifest_file) struct manifest_file file = {.manifest = NULL};
     struct refusal refusal = {.code = REFUSAL_NONE};
     char what[PATH_MAX + 16];
-    enum exit_code exit_code;
     enum status status;
 
     if (!path) {
         return report_usage(cli, "--manifest is missing: the signed manifest of this epoch");
     }
-    exit_code = manifest_file_load(cli, path, &file);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(manifest_file_load(cli, path, &file));
     (void)snprintf(what, sizeof what, "verify %s", path);
     if (!file.document) {
         return report(cli, EXIT_UNTRUSTED, "sign it first, with `tccpctl ete sign`",
@@ -89,7 +78,6 @@ enum exit_code signing_look(const struct cli *cli, const struct signing *signing
     OWN(signed_document) Tccp__SignedDocument *so_far = NULL;
     struct refusal refusal = {.code = REFUSAL_NONE};
     char what[PATH_MAX + 16];
-    enum exit_code exit_code;
     enum status status;
     size_t count;
 
@@ -97,10 +85,7 @@ enum exit_code signing_look(const struct cli *cli, const struct signing *signing
     if (!file_exists(job->out_path)) {
         return EXIT_DONE;
     }
-    exit_code = signed_document_load(cli, job->out_path, &so_far);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(signed_document_load(cli, job->out_path, &so_far));
     if (!view_equal(protobuf_view(so_far->document), job->document)) {
         return report(cli, EXIT_FAILED, "remove it, or give another --out", "%s holds another %s",
                       job->out_path, document_kind_name(job->kind));

@@ -104,18 +104,13 @@ enum exit_code evidence_folder_load(const struct cli *cli, const char *path,
                                     struct evidence_folder *ret_folder)
 {
     OWN(evidence_folder) struct evidence_folder folder = {0};
-    enum exit_code exit_code = EXIT_DONE;
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < ARRAY_SIZE(parts); i++) {
-        exit_code = part_load(cli, path, &parts[i], &folder);
+    for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
+        CLI_TRY(part_load(cli, path, &parts[i], &folder));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = quote_read(cli, path, &folder);
-    }
-    if (exit_code == EXIT_DONE) {
-        *ret_folder = TAKE(folder);
-    }
-    return exit_code;
+    CLI_TRY(quote_read(cli, path, &folder));
+    *ret_folder = TAKE(folder);
+    return EXIT_DONE;
 }
 
 enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
@@ -139,7 +134,6 @@ enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
         {qualifying, &folder.qualifying},
     };
     char where[PATH_MAX];
-    enum exit_code exit_code;
 
     for (size_t i = 0; i < ARRAY_SIZE(copies); i++) {
         if (bytes_copy(copies[i].from, copies[i].to) != STATUS_OK) {
@@ -147,11 +141,9 @@ enum exit_code evidence_folder_of_view(const struct cli *cli, const char *name,
         }
     }
     (void)snprintf(where, sizeof where, "what %s shows", name);
-    exit_code = quote_read(cli, where, &folder);
-    if (exit_code == EXIT_DONE) {
-        *ret_folder = TAKE(folder);
-    }
-    return exit_code;
+    CLI_TRY(quote_read(cli, where, &folder));
+    *ret_folder = TAKE(folder);
+    return EXIT_DONE;
 }
 
 enum exit_code evidence_folder_check_new(const struct cli *cli, const char *path)
@@ -177,25 +169,21 @@ enum exit_code evidence_folder_store(const struct cli *cli, const char *path,
                                      const struct evidence_folder *folder)
 {
     char file[PATH_MAX];
-    enum exit_code exit_code = evidence_folder_check_new(cli, path);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = folder_make(cli, path);
-    }
-    if (exit_code == EXIT_DONE) {
-        (void)snprintf(file, sizeof file, "%s/quote", path);
-        exit_code = folder_make(cli, file);
-    }
-    for (size_t i = 0; exit_code == EXIT_DONE && i < ARRAY_SIZE(parts); i++) {
+    CLI_TRY(evidence_folder_check_new(cli, path));
+    CLI_TRY(folder_make(cli, path));
+    (void)snprintf(file, sizeof file, "%s/quote", path);
+    CLI_TRY(folder_make(cli, file));
+    for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
         const struct part *part = &parts[i];
         struct bytes content = *part_of((struct evidence_folder *)(uintptr_t)folder, part);
 
         if (content.size > 0 || !part->may_be_missing) {
             (void)snprintf(file, sizeof file, "%s/%s", path, part->name);
-            exit_code = file_create(cli, file, 0600, bytes_view(&content));
+            CLI_TRY(file_create(cli, file, 0600, bytes_view(&content)));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 struct evidence_view evidence_folder_view(const struct evidence_folder *folder)

@@ -44,11 +44,9 @@ static enum exit_code set_write(const struct cli *cli, const char *path, struct 
 {
     OWN(reference_set) struct reference_set *older = NULL;
     OWN(bytes) struct bytes present = {0};
-    enum exit_code exit_code =
-        file_exists(path) ? file_load(cli, path, POLICY_TEXT_SIZE_MAX, &present) : EXIT_DONE;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    if (file_exists(path)) {
+        CLI_TRY(file_load(cli, path, POLICY_TEXT_SIZE_MAX, &present));
     }
     if (present.data && reference_set_open(bytes_view(&present), &older, NULL) != STATUS_OK) {
         return report(cli, EXIT_FAILED, "remove it, or give another --out",
@@ -64,17 +62,11 @@ static enum exit_code policy_compile_run(struct cli *cli)
     OWN(bytes) struct bytes bytes = {0};
     OWN(value) struct value *object = value_object();
     char beside[PATH_MAX];
-    enum exit_code exit_code = reference_file_open(cli, path, &set, &bytes);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(reference_file_open(cli, path, &set, &bytes));
     (void)snprintf(beside, sizeof beside, "%s.set", path);
     out = out ? out : beside;
-    exit_code = set_write(cli, out, bytes_view(&bytes));
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(set_write(cli, out, bytes_view(&bytes)));
     describe(object, set);
     value_set_number(object, "size", bytes.size);
     value_set_string(object, "file", out);
@@ -86,15 +78,14 @@ static enum exit_code software_load(const struct cli *cli, const char *path,
                                     struct policy **ret_software)
 {
     OWN(evidence_folder) struct evidence_folder evidence = {0};
-    enum exit_code exit_code = evidence_folder_load(cli, path, &evidence);
 
-    if (exit_code == EXIT_DONE && evidence.software.size == 0) {
+    CLI_TRY(evidence_folder_load(cli, path, &evidence));
+    if (evidence.software.size == 0) {
         return report(cli, EXIT_FAILED,
                       "run `nodeagent --save-evidence=DIR` on a node of this release",
                       "%s has no list of a node's software", path);
     }
-    return exit_code == EXIT_DONE ? node_software_open(cli, path, &evidence, ret_software)
-                                  : exit_code;
+    return node_software_open(cli, path, &evidence, ret_software);
 }
 
 static enum exit_code policy_lint_run(struct cli *cli)
@@ -104,13 +95,10 @@ static enum exit_code policy_lint_run(struct cli *cli)
     OWN(reference_set) struct reference_set *set = NULL;
     OWN(value) struct value *findings = NULL;
     OWN(policy) struct policy *software = NULL;
-    enum exit_code exit_code = reference_file_open(cli, argument_at(cli, 0), &set, NULL);
 
-    if (exit_code == EXIT_DONE && option_value(cli, "evidence")) {
-        exit_code = software_load(cli, option_value(cli, "evidence"), &software);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    CLI_TRY(reference_file_open(cli, argument_at(cli, 0), &set, NULL));
+    if (option_value(cli, "evidence")) {
+        CLI_TRY(software_load(cli, option_value(cli, "evidence"), &software));
     }
     cli->quiet = true; /* They are what is answered. */
     findings = reference_set_findings(cli, set, software);

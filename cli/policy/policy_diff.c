@@ -163,18 +163,14 @@ static void host_add(struct comparison *comparison, const char *name,
 static enum exit_code folders_compare(struct comparison *comparison)
 {
     const char *path;
-    enum exit_code exit_code = EXIT_DONE;
 
-    for (size_t i = 0;
-         exit_code == EXIT_DONE && (path = option_value_at(comparison->cli, "evidence", i)); i++) {
+    for (size_t i = 0; (path = option_value_at(comparison->cli, "evidence", i)); i++) {
         OWN(evidence_folder) struct evidence_folder folder = {0};
 
-        exit_code = evidence_folder_load(comparison->cli, path, &folder);
-        if (exit_code == EXIT_DONE) {
-            host_add(comparison, path, &folder);
-        }
+        CLI_TRY(evidence_folder_load(comparison->cli, path, &folder));
+        host_add(comparison, path, &folder);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static void node_visit(void *context, const char *node, struct node_evidence *evidence)
@@ -213,9 +209,9 @@ static enum exit_code live_nodes_compare(struct comparison *comparison,
 static enum exit_code nodes_compare(struct comparison *comparison)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = nodes_ask(comparison->cli, &response);
 
-    return exit_code == EXIT_DONE ? live_nodes_compare(comparison, response->nodes) : exit_code;
+    CLI_TRY(nodes_ask(comparison->cli, &response));
+    return live_nodes_compare(comparison, response->nodes);
 }
 
 /* --- the answer --- */
@@ -223,21 +219,20 @@ static enum exit_code nodes_compare(struct comparison *comparison)
 static enum exit_code answer_tables(const struct comparison *comparison)
 {
     const struct cli *cli = comparison->cli;
-    enum exit_code exit_code = EXIT_DONE;
 
     if (value_count(comparison->parts) > 0) {
-        exit_code = output_list(cli, comparison->parts, part_columns);
+        CLI_TRY(output_list(cli, comparison->parts, part_columns));
     }
-    for (size_t i = 0; exit_code == EXIT_DONE && i < value_count(comparison->statements); i++) {
+    for (size_t i = 0; i < value_count(comparison->statements); i++) {
         char *text = value_text(value_at(comparison->statements, i));
 
         (void)printf("%s\n", text);
         free(text);
     }
-    if (exit_code == EXIT_DONE && value_count(comparison->hosts) > 0) {
-        exit_code = output_list(cli, comparison->hosts, host_columns);
+    if (value_count(comparison->hosts) > 0) {
+        CLI_TRY(output_list(cli, comparison->hosts, host_columns));
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code answer(struct comparison *comparison)
@@ -263,24 +258,18 @@ enum exit_code policy_diff_run(struct cli *cli)
     OWN(comparison)
     struct comparison comparison = {
         .cli = cli, .parts = value_list(), .statements = value_list(), .hosts = value_list()};
-    enum exit_code exit_code = EXIT_DONE, asked = EXIT_DONE;
+    enum exit_code asked = EXIT_DONE;
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < 2; i++) {
-        exit_code =
-            policy_or_set_open(cli, argument_at(cli, i), &comparison.texts[i], &comparison.sets[i]);
+    for (size_t i = 0; i < 2; i++) {
+        CLI_TRY(policy_or_set_open(cli, argument_at(cli, i), &comparison.texts[i],
+                                   &comparison.sets[i]));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = texts_compare(&comparison);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = folders_compare(&comparison);
-    }
-    if (exit_code == EXIT_DONE && option_is_set(cli, "nodes")) {
+    CLI_TRY(texts_compare(&comparison));
+    CLI_TRY(folders_compare(&comparison));
+    if (option_is_set(cli, "nodes")) {
         /* What the others showed is worth an answer. */
         asked = nodes_compare(&comparison);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = answer(&comparison);
-    }
-    return exit_code == EXIT_DONE ? asked : exit_code;
+    CLI_TRY(answer(&comparison));
+    return asked;
 }

@@ -38,20 +38,16 @@ static enum exit_code file_open(const struct cli *cli, const char *path, struct 
                                 struct bytes *bytes, struct reference_set **ret_set)
 {
     struct refusal refusal;
-    enum exit_code exit_code = file_load(cli, path, POLICY_TEXT_SIZE_MAX, bytes);
     enum status status;
 
-    if (exit_code == EXIT_DONE && is_text(bytes_view(bytes))) {
-        exit_code = text_parse(cli, path, bytes_view(bytes), policy);
-        if (exit_code == EXIT_DONE) {
-            bytes_free(bytes);
-            status = policy_compile(*policy, bytes);
-            exit_code =
-                status == STATUS_OK ? EXIT_DONE : report_status(cli, "compile the policy", status);
+    CLI_TRY(file_load(cli, path, POLICY_TEXT_SIZE_MAX, bytes));
+    if (is_text(bytes_view(bytes))) {
+        CLI_TRY(text_parse(cli, path, bytes_view(bytes), policy));
+        bytes_free(bytes);
+        status = policy_compile(*policy, bytes);
+        if (status != STATUS_OK) {
+            return report_status(cli, "compile the policy", status);
         }
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
     }
     status = reference_set_open(bytes_view(bytes), ret_set, &refusal);
     return status == STATUS_OK ? EXIT_DONE : report_about(cli, "read", path, status, &refusal);
@@ -62,12 +58,12 @@ enum exit_code reference_file_open(const struct cli *cli, const char *path,
 {
     OWN(bytes) struct bytes bytes = {0};
     OWN(policy) struct policy *policy = NULL;
-    enum exit_code exit_code = file_open(cli, path, &policy, &bytes, ret_set);
 
-    if (exit_code == EXIT_DONE && ret_bytes) {
+    CLI_TRY(file_open(cli, path, &policy, &bytes, ret_set));
+    if (ret_bytes) {
         *ret_bytes = TAKE(bytes);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 enum exit_code policy_or_set_open(const struct cli *cli, const char *path,
@@ -75,12 +71,10 @@ enum exit_code policy_or_set_open(const struct cli *cli, const char *path,
 {
     OWN(bytes) struct bytes bytes = {0};
     OWN(policy) struct policy *policy = NULL;
-    enum exit_code exit_code = file_open(cli, path, &policy, &bytes, ret_set);
 
-    if (exit_code == EXIT_DONE) {
-        *ret_policy = TAKE(policy);
-    }
-    return exit_code;
+    CLI_TRY(file_open(cli, path, &policy, &bytes, ret_set));
+    *ret_policy = TAKE(policy);
+    return EXIT_DONE;
 }
 
 enum exit_code node_software_open(const struct cli *cli, const char *path,

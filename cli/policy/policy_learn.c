@@ -109,10 +109,10 @@ static enum exit_code software_learn(struct lesson *lesson, const char *path,
 {
     OWN(policy) struct policy *software = NULL;
     const size_t count_before = lesson->policy->file_count;
-    enum exit_code exit_code = node_software_open(lesson->cli, path, folder, &software);
 
-    if (exit_code != EXIT_DONE || !software) {
-        return exit_code;
+    CLI_TRY(node_software_open(lesson->cli, path, folder, &software));
+    if (!software) {
+        return EXIT_DONE;
     }
     for (size_t i = 0; i < software->file_count; i++) {
         const struct policy_file *file = &software->files[i];
@@ -149,12 +149,9 @@ static enum exit_code evidence_learn(struct lesson *lesson, const char *path, bo
     bool says_values = option_is_set(cli, "values");
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct appraisal appraisal;
-    enum exit_code exit_code = good_evidence_load(cli, path, &folder, &appraisal);
     enum status status;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(good_evidence_load(cli, path, &folder, &appraisal));
     if (is_first || says_values) {
         status = boot_learn(lesson, path, &folder, &appraisal, &refusal);
     } else {
@@ -198,7 +195,6 @@ enum exit_code policy_learn_run(struct cli *cli)
 {
     OWN(policy) struct policy *policy = NULL;
     struct lesson lesson = {.cli = cli};
-    enum exit_code exit_code;
 
     if (!option_value_at(cli, "from", 0)) {
         return report_usage(cli,
@@ -208,20 +204,18 @@ enum exit_code policy_learn_run(struct cli *cli)
     if (option_is_set(cli, "values") && option_is_set(cli, "firmware")) {
         return report_usage(cli, "--values says nothing of firmware");
     }
-    exit_code = policy_begin(cli, "learned", &policy);
+    CLI_TRY(policy_begin(cli, "learned", &policy));
     lesson.policy = policy;
-    for (size_t i = 0; exit_code == EXIT_DONE && option_value_at(cli, "from", i); i++) {
-        exit_code = evidence_learn(&lesson, option_value_at(cli, "from", i), i == 0);
+    for (size_t i = 0; option_value_at(cli, "from", i); i++) {
+        CLI_TRY(evidence_learn(&lesson, option_value_at(cli, "from", i), i == 0));
     }
-    if (exit_code == EXIT_DONE && !option_is_set(cli, "values")) {
+    if (!option_is_set(cli, "values")) {
         software_check(&lesson);
-        exit_code = logs_check(cli, policy);
+        CLI_TRY(logs_check(cli, policy));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = policy_write(cli, policy);
-    }
-    if (exit_code != EXIT_DONE || !lesson.gap_path) {
-        return exit_code;
+    CLI_TRY(policy_write(cli, policy));
+    if (!lesson.gap_path) {
+        return EXIT_DONE;
     }
     note(cli, "what could be learned is written; its comments (`# open:`) say what could not");
     return report_about(cli, "learn from", lesson.gap_path, STATUS_REFUSED, &lesson.gap);

@@ -67,12 +67,9 @@ enum exit_code good_evidence_load(const struct cli *cli, const char *path,
     OWN(evidence_folder) struct evidence_folder folder = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct appraisal appraisal;
-    enum exit_code exit_code = evidence_named_load(cli, path, &folder);
     enum status status;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(evidence_named_load(cli, path, &folder));
     status = evidence_check(&folder, &appraisal, &refusal);
     if (status != STATUS_OK) {
         return report_about(cli, "learn from", path, status, &refusal);
@@ -234,7 +231,6 @@ enum exit_code policy_write(const struct cli *cli, const struct policy *policy)
     const char *out = option_value(cli, "out");
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes text = {0};
-    enum exit_code exit_code;
     enum status status = policy_text_print(policy, &text);
 
     if (status != STATUS_OK) {
@@ -243,13 +239,13 @@ enum exit_code policy_write(const struct cli *cli, const struct policy *policy)
     if (!out) {
         return output_text(cli, "policy", bytes_view(&text));
     }
-    exit_code = option_is_set(cli, "force") ? file_rewrite(cli, out, bytes_view(&text))
-                                            : file_create(cli, out, 0644, bytes_view(&text));
+    CLI_TRY(option_is_set(cli, "force") ? file_rewrite(cli, out, bytes_view(&text))
+                                        : file_create(cli, out, 0644, bytes_view(&text)));
     value_set_string(object, "policy", policy->name);
     value_set_number(object, "events", policy->events.step_count);
     value_set_bool(object, "secure_boot", policy->wants_secure_boot);
     value_set_number(object, "files", policy->file_count);
     value_set_number(object, "size", text.size);
     value_set_string(object, "file", out);
-    return exit_code == EXIT_DONE ? output_object(cli, object, columns) : exit_code;
+    return output_object(cli, object, columns);
 }

@@ -24,17 +24,14 @@ static enum exit_code set_read(const struct cli *cli, const char *argument,
                                struct digest *ret_digest)
 {
     OWN(reference_set) struct reference_set *set = NULL;
-    enum exit_code exit_code;
 
     if (!file_exists(argument) &&
         hex_decode(argument, ret_digest->bytes, SHA256_SIZE) == STATUS_OK) {
         return EXIT_DONE;
     }
-    exit_code = reference_file_open(cli, argument, &set, NULL);
-    if (exit_code == EXIT_DONE) {
-        *ret_digest = set->digest;
-    }
-    return exit_code;
+    CLI_TRY(reference_file_open(cli, argument, &set, NULL));
+    *ret_digest = set->digest;
+    return EXIT_DONE;
 }
 
 /* The text of a manifest while it is worked on. */
@@ -93,18 +90,18 @@ static enum exit_code others_end(const struct cli *cli, struct draft *draft, con
     enum status status = text_open(bytes_view(&draft->text), &manifest, &error, &refusal);
     const struct manifest_policy *entry =
         manifest ? manifest_policy_by_name(manifest, policy) : NULL;
-    enum exit_code exit_code = edited(cli, draft, status, &error, &refusal);
 
+    CLI_TRY(edited(cli, draft, status, &error, &refusal));
     time_print(until_s, until);
-    for (size_t i = 0; exit_code == EXIT_DONE && entry && i < entry->reference_count; i++) {
+    for (size_t i = 0; entry && i < entry->reference_count; i++) {
         const struct manifest_reference *other = &entry->references[i];
 
         if (!other->staged && !digest_equal(&other->digest, set) &&
             (other->not_after_s == 0 || other->not_after_s > until_s)) {
-            exit_code = draft_name(cli, draft, policy, &other->digest, until);
+            CLI_TRY(draft_name(cli, draft, policy, &other->digest, until));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* How the manifest's policy names the set; NULL: not at all. */
@@ -138,13 +135,10 @@ static enum exit_code draft_end(const struct cli *cli, const struct draft *draft
     struct text_error error;
     bool is_written = !option_is_set(cli, "dry-run"), lets_in;
     enum status status = text_open(bytes_view(&draft->text), &after, &error, &refusal);
-    enum exit_code exit_code = edited(cli, draft, status, &error, &refusal);
 
-    if (exit_code == EXIT_DONE && manifest_diff(before, after, &changes) != STATUS_OK) {
-        exit_code = report_status(cli, "compare the manifests", STATUS_NO_MEMORY);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    CLI_TRY(edited(cli, draft, status, &error, &refusal));
+    if (manifest_diff(before, after, &changes) != STATUS_OK) {
+        return report_status(cli, "compare the manifests", STATUS_NO_MEMORY);
     }
     note(cli, "%.*s", (int)changes.size, (const char *)changes.data);
     lets_in = policy_end_review(after, manifest_policy_by_name(after, policy), before, draft->path,
@@ -165,9 +159,9 @@ static enum exit_code draft_end(const struct cli *cli, const struct draft *draft
         const char *file = value && file_exists(argument_at(cli, 1)) ? argument_at(cli, 1) : NULL;
 
         value_set(object, "next", manifest_steps(draft->path, after->version, file));
-        exit_code = file_rewrite(cli, draft->path, bytes_view(&draft->text));
+        CLI_TRY(file_rewrite(cli, draft->path, bytes_view(&draft->text)));
     }
-    return exit_code == EXIT_DONE ? output_object(cli, object, columns) : exit_code;
+    return output_object(cli, object, columns);
 }
 
 /* One verb: the set is named in this way (NULL: not any more), the others until then (0: as

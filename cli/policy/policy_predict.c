@@ -125,18 +125,16 @@ typedef enum status (*measurement)(const char *path, const struct file_visitor *
 
 static enum exit_code gather(struct gatherer *gatherer, const char *option, measurement measure)
 {
-    enum exit_code exit_code = EXIT_DONE;
-
-    for (size_t i = 0; exit_code == EXIT_DONE && option_value_at(gatherer->cli, option, i); i++) {
+    for (size_t i = 0; option_value_at(gatherer->cli, option, i); i++) {
         const char *path = option_value_at(gatherer->cli, option, i);
         const struct file_visitor visitor = visitor_of(gatherer, path);
         struct refusal refusal = {.code = REFUSAL_NONE};
         size_t before = gatherer->policy->file_count;
         enum status status = measure(path, &visitor, &refusal);
 
-        exit_code = ended(gatherer, before, status, &refusal);
+        CLI_TRY(ended(gatherer, before, status, &refusal));
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* A host that boots with a RAM disk runs its files, too. */
@@ -160,22 +158,14 @@ static enum exit_code files_add(const struct cli *cli, struct view image, struct
     struct gatherer gatherer = {cli, policy, NULL, !cli->quiet && isatty(STDERR_FILENO),
                                 &libraries};
     struct node_gaps gaps = {.cli = cli, .policy = policy};
-    enum exit_code exit_code;
 
     if (option_is_set(cli, "no-files")) {
         return EXIT_DONE;
     }
     policy->judges_files = true;
-    exit_code = gather_initrd(&gatherer, image);
-    if (exit_code == EXIT_DONE) {
-        exit_code = gather(&gatherer, "root", file_measurements_of_root);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = gather(&gatherer, "package", file_measurements_of_package);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(gather_initrd(&gatherer, image));
+    CLI_TRY(gather(&gatherer, "root", file_measurements_of_root));
+    CLI_TRY(gather(&gatherer, "package", file_measurements_of_package));
     node_gaps_find(&gaps);
     library_index_check(&libraries, node_gap_note, &gaps);
     if (gaps.count > 0) {
@@ -198,7 +188,6 @@ enum exit_code policy_predict_run(struct cli *cli)
     bool names_files = option_value(cli, "root") || option_value(cli, "package");
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct appraisal appraisal;
-    enum exit_code exit_code;
     enum status status;
 
     if (!image_path || !like) {
@@ -212,16 +201,9 @@ enum exit_code policy_predict_run(struct cli *cli)
     if (option_is_set(cli, "no-files") && names_files) {
         return report_usage(cli, "--no-files says nothing of what --root and --package name");
     }
-    exit_code = policy_begin(cli, "predicted", &policy);
-    if (exit_code == EXIT_DONE) {
-        exit_code = good_evidence_load(cli, like, &good, &appraisal);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_load(cli, image_path, PE_IMAGE_SIZE_MAX, &image);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(policy_begin(cli, "predicted", &policy));
+    CLI_TRY(good_evidence_load(cli, like, &good, &appraisal));
+    CLI_TRY(file_load(cli, image_path, PE_IMAGE_SIZE_MAX, &image));
     status = good_log_check(cli, &good, &appraisal, &refusal);
     if (status != STATUS_OK) {
         return report_about(cli, "learn from", like, status, &refusal);
@@ -242,6 +224,6 @@ enum exit_code policy_predict_run(struct cli *cli)
         return policy_write(cli, policy);
     }
     boot_notes(cli, like, policy, bytes_view(&good.event_log));
-    exit_code = files_add(cli, bytes_view(&image), policy);
-    return exit_code == EXIT_DONE ? policy_write(cli, policy) : exit_code;
+    CLI_TRY(files_add(cli, bytes_view(&image), policy));
+    return policy_write(cli, policy);
 }

@@ -27,17 +27,15 @@ DEFINE_OWN_VALUE(shown_sets, shown_sets_free)
 
 static enum exit_code shown_load(const struct cli *cli, struct shown_sets *shown)
 {
-    enum exit_code exit_code = EXIT_DONE;
-
-    for (size_t i = 0; exit_code == EXIT_DONE && option_value_at(cli, "with", i); i++) {
+    for (size_t i = 0; option_value_at(cli, "with", i); i++) {
         if (shown->count == SHOWN_COUNT_MAX) {
             return report_usage(cli, "more than %d of --with", SHOWN_COUNT_MAX);
         }
-        exit_code = reference_file_open(cli, option_value_at(cli, "with", i),
-                                        &shown->sets[shown->count], NULL);
-        shown->count += exit_code == EXIT_DONE;
+        CLI_TRY(reference_file_open(cli, option_value_at(cli, "with", i),
+                                    &shown->sets[shown->count], NULL));
+        shown->count++;
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static const struct reference_set *shown_find(const struct shown_sets *shown,
@@ -163,9 +161,9 @@ enum exit_code policies_review(const struct cli *cli, const struct manifest *man
                                const struct manifest *before, struct value *warnings)
 {
     OWN(shown_sets) struct shown_sets shown = {0};
-    enum exit_code exit_code = shown_load(cli, &shown);
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < manifest->policy_count; i++) {
+    CLI_TRY(shown_load(cli, &shown));
+    for (size_t i = 0; i < manifest->policy_count; i++) {
         const struct manifest_policy *policy = &manifest->policies[i];
 
         (void)policy_end_review(manifest, policy, before, "FILE", warnings);
@@ -174,5 +172,5 @@ enum exit_code policies_review(const struct cli *cli, const struct manifest *man
             reference_review(&shown, policy, &policy->references[k], warnings);
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }

@@ -22,29 +22,12 @@
 
 enum { PIECE_SIZE = 256 * 1024 };
 
-static enum exit_code ask(struct cli_session *session, const struct cli *cli,
-                          enum session_kind kind, const char *what, Tccp__AdminRequest *request,
-                          Tccp__AdminResponse__KindCase expected,
-                          Tccp__AdminResponse **ret_response)
+enum exit_code policy_store_list(struct cli_session *session, Tccp__AdminResponse **ret_response)
 {
-    enum exit_code exit_code = session_ask(session, kind, what, request, ret_response);
-
-    if (exit_code == EXIT_DONE && (*ret_response)->kind_case != expected) {
-        return report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
-    }
-    return exit_code;
-}
-
-enum exit_code policy_store_list(const struct cli *cli, struct cli_session *session,
-                                 Tccp__AdminResponse **ret_response)
-{
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__ReferencesList list = TCCP__REFERENCES_LIST__INIT;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_REFERENCES_LIST;
-    request.references_list = &list;
-    return ask(session, cli, SESSION_READ, "list the reference sets", &request,
-               TCCP__ADMIN_RESPONSE__KIND_REFERENCES, ret_response);
+    return session_ask(session, SESSION_READ, "list the reference sets",
+                       ADMIN_REQUEST(references_list, &list), ret_response);
 }
 
 /* How far something has come, for people who look at a terminal. */
@@ -71,13 +54,12 @@ struct upload {
 };
 
 /* How much of it the coordinator has, if those are its first bytes. */
-static enum exit_code upload_find(const struct cli *cli, struct cli_session *session,
-                                  struct upload *upload)
+static enum exit_code upload_find(struct cli_session *session, struct upload *upload)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = policy_store_list(cli, session, &response);
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->references->n_references; i++) {
+    CLI_TRY(policy_store_list(session, &response));
+    for (size_t i = 0; i < response->references->n_references; i++) {
         const Tccp__ReferenceStatus *status = response->references->references[i];
         struct digest prefix;
 
@@ -89,32 +71,26 @@ static enum exit_code upload_find(const struct cli *cli, struct cli_session *ses
                                  : 0;
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code piece_send(const struct cli *cli, struct cli_session *session,
                                  struct upload *upload)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__ReferenceAdd piece = TCCP__REFERENCE_ADD__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     size_t left = upload->content.size - (size_t)upload->offset;
     size_t size = left < PIECE_SIZE ? left : PIECE_SIZE;
-    enum exit_code exit_code;
 
     piece.digest = protobuf_data(digest_view(&upload->digest));
     piece.size = upload->content.size;
     piece.offset = upload->offset;
     piece.data = protobuf_data((struct view){upload->content.data + upload->offset, size});
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_REFERENCE_ADD;
-    request.reference_add = &piece;
-    exit_code = ask(session, cli, SESSION_CHANGE, "upload the reference set", &request,
-                    TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    if (exit_code == EXIT_DONE) {
-        upload->offset += size;
-        progress(cli, upload->path, upload->offset, upload->content.size);
-    }
-    return exit_code;
+    CLI_TRY(session_ask(session, SESSION_CHANGE, "upload the reference set",
+                        ADMIN_REQUEST(reference_add, &piece), &response));
+    upload->offset += size;
+    progress(cli, upload->path, upload->offset, upload->content.size);
+    return EXIT_DONE;
 }
 
 enum exit_code policy_store_upload(const struct cli *cli, struct cli_session *session,
@@ -123,46 +99,39 @@ enum exit_code policy_store_upload(const struct cli *cli, struct cli_session *se
     OWN(reference_set) struct reference_set *set = NULL;
     OWN(bytes) struct bytes content = {0};
     struct upload upload = {.path = path};
-    /* The coordinator takes any bytes; those that nobody can appraise by are found here. */
-    enum exit_code exit_code = reference_file_open(cli, path, &set, &content);
     bool was_there;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    /* The coordinator takes any bytes; those that nobody can appraise by are found here. */
+    CLI_TRY(reference_file_open(cli, path, &set, &content));
     upload.content = bytes_view(&content);
     upload.digest = set->digest;
-    exit_code = upload_find(cli, session, &upload);
+    CLI_TRY(upload_find(session, &upload));
     was_there = upload.offset == content.size;
-    while (exit_code == EXIT_DONE && upload.offset < content.size) {
-        exit_code = piece_send(cli, session, &upload);
+    while (upload.offset < content.size) {
+        CLI_TRY(piece_send(cli, session, &upload));
     }
-    if (exit_code == EXIT_DONE) {
-        *ret_shown = value_object();
-        value_set_hex(*ret_shown, "digest", digest_view(&upload.digest));
-        value_set_string(*ret_shown, "policy", set->name);
-        value_set_number(*ret_shown, "size", content.size);
-        value_set_string(*ret_shown, "file", path);
-        value_set_string(*ret_shown, "result", was_there ? "already-there" : "uploaded");
-    }
-    return exit_code;
+    *ret_shown = value_object();
+    value_set_hex(*ret_shown, "digest", digest_view(&upload.digest));
+    value_set_string(*ret_shown, "policy", set->name);
+    value_set_number(*ret_shown, "size", content.size);
+    value_set_string(*ret_shown, "file", path);
+    value_set_string(*ret_shown, "result", was_there ? "already-there" : "uploaded");
+    return EXIT_DONE;
 }
 
 enum exit_code policy_upload(struct cli *cli)
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < cli->argument_count; i++) {
+    CLI_TRY(cli_session_open(cli, false, &session));
+    for (size_t i = 0; i < cli->argument_count; i++) {
         struct value *shown;
 
-        exit_code = policy_store_upload(cli, session, argument_at(cli, i), &shown);
-        if (exit_code == EXIT_DONE) {
-            value_add(list, shown);
-        }
+        CLI_TRY(policy_store_upload(cli, session, argument_at(cli, i), &shown));
+        value_add(list, shown);
     }
-    return exit_code == EXIT_DONE ? output_list(cli, list, upload_columns) : exit_code;
+    return output_list(cli, list, upload_columns);
 }
 
 /* --- policy list --- */
@@ -226,14 +195,9 @@ enum exit_code policy_list(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = policy_store_list(cli, session, &response);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(policy_store_list(session, &response));
     for (size_t i = 0; i < response->references->n_references; i++) {
         value_add(list, reference_value(response->references, response->references->references[i]));
     }
@@ -254,20 +218,13 @@ static enum exit_code piece_get(const struct cli *cli, struct cli_session *sessi
                                 const struct digest *digest, struct writer *content,
                                 uint64_t *ret_size)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__ReferenceGet get = TCCP__REFERENCE_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
     get.digest = protobuf_data(digest_view(digest));
     get.offset = content->size;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_REFERENCE_GET;
-    request.reference_get = &get;
-    exit_code = ask(session, cli, SESSION_READ, "read the reference set", &request,
-                    TCCP__ADMIN_RESPONSE__KIND_REFERENCE_PIECE, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(session_ask(session, SESSION_READ, "read the reference set",
+                        ADMIN_REQUEST(reference_get, &get), &response));
     if (response->reference_piece->data.len == 0 ||
         response->reference_piece->size > MANIFEST_REFERENCE_SIZE_MAX) {
         return report(cli, EXIT_FAILED, "", "the coordinator shows no reference set");
@@ -282,10 +239,11 @@ static enum exit_code download(const struct cli *cli, const char *name, const st
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(writer) struct writer content = writer_new(MANIFEST_REFERENCE_SIZE_MAX);
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
+    enum exit_code exit_code = EXIT_DONE;
     uint64_t size = 1;
     struct digest seen;
 
+    CLI_TRY(cli_session_open(cli, false, &session));
     while (exit_code == EXIT_DONE && content.size < size) {
         exit_code = piece_get(cli, session, digest, &content, &size);
         if (content.status != STATUS_OK) {
@@ -295,9 +253,7 @@ static enum exit_code download(const struct cli *cli, const char *name, const st
             progress(cli, name, content.size, size);
         }
     }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(exit_code);
     seen = sha256((struct view){content.data, content.size});
     if (!digest_equal(&seen, digest)) {
         return report(cli, EXIT_UNTRUSTED, "",
@@ -314,7 +270,6 @@ enum exit_code policy_download(struct cli *cli)
     OWN(bytes) struct bytes content = {0};
     const char *name = argument_at(cli, 0), *out = option_value(cli, "out");
     struct digest digest;
-    enum exit_code exit_code;
 
     if (!out) {
         return report_usage(cli, "--out is missing: where the set goes");
@@ -322,14 +277,8 @@ enum exit_code policy_download(struct cli *cli)
     if (hex_decode(name, digest.bytes, sizeof digest.bytes) != STATUS_OK) {
         return report_usage(cli, "not a digest: 64 hexadecimal digits");
     }
-    exit_code = download(cli, name, &digest, &content);
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            file_store_message(cli, out, &tccp__reference_set__descriptor, bytes_view(&content));
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(download(cli, name, &digest, &content));
+    CLI_TRY(file_store_message(cli, out, &tccp__reference_set__descriptor, bytes_view(&content)));
     value_set_hex(object, "digest", digest_view(&digest));
     value_set_number(object, "size", content.size);
     value_set_string(object, "file", out);

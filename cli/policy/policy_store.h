@@ -11,7 +11,6 @@ enum exit_code policy_store_upload(const struct cli *cli, struct cli_session *se
                                    const char *path, struct value **ret_shown);
 
 /* The sets that the coordinator has or that the manifest names (ReferencesReply). */
-enum exit_code policy_store_list(const struct cli *cli, struct cli_session *session,
-                                 Tccp__AdminResponse **ret_response);
+enum exit_code policy_store_list(struct cli_session *session, Tccp__AdminResponse **ret_response);
 
 #endif

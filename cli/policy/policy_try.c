@@ -82,11 +82,8 @@ static enum exit_code trust_load(const struct cli *cli, struct evidence_folder *
 {
     OWN(certificate_list) struct certificate_list untrusted = {0};
     const char *at = option_value_at(cli, "at", 0);
-    enum exit_code exit_code = certificate_files_load(cli, "ca", EK_CA_COUNT_MAX, cas);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(certificate_files_load(cli, "ca", EK_CA_COUNT_MAX, cas));
     *ret_trust = (struct ek_trust){.cas = cas->items,
                                    .ca_count = cas->count,
                                    .now_s = now_s(),
@@ -99,9 +96,8 @@ static enum exit_code trust_load(const struct cli *cli, struct evidence_folder *
     if (at && time_parse(view_string(at), &ret_trust->now_s) != STATUS_OK) {
         return report_usage(cli, "--at: %s is no time like 2030-01-31 or 2030-01-31T12:00:00Z", at);
     }
-    exit_code = certificate_files_load(cli, "intermediate", CERTIFICATE_LIST_COUNT_MAX, &untrusted);
-    return exit_code == EXIT_DONE ? evidence_folder_sort_certificates(cli, folder, &untrusted)
-                                  : exit_code;
+    CLI_TRY(certificate_files_load(cli, "intermediate", CERTIFICATE_LIST_COUNT_MAX, &untrusted));
+    return evidence_folder_sort_certificates(cli, folder, &untrusted);
 }
 
 static enum exit_code answer(const struct cli *cli, const struct reference_set *set,
@@ -110,7 +106,7 @@ static enum exit_code answer(const struct cli *cli, const struct reference_set *
 {
     OWN(value) struct value *object = value_object();
     bool accepted = value_count(reasons) == 0;
-    enum exit_code exit_code;
+    enum exit_code exit_code = EXIT_DONE;
 
     if (cli->format == FORMAT_JSON || cli->format == FORMAT_YAML) {
         value_set_string(object, "verdict", accepted ? "accepted" : "refused");
@@ -118,11 +114,10 @@ static enum exit_code answer(const struct cli *cli, const struct reference_set *
         value_set_hex(object, "digest", digest_view(&set->digest));
         value_set_time(object, "ek_not_after", ek_not_after_s);
         value_set(object, "reasons", reasons);
-        exit_code = output_object(cli, object, columns);
+        CLI_TRY(output_object(cli, object, columns));
     } else if (accepted) {
         note(cli, "accepted by policy %s", set->name);
         value_free(reasons);
-        exit_code = EXIT_DONE;
     } else {
         note(cli, "refused by policy %s: %s", set->name, refusal_sentence(first->code));
         exit_code = output_list(cli, reasons, first->finding.subject[0] ? columns : plain_columns);

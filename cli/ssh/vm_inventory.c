@@ -41,16 +41,14 @@ static enum exit_code host_visit(const struct cli *cli, struct cli_session *sess
     struct listed_host host = {.name = ""};
     struct refusal refusal = {0};
     char id[HEX_SIZE(SHA256_SIZE)];
-    enum exit_code exit_code;
     enum status status;
 
     hex_encode(protobuf_view(listed->vm), id);
     session_restart_timeout(session);
-    exit_code = vms_ask_about(cli, session, id, true, &owned.response);
+    CLI_TRY(vms_ask_about(cli, session, id, true, &owned.response));
     /* It may have been deleted since the list was made. */
-    if (exit_code != EXIT_DONE || owned.response->vms->n_vms != 1 ||
-        vm_is_in(owned.response->vms->vms[0], "deleted")) {
-        return exit_code;
+    if (owned.response->vms->n_vms != 1 || vm_is_in(owned.response->vms->vms[0], "deleted")) {
+        return EXIT_DONE;
     }
     host.status = owned.response->vms->vms[0];
     status = view_equal(protobuf_view(host.status->customer), protobuf_view(listed->customer))
@@ -79,30 +77,26 @@ static enum exit_code hosts_visit(const struct cli *cli, host_visitor visit, str
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *login = option_value(cli, "login");
     struct name_scope scope;
-    enum exit_code exit_code = login ? typed_check(cli, "--login", TYPED_NAME, login) : EXIT_DONE;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
+    if (login) {
+        CLI_TRY(typed_check(cli, "--login", TYPED_NAME, login));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vms_ask(cli, session, &response);
-    }
-    if (exit_code == EXIT_DONE && session_is_staff(session)) {
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vms_ask(cli, session, &response));
+    if (session_is_staff(session)) {
         return report(cli, EXIT_DENIED, "use a customer's identity",
                       "only a VM's owners know its SSH host key");
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = name_scope_read(cli, session, &scope);
-    }
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
+    CLI_TRY(name_scope_read(cli, session, &scope));
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
         if (vm->vm.len == SHA256_SIZE && vm->n_cards > 0 && !vm_is_in(vm, "deleted") &&
             name_scope_prefers(&scope, vm_listed_owner(vm))) {
-            exit_code = host_visit(cli, session, vm, visit, result);
+            CLI_TRY(host_visit(cli, session, vm, visit, result));
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* --- ssh --- */
@@ -138,11 +132,8 @@ static enum exit_code vm_ssh_config(struct cli *cli)
 {
     static const struct column columns[] = {{"HOST", "host", 0}, {NULL, NULL, 0}};
     OWN(value) struct value *hosts = value_list();
-    const enum exit_code exit_code = hosts_visit(cli, config_add, hosts);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(hosts_visit(cli, config_add, hosts));
     if (cli->format != FORMAT_TABLE && cli->format != FORMAT_WIDE) {
         return output_list(cli, hosts, columns);
     }
@@ -213,12 +204,8 @@ static void inventory_add(const struct cli *cli, const struct listed_host *host,
 static enum exit_code vm_inventory(struct cli *cli)
 {
     OWN(value) struct value *inventory = value_object();
-    const enum exit_code exit_code =
-        hosts_visit(cli, inventory_add, value_child(inventory, "tccp"));
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(hosts_visit(cli, inventory_add, value_child(inventory, "tccp")));
     (cli->format == FORMAT_JSON ? value_print_json : value_print_yaml)(inventory, stdout);
     return output_end(cli);
 }

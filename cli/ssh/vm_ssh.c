@@ -145,19 +145,13 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
     OWN(owned_vm) struct owned_vm owned = {0};
     const char *word = argument_at(cli, 0), *at = strchr(word, '@');
     const struct view user = {(const uint8_t *)word, at ? (size_t)(at + 1 - word) : 0};
-    enum exit_code exit_code;
     enum status status;
 
     if (word[0] == '-' || user.size == 1 || user.size > REQUEST_NAME_LENGTH_MAX) {
         return report_usage(cli, "USER@NAME or NAME is expected first, not %s", word);
     }
-    exit_code = cli_session_open(cli, false, &session);
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_owner_open(cli, session, word + user.size, &owned);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_owner_open(cli, session, word + user.size, &owned));
     if (owned.status->n_cards == 0) {
         return report(cli, EXIT_FAILED,
                       "`tccpctl vm console` needs none; `vm launch --network` gives one",
@@ -175,11 +169,8 @@ enum exit_code vm_ssh(struct cli *cli)
 {
     struct target target = {.name = ""};
     struct words words = {.count = 0};
-    enum exit_code exit_code = target_find(cli, &target);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(target_find(cli, &target));
     words_make(cli, &target, &words);
     if (!target.is_open && !option_is_set(cli, "port")) {
         note(cli, "warning: %s does not let tcp/22 in from outside: see `tccpctl vm allow`",
@@ -188,10 +179,7 @@ enum exit_code vm_ssh(struct cli *cli)
         cli->timeout_s = BOOT_S;
     }
     if (!option_is_set(cli, "print-config") && !option_is_set(cli, "control")) {
-        exit_code = ssh_wait(cli, target.name, words.words);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+        CLI_TRY(ssh_wait(cli, target.name, words.words));
     }
     (void)signal(SIGPIPE, SIG_DFL);
     (void)signal(SIGXFSZ, SIG_DFL);

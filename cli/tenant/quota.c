@@ -58,49 +58,31 @@ static enum exit_code bound_take(const struct cli *cli, const char *name, Tccp__
     return EXIT_DONE;
 }
 
-static enum exit_code change(const struct cli *cli, const char *what, Tccp__AdminRequest *request)
-{
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const enum exit_code exit_code =
-        ask_once(cli, SESSION_CHANGE, what, request, TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
-}
-
 static enum exit_code quota_set_run(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__QuotaSet set = TCCP__QUOTA_SET__INIT;
     Tccp__QuotaBound bounds[ARRAY_SIZE(bound_names)], *pointers[ARRAY_SIZE(bound_names)];
-    enum exit_code exit_code = customer_take(cli, &set.customer);
 
-    for (size_t i = 0; i < ARRAY_SIZE(bound_names) && exit_code == EXIT_DONE; i++) {
+    CLI_TRY(customer_take(cli, &set.customer));
+    for (size_t i = 0; i < ARRAY_SIZE(bound_names); i++) {
         if (option_is_set(cli, bound_names[i])) {
             pointers[set.n_bounds++] = &bounds[i];
-            exit_code = bound_take(cli, bound_names[i], &bounds[i]);
+            CLI_TRY(bound_take(cli, bound_names[i], &bounds[i]));
         }
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
     }
     if (set.n_bounds == 0) {
         return report_usage(cli, "give a limit: --vms, --memory, --vcpus, --disk or --addresses");
     }
     set.bounds = pointers;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_QUOTA_SET;
-    request.quota_set = &set;
-    return change(cli, "set the quota", &request);
+    return change_once(cli, "set the quota", ADMIN_REQUEST(quota_set, &set));
 }
 
 static enum exit_code quota_remove_run(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__QuotaRemove message = TCCP__QUOTA_REMOVE__INIT;
-    const enum exit_code exit_code = customer_take(cli, &message.customer);
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_QUOTA_REMOVE;
-    request.quota_remove = &message;
-    return exit_code == EXIT_DONE ? change(cli, "remove the quota", &request) : exit_code;
+    CLI_TRY(customer_take(cli, &message.customer));
+    return change_once(cli, "remove the quota", ADMIN_REQUEST(quota_remove, &message));
 }
 
 /* --- list --- */
@@ -174,19 +156,12 @@ static struct value *quota_value(const struct cli *cli, const Tccp__QuotaStatus 
 
 static enum exit_code quota_list_run(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__QuotasList quotas = TCCP__QUOTAS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_QUOTAS_LIST;
-    request.quotas_list = &quotas;
-    exit_code = ask_once(cli, SESSION_READ, "list the quotas", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_QUOTAS, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_READ, "list the quotas", ADMIN_REQUEST(quotas_list, &quotas),
+                     &response));
     for (size_t i = 0; i < response->quotas->n_quotas; i++) {
         value_add(list, quota_value(cli, response->quotas->quotas[i]));
     }

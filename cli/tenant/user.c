@@ -28,7 +28,6 @@ static enum exit_code user_new(struct cli *cli)
     const char *name = argument_at(cli, 0), *out = option_value(cli, "out");
     char path[PATH_MAX], file_name[NAME_MAX], text[BASE64_SIZE(SPKI_SIZE_MAX)];
     struct digest key_id;
-    enum exit_code exit_code;
 
     (void)snprintf(file_name, sizeof file_name, "%s.key", name);
     if (out) {
@@ -41,10 +40,7 @@ static enum exit_code user_new(struct cli *cli)
     if (private_key_generate(KEY_ECDSA_P256, &key) != STATUS_OK) {
         return report_status(cli, "make a key", STATUS_CRYPTO);
     }
-    exit_code = key_store(cli, path, key);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(key_store(cli, path, key));
     key_id = sha256(private_key_spki(key));
     base64_encode(private_key_spki(key), text);
     value_set_string(object, "file", path);
@@ -67,17 +63,10 @@ enum exit_code user_enroll(struct cli *cli)
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes der = {0};
     struct certificate certificate;
-    enum exit_code exit_code = cli_session_open(cli, true, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = session_enroll(session, "enroll", &der, &certificate);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = identity_store_certificate(cli, session_identity(session), bytes_view(&der));
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, true, &session));
+    CLI_TRY(session_enroll(session, "enroll", &der, &certificate));
+    CLI_TRY(identity_store_certificate(cli, session_identity(session), bytes_view(&der)));
     value_set_string(object, "name", certificate.subject);
     value_set_string(object, "role", certificate_role_name(certificate.role));
     value_set_time(object, "not_after", certificate.not_after_s);
@@ -95,12 +84,9 @@ static bool role_exists(const char *name)
 
 static enum exit_code user_add(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UserAdd add;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(public_key) struct public_key *key = NULL;
     const char *role = option_value(cli, "role"), *path = option_value(cli, "public-key");
-    enum exit_code exit_code;
 
     if (!role || !path) {
         return report_usage(cli, "--role and --public-key are needed");
@@ -108,19 +94,12 @@ static enum exit_code user_add(struct cli *cli)
     if (!role_exists(role)) {
         return report_usage(cli, "--role takes customer, operator or auditor, not %s", role);
     }
-    exit_code = public_key_load(cli, path, &key);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(public_key_load(cli, path, &key));
     tccp__user_add__init(&add);
     add.name = protobuf_string(argument_at(cli, 0));
     add.role = protobuf_string(role);
     add.key = protobuf_data(public_key_spki(key));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_USER_ADD;
-    request.user_add = &add;
-    exit_code = ask_once(cli, SESSION_CHANGE, "add the user", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    return change_once(cli, "add the user", ADMIN_REQUEST(user_add, &add));
 }
 
 static enum exit_code user_list(struct cli *cli)
@@ -132,19 +111,12 @@ static enum exit_code user_list(struct cli *cli)
                                             {"KEY ID", "key_id", COLUMN_WIDE},
                                             {NULL, NULL, 0}};
     static const struct answer_rule rules[] = {{"sponsor", .show = SHOW_OR_NULL}, {0}};
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UsersList users = TCCP__USERS_LIST__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_USERS_LIST;
-    request.users_list = &users;
-    exit_code = ask_once(cli, SESSION_READ, "list the users", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_USERS, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(ask_once(cli, SESSION_READ, "list the users", ADMIN_REQUEST(users_list, &users),
+                     &response));
     for (size_t i = 0; i < response->users->n_users; i++) {
         value_add(list, answer_value(&response->users->users[i]->base, rules));
     }
@@ -153,18 +125,11 @@ static enum exit_code user_list(struct cli *cli)
 
 static enum exit_code audit_note(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__AuditNote message;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
     tccp__audit_note__init(&message);
     message.text = protobuf_string(argument_at(cli, 0));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE;
-    request.audit_note = &message;
-    exit_code = ask_once(cli, SESSION_CHANGE, "write the note", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    return change_once(cli, "write the note", ADMIN_REQUEST(audit_note, &message));
 }
 
 /* --- the commands --- */

@@ -73,9 +73,9 @@ static void holding_add(struct holdings *holdings, const struct holding *holding
 static enum exit_code vms_add(struct holdings *holdings, struct cli_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const enum exit_code exit_code = vms_ask(holdings->cli, session, &response);
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
+    CLI_TRY(vms_ask(holdings->cli, session, &response));
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
         if (!vm_is_in(vm, "deleted")) {
@@ -83,7 +83,7 @@ static enum exit_code vms_add(struct holdings *holdings, struct cli_session *ses
                                                     vm->second_key, vm->disk_size});
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code disks_add(struct holdings *holdings, struct cli_session *session)
@@ -119,21 +119,11 @@ static enum exit_code holdings_find(struct holdings *holdings, const char *name)
     const struct cli *cli = holdings->cli;
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UsersList list = TCCP__USERS_LIST__INIT;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_USERS_LIST;
-    request.users_list = &list;
-    if (exit_code == EXIT_DONE) {
-        exit_code = session_ask(session, SESSION_READ, "remove the user", &request, &response);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_USERS) {
-        return report(cli, EXIT_FAILED, "", "cannot list the users: the answer is of another kind");
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(session_ask(session, SESSION_READ, "remove the user", ADMIN_REQUEST(users_list, &list),
+                        &response));
     holdings->users = response->users;
     for (size_t i = 0; i < response->users->n_users; i++) {
         if (strcmp(response->users->users[i]->name, name) == 0) {
@@ -146,8 +136,8 @@ static enum exit_code holdings_find(struct holdings *holdings, const char *name)
         return report_refusal_with(cli, "remove the user", &refusal,
                                    "`tccpctl user list` shows the users");
     }
-    exit_code = vms_add(holdings, session);
-    return exit_code == EXIT_DONE ? disks_add(holdings, session) : exit_code;
+    CLI_TRY(vms_add(holdings, session));
+    return disks_add(holdings, session);
 }
 
 static void consequences_tell(const struct holdings *holdings, const char *name)
@@ -174,21 +164,15 @@ static void consequences_tell(const struct holdings *holdings, const char *name)
 
 static enum exit_code remove_ask(const struct cli *cli, const char *name, struct value *result)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__UserRemove removal = TCCP__USER_REMOVE__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
     removal.name = protobuf_string(name);
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_USER_REMOVE;
-    request.user_remove = &removal;
-    exit_code = ask_once(cli, SESSION_CHANGE, "remove the user", &request,
-                         TCCP__ADMIN_RESPONSE__KIND_DONE, &response);
-    if (exit_code == EXIT_DONE) {
-        value_set_number(result, "revision", response->done->revision);
-        value_set_number(result, "audit_leaf", response->done->leaf_index);
-    }
-    return exit_code;
+    CLI_TRY(ask_once(cli, SESSION_CHANGE, "remove the user", ADMIN_REQUEST(user_remove, &removal),
+                     &response));
+    value_set_number(result, "revision", response->done->revision);
+    value_set_number(result, "audit_leaf", response->done->leaf_index);
+    return EXIT_DONE;
 }
 
 enum exit_code user_remove_run(struct cli *cli)
@@ -201,22 +185,18 @@ enum exit_code user_remove_run(struct cli *cli)
     const char *name = argument_at(cli, 0);
     const bool is_dry = option_is_set(cli, "dry-run");
     char question[NAME_LENGTH_MAX + 16];
-    enum exit_code exit_code = holdings_find(&holdings, name);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(holdings_find(&holdings, name));
     consequences_tell(&holdings, name);
     (void)snprintf(question, sizeof question, "Remove %s", name);
     if (!is_dry && value_count(list) > 0 && can_ask(cli)) {
-        exit_code = confirm(cli, question);
+        CLI_TRY(confirm(cli, question));
     }
-    if (exit_code == EXIT_DONE && !is_dry) {
-        exit_code = remove_ask(cli, name, result);
+    if (!is_dry) {
+        CLI_TRY(remove_ask(cli, name, result));
     }
-    if (exit_code != EXIT_DONE ||
-        (is_dry && cli->format != FORMAT_JSON && cli->format != FORMAT_YAML)) {
-        return exit_code;
+    if (is_dry && cli->format != FORMAT_JSON && cli->format != FORMAT_YAML) {
+        return EXIT_DONE;
     }
     value_set(result, "owns", TAKE(list));
     return output_object(cli, result, columns);

@@ -128,12 +128,9 @@ static enum exit_code ssh_keys_read(const struct cli *cli, struct writer *lines)
 
     for (size_t i = 0; (path = option_value_at(cli, "ssh-key", i)); i++) {
         OWN(bytes) struct bytes text = {0};
-        enum exit_code exit_code = file_load_text(cli, path, FILE_SIZE_MAX, &text);
         struct refusal refusal;
 
-        if (exit_code != EXIT_DONE) {
-            return exit_code;
-        }
+        CLI_TRY(file_load_text(cli, path, FILE_SIZE_MAX, &text));
         if (ssh_keys_parse(bytes_view(&text), lines, &refusal) != STATUS_OK) {
             bytes_wipe(&text);
             return report_usage(cli, "--ssh-key %s: %s", path, refusal.detail);
@@ -169,22 +166,22 @@ static enum exit_code user_data_check(const struct cli *cli, const char *path, s
 static enum exit_code user_data_read(const struct cli *cli, struct bytes *data)
 {
     const char *path = option_value(cli, "user-data");
-    enum exit_code exit_code = path ? file_load(cli, path, FILE_SIZE_MAX, data) : EXIT_DONE;
 
-    if (!path || exit_code != EXIT_DONE) {
-        return exit_code;
+    if (!path) {
+        return EXIT_DONE;
     }
+    CLI_TRY(file_load(cli, path, FILE_SIZE_MAX, data));
     if (option_value_at(cli, "user-data", 1)) {
         return report_usage(cli, "--user-data takes one file; `cloud-init devel make-mime` joins "
                                  "several");
     }
-    exit_code = user_data_check(cli, path, data);
-    if (exit_code == EXIT_DONE && data->size > BOOT_USER_DATA_SIZE_MAX) {
+    CLI_TRY(user_data_check(cli, path, data));
+    if (data->size > BOOT_USER_DATA_SIZE_MAX) {
         return report(cli, EXIT_USAGE, "compress it with gzip, or put what is large into the image",
                       "--user-data %s has %zu bytes, more than %d", path, data->size,
                       BOOT_USER_DATA_SIZE_MAX);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code boot_data_read(const struct cli *cli, struct bytes *ret_boot_data)
@@ -216,20 +213,18 @@ enum exit_code guest_options_read(const struct cli *cli, const struct backup_set
     static const char *const names[] = {"network", "ssh-key", "user-data", "hostname",
                                         "second-key"};
     const char *second_key = option_value(cli, "second-key");
-    enum exit_code exit_code = networks_read(cli, former, options);
 
+    CLI_TRY(networks_read(cli, former, options));
     options->is_asked_for = former != NULL;
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         options->is_asked_for |= option_is_set(cli, names[i]);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = boot_data_read(cli, &options->boot_data);
+    CLI_TRY(boot_data_read(cli, &options->boot_data));
+    if (option_value_at(cli, "second-key", 1)) {
+        return report_usage(cli, "a VM has one --second-key at most");
     }
-    if (exit_code == EXIT_DONE && option_value_at(cli, "second-key", 1)) {
-        exit_code = report_usage(cli, "a VM has one --second-key at most");
+    if (second_key) {
+        CLI_TRY(public_key_load(cli, second_key, &options->second_key));
     }
-    if (exit_code == EXIT_DONE && second_key) {
-        exit_code = public_key_load(cli, second_key, &options->second_key);
-    }
-    return exit_code;
+    return EXIT_DONE;
 }

@@ -18,39 +18,34 @@ enum exit_code launch_name_check(const struct cli *cli, struct cli_session *sess
     const char *name = option_value(cli, "name");
     const struct digest customer = session_caller(session);
     struct refusal refusal;
-    enum exit_code exit_code = vms_ask_about(cli, session, name, false, &response);
 
-    for (size_t i = 0; exit_code == EXIT_DONE && i < response->vms->n_vms; i++) {
+    CLI_TRY(vms_ask_about(cli, session, name, false, &response));
+    for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
         /* An operator sees everybody's. */
         if (strcmp(vm->name, name) == 0 && !vm_is_in(vm, "deleted") &&
             view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
             refusal = refusal_make(REFUSAL_ALREADY_EXISTS, "a VM %s", name);
-            exit_code = report_refusal(cli, "launch the VM", &refusal);
+            return report_refusal(cli, "launch the VM", &refusal);
         }
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 enum exit_code launch_size_check(const struct cli *cli, struct cli_session *session)
 {
     static const char what[] = "launch the VM";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__StatusRequest status = TCCP__STATUS_REQUEST__INIT;
     struct refusal refusal;
-    enum exit_code exit_code;
 
     if (!option_is_set(cli, "memory") && !option_is_set(cli, "vcpu")) {
         return EXIT_DONE;
     }
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_STATUS;
-    request.status = &status;
-    exit_code = session_ask(session, SESSION_READ, what, &request, &response);
-    if (exit_code != EXIT_DONE || (response->kind_case == TCCP__ADMIN_RESPONSE__KIND_STATUS &&
-                                   response->status->level >= SIZE_LEVEL)) {
-        return exit_code;
+    CLI_TRY(session_ask(session, SESSION_READ, what, ADMIN_REQUEST(status, &status), &response));
+    if (response->status->level >= SIZE_LEVEL) {
+        return EXIT_DONE;
     }
     refusal = refusal_make(REFUSAL_LEVEL, "--memory and --vcpu need command level %d", SIZE_LEVEL);
     return report_refusal_with(cli, what, &refusal,
@@ -62,15 +57,10 @@ static enum exit_code file_retire(const struct cli *cli, const char *record_path
                                   const char *suffix, const struct launch_record *record)
 {
     char path[IMAGE_PATH_SIZE], retired[IMAGE_PATH_SIZE], tail[64];
-    enum exit_code exit_code = proof_path(cli, record_path, suffix, sizeof path, path);
 
+    CLI_TRY(proof_path(cli, record_path, suffix, sizeof path, path));
     (void)snprintf(tail, sizeof tail, ".%s%s", hex_short(digest_view(&record->vm)).text, suffix);
-    if (exit_code == EXIT_DONE) {
-        exit_code = proof_path(cli, record_path, tail, sizeof retired, retired);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(proof_path(cli, record_path, tail, sizeof retired, retired));
     if (rename(path, retired) == 0) {
         note(cli, "the earlier VM %s is gone; its file is now %s", record->name, retired);
     } else if (errno != ENOENT) {
@@ -84,15 +74,10 @@ enum exit_code launch_record_retire(const struct cli *cli, struct cli_session *s
 {
     OWN(launch_record) struct launch_record record = {.name = ""};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = launch_record_load(cli, path, &record);
     bool is_gone;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vms_ask_about(cli, session, hex_digest(&record.vm).text, false, &response);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(launch_record_load(cli, path, &record));
+    CLI_TRY(vms_ask_about(cli, session, hex_digest(&record.vm).text, false, &response));
     /* Another customer's VM is not listed, whether it exists or not. */
     is_gone =
         record.sealed_at_s + IN_FLIGHT_S < now_s() &&
@@ -108,7 +93,6 @@ enum exit_code launch_record_retire(const struct cli *cli, struct cli_session *s
                       "--name",
                       "%s was launched from here before: %s exists", record.name, path);
     }
-    exit_code = file_retire(cli, path, LAUNCH_PROOF_SUFFIX, &record);
-    return exit_code == EXIT_DONE ? file_retire(cli, path, LAUNCH_RECORD_SUFFIX, &record)
-                                  : exit_code;
+    CLI_TRY(file_retire(cli, path, LAUNCH_PROOF_SUFFIX, &record));
+    return file_retire(cli, path, LAUNCH_RECORD_SUFFIX, &record);
 }

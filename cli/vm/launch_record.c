@@ -118,13 +118,12 @@ enum exit_code launch_record_load(const struct cli *cli, const char *path,
                                   struct launch_record *ret_record)
 {
     OWN(bytes) struct bytes bytes = {0};
-    enum exit_code exit_code = file_load(cli, path, LAUNCH_RECORD_SIZE_MAX, &bytes);
 
-    if (exit_code == EXIT_DONE &&
-        launch_record_parse(bytes_view(&bytes), ret_record) != STATUS_OK) {
-        exit_code = report(cli, EXIT_FAILED, "", "%s is no record of a launch", path);
+    CLI_TRY(file_load(cli, path, LAUNCH_RECORD_SIZE_MAX, &bytes));
+    if (launch_record_parse(bytes_view(&bytes), ret_record) != STATUS_OK) {
+        return report(cli, EXIT_FAILED, "", "%s is no record of a launch", path);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 enum exit_code launch_record_store(const struct cli *cli, const char *path, bool is_new,

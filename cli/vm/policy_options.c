@@ -219,39 +219,36 @@ enum exit_code policy_read(const struct cli *cli, const struct launch_policy *fo
     const bool restarts = option_is_set(cli, "may-restart");
     const bool stays_down = option_is_set(cli, "no-restart");
     bool file_names_restart = false;
-    enum exit_code exit_code =
-        path ? file_read(cli, path, &policy, &file_names_restart) : EXIT_DONE;
 
+    if (path) {
+        CLI_TRY(file_read(cli, path, &policy, &file_names_restart));
+    }
     if (former && !path) {
         policy = *former;
         /* It was said of a disk that lasts. */
         file_names_restart = !option_is_set(cli, "ephemeral");
     }
-    if (exit_code == EXIT_DONE && restarts && stays_down) {
+    if (restarts && stays_down) {
         return report_usage(cli, "--may-restart and --no-restart: take one of the two");
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = values_set(cli, NULL, &policy);
-    }
+    CLI_TRY(values_set(cli, NULL, &policy));
     policy.may_migrate |= option_is_set(cli, "may-migrate");
     policy.may_restart = restarts || (policy.may_restart && !stays_down);
     policy.may_revert |= option_is_set(cli, "may-revert");
     policy.needs_host_profile |= option_is_set(cli, "needs-host-profile");
     policy.health.forbids_tracing |= option_is_set(cli, "forbid-tracing");
     policy.health.counts_unknown |= option_is_set(cli, "unknown-is-bad");
-    if (exit_code == EXIT_DONE && policy.on_quarantine == ON_QUARANTINE_MIGRATE &&
-        !policy.may_migrate) {
+    if (policy.on_quarantine == ON_QUARANTINE_MIGRATE && !policy.may_migrate) {
         return report_usage(cli, "on-quarantine migrate needs may-migrate");
     }
-    if (exit_code == EXIT_DONE && launch_policy_contradiction(&policy)) {
+    if (launch_policy_contradiction(&policy)) {
         return report_usage(cli, "on-unhealthy: %s", launch_policy_contradiction(&policy));
     }
-    if (exit_code == EXIT_DONE && policy.health.rule_count == 0 &&
-        (policy.health.period_s || policy.health.counts_unknown)) {
+    if (policy.health.rule_count == 0 && (policy.health.period_s || policy.health.counts_unknown)) {
         return report_usage(cli, "attest-every and unknown-is-bad need a rule of on-unhealthy; "
                                  "`tccpctl vm attest --every` watches a VM without one");
     }
     *ret_policy = policy;
     *ret_names_restart = restarts || stays_down || file_names_restart;
-    return exit_code;
+    return EXIT_DONE;
 }

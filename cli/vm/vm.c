@@ -156,17 +156,10 @@ enum exit_code vm_list(struct cli *cli)
     struct output_rows rows;
     struct name_scope scope;
     const bool has_deleted = option_is_set(cli, "all");
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vms_ask(cli, session, &response);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = name_scope_read(cli, session, &scope);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vms_ask(cli, session, &response));
+    CLI_TRY(name_scope_read(cli, session, &scope));
     rows = output_rows_begin(cli, columns);
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     output_rows_narrow(&rows, &plan);
@@ -263,14 +256,9 @@ enum exit_code vm_get(struct cli *cli)
     const Tccp__VmStatus *vm;
     const struct value *lines;
     struct answer_plan plan;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up(cli, session, argument_at(cli, 0), true, &response, &vm);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), true, &response, &vm));
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     object = vm_shown(cli, &plan, vm);
     next_set(object, vm);
@@ -278,17 +266,17 @@ enum exit_code vm_get(struct cli *cli)
     value_set(object, "last_lines", last_lines_of(session, vm));
     value_set(object, "actions", actions_of(vm));
     lines = value_get(object, "last_lines");
-    exit_code = output_object(cli, object, columns);
+    CLI_TRY(output_object(cli, object, columns));
     if (cli->format != FORMAT_TABLE && cli->format != FORMAT_WIDE) {
-        return exit_code;
+        return EXIT_DONE;
     }
-    if (exit_code == EXIT_DONE && vm->n_actions > 0) {
-        exit_code = actions_print(cli, value_get(object, "actions"));
+    if (vm->n_actions > 0) {
+        CLI_TRY(actions_print(cli, value_get(object, "actions")));
     }
-    if (exit_code == EXIT_DONE && value_count(lines) > 0) {
-        exit_code = last_lines_print(cli, lines);
+    if (value_count(lines) > 0) {
+        CLI_TRY(last_lines_print(cli, lines));
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* --- the commands --- */

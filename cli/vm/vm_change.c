@@ -4,7 +4,6 @@
 #include "cli/common/size_text.h"
 #include "cli/disk/vm_snapshot.h"
 #include "cli/image/image_platform.h"
-#include "cli/perimeter/perimeter.h"
 #include "cli/ssh/vm_ssh.h"
 #include "cli/vm/guest_options.h"
 #include "cli/vm/vm.h"
@@ -34,17 +33,9 @@ enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *sessi
                                 Tccp__AdminRequest *request, ProtobufCBinaryData *id,
                                 struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response)
 {
-    enum exit_code exit_code = vm_subject_of(cli, what, vm, ret_subject);
-
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_subject_of(cli, what, vm, ret_subject));
     *id = protobuf_data(digest_view(&ret_subject->vm));
-    exit_code = vm_ask(cli, session, SESSION_CHANGE, what, vm, request, ret_response);
-    if (exit_code == EXIT_DONE && (*ret_response)->kind_case != TCCP__ADMIN_RESPONSE__KIND_DONE) {
-        exit_code = report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
-    }
-    return exit_code;
+    return vm_ask(cli, session, SESSION_CHANGE, what, vm, request, ret_response);
 }
 
 enum exit_code vm_change(const struct cli *cli, struct cli_session *session, const char *what,
@@ -53,12 +44,9 @@ enum exit_code vm_change(const struct cli *cli, struct cli_session *session, con
 {
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     const Tccp__VmStatus *vm;
-    const enum exit_code exit_code =
-        vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
 
-    return exit_code == EXIT_DONE
-               ? vm_change_listed(cli, session, what, vm, request, id, ret_subject, ret_response)
-               : exit_code;
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    return vm_change_listed(cli, session, what, vm, request, id, ret_subject, ret_response);
 }
 
 enum exit_code unchanged_show(const struct cli *cli, const char *format, ...)
@@ -85,18 +73,15 @@ static enum exit_code goal_check(const struct cli *cli, bool (*is_reached)(const
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm = NULL;
-    enum exit_code exit_code;
 
     *ret_is_reached = false;
     if (!option_is_set(cli, "if-needed")) {
         return EXIT_DONE;
     }
-    exit_code = cli_session_open(cli, false, &session);
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up_if_any(cli, session, argument_at(cli, 0), false, &response, &vm);
-    }
-    *ret_is_reached = exit_code == EXIT_DONE && is_reached(vm);
-    return exit_code;
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up_if_any(cli, session, argument_at(cli, 0), false, &response, &vm));
+    *ret_is_reached = is_reached(vm);
+    return EXIT_DONE;
 }
 
 /* wait: what --wait waits for, without its subject; NULL: for nothing but the answer. */
@@ -106,20 +91,18 @@ static enum exit_code change(struct cli *cli, const char *what, Tccp__AdminReque
 {
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_change(cli, session, what, request, id, ret_subject, &response);
-    }
-    if (exit_code == EXIT_DONE && wait && option_is_set(cli, "wait")) {
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_change(cli, session, what, request, id, ret_subject, &response));
+    if (wait && option_is_set(cli, "wait")) {
         struct vm_wait about = *wait;
 
         about.subject = ret_subject;
         about.hint = goes_on;
         vm_wait_patiently(cli, session);
-        exit_code = vm_wait(cli, session, &about);
+        CLI_TRY(vm_wait(cli, session, &about));
     }
-    return exit_code == EXIT_DONE ? done_show(cli, response->done) : exit_code;
+    return done_show(cli, response->done);
 }
 
 /* --- power --- */
@@ -151,11 +134,11 @@ static enum exit_code stop_confirm(const struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm;
     char question[REQUEST_NAME_LENGTH_MAX + 160];
-    const enum exit_code exit_code = vm_look_up_once(cli, &response, &vm);
 
+    CLI_TRY(vm_look_up_once(cli, &response, &vm));
     /* One that does not run has written nothing that could be lost. */
-    if (exit_code != EXIT_DONE || vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, "launching")) {
-        return exit_code;
+    if (vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, "launching")) {
+        return EXIT_DONE;
     }
     (void)snprintf(question, sizeof question,
                    "Stop %s? All that it wrote since its start is lost: its disk ends with it; "
@@ -181,35 +164,27 @@ enum exit_code vm_stop(struct cli *cli)
 {
     static const struct vm_wait wait = {
         .until = "has ended", .look = look_for_end, .takes_end = true};
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
     struct vm_subject subject;
     const bool asks = can_ask(cli);
     bool is_reached = false;
-    enum exit_code exit_code = grace_read(cli, &stop.grace_ms);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = goal_check(cli, is_stopped, &is_reached);
-    }
+    CLI_TRY(grace_read(cli, &stop.grace_ms));
+    CLI_TRY(goal_check(cli, is_stopped, &is_reached));
     if (is_reached) {
         return unchanged_show(cli, "%s does not run", argument_at(cli, 0));
     }
-    if (exit_code == EXIT_DONE && asks) {
-        exit_code = stop_confirm(cli);
+    if (asks) {
+        CLI_TRY(stop_confirm(cli));
     }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_STOP;
-    request.vm_stop = &stop;
-    exit_code = change(cli, "stop the VM", &request, &stop.vm, &wait, &subject);
-    if (exit_code == EXIT_DONE && subject.disk_lasts) {
+    CLI_TRY(change(cli, "stop the VM", ADMIN_REQUEST(vm_stop, &stop), &stop.vm, &wait, &subject));
+    if (subject.disk_lasts) {
         note(cli, "%s keeps its disk: `tccpctl vm start %s` goes on from it", subject.name,
              argument_at(cli, 0));
-    } else if (exit_code == EXIT_DONE && !asks) {
+    } else if (!asks) {
         note(cli, "%s ends: all that it wrote since its start is lost", argument_at(cli, 0));
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* A start that follows a stop at once means: after it. */
@@ -217,15 +192,11 @@ static enum exit_code start_await_stop(struct cli *cli, struct cli_session *sess
                                        const char *what, const Tccp__VmStatus *vm)
 {
     struct vm_subject subject;
-    enum exit_code exit_code;
 
     if (!vm->stop_pending || vm_has_ended(vm)) {
         return EXIT_DONE;
     }
-    exit_code = vm_subject_of(cli, what, vm, &subject);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_subject_of(cli, what, vm, &subject));
     note(cli, "%s is being stopped, and is started after that", vm->name);
     return vm_wait_for_stop(cli, session, &subject,
                             "the guest is still shutting down, and no start was asked for: run "
@@ -247,13 +218,12 @@ static enum exit_code started_show(struct cli *cli, struct cli_session *session,
                                    const Tccp__VmStatus *vm)
 {
     struct vm_subject subject;
-    enum exit_code exit_code = vm_subject_of(cli, "start the VM", vm, &subject);
 
-    if (exit_code == EXIT_DONE && option_is_set(cli, "wait")) {
-        exit_code = vm_wait_for_start(cli, session, &subject, goes_on);
+    CLI_TRY(vm_subject_of(cli, "start the VM", vm, &subject));
+    if (option_is_set(cli, "wait")) {
+        CLI_TRY(vm_wait_for_start(cli, session, &subject, goes_on));
     }
-    return exit_code == EXIT_DONE ? unchanged_show(cli, "%s was started before", vm->name)
-                                  : exit_code;
+    return unchanged_show(cli, "%s was started before", vm->name);
 }
 
 enum exit_code vm_start(struct cli *cli)
@@ -262,40 +232,27 @@ enum exit_code vm_start(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmStart start = TCCP__VM_START__INIT;
     const char *node = option_value(cli, "node");
     struct vm_subject subject;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
+    CLI_TRY(cli_session_open(cli, false, &session));
     start.node = protobuf_string(node ? node : "");
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_START;
-    request.vm_start = &start;
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
-    }
-    if (exit_code == EXIT_DONE && option_is_set(cli, "if-needed") && !vm_has_ended(vm) &&
-        !vm_is_in(vm, "paused") && !vm->stop_pending) {
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    if (option_is_set(cli, "if-needed") && !vm_has_ended(vm) && !vm_is_in(vm, "paused") &&
+        !vm->stop_pending) {
         return started_show(cli, session, vm);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = start_await_stop(cli, session, what, vm);
+    CLI_TRY(start_await_stop(cli, session, what, vm));
+    CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_start, &start), &start.vm,
+                             &subject, &response));
+    if (option_is_set(cli, "wait")) {
+        CLI_TRY(vm_wait_for_start(cli, session, &subject, goes_on));
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            vm_change_listed(cli, session, what, vm, &request, &start.vm, &subject, &response);
-    }
-    if (exit_code == EXIT_DONE && option_is_set(cli, "wait")) {
-        exit_code = vm_wait_for_start(cli, session, &subject, goes_on);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = done_show(cli, response->done);
-    }
-    if (exit_code == EXIT_DONE) {
-        start_tell(cli, vm);
-    }
-    return exit_code;
+    CLI_TRY(done_show(cli, response->done));
+    start_tell(cli, vm);
+    return EXIT_DONE;
 }
 
 static enum exit_code look_for_reset(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
@@ -308,16 +265,12 @@ static enum exit_code look_for_reset(void *argument, const Tccp__VmStatus *vm, b
 enum exit_code vm_reboot(struct cli *cli)
 {
     static const struct vm_wait wait = {.until = "was reset", .look = look_for_reset};
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmReboot reboot = TCCP__VM_REBOOT__INIT;
     struct vm_subject subject;
-    enum exit_code exit_code = grace_read(cli, &reboot.grace_ms);
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_REBOOT;
-    request.vm_reboot = &reboot;
-    return exit_code == EXIT_DONE
-               ? change(cli, "reboot the VM", &request, &reboot.vm, &wait, &subject)
-               : exit_code;
+    CLI_TRY(grace_read(cli, &reboot.grace_ms));
+    return change(cli, "reboot the VM", ADMIN_REQUEST(vm_reboot, &reboot), &reboot.vm, &wait,
+                  &subject);
 }
 
 /* --- the firewall --- */
@@ -333,27 +286,19 @@ enum exit_code vm_allow(struct cli *cli)
 {
     static const struct vm_wait wait = {
         .until = "has the rules", .look = look_for_rules, .takes_end = true};
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmAllow allow = TCCP__VM_ALLOW__INIT;
     struct vm_subject subject;
     struct firewall firewall;
     struct firewall_text rules;
-    enum exit_code exit_code =
-        firewall_read(cli, cli->arguments + 1, cli->argument_count - 1, &firewall);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(firewall_read(cli, cli->arguments + 1, cli->argument_count - 1, &firewall));
     rules = firewall_show(&firewall);
     allow.allow = rules.text;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_ALLOW;
-    request.vm_allow = &allow;
-    exit_code = change(cli, "change who reaches the VM", &request, &allow.vm, &wait, &subject);
-    if (exit_code == EXIT_DONE) {
-        note(cli, "%s lets in: %s%s", argument_at(cli, 0), rules.text,
-             firewall_opens_tcp(&firewall, SSH_PORT) ? "" : "; ssh is not among it");
-    }
-    return exit_code;
+    CLI_TRY(change(cli, "change who reaches the VM", ADMIN_REQUEST(vm_allow, &allow), &allow.vm,
+                   &wait, &subject));
+    note(cli, "%s lets in: %s%s", argument_at(cli, 0), rules.text,
+         firewall_opens_tcp(&firewall, SSH_PORT) ? "" : "; ssh is not among it");
+    return EXIT_DONE;
 }
 
 /* --- memory and CPUs --- */
@@ -364,35 +309,23 @@ enum exit_code vm_resize(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmResize resize = TCCP__VM_RESIZE__INIT;
     struct vm_subject subject;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = machine_size_read(cli, &resize.vcpu_count, &resize.memory_size);
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_RESIZE;
-    request.vm_resize = &resize;
-    if (exit_code == EXIT_DONE && resize.vcpu_count == 0 && resize.memory_size == 0) {
-        exit_code = report_usage(cli, "--memory or --vcpu is needed");
+    CLI_TRY(machine_size_read(cli, &resize.vcpu_count, &resize.memory_size));
+    if (resize.vcpu_count == 0 && resize.memory_size == 0) {
+        return report_usage(cli, "--memory or --vcpu is needed");
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    if (!vm_is_in(vm, "stopped")) {
+        return report(cli, exit_code_of(REFUSAL_WRONG_STATE),
+                      vm_hint_to_stop(vm, argument_at(cli, 0)).text, "cannot %s: it is %s", what,
+                      vm->state);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
-    }
-    if (exit_code == EXIT_DONE && !vm_is_in(vm, "stopped")) {
-        exit_code = report(cli, exit_code_of(REFUSAL_WRONG_STATE),
-                           vm_hint_to_stop(vm, argument_at(cli, 0)).text, "cannot %s: it is %s",
-                           what, vm->state);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code =
-            vm_change_listed(cli, session, what, vm, &request, &resize.vm, &subject, &response);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_change_listed(cli, session, what, vm, ADMIN_REQUEST(vm_resize, &resize), &resize.vm,
+                             &subject, &response));
     note(cli, "%s has %s and %u vCPU from its next start on: `tccpctl vm start %s`", vm->name,
          size_show(resize.memory_size ? resize.memory_size : vm->memory_size).text,
          resize.vcpu_count ? resize.vcpu_count : vm->vcpu_count, argument_at(cli, 0));
@@ -407,11 +340,9 @@ static enum exit_code delete_confirm(const struct cli *cli)
     const Tccp__VmStatus *vm = NULL;
     char loss[sizeof(struct name_list) + 128] = "";
     char question[sizeof loss + REQUEST_NAME_LENGTH_MAX + 96];
-    const enum exit_code exit_code =
-        can_ask(cli) ? vm_look_up_once(cli, &response, &vm) : EXIT_DONE;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    if (can_ask(cli)) {
+        CLI_TRY(vm_look_up_once(cli, &response, &vm));
     }
     if (!vm) {
         (void)snprintf(loss, sizeof loss, ", and all that it wrote is lost");
@@ -440,36 +371,24 @@ enum exit_code vm_delete_run(struct cli *cli)
     OWN(cli_session) struct cli_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmDelete delete_request = TCCP__VM_DELETE__INIT;
     struct vm_subject subject;
     const Tccp__VmStatus *vm;
     bool is_reached;
-    enum exit_code exit_code = goal_check(cli, is_deleted, &is_reached);
 
+    CLI_TRY(goal_check(cli, is_deleted, &is_reached));
     if (is_reached) {
         return unchanged_show(cli, "there is no such VM");
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = delete_confirm(cli);
-    }
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_DELETE;
-    request.vm_delete = &delete_request;
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_change_listed(cli, session, "delete the VM", vm, &request,
-                                     &delete_request.vm, &subject, &response);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = done_show(cli, response->done);
-    }
-    if (exit_code != EXIT_DONE || !vm->disk_lasts) {
-        return exit_code;
+    CLI_TRY(delete_confirm(cli));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
+    CLI_TRY(vm_change_listed(cli, session, "delete the VM", vm,
+                             ADMIN_REQUEST(vm_delete, &delete_request), &delete_request.vm,
+                             &subject, &response));
+    CLI_TRY(done_show(cli, response->done));
+    if (!vm->disk_lasts) {
+        return EXIT_DONE;
     }
     note(cli,
          "the disk of %s is erased as soon as a node reaches its files: `tccpctl vm list --all` "

@@ -11,23 +11,12 @@
 /* --- asking --- */
 
 /* Those that come after a VM, or all: as many as one answer has. */
-static enum exit_code vms_ask_after(const struct cli *cli, struct cli_session *session,
-                                    Tccp__VmsList list, ProtobufCBinaryData after,
-                                    Tccp__AdminResponse **ret_response)
+static enum exit_code vms_ask_after(struct cli_session *session, Tccp__VmsList list,
+                                    ProtobufCBinaryData after, Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
-    enum exit_code exit_code;
-
     list.after = after;
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VMS_LIST;
-    request.vms_list = &list;
-    exit_code = session_ask(session, SESSION_READ, "list the VMs", &request, ret_response);
-    if (exit_code == EXIT_DONE && (*ret_response)->kind_case != TCCP__ADMIN_RESPONSE__KIND_VMS) {
-        exit_code = report(cli, EXIT_FAILED, "",
-                           "cannot list the VMs: the answer is of another "
-                           "kind");
-    }
-    return exit_code;
+    return session_ask(session, SESSION_READ, "list the VMs", ADMIN_REQUEST(vms_list, &list),
+                       ret_response);
 }
 
 /* Moves the VMs of `more` to the end of `vms`. */
@@ -55,20 +44,17 @@ enum exit_code vms_ask_about(const struct cli *cli, struct cli_session *session,
                                 .whole = whole,
                                 .knows_owners = true};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code =
-        vms_ask_after(cli, session, list, (ProtobufCBinaryData){0}, &response);
 
-    while (exit_code == EXIT_DONE && response->vms->has_more && response->vms->n_vms > 0) {
+    CLI_TRY(vms_ask_after(session, list, (ProtobufCBinaryData){0}, &response));
+    while (response->vms->has_more && response->vms->n_vms > 0) {
         OWN(admin_response) Tccp__AdminResponse *more = NULL;
 
-        exit_code = vms_ask_after(cli, session, list,
-                                  response->vms->vms[response->vms->n_vms - 1]->vm, &more);
-        if (exit_code == EXIT_DONE) {
-            exit_code = vms_append(cli, response->vms, more->vms);
-        }
+        CLI_TRY(
+            vms_ask_after(session, list, response->vms->vms[response->vms->n_vms - 1]->vm, &more));
+        CLI_TRY(vms_append(cli, response->vms, more->vms));
     }
     *ret_response = TAKE(response);
-    return exit_code;
+    return EXIT_DONE;
 }
 
 enum exit_code vms_ask(const struct cli *cli, struct cli_session *session,
@@ -159,19 +145,13 @@ enum exit_code vm_look_up_if_any(const struct cli *cli, struct cli_session *sess
 {
     struct name_scope scope;
     size_t matches = 0;
-    enum exit_code exit_code;
 
     *ret_vm = NULL;
     if (!word_may_name(word)) {
         return EXIT_DONE;
     }
-    exit_code = vms_ask_about(cli, session, word, whole, ret_response);
-    if (exit_code == EXIT_DONE) {
-        exit_code = name_scope_read(cli, session, &scope);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vms_ask_about(cli, session, word, whole, ret_response));
+    CLI_TRY(name_scope_read(cli, session, &scope));
     *ret_vm = vm_find((*ret_response)->vms, word, &scope, &matches);
     if (*ret_vm) {
         note_second_owner(cli, session, *ret_vm);
@@ -189,21 +169,16 @@ enum exit_code vm_look_up(const struct cli *cli, struct cli_session *session, co
                           bool whole, Tccp__AdminResponse **ret_response,
                           const Tccp__VmStatus **ret_vm)
 {
-    const enum exit_code exit_code =
-        vm_look_up_if_any(cli, session, word, whole, ret_response, ret_vm);
-
-    return exit_code != EXIT_DONE || *ret_vm
-               ? exit_code
-               : report_not_found(cli, word_may_name(word) ? (*ret_response)->vms : NULL, word);
+    CLI_TRY(vm_look_up_if_any(cli, session, word, whole, ret_response, ret_vm));
+    return *ret_vm ? EXIT_DONE
+                   : report_not_found(cli, word_may_name(word) ? (*ret_response)->vms : NULL, word);
 }
 
 enum exit_code vm_look_up_once(const struct cli *cli, Tccp__AdminResponse **ret_response,
                                const Tccp__VmStatus **ret_vm)
 {
     OWN(cli_session) struct cli_session *session = NULL;
-    const enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    return exit_code == EXIT_DONE
-               ? vm_look_up(cli, session, argument_at(cli, 0), false, ret_response, ret_vm)
-               : exit_code;
+    CLI_TRY(cli_session_open(cli, false, &session));
+    return vm_look_up(cli, session, argument_at(cli, 0), false, ret_response, ret_vm);
 }

@@ -92,7 +92,6 @@ static enum exit_code options_read(const struct cli *cli, const struct backup_se
                                    struct vm_launch *launch)
 {
     const char *name = option_value(cli, "name");
-    enum exit_code exit_code;
 
     if (!name) {
         return report_usage(cli, "--name is needed");
@@ -106,12 +105,10 @@ static enum exit_code options_read(const struct cli *cli, const struct backup_se
     if (!launch_name_good(name)) {
         return report_usage(cli, "--name: character 1 is '.', which would hide the VM's files");
     }
-    exit_code =
-        policy_read(cli, former ? &former->policy : NULL, &launch->policy, &launch->names_restart);
-    if (exit_code == EXIT_DONE) {
-        exit_code = guest_options_read(cli, former, &launch->guest);
-    }
-    return exit_code == EXIT_DONE ? location_read(cli, launch) : exit_code;
+    CLI_TRY(
+        policy_read(cli, former ? &former->policy : NULL, &launch->policy, &launch->names_restart));
+    CLI_TRY(guest_options_read(cli, former, &launch->guest));
+    return location_read(cli, launch);
 }
 
 static enum exit_code former_read(const struct cli *cli, struct vm_launch *launch,
@@ -119,18 +116,15 @@ static enum exit_code former_read(const struct cli *cli, struct vm_launch *launc
 {
     OWN(bytes) struct bytes box = {0};
     char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = path_in(cli, launch->image.path, IMAGE_SETTINGS_FILE, path);
 
-    if (exit_code == EXIT_DONE && !file_exists(path)) {
+    CLI_TRY(path_in(cli, launch->image.path, IMAGE_SETTINGS_FILE, path));
+    if (!file_exists(path)) {
         return report(cli, EXIT_NOT_FOUND, "`tccpctl vm launch` launches any image",
                       "%s is no backup of `tccpctl vm export`: it has no file `%s`",
                       argument_at(cli, 0), IMAGE_SETTINGS_FILE);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_load(cli, path, BACKUP_SETTINGS_SIZE_MAX, &box);
-    }
-    if (exit_code == EXIT_DONE &&
-        backup_settings_open(bytes_view(&box), secret_view(&launch->image_key),
+    CLI_TRY(file_load(cli, path, BACKUP_SETTINGS_SIZE_MAX, &box));
+    if (backup_settings_open(bytes_view(&box), secret_view(&launch->image_key),
                              &launch->image.image, ret_settings) != STATUS_OK) {
         return report(cli, EXIT_UNTRUSTED,
                       "with the right key, `tccpctl vm launch` launches the image without them",
@@ -138,39 +132,28 @@ static enum exit_code former_read(const struct cli *cli, struct vm_launch *launc
                       "key is another image's",
                       path);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static enum exit_code prepare(const struct cli *cli, bool is_backup, struct vm_launch *launch)
 {
     char file[REQUEST_NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];
     struct backup_settings former;
-    enum exit_code exit_code = image_folder_load(cli, argument_at(cli, 0), &launch->image);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_key_load(cli, launch->image.path, &launch->image_key);
+    CLI_TRY(image_folder_load(cli, argument_at(cli, 0), &launch->image));
+    CLI_TRY(vm_key_load(cli, launch->image.path, &launch->image_key));
+    if (is_backup) {
+        CLI_TRY(former_read(cli, launch, &former));
+        CLI_TRY(backup_gap_tell(cli, &launch->image, secret_view(&launch->image_key)));
     }
-    if (exit_code == EXIT_DONE && is_backup) {
-        exit_code = former_read(cli, launch, &former);
+    CLI_TRY(options_read(cli, is_backup ? &former : NULL, launch));
+    (void)snprintf(file, sizeof file, "%s%s", option_value(cli, "name"), LAUNCH_RECORD_SUFFIX);
+    CLI_TRY(path_in(cli, launch->image.path, file, launch->record_path));
+    if (!option_is_set(cli, "location")) {
+        CLI_TRY(image_folder_check_blobs(cli, &launch->image, false));
     }
-    if (exit_code == EXIT_DONE && is_backup) {
-        exit_code = backup_gap_tell(cli, &launch->image, secret_view(&launch->image_key));
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = options_read(cli, is_backup ? &former : NULL, launch);
-    }
-    if (exit_code == EXIT_DONE) {
-        (void)snprintf(file, sizeof file, "%s%s", option_value(cli, "name"), LAUNCH_RECORD_SUFFIX);
-        exit_code = path_in(cli, launch->image.path, file, launch->record_path);
-    }
-    if (exit_code == EXIT_DONE && !option_is_set(cli, "location")) {
-        exit_code = image_folder_check_blobs(cli, &launch->image, false);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = disk_options_read(cli, image_folder_disk_size(&launch->image), &launch->disk);
-    }
-    return exit_code == EXIT_DONE ? launch_disks_check(cli, &launch->image, launch->disk.lasts)
-                                  : exit_code;
+    CLI_TRY(disk_options_read(cli, image_folder_disk_size(&launch->image), &launch->disk));
+    return launch_disks_check(cli, &launch->image, launch->disk.lasts);
 }
 
 /* --- the perimeter in force, verified against the pinned id --- */
@@ -179,11 +162,9 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
 {
     const struct identity *identity;
     OWN(public_key) struct public_key *cust_sign = NULL;
-    enum exit_code exit_code =
-        launch->session ? EXIT_DONE : cli_session_open(cli, false, &launch->own_session);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+    if (!launch->session) {
+        CLI_TRY(cli_session_open(cli, false, &launch->own_session));
     }
     launch->session = launch->session ?: launch->own_session;
     identity = session_identity(launch->session);
@@ -194,21 +175,15 @@ static enum exit_code begin(const struct cli *cli, struct vm_launch *launch)
     if (private_key_public(identity->key, &cust_sign) != STATUS_OK) {
         return report_status(cli, "use the identity's key", STATUS_CRYPTO);
     }
-    exit_code = launch_size_check(cli, launch->session);
-    if (exit_code == EXIT_DONE) {
-        exit_code = bundle_ask(cli, launch->session, &launch->record.bundle);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = bundle_verify(cli, "trust the coordinator with the VM's key",
-                                  bytes_view(&launch->record.bundle), &launch->bundle);
-    }
-    if (exit_code == EXIT_DONE && launch->guest.second_key &&
+    CLI_TRY(launch_size_check(cli, launch->session));
+    CLI_TRY(bundle_ask(cli, launch->session, &launch->record.bundle));
+    CLI_TRY(bundle_verify(cli, "trust the coordinator with the VM's key",
+                          bytes_view(&launch->record.bundle), &launch->bundle));
+    if (launch->guest.second_key &&
         view_equal(public_key_spki(launch->guest.second_key), public_key_spki(cust_sign))) {
-        exit_code = report_usage(cli, "--second-key is your own key: name another one");
+        return report_usage(cli, "--second-key is your own key: name another one");
     }
-    return exit_code == EXIT_DONE ? image_folder_check_signature(
-                                        cli, &launch->image, &launch->bundle->root.id, cust_sign)
-                                  : exit_code;
+    return image_folder_check_signature(cli, &launch->image, &launch->bundle->root.id, cust_sign);
 }
 
 /* --- the ticket and the request --- */
@@ -331,11 +306,8 @@ static enum status record_make(const struct cli *cli, struct vm_launch *launch)
 /* The name comes first, so that nobody waits for an upload in vain. */
 static enum exit_code place_prepare(const struct cli *cli, struct vm_launch *launch)
 {
-    const enum exit_code exit_code = launch_name_check(cli, launch->session);
-
-    return exit_code == EXIT_DONE
-               ? image_delivery_arrange(cli, launch->session, &launch->image, launch->location)
-               : exit_code;
+    CLI_TRY(launch_name_check(cli, launch->session));
+    return image_delivery_arrange(cli, launch->session, &launch->image, launch->location);
 }
 
 static enum exit_code record_keep(const struct cli *cli, struct vm_launch *launch)
@@ -350,22 +322,18 @@ static enum exit_code record_keep(const struct cli *cli, struct vm_launch *launc
 /* What may have been carried out is asked again as it was, and never made anew. */
 static enum exit_code record_begin(const struct cli *cli, struct vm_launch *launch)
 {
-    enum exit_code exit_code;
-
     if (option_is_set(cli, "again")) {
         bytes_free(&launch->record.bundle);
-        exit_code = launch_record_load(cli, launch->record_path, &launch->record);
-        return exit_code == EXIT_DONE && key_make(launch) != STATUS_OK
+        CLI_TRY(launch_record_load(cli, launch->record_path, &launch->record));
+        return key_make(launch) != STATUS_OK
                    ? report_status(cli, "derive the VM's key", STATUS_NO_MEMORY)
-                   : exit_code;
+                   : EXIT_DONE;
     }
-    exit_code = file_exists(launch->record_path)
-                    ? launch_record_retire(cli, launch->session, launch->record_path)
-                    : EXIT_DONE;
-    if (exit_code == EXIT_DONE) {
-        exit_code = place_prepare(cli, launch);
+    if (file_exists(launch->record_path)) {
+        CLI_TRY(launch_record_retire(cli, launch->session, launch->record_path));
     }
-    return exit_code == EXIT_DONE ? record_keep(cli, launch) : exit_code;
+    CLI_TRY(place_prepare(cli, launch));
+    return record_keep(cli, launch);
 }
 
 /* *message points into *disks, which begins as zeroes. */
@@ -387,23 +355,13 @@ static enum exit_code message_make(const struct cli *cli, const struct vm_launch
 static enum exit_code send(const struct cli *cli, struct vm_launch *launch,
                            Tccp__AdminResponse **ret_response)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     OWN(launch_disks) struct launch_disks disks = {0};
     Tccp__VmLaunch message;
-    enum exit_code exit_code = message_make(cli, launch, &disks, &message);
+    enum exit_code exit_code;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH;
-    request.vm_launch = &message;
-    exit_code =
-        session_ask(launch->session, SESSION_CHANGE, "launch the VM", &request, ret_response);
-    if (exit_code == EXIT_DONE && (*ret_response)->kind_case != TCCP__ADMIN_RESPONSE__KIND_DONE) {
-        exit_code = report(cli, EXIT_FAILED, "",
-                           "cannot launch the VM: the answer is of another "
-                           "kind");
-    }
+    CLI_TRY(message_make(cli, launch, &disks, &message));
+    exit_code = session_ask(launch->session, SESSION_CHANGE, "launch the VM",
+                            ADMIN_REQUEST(vm_launch, &message), ret_response);
     /* A refusal is certain: there is no such VM, and nothing to be kept. */
     if (exit_code != EXIT_DONE && session_refusal(launch->session) != REFUSAL_NONE &&
         !option_is_set(cli, "again")) {
@@ -462,17 +420,13 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
     }
     launch->guest_version = GUEST_VERSION_FIRST;
     launch->disk.lasts = false;
-    exit_code = record_keep(cli, launch);
-    if (exit_code == EXIT_DONE) {
-        exit_code = send(cli, launch, ret_response);
-    }
-    if (exit_code == EXIT_DONE) {
-        note(cli,
-             "warning: the perimeter is not upgraded yet: %s has no console, and its node gets "
-             "the key of the whole image",
-             launch->record.name);
-    }
-    return exit_code;
+    CLI_TRY(record_keep(cli, launch));
+    CLI_TRY(send(cli, launch, ret_response));
+    note(cli,
+         "warning: the perimeter is not upgraded yet: %s has no console, and its node gets "
+         "the key of the whole image",
+         launch->record.name);
+    return EXIT_DONE;
 }
 
 /* Nobody finds out at the first stop that the disk is not what the default promises. */
@@ -552,30 +506,19 @@ static enum exit_code dry_run(const struct cli *cli, struct vm_launch *launch)
 {
     static const char what[] = "try the launch";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     OWN(launch_disks) struct launch_disks disks = {0};
     Tccp__VmLaunch message;
-    enum exit_code exit_code = place_prepare(cli, launch);
     enum status status;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(place_prepare(cli, launch));
     status = record_make(cli, launch);
     if (status != STATUS_OK) {
         return report_status(cli, "seal the ticket", status);
     }
-    exit_code = message_make(cli, launch, &disks, &message);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH_CHECK;
-    request.vm_launch_check = &message;
-    exit_code = session_ask(launch->session, SESSION_READ, what, &request, &response);
-    if (exit_code == EXIT_DONE && response->kind_case != TCCP__ADMIN_RESPONSE__KIND_LAUNCH_PLACES) {
-        return report(cli, EXIT_FAILED, "", "cannot %s: the answer is of another kind", what);
-    }
-    return exit_code == EXIT_DONE ? places_show(cli, response->launch_places) : exit_code;
+    CLI_TRY(message_make(cli, launch, &disks, &message));
+    CLI_TRY(session_ask(launch->session, SESSION_READ, what,
+                        ADMIN_REQUEST(vm_launch_check, &message), &response));
+    return places_show(cli, response->launch_places);
 }
 
 static enum exit_code launch_run(struct cli *cli, struct cli_session *session, bool is_backup)
@@ -584,23 +527,14 @@ static enum exit_code launch_run(struct cli *cli, struct cli_session *session, b
     struct vm_launch launch = {.guest_version = GUEST_VERSION_SETUP, .session = session};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(bytes) struct bytes proof = {0};
-    enum exit_code exit_code = prepare(cli, is_backup, &launch);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = begin(cli, &launch);
-    }
-    if (exit_code == EXIT_DONE && option_is_set(cli, "dry-run")) {
+    CLI_TRY(prepare(cli, is_backup, &launch));
+    CLI_TRY(begin(cli, &launch));
+    if (option_is_set(cli, "dry-run")) {
         return dry_run(cli, &launch);
     }
-    if (exit_code == EXIT_DONE) {
-        exit_code = record_begin(cli, &launch);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = ask(cli, &launch, &response);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(record_begin(cli, &launch));
+    CLI_TRY(ask(cli, &launch, &response));
     disk_warn(cli, &launch);
     if (launch.guest_version == GUEST_VERSION_SETUP &&
         response->done->guest_version < GUEST_VERSION_DISPLAY &&
@@ -614,10 +548,9 @@ static enum exit_code launch_run(struct cli *cli, struct cli_session *session, b
         return launched_show(cli, &launch, response->done);
     }
     vm_wait_patiently(cli, launch.session);
-    exit_code = proof_ask(cli, launch.session, &launch.record, true, &proof);
-    return exit_code == EXIT_DONE ? proof_accept(cli, launch.record_path, &launch.record,
-                                                 secret_view(&launch.key), bytes_view(&proof))
-                                  : exit_code;
+    CLI_TRY(proof_ask(cli, launch.session, &launch.record, true, &proof));
+    return proof_accept(cli, launch.record_path, &launch.record, secret_view(&launch.key),
+                        bytes_view(&proof));
 }
 
 enum exit_code vm_launch_run(struct cli *cli)
@@ -634,13 +567,9 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
                                  const struct backup_settings *former, uint64_t disk_size)
 {
     OWN(vm_launch) struct vm_launch launch = {.session = session};
-    enum exit_code exit_code = options_read(cli, former, &launch);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = disk_options_read(cli, disk_size, &launch.disk);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = launch_size_check(cli, session);
-    }
-    return exit_code == EXIT_DONE ? launch_name_check(cli, session) : exit_code;
+    CLI_TRY(options_read(cli, former, &launch));
+    CLI_TRY(disk_options_read(cli, disk_size, &launch.disk));
+    CLI_TRY(launch_size_check(cli, session));
+    return launch_name_check(cli, session);
 }

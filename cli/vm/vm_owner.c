@@ -59,12 +59,9 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
 {
     struct refusal refusal = {0};
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code = vm_look_up(cli, session, word, true, &owned->response, &vm);
     enum status status;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vm_look_up(cli, session, word, true, &owned->response, &vm));
     if (vm_is_in(vm, "deleted")) {
         return report(cli, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs", "%s was deleted",
                       vm->name);

@@ -109,12 +109,9 @@ static enum exit_code prove(const struct cli *cli, const struct launch_record *r
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct digest perimeter_id;
     char what[128];
-    enum exit_code exit_code = setting_perimeter_id(cli, &perimeter_id);
     enum status status;
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
     (void)snprintf(what, sizeof what, "trust the proof of %s", record->name);
     status = launch_record_prove(record, &perimeter_id, key, proof, ret_verdict, &refusal);
     if (status == STATUS_OK) {
@@ -130,21 +127,11 @@ static enum exit_code prove(const struct cli *cli, const struct launch_record *r
 enum exit_code bundle_ask(const struct cli *cli, struct cli_session *session,
                           struct bytes *ret_bytes)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__PerimeterGet get = TCCP__PERIMETER_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET;
-    request.perimeter_get = &get;
-    exit_code = session_ask(session, SESSION_READ, "read the perimeter", &request, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_PERIMETER) {
-        return report(cli, EXIT_FAILED, "",
-                      "cannot read the perimeter: the answer is of another kind");
-    }
+    CLI_TRY(session_ask(session, SESSION_READ, "read the perimeter",
+                        ADMIN_REQUEST(perimeter_get, &get), &response));
     if (protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, ret_bytes) != STATUS_OK) {
         return report_status(cli, "read the perimeter", STATUS_TOO_LARGE);
     }
@@ -154,20 +141,13 @@ enum exit_code bundle_ask(const struct cli *cli, struct cli_session *session,
 static enum exit_code fetch(const struct cli *cli, struct cli_session *session,
                             const struct launch_record *record, struct bytes *ret_proof)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmProofGet get = TCCP__VM_PROOF_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
 
     get.vm = protobuf_data(digest_view(&record->vm));
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_VM_PROOF_GET;
-    request.vm_proof_get = &get;
-    exit_code = session_ask(session, SESSION_READ, "get the proof", &request, &response);
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
-    if (response->kind_case != TCCP__ADMIN_RESPONSE__KIND_VM_PROOF ||
-        response->vm_proof->proof.len > LAUNCH_PROOF_SIZE_MAX) {
+    CLI_TRY(session_ask(session, SESSION_READ, "get the proof", ADMIN_REQUEST(vm_proof_get, &get),
+                        &response));
+    if (response->vm_proof->proof.len > LAUNCH_PROOF_SIZE_MAX) {
         return report(cli, EXIT_FAILED, "", "cannot get the proof: the answer is of another kind");
     }
     return bytes_copy(protobuf_view(response->vm_proof->proof), ret_proof) == STATUS_OK
@@ -253,21 +233,14 @@ enum exit_code proof_accept(const struct cli *cli, const char *record_path,
     OWN(value) struct value *object = NULL;
     struct launch_verdict verdict;
     char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code = proof_path(cli, record_path, LAUNCH_PROOF_SUFFIX, sizeof path, path);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = prove(cli, record, key, proof, &verdict);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_store(cli, path, 0644, proof);
-    }
+    CLI_TRY(proof_path(cli, record_path, LAUNCH_PROOF_SUFFIX, sizeof path, path));
+    CLI_TRY(prove(cli, record, key, proof, &verdict));
+    CLI_TRY(file_store(cli, path, 0644, proof));
     /* From now on an older generation is no proof. */
-    if (exit_code == EXIT_DONE && verdict.report.fields.generation > record->generation) {
+    if (verdict.report.fields.generation > record->generation) {
         record->generation = verdict.report.fields.generation;
-        exit_code = launch_record_store(cli, record_path, false, record);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
+        CLI_TRY(launch_record_store(cli, record_path, false, record));
     }
     warn(cli, record, &verdict);
     object = verdict_value(record, path, &verdict);
@@ -282,16 +255,14 @@ static enum exit_code key_of(const struct cli *cli, const char *record_path,
 {
     OWN(secret) struct secret image_key = {0};
     char folder[IMAGE_PATH_SIZE];
-    enum exit_code exit_code;
 
     path_beside(record_path, ".", sizeof folder, folder);
-    exit_code = vm_key_load(cli, folder, &image_key);
-    if (exit_code == EXIT_DONE &&
-        vm_key_derive(secret_view(&image_key), bytes_view(&record->key_salt), ret_key) !=
-            STATUS_OK) {
+    CLI_TRY(vm_key_load(cli, folder, &image_key));
+    if (vm_key_derive(secret_view(&image_key), bytes_view(&record->key_salt), ret_key) !=
+        STATUS_OK) {
         return report_status(cli, "derive the VM's key", STATUS_NO_MEMORY);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 /* What `vm launch` would have kept, from what the coordinator keeps for a VM's owners. */
@@ -315,26 +286,15 @@ static enum exit_code proof_get_by_name(struct cli *cli)
     OWN(bytes) struct bytes proof = {0};
     OWN(value) struct value *object = NULL;
     struct launch_verdict verdict;
-    enum exit_code exit_code = cli_session_open(cli, false, &session);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = vm_owner_open(cli, session, argument_at(cli, 1), &owned);
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(vm_owner_open(cli, session, argument_at(cli, 1), &owned));
+    if (record_of_owned(&owned, &record) != STATUS_OK) {
+        return report_status(cli, "get the proof", STATUS_NO_MEMORY);
     }
-    if (exit_code == EXIT_DONE && record_of_owned(&owned, &record) != STATUS_OK) {
-        exit_code = report_status(cli, "get the proof", STATUS_NO_MEMORY);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = bundle_ask(cli, session, &record.bundle);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = prove(cli, &record, owned.secret.key, bytes_view(&proof), &verdict);
-    }
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(bundle_ask(cli, session, &record.bundle));
+    CLI_TRY(proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof));
+    CLI_TRY(prove(cli, &record, owned.secret.key, bytes_view(&proof), &verdict));
     warn(cli, &record, &verdict);
     object = verdict_value(&record, NULL, &verdict);
     return output_object(cli, object, columns);
@@ -347,24 +307,13 @@ static enum exit_code proof_get(struct cli *cli)
     OWN(secret) struct secret key = {0};
     OWN(bytes) struct bytes proof = {0};
     char path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code =
-        proof_path(cli, argument_at(cli, 1), LAUNCH_RECORD_SUFFIX, sizeof path, path);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = launch_record_load(cli, path, &record);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = key_of(cli, path, &record, &key);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = cli_session_open(cli, false, &session);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof);
-    }
-    return exit_code == EXIT_DONE
-               ? proof_accept(cli, path, &record, secret_view(&key), bytes_view(&proof))
-               : exit_code;
+    CLI_TRY(proof_path(cli, argument_at(cli, 1), LAUNCH_RECORD_SUFFIX, sizeof path, path));
+    CLI_TRY(launch_record_load(cli, path, &record));
+    CLI_TRY(key_of(cli, path, &record, &key));
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(proof_ask(cli, session, &record, option_is_set(cli, "wait"), &proof));
+    return proof_accept(cli, path, &record, secret_view(&key), bytes_view(&proof));
 }
 
 static enum exit_code verify_one(const struct cli *cli, const char *file, struct value *list)
@@ -374,29 +323,16 @@ static enum exit_code verify_one(const struct cli *cli, const char *file, struct
     OWN(bytes) struct bytes proof = {0};
     struct launch_verdict verdict;
     char record_path[IMAGE_PATH_SIZE], path[IMAGE_PATH_SIZE];
-    enum exit_code exit_code =
-        proof_path(cli, file, LAUNCH_RECORD_SUFFIX, sizeof record_path, record_path);
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = proof_path(cli, file, LAUNCH_PROOF_SUFFIX, sizeof path, path);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = file_load(cli, path, LAUNCH_PROOF_SIZE_MAX, &proof);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = launch_record_load(cli, record_path, &record);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = key_of(cli, record_path, &record, &key);
-    }
-    if (exit_code == EXIT_DONE) {
-        exit_code = prove(cli, &record, secret_view(&key), bytes_view(&proof), &verdict);
-    }
-    if (exit_code == EXIT_DONE) {
-        warn(cli, &record, &verdict);
-        value_add(list, verdict_value(&record, path, &verdict));
-    }
-    return exit_code;
+    CLI_TRY(proof_path(cli, file, LAUNCH_RECORD_SUFFIX, sizeof record_path, record_path));
+    CLI_TRY(proof_path(cli, file, LAUNCH_PROOF_SUFFIX, sizeof path, path));
+    CLI_TRY(file_load(cli, path, LAUNCH_PROOF_SIZE_MAX, &proof));
+    CLI_TRY(launch_record_load(cli, record_path, &record));
+    CLI_TRY(key_of(cli, record_path, &record, &key));
+    CLI_TRY(prove(cli, &record, secret_view(&key), bytes_view(&proof), &verdict));
+    warn(cli, &record, &verdict);
+    value_add(list, verdict_value(&record, path, &verdict));
+    return EXIT_DONE;
 }
 
 /* All are looked at; one that does not hold outweighs one that is not there. */

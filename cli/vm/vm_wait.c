@@ -85,12 +85,8 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *name = wait->subject->name;
     const Tccp__VmStatus *vm;
-    enum exit_code exit_code =
-        vms_ask_about(cli, session, hex_digest(&wait->subject->vm).text, false, &response);
 
-    if (exit_code != EXIT_DONE) {
-        return exit_code;
-    }
+    CLI_TRY(vms_ask_about(cli, session, hex_digest(&wait->subject->vm).text, false, &response));
     vm = vm_in(response->vms, &wait->subject->vm);
     if (!vm) {
         return report(cli, EXIT_NOT_FOUND, "", "there is no VM %s any more", name);
@@ -100,14 +96,14 @@ static enum exit_code look(const struct cli *cli, struct cli_session *session,
     if (vm_has_ended(vm) && !wait->takes_end) {
         return end_report(cli, name, vm, sight);
     }
-    exit_code = wait->look(wait->argument, vm, ret_is_over);
+    CLI_TRY(wait->look(wait->argument, vm, ret_is_over));
     /* Nothing but its owner ends a suspension, and that is who waits here. */
-    if (exit_code == EXIT_DONE && !*ret_is_over && vm_is_suspended(vm) && !wait->takes_suspension) {
+    if (!*ret_is_over && vm_is_suspended(vm) && !wait->takes_suspension) {
         progress_hide(&sight->progress);
         return report(cli, EXIT_FAILED, vm_hint_to_run(vm, name).text,
                       "cannot wait until %s %s: it is suspended", name, wait->until);
     }
-    return exit_code;
+    return EXIT_DONE;
 }
 
 static uint64_t larger(uint64_t one, uint64_t other)
@@ -222,11 +218,11 @@ enum exit_code vm_wait_for_rest(struct cli *cli, struct cli_session *session, co
                                 const Tccp__VmStatus *vm, bool *ret_has_ended)
 {
     struct vm_subject subject;
-    const enum exit_code exit_code = vm_subject_of(cli, what, vm, &subject);
 
+    CLI_TRY(vm_subject_of(cli, what, vm, &subject));
     *ret_has_ended = vm_has_ended(vm);
-    if (exit_code != EXIT_DONE || is_at_rest(vm)) {
-        return exit_code;
+    if (is_at_rest(vm)) {
+        return EXIT_DONE;
     }
     vm_wait_patiently(cli, session);
     return vm_wait(cli, session,

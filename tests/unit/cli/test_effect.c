@@ -1,4 +1,5 @@
 /* `node revoke` against a leader of a release that cannot preview a change. */
+#include "cli/common/request.h"
 #include "cli/perimeter/effect.h"
 
 #include "lib/base/protobuf.h"
@@ -27,15 +28,12 @@ static void answer_as_old_leader(struct member *member, struct connection *conne
 
 static enum exit_code revoke_n1(struct cli *cli)
 {
-    Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__NodeRevoke message = TCCP__NODE_REVOKE__INIT;
 
     message.node = protobuf_string("n1");
-    request.kind_case = TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE;
-    request.node_revoke = &message;
     return reviewed_change_run(
-        cli, &(struct reviewed_change){"revoke the node", &request,
-                                       TCCP__ADMIN_REQUEST__KIND_NODE_REVOKE_PREVIEW, NULL, NULL});
+        cli, &(struct reviewed_change){"revoke the node", ADMIN_REQUEST(node_revoke, &message),
+                                       ADMIN_REQUEST(node_revoke_preview, &message), NULL, NULL});
 }
 
 static void ask_old_leader(bool is_dry_run, struct member *member, struct said *ret_said)

@@ -116,8 +116,7 @@ static enum exit_code note_ask(const struct run *run, enum session_kind kind)
     tccp__audit_note__init(&text);
     request.kind_case = TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE;
     request.audit_note = &text;
-    return ask_once(&run->cli, kind, "write a note", &request, TCCP__ADMIN_RESPONSE__KIND_DONE,
-                    &response);
+    return ask_once(&run->cli, kind, "write a note", &request, &response);
 }
 
 /* One member, one question. */

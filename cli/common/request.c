@@ -1,0 +1,66 @@
+#include "cli/common/request.h"
+
+#include "lib/base/status.h"
+
+#define REQUEST(kind) TCCP__ADMIN_REQUEST__KIND_##kind
+#define RESPONSE(kind) TCCP__ADMIN_RESPONSE__KIND_##kind
+
+/* Every request that is not listed here is answered with Done. */
+static const struct {
+    Tccp__AdminRequest__KindCase request;
+    Tccp__AdminResponse__KindCase response;
+} responses[] = {
+    {REQUEST(STATUS), RESPONSE(STATUS)},
+    {REQUEST(SESSION_OPEN), RESPONSE(SESSION_OPENED)},
+    {REQUEST(PERIMETER_GET), RESPONSE(PERIMETER)},
+    {REQUEST(PERIMETER_PREVIEW), RESPONSE(CHANGE_EFFECT)},
+    {REQUEST(BOOTSTRAP_BEGIN), RESPONSE(ENDORSEMENT_REQUEST)},
+    {REQUEST(ENDORSEMENT_ASK), RESPONSE(ENDORSEMENT_REQUEST)},
+    {REQUEST(RECOVERY_ASK), RESPONSE(RECOVERY_REQUEST)},
+    {REQUEST(MEMBERS_LIST), RESPONSE(MEMBERS)},
+    {REQUEST(NODES_LIST), RESPONSE(NODES)},
+    {REQUEST(NODE_GET), RESPONSE(NODE)},
+    {REQUEST(NODE_REVOKE_PREVIEW), RESPONSE(CHANGE_EFFECT)},
+    {REQUEST(EVIDENCE_GET), RESPONSE(EVIDENCE_TAP)},
+    {REQUEST(EVIDENCE_PART), RESPONSE(EVIDENCE_PIECE)},
+    {REQUEST(REFERENCES_LIST), RESPONSE(REFERENCES)},
+    {REQUEST(REFERENCE_GET), RESPONSE(REFERENCE_PIECE)},
+    {REQUEST(ENROLL), RESPONSE(ENROLLED)},
+    {REQUEST(USERS_LIST), RESPONSE(USERS)},
+    {REQUEST(NETWORKS_LIST), RESPONSE(NETWORKS)},
+    {REQUEST(QUOTAS_LIST), RESPONSE(QUOTAS)},
+    {REQUEST(IMAGE_STORE_GET), RESPONSE(IMAGE_STORE)},
+    {REQUEST(IMAGE_SEARCH), RESPONSE(IMAGE_SEARCH)},
+    {REQUEST(VMS_LIST), RESPONSE(VMS)},
+    {REQUEST(VM_LAUNCH_CHECK), RESPONSE(LAUNCH_PLACES)},
+    {REQUEST(VM_PROOF_GET), RESPONSE(VM_PROOF)},
+    {REQUEST(VM_HEALTH_GET), RESPONSE(VM_HEALTH)},
+    {REQUEST(VM_EXPORT), RESPONSE(VM_EXPORT)},
+    {REQUEST(DISKS_LIST), RESPONSE(DISKS)},
+    {REQUEST(CONSOLE), RESPONSE(CONSOLE)},
+};
+
+Tccp__AdminRequest *admin_request_init(Tccp__AdminRequest *request, const char *field)
+{
+    const ProtobufCFieldDescriptor *descriptor =
+        protobuf_c_message_descriptor_get_field_by_name(&tccp__admin_request__descriptor, field);
+
+    ASSERT(descriptor && (descriptor->flags & PROTOBUF_C_FIELD_FLAG_ONEOF));
+    request->base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&tccp__admin_request__descriptor);
+    /* protobuf-c numbers the cases of a oneof by their field numbers. */
+    request->kind_case = (Tccp__AdminRequest__KindCase)descriptor->id;
+    return request;
+}
+
+Tccp__AdminResponse__KindCase admin_request_response_kind(const Tccp__AdminRequest *request)
+{
+    if (request->kind_case == REQUEST(VM_ATTEST) && request->vm_attest->wait) {
+        return RESPONSE(VM_HEALTH);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(responses); i++) {
+        if (responses[i].request == request->kind_case) {
+            return responses[i].response;
+        }
+    }
+    return RESPONSE(DONE);
+}
