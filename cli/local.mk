@@ -89,6 +89,7 @@ cli_libcli_a_SOURCES = \
 	%D%/common/remember.c %D%/common/remember.h \
 	%D%/common/report.c \
 	%D%/common/request.c %D%/common/request.h \
+	%D%/common/wire.c %D%/common/wire.h \
 	%D%/common/session.c %D%/common/session.h \
 	%D%/common/settings.c %D%/common/settings.h \
 	%D%/perimeter/signing.c %D%/perimeter/signing.h \

@@ -2,6 +2,7 @@
 
 #include "cli/backup/backup_gap.h"
 #include "cli/common/progress.h"
+#include "cli/common/wire.h"
 #include "cli/disk/disk_options.h"
 #include "cli/disk/vm_snapshot.h"
 
@@ -177,16 +178,15 @@ static enum exit_code look_at_disk(const struct awaiting *awaiting, const Tccp__
     if (!snapshot) {
         return report_deleted(awaiting->cli, copies);
     }
-    if (snapshot_is_in(snapshot, "failed") && copies->owns_snapshots && copies->count > 1 &&
-        strstr(snapshot->detail, DISK_NO_JOINT_SNAPSHOTS)) {
+    if (wire_lacks_joint_snapshots(snapshot) && copies->owns_snapshots && copies->count > 1) {
         (void)snprintf(copies->why_first_alone, sizeof copies->why_first_alone, "%s",
                        snapshot->detail);
-    } else if (snapshot_is_in(snapshot, "failed")) {
+    } else if (snapshot_is_in(snapshot, WIRE_SNAPSHOT_FAILED)) {
         return report(awaiting->cli, EXIT_FAILED, "the disk is not harmed",
                       "cannot %s: its snapshot %s%s%s has failed: %s", what, copies->snapshot,
                       *disk.name ? " of the disk " : "", disk.name, snapshot->detail);
     }
-    *ready_count += snapshot_is_in(snapshot, "ready");
+    *ready_count += snapshot_is_in(snapshot, WIRE_SNAPSHOT_READY);
     copy->number = snapshot->number;
     copy->taken_at_s = snapshot->created_at_s;
     copy->size = snapshot->size;

@@ -1,6 +1,7 @@
 /* Failures and questions: what failed, why, what to do next. */
 #include "cli/common/cli.h"
 #include "cli/common/value.h"
+#include "cli/common/wire.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -84,8 +85,7 @@ enum exit_code report_refusal(const struct cli *cli, const char *what,
                               const struct refusal *refusal)
 {
     /* One refusal serves nodes and members, and `node replace` only nodes. */
-    bool is_member = refusal->code == REFUSAL_UNDECLARED_REPLACEMENT &&
-                     strncmp(refusal->detail, "member ", strlen("member ")) == 0;
+    bool is_member = wire_cause_of(refusal) == WIRE_CAUSE_MEMBER_REPLACED;
 
     return report_refusal_with(cli, what, refusal,
                                is_member ? "write `replaces =` and the `ak` that it had into the "

@@ -3,6 +3,7 @@
 #include "cli/common/output.h"
 #include "cli/common/remember.h"
 #include "cli/common/settings.h"
+#include "cli/common/wire.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/x509.h"
@@ -239,20 +240,8 @@ static bool goes_on(struct cli_session *session, const Tccp__Failure *failure)
 
 static void answer_failure(struct cli_session *session, const Tccp__Failure *failure)
 {
-    enum refusal_code code = refusal_of_name(failure->reason);
-    struct refusal refusal = {.code = code};
-    const char *detail = failure->detail;
-
-    /* So the first release says that it does not know a request. */
-    if (code == REFUSAL_MALFORMED && strncmp(failure->detail, "unknown kind of request", 23) == 0) {
-        refusal.code = code = REFUSAL_VERSION;
-    }
-    /* So members before level 3 say what their state does not take; names were checked here. */
-    if (code == REFUSAL_NOT_READY && session->asked == TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH &&
-        strcmp(detail, status_text(STATUS_MALFORMED)) == 0) {
-        refusal.code = code = REFUSAL_LEVEL;
-        detail = "--after of more than 24h needs command level 3";
-    }
+    const struct refusal refusal = wire_refusal_of(failure, session->asked);
+    const enum refusal_code code = refusal.code;
 
     (void)snprintf(session->detail, sizeof session->detail, "%s", failure->detail);
     if (goes_on(session, failure)) {
@@ -265,7 +254,6 @@ static void answer_failure(struct cli_session *session, const Tccp__Failure *fai
         return;
     }
     if (code != REFUSAL_CODE_COUNT) {
-        (void)snprintf(refusal.detail, sizeof refusal.detail, "%s", detail);
         session->said = refusal;
         session->answered = code == REFUSAL_UNKNOWN_REQUEST ? REFUSAL_NONE : code;
         finish(session, (session->keeps_refusals && session->answered != REFUSAL_NONE) ||

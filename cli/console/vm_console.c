@@ -169,7 +169,7 @@ static enum exit_code watch_run(struct watch *watch)
         watch->session = session;
         exit_code = vm_owner_open(watch->cli, session, argument_at(watch->cli, 0), &watch->vm);
     }
-    if (exit_code == EXIT_DONE && watch->follows && vm_is_in(watch->vm.status, "paused")) {
+    if (exit_code == EXIT_DONE && watch->follows && vm_is_in(watch->vm.status, WIRE_VM_PAUSED)) {
         note(watch->cli, "%s is paused, and answers nothing; %s", watch->vm.name,
              vm_hint_to_run(watch->vm.status, argument_at(watch->cli, 0)).text);
     }

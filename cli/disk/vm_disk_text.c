@@ -1,6 +1,7 @@
 #include "cli/disk/vm_disk_text.h"
 
 #include "cli/common/size_text.h"
+#include "cli/common/wire.h"
 
 #include "lib/base/text.h"
 
@@ -20,14 +21,14 @@ PRINTF_LIKE(1, 2) static struct disk_text text_make(const char *format, ...)
     return made;
 }
 
-static bool is_in(const struct listed_disk *disk, const char *condition)
+static bool is_in(const struct listed_disk *disk, enum wire_disk_condition condition)
 {
-    return strcmp(disk->condition, condition) == 0;
+    return wire_disk_condition_of(disk->condition) == condition;
 }
 
-static bool state_is(const struct listed_disk *disk, const char *state)
+static bool state_is(const struct listed_disk *disk, enum wire_vm_state state)
 {
-    return disk->vm && strcmp(disk->vm->state, state) == 0;
+    return disk->vm && wire_vm_state_of(disk->vm->state) == state;
 }
 
 /* --- a disk that was refused --- */
@@ -116,13 +117,13 @@ static struct disk_text restore_remark(const struct listed_disk *disk)
     const struct disk_text what = text_make("%s goes back to %s%s", subject_of(disk).text,
                                             *name ? "the snapshot " : "a snapshot", name);
 
-    return state_is(disk, "launching") ? copying_remark(disk, what.text)
-                                       : text_make("%s at its next start", what.text);
+    return state_is(disk, WIRE_VM_LAUNCHING) ? copying_remark(disk, what.text)
+                                             : text_make("%s at its next start", what.text);
 }
 
 static const char *next_after_node_gone(const struct listed_disk *disk)
 {
-    if (state_is(disk, "deleted") || disk->status->removed) {
+    if (state_is(disk, WIRE_VM_DELETED) || disk->status->removed) {
         return "its files are erased if an operator brings that node back or replaces it";
     }
     return "it is usable again once an operator brings that node back or replaces it";
@@ -131,23 +132,24 @@ static const char *next_after_node_gone(const struct listed_disk *disk)
 /* What the VM's detail would add nothing to. "": the disk is in no such condition. */
 static struct disk_text remark_alone(const struct listed_disk *disk)
 {
-    if (is_in(disk, "waits-for-disk")) {
+    if (is_in(disk, WIRE_DISK_WAITS_FOR_DISK)) {
         return text_make("stands still: %s%s%s; it goes on by itself once an operator has mended "
                          "that",
                          disk->name, *disk->name ? ": " : "", disk->problem);
     }
-    if (is_in(disk, "erasing")) {
+    if (is_in(disk, WIRE_DISK_ERASING)) {
         return text_make("its %sfiles are erased as soon as a node reaches them",
                          disk->vm ? "disk's " : "");
     }
-    if (is_in(disk, "moving")) {
+    if (is_in(disk, WIRE_DISK_MOVING)) {
         return copying_remark(disk, !disk->vm                  ? "it is being copied"
                                     : disk->vm->n_second_disks ? "its disks are being copied"
                                                                : "its disk is being copied");
     }
     /* Only of a start that failed does the detail say more than that. */
-    return is_in(disk, "restoring") && !state_is(disk, "lost") ? restore_remark(disk)
-                                                               : (struct disk_text){""};
+    return is_in(disk, WIRE_DISK_RESTORING) && !state_is(disk, WIRE_VM_LOST)
+               ? restore_remark(disk)
+               : (struct disk_text){""};
 }
 
 /* What follows the VM's detail. Likewise. */
@@ -156,27 +158,27 @@ static struct disk_text remark_behind(const struct listed_disk *disk)
     const struct disk_text subject = subject_of(disk);
     struct refusal refusal;
 
-    if (is_in(disk, "waits-for-node")) {
+    if (is_in(disk, WIRE_DISK_WAITS_FOR_NODE)) {
         return text_make("waits for a node that reaches %s: an operator has to bring one back",
                          subject.text);
     }
-    if (is_in(disk, "node-gone")) {
+    if (is_in(disk, WIRE_DISK_NODE_GONE)) {
         return text_make("%s lies on a node that is out of the perimeter: %s", subject.text,
                          next_after_node_gone(disk));
     }
-    if (is_in(disk, "attaching")) {
+    if (is_in(disk, WIRE_DISK_ATTACHING)) {
         return text_make("%s is being given to the guest", subject.text);
     }
-    if (is_in(disk, "growing")) {
+    if (is_in(disk, WIRE_DISK_GROWING)) {
         return text_make("%s is growing to %s", subject.text, size_show(disk->size).text);
     }
-    if (is_in(disk, "taking-snapshot")) {
+    if (is_in(disk, WIRE_DISK_TAKING_SNAPSHOT)) {
         return copying_remark(disk, "a snapshot is being taken");
     }
-    if (is_in(disk, "restoring")) {
+    if (is_in(disk, WIRE_DISK_RESTORING)) {
         return restore_remark(disk);
     }
-    if (is_in(disk, "snapshot-failed")) {
+    if (is_in(disk, WIRE_DISK_SNAPSHOT_FAILED)) {
         return text_make("a snapshot has failed: see `tccpctl vm snapshot list%s`",
                          listed_disk_option(disk).text);
     }
@@ -202,7 +204,7 @@ bool vm_disk_remark(const Tccp__VmStatus *vm, struct disk_text *ret_remark)
     const struct listed_disk disk = listed_disk_remarked(vm);
 
     /* The whole list has no room for what each one waits for. */
-    if (!*disk.condition && vm->disk_lasts && !vm->disk && state_is(&disk, "lost")) {
+    if (!*disk.condition && vm->disk_lasts && !vm->disk && state_is(&disk, WIRE_VM_LOST)) {
         *ret_remark = text_make("%s%s`tccpctl vm get` says how it goes on", vm->detail,
                                 *vm->detail ? "; " : "");
         return true;

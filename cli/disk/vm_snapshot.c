@@ -104,7 +104,7 @@ static const struct column columns[] = {
 static struct value *detail_value(const struct listed_disk *disk,
                                   const Tccp__SnapshotStatus *snapshot)
 {
-    if (snapshot_is_in(snapshot, "taking") && disk->copy_size) {
+    if (snapshot_is_in(snapshot, WIRE_SNAPSHOT_TAKING) && disk->copy_size) {
         return value_string(disk_copying_show(disk->copied_size, disk->copy_size).text);
     }
     if (strcmp(snapshot->name, disk->status->restore) == 0) {
@@ -123,7 +123,8 @@ static struct value *snapshot_value(const struct listed_disk *disk,
     value_set_time(object, "created_at", snapshot->created_at_s);
     value_set_number(object, "size", snapshot->size);
     value_set(object, "sequence",
-              snapshot_is_in(snapshot, "ready") ? value_number(snapshot->sequence) : value_null());
+              snapshot_is_in(snapshot, WIRE_SNAPSHOT_READY) ? value_number(snapshot->sequence)
+                                                            : value_null());
     value_set(object, "detail", detail_value(disk, snapshot));
     value_set_number(object, "number", snapshot->number);
     return object;
@@ -177,14 +178,14 @@ static enum exit_code look_for_snapshot(void *argument, const Tccp__VmStatus *vm
                       "the snapshot %s of %s was deleted before it was ready", taking->name,
                       listed_disk_holder(&disk).text);
     }
-    if (snapshot_is_in(snapshot, "failed")) {
+    if (snapshot_is_in(snapshot, WIRE_SNAPSHOT_FAILED)) {
         return report(taking->cli, EXIT_FAILED,
                       "the disk is not harmed; the same command tries again, and `tccpctl vm "
                       "snapshot delete` forgets it",
                       "the snapshot %s of %s has failed: %s", taking->name,
                       listed_disk_holder(&disk).text, snapshot->detail);
     }
-    *ret_is_over = snapshot_is_in(snapshot, "ready");
+    *ret_is_over = snapshot_is_in(snapshot, WIRE_SNAPSHOT_READY);
     if (*ret_is_over) {
         taking->taken = snapshot_value(&disk, snapshot);
         taking->generation = vm->generation;
@@ -309,7 +310,8 @@ static enum exit_code vm_snapshot_delete(struct cli *cli)
         message.vm = set.disks[i].vm->vm;
         message.disk = set.disks[i].status->id;
         message.name = set.snapshots[i]->name;
-        message.number = snapshot_is_in(set.snapshots[i], "taking") ? 0 : set.snapshots[i]->number;
+        message.number =
+            snapshot_is_in(set.snapshots[i], WIRE_SNAPSHOT_TAKING) ? 0 : set.snapshots[i]->number;
         tccp__admin_response__free_unpacked(TAKE(response), NULL);
         CLI_TRY(ask_once(cli, SESSION_CHANGE, what, ADMIN_REQUEST(vm_snapshot_delete, &message),
                          &response));

@@ -2,11 +2,13 @@
 #ifndef TCCP_CLI_VM_SNAPSHOT_H
 #define TCCP_CLI_VM_SNAPSHOT_H
 
+#include "cli/common/wire.h"
 #include "cli/disk/disk_find.h"
 
-static inline bool snapshot_is_in(const Tccp__SnapshotStatus *snapshot, const char *state)
+static inline bool snapshot_is_in(const Tccp__SnapshotStatus *snapshot,
+                                  enum wire_snapshot_state state)
 {
-    return strcmp(snapshot->state, state) == 0;
+    return wire_snapshot_state_of(snapshot->state) == state;
 }
 
 /* NULL where it has none of that name. Pure. */

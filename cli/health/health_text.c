@@ -3,6 +3,7 @@
 #include "cli/vm/vm_hints.h"
 
 #include "lib/base/time_text.h"
+#include "lib/health/verdict.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -51,7 +52,8 @@ struct health_text health_remark(const Tccp__VmStatus *vm)
                        "%s by its policy, for its %s: see `tccpctl vm health`%s",
                        vm->health_response, vm->health_property,
                        vm_is_suspended(vm) ? ", then `tccpctl vm resume`" : "");
-    } else if (strcmp(vm->health, "unhealthy") == 0 && !vm->health_stale) {
+    } else if (strcmp(vm->health, health_verdict_name(VERDICT_UNHEALTHY)) == 0 &&
+               !vm->health_stale) {
         (void)snprintf(remark.text, sizeof remark.text,
                        "its %s is unhealthy: see `tccpctl vm health`", vm->health_property);
     }

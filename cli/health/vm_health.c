@@ -158,8 +158,8 @@ static enum exit_code keep(const struct cli *cli, const Tccp__VmStatus *vm,
 
     if (path && reports->file.count == 0) {
         return report(cli, EXIT_NOT_FOUND,
-                      vm_is_in(vm, "running") ? "`tccpctl vm attest --wait` makes some"
-                                              : vm_hint_to_run(vm, argument_at(cli, 0)).text,
+                      vm_is_in(vm, WIRE_VM_RUNNING) ? "`tccpctl vm attest --wait` makes some"
+                                                    : vm_hint_to_run(vm, argument_at(cli, 0)).text,
                       "cannot write %s: there are no reports yet", path);
     }
     return path ? health_reports_store(cli, path, reports) : EXIT_DONE;
@@ -276,7 +276,7 @@ static enum exit_code stale_tell(const struct cli *cli, const Tccp__VmStatus *vm
         return EXIT_DONE;
     }
     note(cli, "stale verdicts do not describe %s as it is now%s", vm->name,
-         vm_is_in(vm, "running") ? ": `tccpctl vm attest --wait` checks it again" : "");
+         vm_is_in(vm, WIRE_VM_RUNNING) ? ": `tccpctl vm attest --wait` checks it again" : "");
     return option_is_set(cli, "current") ? EXIT_NOT_READY : EXIT_DONE;
 }
 
@@ -299,7 +299,7 @@ static enum exit_code vm_health(struct cli *cli)
     get.vm = protobuf_data(digest_view(&owned.id));
     CLI_TRY(vm_ask(cli, session, SESSION_READ, "get the VM's health", owned.status,
                    ADMIN_REQUEST(vm_health_get, &get), &response));
-    if (!vm_is_in(owned.status, "running")) {
+    if (!vm_is_in(owned.status, WIRE_VM_RUNNING)) {
         note(cli, "%s is %s%s%s", owned.name, owned.status->state,
              *owned.status->detail ? ": " : "", owned.status->detail);
     }
@@ -315,7 +315,7 @@ static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, boo
 {
     const struct cli *cli = argument;
 
-    *ret_is_over = vm_is_in(vm, "running") || vm_is_in(vm, "migrating");
+    *ret_is_over = vm_is_in(vm, WIRE_VM_RUNNING) || vm_is_in(vm, WIRE_VM_MIGRATING);
     return strcmp(vm->health_response, health_response_name(HEALTH_SUSPEND)) == 0
                ? report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, argument_at(cli, 0)).text,
                         "%s went on, and was suspended again for its %s", vm->name,

@@ -107,7 +107,8 @@ enum exit_code image_users_find(const struct cli *cli, struct cli_session *sessi
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
-        if (!vm_is_in(vm, "deleted") && digest_of_view(protobuf_view(vm->vm), &id) == STATUS_OK) {
+        if (!vm_is_in(vm, WIRE_VM_DELETED) &&
+            digest_of_view(protobuf_view(vm->vm), &id) == STATUS_OK) {
             session_restart_timeout(session);
             CLI_TRY(vm_add(cli, session, &id, users));
         }

@@ -44,7 +44,7 @@ static bool is_over(struct vm_migrate *migrate, const Tccp__VmStatus *vm)
     migrate->outcome = vm->last_migration_done ? OUTCOME_MOVED : OUTCOME_ABORTED;
     migrate->generation = vm->generation;
     (void)snprintf(migrate->detail, sizeof migrate->detail, "%s", vm->detail);
-    if (vm_is_suspended(vm) || vm_is_in(vm, "paused") || vm->stop_pending) {
+    if (vm_is_suspended(vm) || vm_is_in(vm, WIRE_VM_PAUSED) || vm->stop_pending) {
         migrate->hint = vm_hint_to_run(vm, migrate->subject.name);
     }
     if (*vm->node && migrate->outcome == OUTCOME_MOVED) {
@@ -52,7 +52,7 @@ static bool is_over(struct vm_migrate *migrate, const Tccp__VmStatus *vm)
     }
     /* The next migration cannot begin before it runs. */
     return migrate->outcome == OUTCOME_ABORTED || vm->migration != 0 ||
-           strcmp(vm->state, "running") == 0;
+           vm_is_in(vm, WIRE_VM_RUNNING);
 }
 
 static enum exit_code look(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)

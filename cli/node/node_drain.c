@@ -41,16 +41,10 @@ struct drain {
 
 /* --- one VM --- */
 
-static bool is_state(const Tccp__VmStatus *status, const char *state)
-{
-    return strcmp(status->state, state) == 0;
-}
-
 void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char *node)
 {
     vm->copied_size = vm->copy_size = 0;
-    if (!status || is_state(status, "stopped") || is_state(status, "lost") ||
-        is_state(status, "deleted")) {
+    if (!status || vm_has_ended(status)) {
         vm->state = DRAIN_ENDED;
         return;
     }
@@ -199,7 +193,7 @@ static enum exit_code look(struct drain *drain)
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *status = response->vms->vms[i];
 
-        drain->resting += (is_state(status, "stopped") || is_state(status, "lost")) &&
+        drain->resting += (vm_is_in(status, WIRE_VM_STOPPED) || vm_is_in(status, WIRE_VM_LOST)) &&
                           strcmp(status->node, drain->node) == 0;
         CLI_TRY(vm_add(drain, status));
     }

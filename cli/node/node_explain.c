@@ -1,6 +1,7 @@
 /* `node explain`: one screen about a node that an operator can act on. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/common/wire.h"
 #include "cli/node/node.h"
 
 #include "lib/attest/ek_certificate.h"
@@ -121,7 +122,7 @@ static void next_fill(struct node_explanation *explanation, enum refusal_code co
                        explanation->reason
                            ? "nothing: it has a lease; the refusal is of another attempt"
                            : "nothing: it has a lease");
-    } else if (strcmp(node->verdict, "revoked") == 0) {
+    } else if (wire_node_state_of(node->verdict) == WIRE_NODE_REVOKED) {
         (void)snprintf(next, size,
                        "it stays out. To take it back: apply a manifest without it, then one with "
                        "it; new hardware: `tccpctl node replace %s --ek EK --manifest FILE`",
@@ -164,10 +165,11 @@ static bool is_about_refusal(const Tccp__NodeDetail *detail)
 {
     const Tccp__NodeRefusal *refusal = detail->last_refusal;
 
-    if (!refusal || strcmp(detail->status->verdict, "revoked") == 0) {
+    if (!refusal || wire_node_state_of(detail->status->verdict) == WIRE_NODE_REVOKED) {
         return false;
     }
-    return !*detail->status->reason || strcmp(detail->status->verdict, "refused") == 0 ||
+    return !*detail->status->reason ||
+           wire_node_state_of(detail->status->verdict) == WIRE_NODE_REFUSED ||
            (refusal->proven && refusal->at_s >= detail->standing_since_s);
 }
 
@@ -176,7 +178,7 @@ struct node_explanation node_explain_detail(const Tccp__NodeDetail *detail)
     const Tccp__NodeStatus *node = detail->status;
     const Tccp__NodeRefusal *refusal = detail->last_refusal;
     struct node_explanation explanation = {
-        .is_good = strcmp(node->verdict, "good") == 0,
+        .is_good = wire_node_state_of(node->verdict) == WIRE_NODE_GOOD,
         .verdict = node->verdict,
         .reason = text_or_null(node->reason),
         .detail = text_or_null(detail->detail),

@@ -1,6 +1,7 @@
 /* `policy diff`: how two policies differ, and which hosts would notice. */
 #include "cli/commands.h"
 #include "cli/common/output.h"
+#include "cli/common/wire.h"
 #include "cli/node/node.h"
 #include "cli/node/node_evidence.h"
 #include "cli/policy/policy_file.h"
@@ -191,7 +192,7 @@ static enum exit_code live_nodes_compare(struct comparison *comparison,
         return report_status(cli, "ask the nodes", STATUS_NO_MEMORY);
     }
     for (size_t i = 0; i < nodes->n_nodes; i++) {
-        if (strcmp(nodes->nodes[i]->state, "live") == 0) {
+        if (wire_node_state_of(nodes->nodes[i]->state) == WIRE_NODE_LIVE) {
             names[count++] = nodes->nodes[i]->name;
         }
     }

@@ -47,7 +47,7 @@ static enum exit_code host_visit(const struct cli *cli, struct cli_session *sess
     session_restart_timeout(session);
     CLI_TRY(vms_ask_about(cli, session, id, true, &owned.response));
     /* It may have been deleted since the list was made. */
-    if (owned.response->vms->n_vms != 1 || vm_is_in(owned.response->vms->vms[0], "deleted")) {
+    if (owned.response->vms->n_vms != 1 || vm_is_in(owned.response->vms->vms[0], WIRE_VM_DELETED)) {
         return EXIT_DONE;
     }
     host.status = owned.response->vms->vms[0];
@@ -91,7 +91,7 @@ static enum exit_code hosts_visit(const struct cli *cli, host_visitor visit, str
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
-        if (vm->vm.len == SHA256_SIZE && vm->n_cards > 0 && !vm_is_in(vm, "deleted") &&
+        if (vm->vm.len == SHA256_SIZE && vm->n_cards > 0 && !vm_is_in(vm, WIRE_VM_DELETED) &&
             name_scope_prefers(&scope, vm_listed_owner(vm))) {
             CLI_TRY(host_visit(cli, session, vm, visit, result));
         }

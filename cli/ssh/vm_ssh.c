@@ -108,8 +108,8 @@ static void words_make(const struct cli *cli, const struct target *target, struc
 
 static bool may_be_booting(const Tccp__VmStatus *vm)
 {
-    return vm_is_in(vm, "launching") || vm->reboot_pending || vm->changed_at_s + BOOT_S > now_s() ||
-           vm->rebooted_at_s + BOOT_S > now_s();
+    return vm_is_in(vm, WIRE_VM_LAUNCHING) || vm->reboot_pending ||
+           vm->changed_at_s + BOOT_S > now_s() || vm->rebooted_at_s + BOOT_S > now_s();
 }
 
 /* user: with its '@', or empty. */
@@ -157,7 +157,7 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
                       "`tccpctl vm console` needs none; `vm launch --network` gives one",
                       "%s has no network card", owned.name);
     }
-    if (vm_has_ended(owned.status) || vm_is_in(owned.status, "paused")) {
+    if (vm_has_ended(owned.status) || vm_is_in(owned.status, WIRE_VM_PAUSED)) {
         return report(cli, EXIT_FAILED, vm_hint_to_run(owned.status, word + user.size).text,
                       "%s is %s", owned.name, owned.status->state);
     }

@@ -78,7 +78,7 @@ static enum exit_code vms_add(struct holdings *holdings, struct cli_session *ses
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
-        if (!vm_is_in(vm, "deleted")) {
+        if (!vm_is_in(vm, WIRE_VM_DELETED)) {
             holding_add(holdings, &(struct holding){"vm", vm->name, vm->state, vm->vm, vm->customer,
                                                     vm->second_key, vm->disk_size});
         }

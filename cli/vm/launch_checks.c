@@ -24,7 +24,7 @@ enum exit_code launch_name_check(const struct cli *cli, struct cli_session *sess
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
         /* An operator sees everybody's. */
-        if (strcmp(vm->name, name) == 0 && !vm_is_in(vm, "deleted") &&
+        if (strcmp(vm->name, name) == 0 && !vm_is_in(vm, WIRE_VM_DELETED) &&
             view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
             refusal = refusal_make(REFUSAL_ALREADY_EXISTS, "a VM %s", name);
             return report_refusal(cli, "launch the VM", &refusal);
@@ -84,7 +84,7 @@ enum exit_code launch_record_retire(const struct cli *cli, struct cli_session *s
         view_equal(bytes_view(&record.cust_sign), private_key_spki(session_identity(session)->key));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         if (view_equal(protobuf_view(response->vms->vms[i]->vm), digest_view(&record.vm))) {
-            is_gone = vm_is_in(response->vms->vms[i], "deleted");
+            is_gone = vm_is_in(response->vms->vms[i], WIRE_VM_DELETED);
         }
     }
     if (!is_gone) {

@@ -4,6 +4,7 @@
 #include "cli/commands.h"
 #include "cli/common/answer.h"
 #include "cli/common/output.h"
+#include "cli/common/wire.h"
 #include "cli/console/last_lines.h"
 #include "cli/disk/vm_disk_text.h"
 #include "cli/health/health_text.h"
@@ -116,10 +117,10 @@ static const char *remark_on(const Tccp__VmStatus *vm)
     if (vm->panicked_at_s > vm->rebooted_at_s) {
         return "its kernel has panicked: see `tccpctl vm get`";
     }
-    if (strcmp(vm->boot_condition, "reset-loop") == 0) {
+    if (wire_boot_condition_of(vm->boot_condition) == WIRE_BOOT_RESET_LOOP) {
         return "the guest resets in a loop: see `tccpctl vm log`";
     }
-    if (strcmp(vm->boot_condition, "silent") == 0 && !*vm->network_problem) {
+    if (wire_boot_condition_of(vm->boot_condition) == WIRE_BOOT_SILENT && !*vm->network_problem) {
         return "the guest has printed nothing: it does not boot, or uses no serial console";
     }
     return *vm->network_problem ? vm->network_problem : NULL;
@@ -132,12 +133,13 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     const struct health_text health = health_remark(vm);
     struct disk_text remark;
     /* A failed snapshot may stay for long, and must not hide what happens now. */
-    const bool yields = strcmp(vm->disk_condition, "snapshot-failed") == 0 && remark_on(vm);
+    const bool yields =
+        wire_disk_condition_of(vm->disk_condition) == WIRE_DISK_SNAPSHOT_FAILED && remark_on(vm);
 
     if (!yields && vm_disk_remark(vm, &remark)) {
         value_set_string(object, "detail", remark.text);
     } else if (*vm->health_response ||
-               (*health.text && vm_is_in(vm, "running") && !remark_on(vm))) {
+               (*health.text && vm_is_in(vm, WIRE_VM_RUNNING) && !remark_on(vm))) {
         value_set_string(object, "detail", health.text);
     } else if (!*vm->detail && remark_on(vm)) {
         value_set_string(object, "detail", remark_on(vm));
@@ -166,7 +168,7 @@ enum exit_code vm_list(struct cli *cli)
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
-        if ((has_deleted || !vm_is_in(vm, "deleted")) &&
+        if ((has_deleted || !vm_is_in(vm, WIRE_VM_DELETED)) &&
             name_scope_lists(&scope, vm_listed_owner(vm))) {
             OWN(value) struct value *object = vm_shown(cli, &plan, vm);
 

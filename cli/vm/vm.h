@@ -5,6 +5,7 @@
 #include "cli/common/name_scope.h"
 #include "cli/common/session.h"
 #include "cli/common/value.h"
+#include "cli/common/wire.h"
 #include "cli/vm/launch_record.h"
 
 #include "lib/base/protobuf.h"
@@ -14,15 +15,16 @@
 
 #include <string.h>
 
-static inline bool vm_is_in(const Tccp__VmStatus *vm, const char *state)
+static inline bool vm_is_in(const Tccp__VmStatus *vm, enum wire_vm_state state)
 {
-    return strcmp(vm->state, state) == 0;
+    return wire_vm_state_of(vm->state) == state;
 }
 
 /* In a state that nothing but somebody's wish leads out of. */
 static inline bool vm_has_ended(const Tccp__VmStatus *vm)
 {
-    return vm_is_in(vm, "stopped") || vm_is_in(vm, "lost") || vm_is_in(vm, "deleted");
+    return vm_is_in(vm, WIRE_VM_STOPPED) || vm_is_in(vm, WIRE_VM_LOST) ||
+           vm_is_in(vm, WIRE_VM_DELETED);
 }
 
 /* Could it be a name or an id at all? Pure. */

@@ -137,7 +137,7 @@ static enum exit_code stop_confirm(const struct cli *cli)
 
     CLI_TRY(vm_look_up_once(cli, &response, &vm));
     /* One that does not run has written nothing that could be lost. */
-    if (vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, "launching")) {
+    if (vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, WIRE_VM_LAUNCHING)) {
         return EXIT_DONE;
     }
     (void)snprintf(question, sizeof question,
@@ -157,7 +157,7 @@ static enum exit_code look_for_end(void *argument, const Tccp__VmStatus *vm, boo
 /* Stopping a lost VM with a persistent disk does change something: it no longer restarts. */
 static bool is_stopped(const Tccp__VmStatus *vm)
 {
-    return vm && (vm_is_in(vm, "stopped") || (vm_is_in(vm, "lost") && !vm->disk_lasts));
+    return vm && (vm_is_in(vm, WIRE_VM_STOPPED) || (vm_is_in(vm, WIRE_VM_LOST) && !vm->disk_lasts));
 }
 
 enum exit_code vm_stop(struct cli *cli)
@@ -240,7 +240,7 @@ enum exit_code vm_start(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     start.node = protobuf_string(node ? node : "");
     CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
-    if (option_is_set(cli, "if-needed") && !vm_has_ended(vm) && !vm_is_in(vm, "paused") &&
+    if (option_is_set(cli, "if-needed") && !vm_has_ended(vm) && !vm_is_in(vm, WIRE_VM_PAUSED) &&
         !vm->stop_pending) {
         return started_show(cli, session, vm);
     }
@@ -319,7 +319,7 @@ enum exit_code vm_resize(struct cli *cli)
     }
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_look_up(cli, session, argument_at(cli, 0), false, &vms, &vm));
-    if (!vm_is_in(vm, "stopped")) {
+    if (!vm_is_in(vm, WIRE_VM_STOPPED)) {
         return report(cli, exit_code_of(REFUSAL_WRONG_STATE),
                       vm_hint_to_stop(vm, argument_at(cli, 0)).text, "cannot %s: it is %s", what,
                       vm->state);
@@ -363,7 +363,7 @@ static enum exit_code delete_confirm(const struct cli *cli)
 
 static bool is_deleted(const Tccp__VmStatus *vm)
 {
-    return !vm || vm_is_in(vm, "deleted");
+    return !vm || vm_is_in(vm, WIRE_VM_DELETED);
 }
 
 enum exit_code vm_delete_run(struct cli *cli)

@@ -74,7 +74,7 @@ bool word_may_name(const char *word)
  * was deleted, so that no other VM can take its place. */
 static unsigned rank_of(const Tccp__VmStatus *vm, const struct name_scope *scope)
 {
-    const unsigned is_deleted = vm_is_in(vm, "deleted");
+    const unsigned is_deleted = vm_is_in(vm, WIRE_VM_DELETED);
     const unsigned is_foreign = !name_scope_prefers(scope, vm_listed_owner(vm));
 
     return scope->reach == REACH_ALL ? 2 * is_deleted + is_foreign : 2 * is_foreign + is_deleted;
@@ -83,7 +83,7 @@ static unsigned rank_of(const Tccp__VmStatus *vm, const struct name_scope *scope
 /* Of the deleted VMs that a customer had under one name, the name means the last. */
 static bool are_one_history(const Tccp__VmStatus *one, const Tccp__VmStatus *other)
 {
-    return vm_is_in(one, "deleted") && strcmp(one->name, other->name) == 0 &&
+    return vm_is_in(one, WIRE_VM_DELETED) && strcmp(one->name, other->name) == 0 &&
            view_equal(protobuf_view(one->customer), protobuf_view(other->customer));
 }
 
@@ -116,7 +116,7 @@ static enum exit_code report_not_found(const struct cli *cli, const Tccp__VmsRep
                                        const char *word)
 {
     for (size_t i = 0; vms && i < vms->n_vms; i++) {
-        if (strcmp(vms->vms[i]->name, word) == 0 && !vm_is_in(vms->vms[i], "deleted")) {
+        if (strcmp(vms->vms[i]->name, word) == 0 && !vm_is_in(vms->vms[i], WIRE_VM_DELETED)) {
             return name_scope_report_other(cli, "VM", word, vm_listed_owner(vms->vms[i]));
         }
     }

@@ -1,5 +1,7 @@
 #include "cli/vm/vm_hints.h"
 
+#include "cli/common/wire.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -40,20 +42,22 @@ PRINTF_LIKE(1, 2) static struct vm_hint hint_make(const char *format, ...)
 
 bool vm_is_suspended(const Tccp__VmStatus *vm)
 {
-    return strcmp(vm->health_response, "suspend") == 0 && !vm_has_ended(vm) && !vm->stop_pending;
+    return strcmp(vm->health_response, health_response_name(HEALTH_SUSPEND)) == 0 &&
+           !vm_has_ended(vm) && !vm->stop_pending;
 }
 
 /* Its files were refused, or no node reaches them. */
 static bool disk_prevents_start(const Tccp__VmStatus *vm)
 {
-    return view_begins_with(view_string(vm->disk_condition), "disk-") ||
-           strcmp(vm->disk_condition, "waits-for-node") == 0 ||
-           strcmp(vm->disk_condition, "node-gone") == 0;
+    const enum wire_disk_condition condition = wire_disk_condition_of(vm->disk_condition);
+
+    return condition == WIRE_DISK_REFUSED || condition == WIRE_DISK_WAITS_FOR_NODE ||
+           condition == WIRE_DISK_NODE_GONE;
 }
 
 struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
 {
-    if (vm_is_in(vm, "deleted")) {
+    if (vm_is_in(vm, WIRE_VM_DELETED)) {
         return no_hint;
     }
     if (vm_is_suspended(vm)) {
@@ -68,29 +72,29 @@ struct vm_hint vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
     if (vm_has_ended(vm) || vm->stop_pending) {
         return hint_make("`tccpctl vm start %s` starts it", word);
     }
-    if (vm_is_in(vm, "paused")) {
+    if (vm_is_in(vm, WIRE_VM_PAUSED)) {
         return hint_make("it runs again when an operator has brought its node back; `tccpctl vm "
                          "get %s` says why it is paused",
                          word);
     }
-    return vm_is_in(vm, "running")
+    return vm_is_in(vm, WIRE_VM_RUNNING)
                ? no_hint
                : hint_make("wait until `tccpctl vm get %s` shows it as running", word);
 }
 
 struct vm_hint vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word)
 {
-    if (vm_is_in(vm, "stopped") || vm_is_in(vm, "deleted")) {
+    if (vm_is_in(vm, WIRE_VM_STOPPED) || vm_is_in(vm, WIRE_VM_DELETED)) {
         return no_hint;
     }
     /* A lost VM accepts a stop only if it has a disk to keep. */
-    if (vm_is_in(vm, "lost") && !vm->disk_lasts) {
+    if (vm_is_in(vm, WIRE_VM_LOST) && !vm->disk_lasts) {
         return hint_make("start it with `tccpctl vm start %s`, then stop it", word);
     }
     return hint_make("stop it first: `tccpctl vm stop %s --wait`%s", word,
-                     !vm->disk_lasts          ? "; that discards all that it has written"
-                     : vm_is_in(vm, "paused") ? "; that discards its memory"
-                                              : "");
+                     !vm->disk_lasts                ? "; that discards all that it has written"
+                     : vm_is_in(vm, WIRE_VM_PAUSED) ? "; that discards its memory"
+                                                    : "");
 }
 
 static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
@@ -111,24 +115,24 @@ static struct vm_hint hint_of_state(const Tccp__VmStatus *vm, const char *word,
     case NEED_STOPPED:
         return vm_hint_to_stop(vm, word);
     case NEED_RUNNING_OR_STOPPED:
-        return vm_is_in(vm, "stopped") ? no_hint : vm_hint_to_run(vm, word);
+        return vm_is_in(vm, WIRE_VM_STOPPED) ? no_hint : vm_hint_to_run(vm, word);
     case NEED_NOTHING:
         break;
     }
-    return vm_is_in(vm, "migrating") ? vm_hint_to_run(vm, word) : no_hint;
+    return vm_is_in(vm, WIRE_VM_MIGRATING) ? vm_hint_to_run(vm, word) : no_hint;
 }
 
 /* The leader looks for a node before it looks at the VM's state. */
 static struct vm_hint hint_of_placement(const Tccp__VmStatus *vm, const char *word,
-                                        Tccp__AdminRequest__KindCase asked, const char *detail)
+                                        Tccp__AdminRequest__KindCase asked, enum wire_cause cause)
 {
     const struct vm_hint of_state = hint_of_state(vm, word, asked);
 
-    if (strcmp(detail, "its policy forbids migration") == 0) {
+    if (cause == WIRE_CAUSE_MIGRATION_FORBIDDEN) {
         return hint_make("only a VM that was launched with --may-migrate can move, and a policy "
                          "cannot be changed after the launch");
     }
-    if (strcmp(detail, "its policy does not allow a new start after a loss") == 0) {
+    if (cause == WIRE_CAUSE_RESTART_FORBIDDEN) {
         return hint_make("its owner can start it");
     }
     if (asked != ASKED(START) && asked != ASKED(MIGRATE)) {
@@ -150,7 +154,7 @@ struct vm_hint vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
         return hint_of_state(vm, word, asked);
     }
     if (refusal->code == REFUSAL_NO_PLACEMENT) {
-        return hint_of_placement(vm, word, asked, refusal->detail);
+        return hint_of_placement(vm, word, asked, wire_cause_of(refusal));
     }
     return hint_make("%s", refusal_hint(refusal->code));
 }

@@ -9,6 +9,7 @@
 #include "cli/commands.h"
 #include "cli/common/files.h"
 #include "cli/common/output.h"
+#include "cli/common/wire.h"
 #include "cli/disk/launch_disks.h"
 #include "cli/image/image_delivery.h"
 #include "cli/image/image_platform.h"
@@ -377,12 +378,6 @@ static bool is_for_age(enum refusal_code code)
            code == REFUSAL_TOO_LARGE;
 }
 
-/* So they refuse a policy with a field that they do not know. */
-static bool is_for_unread_policy(const struct refusal *refusal)
-{
-    return refusal->code == REFUSAL_TICKET && strcmp(refusal->detail, "policy") == 0;
-}
-
 /* A perimeter that is not upgraded yet runs the VM as guest version 1, where that is all that was
  * asked for. */
 static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
@@ -398,7 +393,7 @@ static enum exit_code ask(const struct cli *cli, struct vm_launch *launch,
         return exit_code;
     }
     if (!health_policy_is_empty(&launch->policy.health) &&
-        (is_for_age(refusal->code) || is_for_unread_policy(refusal))) {
+        (is_for_age(refusal->code) || wire_cause_of(refusal) == WIRE_CAUSE_POLICY_UNKNOWN)) {
         return report_refusal_with(cli, "launch the VM", refusal,
                                    "a policy on health needs members and nodes of this release: "
                                    "ask the operator");

@@ -62,7 +62,7 @@ enum exit_code vm_owner_open(const struct cli *cli, struct cli_session *session,
     enum status status;
 
     CLI_TRY(vm_look_up(cli, session, word, true, &owned->response, &vm));
-    if (vm_is_in(vm, "deleted")) {
+    if (vm_is_in(vm, WIRE_VM_DELETED)) {
         return report(cli, EXIT_NOT_FOUND, "`tccpctl vm list` lists the VMs", "%s was deleted",
                       vm->name);
     }

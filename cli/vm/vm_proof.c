@@ -167,7 +167,7 @@ static enum exit_code look(void *argument, const Tccp__VmStatus *vm, bool *ret_i
     const struct proof_question *question = argument;
     enum exit_code exit_code;
 
-    if (strcmp(vm->state, "launching") == 0) {
+    if (vm_is_in(vm, WIRE_VM_LAUNCHING)) {
         return EXIT_DONE;
     }
     exit_code = fetch(question->cli, question->session, question->record, question->ret_proof);
@@ -195,7 +195,7 @@ static enum exit_code fetch_or_await(const struct cli *cli, struct cli_session *
     if (refusal.code == REFUSAL_NOT_READY) {
         exit_code = vms_ask_about(cli, session, hex_digest(&record->vm).text, false, &response);
         *ret_is_coming = exit_code == EXIT_DONE && response->vms->n_vms == 1 &&
-                         vm_is_in(response->vms->vms[0], "running");
+                         vm_is_in(response->vms->vms[0], WIRE_VM_RUNNING);
         if (exit_code != EXIT_DONE || *ret_is_coming) {
             return exit_code;
         }

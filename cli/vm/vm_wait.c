@@ -187,7 +187,7 @@ enum exit_code vm_wait_for_stop(struct cli *cli, struct cli_session *session,
 static enum exit_code look_for_run(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
 {
     (void)argument;
-    *ret_is_over = !vm_is_in(vm, "launching");
+    *ret_is_over = !vm_is_in(vm, WIRE_VM_LAUNCHING);
     return EXIT_DONE;
 }
 
@@ -202,7 +202,7 @@ enum exit_code vm_wait_for_start(struct cli *cli, struct cli_session *session,
 
 static bool is_at_rest(const Tccp__VmStatus *vm)
 {
-    return vm_has_ended(vm) || (!vm->stop_pending && !vm_is_in(vm, "launching"));
+    return vm_has_ended(vm) || (!vm->stop_pending && !vm_is_in(vm, WIRE_VM_LAUNCHING));
 }
 
 static enum exit_code look_for_rest(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)

@@ -1,0 +1,132 @@
+#include "cli/common/wire.h"
+
+#include "lib/protocol/disk/disk_state.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* The index of `name` among `names`, or 0. The first entry stands for all other names. */
+static unsigned name_index(const char *const *names, size_t count, const char *name)
+{
+    for (unsigned i = 1; i < count; i++) {
+        if (strcmp(names[i], name) == 0) {
+            return i;
+        }
+    }
+    return 0;
+}
+
+enum wire_vm_state wire_vm_state_of(const char *name)
+{
+    static const char *const names[] = {
+        [WIRE_VM_LAUNCHING] = "launching", [WIRE_VM_RUNNING] = "running",
+        [WIRE_VM_MIGRATING] = "migrating", [WIRE_VM_PAUSED] = "paused",
+        [WIRE_VM_STOPPED] = "stopped",     [WIRE_VM_LOST] = "lost",
+        [WIRE_VM_DELETED] = "deleted",
+    };
+
+    return name_index(names, ARRAY_SIZE(names), name);
+}
+
+enum wire_disk_condition wire_disk_condition_of(const char *name)
+{
+    static const char *const names[] = {
+        [WIRE_DISK_WAITS_FOR_NODE] = "waits-for-node",
+        [WIRE_DISK_NODE_GONE] = "node-gone",
+        [WIRE_DISK_WAITS_FOR_DISK] = "waits-for-disk",
+        [WIRE_DISK_ATTACHING] = "attaching",
+        [WIRE_DISK_GROWING] = "growing",
+        [WIRE_DISK_ERASING] = "erasing",
+        [WIRE_DISK_MOVING] = "moving",
+        [WIRE_DISK_RESTORING] = "restoring",
+        [WIRE_DISK_TAKING_SNAPSHOT] = "taking-snapshot",
+        [WIRE_DISK_SNAPSHOT_FAILED] = "snapshot-failed",
+    };
+
+    if (view_begins_with(view_string(name), "disk-")) {
+        return WIRE_DISK_REFUSED;
+    }
+    return name_index(names, ARRAY_SIZE(names), name);
+}
+
+enum wire_snapshot_state wire_snapshot_state_of(const char *name)
+{
+    static const char *const names[] = {
+        [WIRE_SNAPSHOT_TAKING] = "taking",
+        [WIRE_SNAPSHOT_READY] = "ready",
+        [WIRE_SNAPSHOT_FAILED] = "failed",
+    };
+
+    return name_index(names, ARRAY_SIZE(names), name);
+}
+
+enum wire_boot_condition wire_boot_condition_of(const char *name)
+{
+    static const char *const names[] = {
+        [WIRE_BOOT_RESET_LOOP] = "reset-loop",
+        [WIRE_BOOT_SILENT] = "silent",
+    };
+
+    return name_index(names, ARRAY_SIZE(names), name);
+}
+
+enum wire_node_state wire_node_state_of(const char *name)
+{
+    static const char *const names[] = {
+        [WIRE_NODE_LIVE] = "live",
+        [WIRE_NODE_GOOD] = "good",
+        [WIRE_NODE_REFUSED] = "refused",
+        [WIRE_NODE_REVOKED] = "revoked",
+    };
+
+    return name_index(names, ARRAY_SIZE(names), name);
+}
+
+enum wire_cause wire_cause_of(const struct refusal *refusal)
+{
+    const char *detail = refusal->detail;
+
+    if (refusal->code == REFUSAL_UNDECLARED_REPLACEMENT &&
+        view_begins_with(view_string(detail), "member ")) {
+        return WIRE_CAUSE_MEMBER_REPLACED;
+    }
+    if (refusal->code == REFUSAL_NO_PLACEMENT &&
+        strcmp(detail, "its policy forbids migration") == 0) {
+        return WIRE_CAUSE_MIGRATION_FORBIDDEN;
+    }
+    if (refusal->code == REFUSAL_NO_PLACEMENT &&
+        strcmp(detail, "its policy does not allow a new start after a loss") == 0) {
+        return WIRE_CAUSE_RESTART_FORBIDDEN;
+    }
+    if (refusal->code == REFUSAL_TICKET && strcmp(detail, "policy") == 0) {
+        return WIRE_CAUSE_POLICY_UNKNOWN;
+    }
+    return WIRE_CAUSE_OTHER;
+}
+
+bool wire_lacks_joint_snapshots(const Tccp__SnapshotStatus *snapshot)
+{
+    return wire_snapshot_state_of(snapshot->state) == WIRE_SNAPSHOT_FAILED &&
+           strstr(snapshot->detail, DISK_NO_JOINT_SNAPSHOTS);
+}
+
+struct refusal wire_refusal_of(const Tccp__Failure *failure, Tccp__AdminRequest__KindCase asked)
+{
+    struct refusal refusal = {.code = refusal_of_name(failure->reason)};
+    const char *detail = failure->detail;
+
+    /* The first release calls a request that it does not know malformed. */
+    if (refusal.code == REFUSAL_MALFORMED &&
+        view_begins_with(view_string(detail), "unknown kind of request")) {
+        refusal.code = REFUSAL_VERSION;
+    }
+    /* Members below level 3 answer this way when their state cannot hold a launch. tccpctl has
+     * already checked the names, so only --after can be the cause. */
+    if (refusal.code == REFUSAL_NOT_READY && asked == TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH &&
+        strcmp(detail, status_text(STATUS_MALFORMED)) == 0) {
+        refusal.code = REFUSAL_LEVEL;
+        detail = "--after of more than 24h needs command level 3";
+    }
+    (void)snprintf(refusal.detail, sizeof refusal.detail, "%s", detail);
+    return refusal;
+}

@@ -1,0 +1,97 @@
+/*
+ * Converts the names and sentences in the coordinator's responses (proto/admin.proto) to enums, so
+ * that the rest of tccpctl makes no decision by comparing text. Pure.
+ *
+ * Invariant: text that is not known here converts to the ..._OTHER value and is never an error,
+ * because a newer member may send it. Each enum lists only the values that tccpctl acts on. To
+ * show a state, print the original text.
+ */
+#ifndef TCCP_CLI_WIRE_H
+#define TCCP_CLI_WIRE_H
+
+#include "lib/base/refusal.h"
+
+#include "proto/admin.pb-c.h"
+
+#include <stdbool.h>
+
+/* VmStatus.state. */
+enum wire_vm_state {
+    WIRE_VM_OTHER,
+    WIRE_VM_LAUNCHING,
+    WIRE_VM_RUNNING,
+    WIRE_VM_MIGRATING,
+    WIRE_VM_PAUSED,
+    WIRE_VM_STOPPED,
+    WIRE_VM_LOST,
+    WIRE_VM_DELETED,
+};
+enum wire_vm_state wire_vm_state_of(const char *name);
+
+/* VmStatus.disk_condition and LastingDisk.condition. */
+enum wire_disk_condition {
+    WIRE_DISK_OTHER,
+    WIRE_DISK_WAITS_FOR_NODE,
+    WIRE_DISK_NODE_GONE,
+    WIRE_DISK_WAITS_FOR_DISK,
+    WIRE_DISK_ATTACHING,
+    WIRE_DISK_GROWING,
+    WIRE_DISK_ERASING,
+    WIRE_DISK_MOVING,
+    WIRE_DISK_RESTORING,
+    WIRE_DISK_TAKING_SNAPSHOT,
+    WIRE_DISK_SNAPSHOT_FAILED,
+    WIRE_DISK_REFUSED, /* the name of a refusal, such as "disk-older" */
+};
+enum wire_disk_condition wire_disk_condition_of(const char *name);
+
+/* SnapshotStatus.state. */
+enum wire_snapshot_state {
+    WIRE_SNAPSHOT_OTHER,
+    WIRE_SNAPSHOT_TAKING,
+    WIRE_SNAPSHOT_READY,
+    WIRE_SNAPSHOT_FAILED,
+};
+enum wire_snapshot_state wire_snapshot_state_of(const char *name);
+
+/* VmStatus.boot_condition. */
+enum wire_boot_condition {
+    WIRE_BOOT_OTHER,
+    WIRE_BOOT_RESET_LOOP,
+    WIRE_BOOT_SILENT,
+};
+enum wire_boot_condition wire_boot_condition_of(const char *name);
+
+/* NodeStatus.state and NodeStatus.verdict. */
+enum wire_node_state {
+    WIRE_NODE_OTHER,
+    WIRE_NODE_LIVE,
+    WIRE_NODE_GOOD,
+    WIRE_NODE_REFUSED,
+    WIRE_NODE_REVOKED,
+};
+enum wire_node_state wire_node_state_of(const char *name);
+
+/*
+ * A few causes have no code of their own. Released members and nodes tell them apart only by the
+ * wording of a detail, so that wording is part of the protocol.
+ */
+enum wire_cause {
+    WIRE_CAUSE_OTHER,
+    WIRE_CAUSE_MEMBER_REPLACED,     /* the undeclared replacement is of a member, not of a node */
+    WIRE_CAUSE_MIGRATION_FORBIDDEN, /* by the VM's policy */
+    WIRE_CAUSE_RESTART_FORBIDDEN,   /* by the VM's policy */
+    WIRE_CAUSE_POLICY_UNKNOWN,      /* the member does not know a field of the VM's policy */
+};
+enum wire_cause wire_cause_of(const struct refusal *refusal);
+
+/* Whether a snapshot failed because its node is too old to snapshot several disks at once. */
+bool wire_lacks_joint_snapshots(const Tccp__SnapshotStatus *snapshot);
+
+/*
+ * The refusal that a Failure stands for, with the code that a current member would have sent in
+ * answer to a request of the kind `asked`. The code is REFUSAL_CODE_COUNT if the name is unknown.
+ */
+struct refusal wire_refusal_of(const Tccp__Failure *failure, Tccp__AdminRequest__KindCase asked);
+
+#endif

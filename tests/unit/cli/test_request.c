@@ -1,0 +1,62 @@
+/* The two edges of the protocol: requests that tccpctl builds, and names that it receives. */
+#include "cli/common/request.h"
+#include "cli/common/wire.h"
+
+#include "lib/base/protobuf.h"
+
+#include "tests/support/base/test.h"
+
+TEST(a_request_has_the_kind_of_its_field)
+{
+    Tccp__VmLaunch launch = TCCP__VM_LAUNCH__INIT;
+    const Tccp__AdminRequest *real = ADMIN_REQUEST(vm_launch, &launch);
+    const Tccp__AdminRequest *check = ADMIN_REQUEST(vm_launch_check, &launch);
+
+    assert_int_equal(real->kind_case, TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH);
+    assert_int_equal(check->kind_case, TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH_CHECK);
+    assert_ptr_equal(check->vm_launch_check, &launch);
+    assert_int_equal(admin_request_response_kind(real), TCCP__ADMIN_RESPONSE__KIND_DONE);
+    assert_int_equal(admin_request_response_kind(check), TCCP__ADMIN_RESPONSE__KIND_LAUNCH_PLACES);
+}
+
+TEST(a_health_check_is_answered_with_reports_only_if_it_waits)
+{
+    Tccp__VmAttest attest = TCCP__VM_ATTEST__INIT;
+    const Tccp__AdminRequest *request = ADMIN_REQUEST(vm_attest, &attest);
+
+    assert_int_equal(admin_request_response_kind(request), TCCP__ADMIN_RESPONSE__KIND_DONE);
+    attest.wait = true;
+    assert_int_equal(admin_request_response_kind(request), TCCP__ADMIN_RESPONSE__KIND_VM_HEALTH);
+}
+
+TEST(a_name_from_a_newer_member_is_none_of_the_known_ones)
+{
+    assert_int_equal(wire_vm_state_of("running"), WIRE_VM_RUNNING);
+    assert_int_equal(wire_vm_state_of("hibernating"), WIRE_VM_OTHER);
+    assert_int_equal(wire_vm_state_of(""), WIRE_VM_OTHER);
+    assert_int_equal(wire_disk_condition_of("node-gone"), WIRE_DISK_NODE_GONE);
+    assert_int_equal(wire_disk_condition_of("disk-older"), WIRE_DISK_REFUSED);
+    assert_int_equal(wire_disk_condition_of("shrinking"), WIRE_DISK_OTHER);
+}
+
+static enum refusal_code code_of(enum refusal_code sent, const char *detail,
+                                 Tccp__AdminRequest__KindCase asked)
+{
+    Tccp__Failure failure = TCCP__FAILURE__INIT;
+
+    failure.reason = protobuf_string(refusal_name(sent));
+    failure.detail = protobuf_string(detail);
+    return wire_refusal_of(&failure, asked).code;
+}
+
+TEST(refusals_of_old_members_get_the_codes_of_today)
+{
+    const Tccp__AdminRequest__KindCase launch = TCCP__ADMIN_REQUEST__KIND_VM_LAUNCH;
+    const Tccp__AdminRequest__KindCase stop = TCCP__ADMIN_REQUEST__KIND_VM_STOP;
+    const char *malformed = status_text(STATUS_MALFORMED);
+
+    assert_int_equal(code_of(REFUSAL_MALFORMED, "unknown kind of request", stop), REFUSAL_VERSION);
+    assert_int_equal(code_of(REFUSAL_MALFORMED, "a name", stop), REFUSAL_MALFORMED);
+    assert_int_equal(code_of(REFUSAL_NOT_READY, malformed, launch), REFUSAL_LEVEL);
+    assert_int_equal(code_of(REFUSAL_NOT_READY, malformed, stop), REFUSAL_NOT_READY);
+}
