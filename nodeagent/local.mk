@@ -172,7 +172,7 @@ noinst_LIBRARIES += nodeagent/libvms.a
 nodeagent_libvms_a_SOURCES = \
 	%D%/health/monitor_client.c %D%/health/monitor_client.h \
 	%D%/health/monitor_message.c %D%/health/monitor_message.h \
-	%D%/disk/disk_folder.c %D%/disk/disk_folder.h \
+	%D%/host/disk_folder.c %D%/host/disk_folder.h \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
 	%D%/health/host_threads.c %D%/health/host_threads.h \
 	%D%/image/image_cache.c %D%/image/image_cache.h \
@@ -192,13 +192,15 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_disk_move.c %D%/vm/vm_disk_move.h \
 	%D%/vm/vm_disk_run.c \
 	%D%/vm/vm_guest.c \
-	%D%/vm/vm_health.c %D%/vm/vm_health.h \
+	%D%/health/health_checker.c %D%/health/health_checker.h \
 	%D%/vm/vm_launch.c \
 	%D%/vm/vm_migration.c \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
 	%D%/health/vm_probe.c %D%/health/vm_probe.h \
-	%D%/vm/vm_record.c %D%/vm/vm_record.h \
+	%D%/common/qemu_session.h \
+	%D%/common/uplink.c %D%/common/uplink.h \
+	%D%/common/vm_record.c %D%/common/vm_record.h \
 	%D%/vm/vm_second_disks.c \
 	%D%/disk/label_file.c %D%/disk/label_file.h \
 	%D%/vm/vms_labels.c \

@@ -7,7 +7,7 @@
 #ifndef TCCP_NODEAGENT_LABEL_FILE_H
 #define TCCP_NODEAGENT_LABEL_FILE_H
 
-#include "nodeagent/disk/disk_folder.h"
+#include "nodeagent/host/disk_folder.h"
 
 enum { LABEL_SIZE_MAX = 16 * 1024 }; /* bytes */
 

@@ -5,7 +5,7 @@
 #define TCCP_NODEAGENT_EXPORT_UPLOAD_H
 
 #include "lib/protocol/image/image_store.h"
-#include "nodeagent/disk/disk_folder.h"
+#include "nodeagent/host/disk_folder.h"
 #include "nodeagent/image/image_source.h"
 
 struct export_target {

@@ -6,7 +6,7 @@
 #ifndef TCCP_NODEAGENT_IMAGE_FETCH_H
 #define TCCP_NODEAGENT_IMAGE_FETCH_H
 
-#include "nodeagent/disk/disk_folder.h"
+#include "nodeagent/host/disk_folder.h"
 #include "nodeagent/image/image_cache.h"
 #include "nodeagent/image/image_overlay.h"
 

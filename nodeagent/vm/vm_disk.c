@@ -141,7 +141,7 @@ enum status entry_disks_ordered(struct vm_entry *entry, const struct launch_orde
 /* Another node's store still writes to it. */
 static bool is_incoming(const struct entry_disk *disk)
 {
-    return disk->entry->migration != 0 && !disk->entry->record.is_whole;
+    return disk->entry->record.migration != 0 && !disk->entry->record.is_whole;
 }
 
 void disk_order_files(const struct entry_disk *disk, struct image_order *order)

@@ -183,7 +183,7 @@ static void done_open(void *argument)
 {
     struct opening *opening = argument;
     struct vm_entry *entry = opening->entry;
-    const bool is_closing = entry->vms->is_closing;
+    const bool is_closing = entry->vms->uplink.is_closing;
 
     if (opening->part && is_closing) {
         opening->part->opening = NULL;

@@ -73,7 +73,7 @@ void disk_on_timer(void *argument)
         /* Not under a migration's hands, and not without a grant. */
         if (entry->record.state == RECORD_RUNNING) {
             disk->is_waited_for = false;
-            vm_retry_disk(entry->vm);
+            vm_retry_disk(entry->qemu.handle);
         }
         timer_start(disk->timer, RETRY_MS);
     }
@@ -100,7 +100,7 @@ static bool holds_guest(const struct entry_disk *disk)
     const struct vm_entry *entry = disk->entry;
 
     return disk->holds_guest && disk->runs_asked == 0 && entry->record.state == RECORD_GRANTING &&
-           entry->disks->run_generation == entry->applying_generation;
+           entry->disks->run_generation == entry->record.applying_generation;
 }
 
 static void guest_let_go(struct entry_disk *disk)
@@ -151,12 +151,12 @@ bool entry_disks_may_run(const struct vm_entry *entry)
         }
     }
     return !disks || (disks->first.store && disks->survey_count == 0 &&
-                      disks->order_generation >= entry->applying_generation);
+                      disks->order_generation >= entry->record.applying_generation);
 }
 
 void entry_disks_run(struct vm_entry *entry)
 {
-    entry->disks->run_generation = entry->applying_generation;
+    entry->disks->run_generation = entry->record.applying_generation;
     for (struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
         disk->holds_guest = is_to_run(disk);
         if (disk->holds_guest) {
@@ -192,7 +192,7 @@ static void on_grown(void *argument, enum status status, const char *error, uint
         entry->record.state == RECORD_RUNNING) {
         const struct guest_machine machine = entry_machine(entry, &entry->manifest);
 
-        vm_plug_second_disk(entry->vm, &machine, disk->slot, disk->name, on_plugged, disk);
+        vm_plug_second_disk(entry->qemu.handle, &machine, disk->slot, disk->name, on_plugged, disk);
         return;
     }
     disk->is_busy = false;
@@ -211,7 +211,7 @@ static void on_grown(void *argument, enum status status, const char *error, uint
 static void grow(struct entry_disk *disk)
 {
     disk->is_busy = true;
-    vm_grow_disk(disk->entry->vm, disk->slot, disk->order.size, on_grown, disk);
+    vm_grow_disk(disk->entry->qemu.handle, disk->slot, disk->order.size, on_grown, disk);
 }
 
 static void on_limit_raised(void *argument, const struct disk_answer *answer)
@@ -238,7 +238,7 @@ void entry_disks_fit(struct vm_entry *entry)
     for (struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
         /* A migration's ticket has a later generation, and waits for a disk that is committed. */
         if (is_to_run(disk) && !disk->is_busy && disk->size < disk->order.size &&
-            (entry->disks->order_generation == entry->granted_generation ||
+            (entry->disks->order_generation == entry->record.granted_generation ||
              disk->phase == DISK_OPEN)) {
             disk->is_busy = true;
             store_run(disk, on_limit_raised);

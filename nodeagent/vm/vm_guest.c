@@ -1,7 +1,6 @@
 /* What a VM of guest version 2 has beside its disk: boot data, cards and a console. */
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/cloudinit/boot_volume.h"
-#include "nodeagent/vm/vm_health.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <fcntl.h>
@@ -136,7 +135,7 @@ void entry_allow(struct vm_entry *entry, const Tccp__VmCommand *command)
     if (status == STATUS_OK) {
         firewall_set(entry->guest, &firewall, command->number);
     } else {
-        vms_log_refusal("firewall-refused", &entry->record.vm, status, &refusal);
+        log_vm_refusal("firewall-refused", &entry->record.vm, status, &refusal);
     }
 }
 
@@ -214,7 +213,11 @@ enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_orde
         TRY(first_order_take(entry, order->guest, key));
         guest->is_ordered = true;
     }
-    entry_health_ordered(entry, order, key);
+    if (!entry->health) {
+        const struct checked_vm vm = entry_checked_vm(entry);
+
+        entry->health = health_checker_new(entry->vms->health, &vm, order, key);
+    }
     return cards_take(entry, order->guest, refusal);
 }
 

@@ -4,7 +4,6 @@
 #include "nodeagent/host/host_memory.h"
 #include "nodeagent/migration/migration.h"
 #include "nodeagent/vm/vm_disk.h"
-#include "nodeagent/vm/vm_health.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -49,8 +48,8 @@ static void monitor_drop(struct vm_entry *entry)
 {
     entry_move_drop(entry);
     entry_power_close(entry);
-    entry_health_free(entry);
-    vm_close(TAKE(entry->vm));
+    health_checker_free(TAKE(entry->health));
+    vm_close(TAKE(entry->qemu.handle));
     close_fd(&entry->qmp_fd);
     close_fd(&entry->memory_fd);
     close_fd(&entry->secrets_fd);
@@ -174,26 +173,13 @@ void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *
     (void)vsnprintf(detail, sizeof detail, format, arguments);
     va_end(arguments);
     /* What a migration was to bring here is with its source still. */
-    if (outcome == RECORD_FAILED && entry->migration != 0 && !entry->record.is_whole) {
+    if (outcome == RECORD_FAILED && entry->record.migration != 0 && !entry->record.is_whole) {
         outcome = RECORD_NOT_MOVED;
     }
     if (record_end(&entry->record, outcome, "%s", detail)) {
         log_entry(entry, outcome == RECORD_FAILED ? LOG_WARNING : LOG_NOTICE, "vm-ends", detail);
         entry_take_down(entry);
     }
-}
-
-struct failure_words failure_words(enum status status, const struct refusal *refusal)
-{
-    struct failure_words words;
-
-    if (status == STATUS_REFUSED && refusal) {
-        (void)snprintf(words.text, sizeof words.text, "%s: %.150s", refusal_name(refusal->code),
-                       refusal->detail[0] ? refusal->detail : refusal_sentence(refusal->code));
-    } else {
-        (void)snprintf(words.text, sizeof words.text, "%s", status_text(status));
-    }
-    return words;
 }
 
 void entry_fail(struct vm_entry *entry, const char *what, enum status status,
@@ -223,7 +209,7 @@ void entry_gone(struct vm_entry *entry, const struct launcher_notice *notice)
                    notice->was_killed ? "the launcher ended it, its time without a grant was over"
                                       : "QEMU ended",
                    notice->detail);
-    if (!entry->vm || entry->monitor_closed) {
+    if (!entry->qemu.handle || entry->monitor_closed) {
         entry_ended_by_itself(entry);
     }
 }
@@ -254,7 +240,7 @@ static void on_run(void *argument, enum status status, const char *error)
     if (!record_move(&entry->record, RECORD_RESUMED)) {
         return;
     }
-    entry->granted_generation = entry->applying_generation;
+    entry->record.granted_generation = entry->record.applying_generation;
     entry->needs_keys = false;
     if (!entry->keeps_keys) {
         keys_drop(entry);
@@ -262,7 +248,7 @@ static void on_run(void *argument, enum status status, const char *error)
     log_entry(entry, LOG_NOTICE, "vm-runs", "");
     vms_tell_running(entry);
     entry_disks_fit(entry);
-    if (entry->grant_generation > entry->granted_generation) {
+    if (entry->grant_generation > entry->record.granted_generation) {
         entry_apply_grant(entry);
     }
 }
@@ -275,13 +261,14 @@ void entry_let_run(struct vm_entry *entry)
     if (entry->disks && entry->needs_keys) {
         origins = entry_seconds_lend_keys(entry);
     }
-    vm_run_with_origins(entry->vm, entry->needs_keys ? &keys : NULL, &origins, on_run, entry);
+    vm_run_with_origins(entry->qemu.handle, entry->needs_keys ? &keys : NULL, &origins, on_run,
+                        entry);
 }
 
 /* The launcher has the grant. */
 static void entry_run(struct vm_entry *entry)
 {
-    entry->runs_when_ready = !entry->monitor_ready || !entry_disks_may_run(entry) ||
+    entry->runs_when_ready = !entry->qemu.is_ready || !entry_disks_may_run(entry) ||
                              (entry->needs_keys && entry->image_key.size == 0);
     if (entry->runs_when_ready) {
         return;
@@ -319,11 +306,11 @@ static void on_granted(void *argument, const struct launcher_reply *reply)
         (void)record_move(&entry->record, RECORD_REFUSED);
         return;
     }
-    if (entry->applying_generation > entry->record.generation) {
-        entry->record.generation = entry->applying_generation;
+    if (entry->record.applying_generation > entry->record.generation) {
+        entry->record.generation = entry->record.applying_generation;
     }
     entry_run(entry);
-    if (!entry->vm) {
+    if (!entry->qemu.handle) {
         monitor_open(entry, QMP_RESUMED);
     }
 }
@@ -334,7 +321,7 @@ void entry_apply_grant(struct vm_entry *entry)
                                        .payload = bytes_view(&entry->grant)};
 
     if (record_move(&entry->record, RECORD_GRANTED)) {
-        entry->applying_generation = entry->grant_generation;
+        entry->record.applying_generation = entry->grant_generation;
         entry->calls++;
         launcher_client_request(entry->vms->launcher, &request, NULL, on_granted, entry);
     }
@@ -343,7 +330,7 @@ void entry_apply_grant(struct vm_entry *entry)
 void entry_try_again(struct vm_entry *entry)
 {
     if ((entry->record.state == RECORD_PREPARED || entry->record.state == RECORD_RUNNING) &&
-        entry->grant.size > 0 && entry->grant_generation > entry->granted_generation &&
+        entry->grant.size > 0 && entry->grant_generation > entry->record.granted_generation &&
         entry->grant_generation >= entry->record.generation) {
         entry_apply_grant(entry);
     }
@@ -362,7 +349,7 @@ static void on_attached(void *argument, enum status status, const char *error)
     }
     if (status != STATUS_OK) {
         entry_end(entry, RECORD_FAILED, "the disk cannot be attached: %s", error);
-    } else if (entry->migration != 0) {
+    } else if (entry->record.migration != 0) {
         entry_expected(entry);
     } else if (record_move(&entry->record, RECORD_ATTACHED) && entry->grant.size > 0) {
         entry_apply_grant(entry);
@@ -372,7 +359,7 @@ static void on_attached(void *argument, enum status status, const char *error)
 /* QEMU hears this agent, and does nothing for the one before any more. */
 static void monitor_is_ready(struct vm_entry *entry)
 {
-    entry->monitor_ready = true;
+    entry->qemu.is_ready = true;
     entry_keyed(entry);
 }
 
@@ -396,12 +383,12 @@ void entry_try_attach(struct vm_entry *entry)
     if (entry->record.state != RECORD_ATTACHING || !entry_disks_are_stored(entry)) {
         return;
     }
-    if (!entry->vm) {
+    if (!entry->qemu.handle) {
         monitor_open(entry, QMP_FRESH);
     } else if (entry->disks && !entry_seconds_have_reached(entry, DISK_PLUGGED)) {
         entry_seconds_advance(entry);
-    } else if (entry->monitor_ready) {
-        vm_plug_disk(entry->vm, &machine, entry->images.disk, entry->images.overlay, &keys,
+    } else if (entry->qemu.is_ready) {
+        vm_plug_disk(entry->qemu.handle, &machine, entry->images.disk, entry->images.overlay, &keys,
                      on_attached, entry);
     }
 }
@@ -415,10 +402,10 @@ static void on_monitor_ready(void *argument)
     if (status != STATUS_OK) {
         entry_fail(entry, "its power button", status, NULL);
     } else if (is_fresh) {
-        entry->monitor_ready = true;
+        entry->qemu.is_ready = true;
         entry_try_attach(entry);
     } else {
-        vm_abandon_migration(entry->vm, on_abandoned, entry);
+        vm_abandon_migration(entry->qemu.handle, on_abandoned, entry);
     }
 }
 
@@ -427,7 +414,7 @@ static void on_monitor_event(void *argument, const char *name, const struct qmp_
     struct vm_entry *entry = argument;
     bool by_guest = false;
 
-    if (entry_health_event(entry, name)) {
+    if (health_checker_on_event(entry->health, name)) {
         return;
     }
     entry_move_event(entry, name, data);
@@ -443,7 +430,7 @@ static void on_monitor_closed(void *argument, enum status status)
     struct vm_entry *entry = argument;
 
     entry->monitor_closed = true;
-    entry->monitor_ready = false;
+    entry->qemu.is_ready = false;
     if (!entry->is_held) {
         entry_ended_by_itself(entry);
     } else if (status != STATUS_CLOSED) {
@@ -459,8 +446,8 @@ static void monitor_open(struct vm_entry *entry, enum qmp_start start)
     enum status status = STATUS_CLOSED;
 
     if (entry->qmp_fd >= 0) {
-        status =
-            vm_open(entry->vms->config.loop, entry->qmp_fd, start, &handlers, entry, &entry->vm);
+        status = vm_open(entry->vms->config.loop, entry->qmp_fd, start, &handlers, entry,
+                         &entry->qemu.handle);
     }
     if (status != STATUS_OK) {
         entry_fail(entry, "QEMU's monitor", status, NULL);
@@ -535,7 +522,8 @@ static uint32_t prepare_ms(const struct vm_entry *entry)
 {
     const struct guest_machine machine = entry_machine(entry, &entry->manifest);
 
-    return PREPARE_MS + (entry->migration != 0 ? machine.memory_mib * PREPARE_MS_PER_MIB : 0);
+    return PREPARE_MS +
+           (entry->record.migration != 0 ? machine.memory_mib * PREPARE_MS_PER_MIB : 0);
 }
 
 void entry_prolong(struct vm_entry *entry)
@@ -557,7 +545,7 @@ void entry_try_start(struct vm_entry *entry)
         .vm = entry->record.vm,
         .generation = entry->record.generation,
         .prepare_ms = prepare_ms(entry),
-        .is_incoming = entry->migration != 0,
+        .is_incoming = entry->record.migration != 0,
         .has_disk = entry->disks != NULL,
         .machine = machine,
     };
@@ -582,7 +570,7 @@ static void done_fetch(void *argument, struct image_result *result)
     entry->calls--;
     entry->fetch = NULL;
     entry->images = result->set;
-    if (entry->vms->is_closing) {
+    if (entry->vms->uplink.is_closing) {
         return;
     }
     if (entry->record.state == RECORD_ENDING) {

@@ -97,10 +97,9 @@ static void move_tell(struct vm_entry *entry)
     if (move->failure[0]) {
         vms_report(vms, &entry->record.vm, move->ticket.generation, RECORD_NOT_MOVED,
                    move->failure);
-    } else if (move->is_complete &&
-               vms->config.callbacks.identity(vms->config.argument, &identity) == STATUS_OK &&
+    } else if (move->is_complete && uplink_identity(&vms->uplink, &identity) == STATUS_OK &&
                make_report(entry, &identity, &report) == STATUS_OK) {
-        vms_send(vms, TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, bytes_view(&report));
+        uplink_send(&vms->uplink, TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, bytes_view(&report));
     }
 }
 
@@ -318,7 +317,7 @@ static enum status transfer_start(struct vm_entry *entry)
     const uint64_t now_ms = time_boot_ms();
     const struct migration_request request = {
         .side = move->side,
-        .vm = entry->vm,
+        .vm = entry->qemu.handle,
         .launcher = entry->vms->launcher,
         .vm_id = entry->record.vm,
         .socket_fd = move->memory_fd,
@@ -453,7 +452,8 @@ static void send_ready(struct vm_entry *entry)
     message.migration = entry->move->ticket.migration;
     message.address = protobuf_string(entry->vms->config.migration_address);
     if (protobuf_pack(&message.base, READY_SIZE_MAX, &bytes) == STATUS_OK) {
-        vms_send(entry->vms, TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, bytes_view(&bytes));
+        uplink_send(&entry->vms->uplink, TCCP__NODE_MESSAGE_KIND__MIGRATION_READY,
+                    bytes_view(&bytes));
     }
 }
 
@@ -487,8 +487,7 @@ void entry_expected(struct vm_entry *entry)
     struct registrant_identity identity;
 
     if (record_move(&entry->record, RECORD_EXPECTED) && entry->move &&
-        entry->vms->config.callbacks.identity(entry->vms->config.argument, &identity) ==
-            STATUS_OK) {
+        uplink_identity(&entry->vms->uplink, &identity) == STATUS_OK) {
         move_expect(entry, &identity);
     }
 }
@@ -507,7 +506,7 @@ static enum migration_side side_of(const struct vm_entry *entry, uint64_t migrat
     if (has_move(entry, migration)) {
         return entry->move->side;
     }
-    return entry->migration != 0 && !entry->record.is_whole ? SIDE_DESTINATION : SIDE_SOURCE;
+    return entry->record.migration != 0 && !entry->record.is_whole ? SIDE_DESTINATION : SIDE_SOURCE;
 }
 
 static enum status check_ticket(const struct vm_entry *entry, struct view payload,
@@ -526,7 +525,7 @@ static enum status check_ticket(const struct vm_entry *entry, struct view payloa
         .tk_kem = VIEW_OF_ARRAY(point),
         .vm = entry->record.vm,
         .generation = entry->record.generation,
-        .migration = side_of(entry, migration) == SIDE_DESTINATION ? entry->migration : 0,
+        .migration = side_of(entry, migration) == SIDE_DESTINATION ? entry->record.migration : 0,
     };
 
     /* Its own generation may be what this node saw last. */
@@ -570,7 +569,7 @@ static void take_first(struct vm_entry *entry, const struct migration_ticket *ti
     /* It comes again: QEMU's monitor may not be open yet, and a reboot or a disk's coming ends
      * here. */
     if (side == SIDE_SOURCE &&
-        (entry->record.state != RECORD_RUNNING || !entry->monitor_ready ||
+        (entry->record.state != RECORD_RUNNING || !entry->qemu.is_ready ||
          entry_is_rebooting(entry) || (entry->disks && entry_seconds_are_busy(entry)))) {
         return;
     }
@@ -620,7 +619,7 @@ void vms_take_ticket(struct vms *vms, struct view payload,
         status = check_ticket(entry, payload, migration, identity, tc_sign, &ticket, &refusal);
     }
     if (status != STATUS_OK) {
-        vms_log_refusal("ticket-refused", &vm, status, &refusal);
+        log_vm_refusal("ticket-refused", &vm, status, &refusal);
     } else if (has_move(entry, ticket.migration)) {
         take_again(entry, &ticket, identity);
     } else if (!entry->move || entry->move->is_over || !entry->move->migration) {
@@ -756,8 +755,8 @@ void vms_take_decision(struct vms *vms, struct view payload,
             &decision, &refusal);
     }
     if (status != STATUS_OK) {
-        vms_log_refusal("decision-refused", entry ? &entry->record.vm : &decision.vm, status,
-                        &refusal);
+        log_vm_refusal("decision-refused", entry ? &entry->record.vm : &decision.vm, status,
+                       &refusal);
         return;
     }
     if (decision.generation < entry->record.generation || entry->record.state == RECORD_ENDING) {

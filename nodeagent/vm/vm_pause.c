@@ -32,7 +32,7 @@ void entry_pause(struct vm_entry *entry, uint64_t generation)
     /* One that waits for a grant, or for a decision, goes on waiting. */
     (void)record_move(&entry->record, RECORD_PAUSED);
     entry->record.generation = generation;
-    entry->paused_generation = generation;
+    entry->record.paused_generation = generation;
     /* Whatever was granted before is worth nothing. */
     bytes_free(&entry->grant);
     entry->runs_when_ready = false;

@@ -105,7 +105,7 @@ enum status entry_power_open(struct vm_entry *entry, enum qmp_start start)
     }
     TRY(timer_new(entry->vms->config.loop, on_boot_tick, entry, &entry->guest->boot_timer));
     boot_watch_begin(entry->guest);
-    return power_new(entry->vms->config.loop, entry->vm, start, &handlers, entry,
+    return power_new(entry->vms->config.loop, entry->qemu.handle, start, &handlers, entry,
                      &entry->guest->power);
 }
 

@@ -179,9 +179,9 @@ static void drop(struct entry_disk *disk)
         disk_client_drop(disk->store, NULL, NULL);
     }
     disk_forget(disk);
-    for (unsigned slot = 1; may_be_open && entry->monitor_ready && slot < DISK_SLOT_COUNT; slot++) {
+    for (unsigned slot = 1; may_be_open && entry->qemu.is_ready && slot < DISK_SLOT_COUNT; slot++) {
         if (!has_slot(entry, slot)) {
-            vm_close_second_disk(entry->vm, slot);
+            vm_close_second_disk(entry->qemu.handle, slot);
         }
     }
 }
@@ -246,7 +246,7 @@ static void on_fetched(void *argument, struct image_result *result)
     disk->is_busy = false;
     disk->fetch = NULL;
     disk->files = result->set;
-    if (entry->vms->is_closing) {
+    if (entry->vms->uplink.is_closing) {
         return;
     }
     if (!is_ending(entry) && result->status == STATUS_OK) {
@@ -322,7 +322,7 @@ static bool may_step(const struct entry_disk *disk)
     case DISK_FETCHED:
         return (state == RECORD_ATTACHING || state == RECORD_RUNNING) && entry->disks->first.store;
     case DISK_STORED:
-        return (state == RECORD_ATTACHING || state == RECORD_RUNNING) && entry->monitor_ready;
+        return (state == RECORD_ATTACHING || state == RECORD_RUNNING) && entry->qemu.is_ready;
     case DISK_OPEN:
         /* A guest that runs gets it after the commit: vm_disk_run.c. */
         return state == RECORD_ATTACHING;
@@ -344,10 +344,11 @@ static void step(struct entry_disk *disk)
     } else if (disk->phase == DISK_FETCHED) {
         status = store(disk);
     } else if (disk->phase == DISK_STORED) {
-        vm_open_second_disk(entry->vm, disk->slot, disk->files.overlay, disk->files.disk,
+        vm_open_second_disk(entry->qemu.handle, disk->slot, disk->files.overlay, disk->files.disk,
                             secret_view(&disk->origin.passphrase), on_qemu_done, disk);
     } else {
-        vm_plug_second_disk(entry->vm, &machine, disk->slot, disk->name, on_qemu_done, disk);
+        vm_plug_second_disk(entry->qemu.handle, &machine, disk->slot, disk->name, on_qemu_done,
+                            disk);
     }
     disk->is_busy = status == STATUS_OK;
     if (status != STATUS_OK) {

@@ -81,10 +81,10 @@ static bool store_serves(const struct entry_disk *disk, uint64_t generation)
     if (!disk->store || entry->record.generation != generation) {
         return false;
     }
-    if (entry->paused_generation == generation) {
+    if (entry->record.paused_generation == generation) {
         return entry->record.state == RECORD_PREPARED || entry->record.state == RECORD_LOADED;
     }
-    return disk->has_run && entry->granted_generation == generation &&
+    return disk->has_run && entry->record.granted_generation == generation &&
            (entry->record.state == RECORD_RUNNING || entry->record.state == RECORD_GRANTING);
 }
 

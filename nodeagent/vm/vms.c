@@ -5,9 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/protocol/vm/run_grant.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/health/switch_recorder.h"
 #include "nodeagent/host/host_memory.h"
-#include "nodeagent/vm/vm_health.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <dirent.h>
@@ -24,14 +22,6 @@ enum {
     COMMAND_SIZE_MAX = 8192 + SECOND_DISK_COUNT_MAX * DISK_ORIGIN_SIZE_MAX, /* bytes */
     ENDED_LOGS_MAX = 64, /* of VMs that have ended, the last ones */
 };
-
-void vms_log_refusal(const char *event, const struct digest *vm, enum status status,
-                     const struct refusal *refusal)
-{
-    log_event(LOG_WARNING, event, "vm=%s reason=%s detail=\"%s\"", hex_short(digest_view(vm)).text,
-              status == STATUS_REFUSED ? refusal_name(refusal->code) : status_text(status),
-              refusal->detail);
-}
 
 /* --- the table --- */
 
@@ -88,7 +78,7 @@ static void take_grant(struct vms *vms, struct view payload,
         status = run_grant_check(payload, &expectation, &grant, &refusal);
     }
     if (status != STATUS_OK) {
-        vms_log_refusal("grant-refused", &expectation.vm, status, &refusal);
+        log_vm_refusal("grant-refused", &expectation.vm, status, &refusal);
         return;
     }
     answer = record_take_grant(entry ? &entry->record : NULL, grant.generation);
@@ -230,6 +220,26 @@ static void take_command(struct vms *vms, struct view payload,
     tccp__vm_command__free_unpacked(command, NULL);
 }
 
+static void take_health_order(struct vms *vms, struct view payload,
+                              const struct registrant_identity *identity,
+                              UNUSED const struct public_key *tc_sign)
+{
+    struct health_order order;
+    const struct vm_entry *entry;
+
+    if (!health_order_accept(payload, identity, &order)) {
+        return;
+    }
+    entry = table_find(&vms->table, &order.vm);
+    if (entry) {
+        const struct checked_vm vm = entry_checked_vm(entry);
+
+        health_service_answer(vms->health, &order, &vm, entry->health);
+    } else {
+        health_service_answer(vms->health, &order, NULL, NULL);
+    }
+}
+
 /* All that the coordinator may say about VMs, and what takes it. */
 static const struct {
     Tccp__NodeMessageKind kind;
@@ -242,7 +252,7 @@ static const struct {
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET, vms_take_ticket},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, vms_take_ready},
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, vms_take_decision},
-    {TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, vms_take_health_order},
+    {TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, take_health_order},
 };
 
 bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
@@ -261,7 +271,7 @@ bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payloa
         if (takers[i].kind != kind) {
             continue;
         }
-        if (vms && vms->config.callbacks.identity(vms->config.argument, &identity) == STATUS_OK &&
+        if (vms && uplink_identity(&vms->uplink, &identity) == STATUS_OK &&
             public_key_parse(identity.tc_sign, &tc_sign) == STATUS_OK) {
             takers[i].take(vms, payload, &identity, tc_sign);
         }
@@ -326,7 +336,7 @@ void vms_registered(struct vms *vms)
     struct vm_entry *entry;
     size_t cursor = 0;
 
-    if (vms->config.callbacks.identity(vms->config.argument, &identity) != STATUS_OK) {
+    if (uplink_identity(&vms->uplink, &identity) != STATUS_OK) {
         return;
     }
     consoles_reset(vms->consoles);
@@ -404,7 +414,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     struct vm_entry *entry;
     size_t cursor = 0;
 
-    if (vms->config.callbacks.identity(vms->config.argument, &identity) != STATUS_OK) {
+    if (uplink_identity(&vms->uplink, &identity) != STATUS_OK) {
         return;
     }
     tell_lease(vms, identity.registration_id, renewed_ms);
@@ -570,6 +580,9 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
         return STATUS_NO_MEMORY;
     }
     vms->config = *config;
+    vms->uplink = (struct uplink){.identity = config->callbacks.identity,
+                                  .send = config->callbacks.send,
+                                  .argument = config->argument};
     TABLE_INIT(&vms->table, struct vm_entry, record.vm);
     vms_disk_tasks_init(vms);
     vms->folder = strdup(config->folder);
@@ -605,6 +618,8 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
         vms_close(vms);
         return status;
     }
+    vms->health = health_service_new(&(struct health_service_config){
+        config->loop, &vms->uplink, vms->launcher, vms->image_jobs});
     *ret_vms = vms;
     return STATUS_OK;
 }
@@ -616,7 +631,7 @@ void vms_close(struct vms *vms)
     if (!vms) {
         return;
     }
-    vms->is_closing = true;
+    vms->uplink.is_closing = true;
     image_jobs_close(vms->image_jobs);
     vms_exports_close(vms);
     vms_store_exports_close(vms);
@@ -635,7 +650,7 @@ void vms_close(struct vms *vms)
         port_client_free(vms->cards);
     }
     consoles_free(vms->consoles);
-    switch_recorder_free(vms->switches);
+    health_service_free(vms->health);
     launcher_client_close(vms->launcher);
     migration_port_close(vms->port);
     if (vms->notes_timer) {

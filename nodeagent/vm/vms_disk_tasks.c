@@ -87,7 +87,7 @@ static void job_tell(struct disk_job *job)
         report.event = ends[job->kind].event;
         vms_tell_task(job->vms, &job->task, &report);
     } else if (job->kind != DISK_TASK_SNAPSHOT) {
-        vms_log_refusal("files-not-removed", vm, job->status, &job->refusal);
+        log_vm_refusal("files-not-removed", vm, job->status, &job->refusal);
     } else if (job->status != STATUS_CLOSED) {
         vms_tell_no_snapshot(job->vms, &job->task, job->status, &job->refusal);
     }
@@ -98,7 +98,7 @@ static void done_job(void *argument)
     struct disk_job *job = argument;
 
     (void)table_remove(&job->vms->disk_jobs, &job->task.place.disk);
-    if (!job->vms->is_closing) {
+    if (!job->vms->uplink.is_closing) {
         job_tell(job);
     }
     if (job->kind == DISK_TASK_MAKE_FILES && job->status == STATUS_OK) {

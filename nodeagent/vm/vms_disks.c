@@ -95,7 +95,7 @@ void vms_send_notes(void *argument)
     }
     message.notes = room->list;
     if (message.n_notes > 0 && protobuf_pack(&message.base, NOTES_SIZE_MAX, &bytes) == STATUS_OK) {
-        vms_send(vms, TCCP__NODE_MESSAGE_KIND__DISK_NOTES, bytes_view(&bytes));
+        uplink_send(&vms->uplink, TCCP__NODE_MESSAGE_KIND__DISK_NOTES, bytes_view(&bytes));
     }
     free(room);
 }

@@ -98,7 +98,7 @@ static void done_job(void *argument)
     if (job->task.number != 0 && !atomic_load(&job->is_cancelled)) {
         tell_end(job);
     } else if (job->task.number == 0 && job->status == STATUS_REFUSED) {
-        vms_log_refusal("export-not-removed", &job->task.place.disk, job->status, &job->refusal);
+        log_vm_refusal("export-not-removed", &job->task.place.disk, job->status, &job->refusal);
     }
     if (job->next_removal.last != 0) {
         removal_begin(vms, &job->task.place.disk, &job->next_removal);

@@ -37,9 +37,9 @@ static void done_search(void *argument)
 
     answer.search = protobuf_data(digest_view(&search->id));
     answer.is_there = search->is_there;
-    if (search->has_run && !search->vms->is_closing &&
+    if (search->has_run && !search->vms->uplink.is_closing &&
         protobuf_pack(&answer.base, ANSWER_SIZE_MAX, &bytes) == STATUS_OK) {
-        vms_send(search->vms, TCCP__NODE_MESSAGE_KIND__FILE_FOUND, bytes_view(&bytes));
+        uplink_send(&search->vms->uplink, TCCP__NODE_MESSAGE_KIND__FILE_FOUND, bytes_view(&bytes));
     }
     free(search);
 }

@@ -8,19 +8,21 @@
 #include "lib/base/table.h"
 #include "lib/daemon/worker.h"
 #include "lib/protocol/vm/launched.h"
+#include "nodeagent/common/vm_record.h"
 #include "nodeagent/console/console.h"
 #include "nodeagent/disk/disk_client.h"
+#include "nodeagent/health/health_checker.h"
 #include "nodeagent/image/image_jobs.h"
 #include "nodeagent/migration/migration_port.h"
 #include "nodeagent/net/port_client.h"
 #include "nodeagent/qemu/boot_watch.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/qemu/power.h"
-#include "nodeagent/vm/vm_record.h"
 #include "nodeagent/vm/vms.h"
 
 struct vms {
     struct vms_config config;
+    struct uplink uplink;
     char *folder;
     struct launcher_client *launcher; /* NULL: there is none */
     struct image_jobs *image_jobs;    /* with a launcher */
@@ -28,10 +30,10 @@ struct vms {
     struct migration_port *port;      /* NULL: this node takes no migrations */
     struct port_client *cards;        /* NULL: this node has no networks */
     struct consoles *consoles;
-    struct switch_recorder *switches; /* from the first look at a VM's health on */
-    struct table table;               /* struct vm_entry */
-    struct table disk_jobs;           /* vms_disk_tasks.c */
-    struct vms_exports *exports;      /* NULL: this node has no folder for them */
+    struct health_service *health;
+    struct table table;          /* struct vm_entry */
+    struct table disk_jobs;      /* vms_disk_tasks.c */
+    struct vms_exports *exports; /* NULL: this node has no folder for them */
     struct vms_labels *labels;
     struct store_exports *store_exports; /* from the first one on */
     struct worker *search_worker;        /* likewise */
@@ -40,11 +42,9 @@ struct vms {
     uint64_t ended_count; /* VMs, since the agent started */
     bool is_listed;       /* what the launcher held when this agent started is known */
     bool owes_inventory;
-    bool is_closing;
 };
 
 struct vm_move;
-struct entry_health;
 
 /* What one agent leaves the next of a guest, in the launcher's VM_FD_NOTES. A later release may add
  * fields behind the numbers, and finds them zero. */
@@ -109,7 +109,6 @@ struct vm_entry {
     /* Of the last order; not changed while there is a fetch. */
     struct image_manifest manifest;
     uint64_t start_generation;
-    uint64_t migration; /* that is to bring the VM here; 0: it is started from its image */
 
     /* Of its disk, as text. Wiped when QEMU has the disk; of a VM that may migrate kept, since QEMU
      * wants them again when the guest goes on after a migration, at either end. */
@@ -129,22 +128,19 @@ struct vm_entry {
     char gone_detail[EXIT_DETAIL_SIZE + 64];
     int qmp_fd; /* -1 once the monitor is open */
     int memory_fd, secrets_fd;
-    struct vm_handle *vm;
-    bool monitor_ready, monitor_closed;
+    struct qemu_session qemu;
+    bool monitor_closed;
 
-    struct bytes grant;           /* the last that came, signed */
-    uint64_t grant_generation;    /* of it */
-    uint64_t applying_generation; /* of the one that the launcher has now, or is about to get */
-    uint64_t granted_generation;  /* of the last under which the guest was let run */
-    uint64_t paused_generation;   /* at which the coordinator last had the guest frozen */
-    unsigned run_attempts;        /* in a row that failed */
-    bool runs_when_ready;         /* the launcher took the grant before the monitor was ready, or
-                                     before the keys or the disk's state were there */
+    struct bytes grant;        /* the last that came, signed */
+    uint64_t grant_generation; /* of it */
+    unsigned run_attempts;     /* in a row that failed */
+    bool runs_when_ready;      /* the launcher took the grant before the monitor was ready, or
+                                  before the keys or the disk's state were there */
 
-    struct entry_guest *guest;   /* NULL: of guest version 1 */
-    struct entry_disks *disks;   /* NULL: what it writes ends with it */
-    struct vm_move *move;        /* vm_migration.c; NULL: it took part in none */
-    struct entry_health *health; /* vm_health.c; NULL: it cannot be measured */
+    struct entry_guest *guest;     /* NULL: of guest version 1 */
+    struct entry_disks *disks;     /* NULL: what it writes ends with it */
+    struct vm_move *move;          /* vm_migration.c; NULL: it took part in none */
+    struct health_checker *health; /* NULL: it cannot be measured */
 
     /* For the coordinator; `has_launched` once an order with the key came. */
     struct launched launched;
@@ -158,12 +154,15 @@ static inline bool entry_can_move(const struct vm_entry *entry)
     return entry->disks || entry->overlay_mode != OVERLAY_PRIVATE;
 }
 
+static inline struct checked_vm entry_checked_vm(const struct vm_entry *entry)
+{
+    return (struct checked_vm){&entry->record, &entry->qemu, &entry->launched.measurement};
+}
+
 /* --- vms.c --- */
 
 struct vm_entry *entry_new(struct vms *vms, const struct vm_record *record);
 void entry_forget(struct vm_entry *entry);
-void vms_log_refusal(const char *event, const struct digest *vm, enum status status,
-                     const struct refusal *refusal);
 
 /* --- vms_orders.c --- */
 
@@ -172,8 +171,6 @@ void vms_take_order(struct vms *vms, struct view payload,
 
 /* --- vms_reports.c --- */
 
-/* What could not be sent is sent again when there is a connection. */
-void vms_send(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload);
 void vms_report(struct vms *vms, const struct digest *vm, uint64_t generation,
                 enum record_outcome outcome, const char *detail);
 void vms_tell_paused(struct vm_entry *entry);
@@ -219,11 +216,6 @@ void entry_answered(struct vm_entry *entry);
 /* Ends it, wherever it is; nothing happens where it is ending already. */
 PRINTF_LIKE(3, 4)
 void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *format, ...);
-/* Why something has failed. refusal may be NULL. */
-struct failure_words {
-    char text[RECORD_DETAIL_SIZE];
-};
-struct failure_words failure_words(enum status status, const struct refusal *refusal);
 /* Ends it as failed: "WHAT: why". */
 void entry_fail(struct vm_entry *entry, const char *what, enum status status,
                 const struct refusal *refusal);

@@ -153,7 +153,7 @@ static void search_done(void *argument)
         labels[i] = protobuf_data(bytes_view(&search->found[i].stored.label));
     }
     vms->labels->is_searching = false;
-    if (!vms->is_closing) {
+    if (!vms->uplink.is_closing) {
         timer_stop(vms->labels->patience);
         vms_send_inventory_with(vms, labels, search->count);
     }
@@ -198,8 +198,7 @@ bool vms_search_labels(struct vms *vms)
     struct registrant_identity identity;
     struct label_search *search;
 
-    if (!vms->launcher ||
-        vms->config.callbacks.identity(vms->config.argument, &identity) != STATUS_OK ||
+    if (!vms->launcher || uplink_identity(&vms->uplink, &identity) != STATUS_OK ||
         era_of(identity.registration_id) == 0) {
         return false;
     }

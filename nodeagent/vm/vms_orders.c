@@ -42,7 +42,7 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
     if (!entry->fetch) {
         entry->manifest = order->manifest;
         entry->start_generation = header->start_generation;
-        entry->migration = header->migration;
+        entry->record.migration = header->migration;
     }
     entry->record.registration = header->registration;
     if (header->generation > entry->record.generation) {
@@ -132,7 +132,7 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
         status = entry_disks_ordered(entry, order, secret->key, &refusal);
     }
     if (status != STATUS_OK) {
-        vms_log_refusal("guest-not-taken", &order->header.vm, status, &refusal);
+        log_vm_refusal("guest-not-taken", &order->header.vm, status, &refusal);
     }
     if (entry->is_adopted && entry->start_generation != 0) {
         entry->overlay_mode = overlay_mode_of(entry, &order->header, policy);
@@ -163,7 +163,7 @@ static void open_order(struct vms *vms, struct vm_entry *entry, const struct lau
                           identity->tk_kem, &secret, &policy, &refusal);
 
     if (status != STATUS_OK) {
-        vms_log_refusal("order-refused", &order->header.vm, status, &refusal);
+        log_vm_refusal("order-refused", &order->header.vm, status, &refusal);
         if (begins) {
             vms_report(vms, &order->header.vm, order->header.generation,
                        order->header.purpose == ORDER_MIGRATE ? RECORD_NOT_MOVED : RECORD_FAILED,
@@ -238,7 +238,7 @@ void vms_take_order(struct vms *vms, struct view payload,
     enum status status = launch_order_check(payload, &expectation, &order, &refusal);
 
     if (status != STATUS_OK) {
-        vms_log_refusal("order-refused", &order.header.vm, status, &refusal);
+        log_vm_refusal("order-refused", &order.header.vm, status, &refusal);
     } else if (!vms->launcher) {
         vms_report(vms, &order.header.vm, order.header.generation, RECORD_FAILED,
                    "this node's agent was not started by tccp-launcher: it runs no VMs");

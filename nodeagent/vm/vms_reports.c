@@ -8,20 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum {
-    REPORT_SIZE_MAX = 8192, /* bytes */
-    INVENTORY_SIZE_MAX = 1 << 20,
-};
-
-void vms_send(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
-{
-    enum status status = vms->config.callbacks.send(vms->config.argument, kind, payload);
-
-    if (status != STATUS_OK) {
-        log_event(LOG_INFO, "vm-message-not-sent", "kind=%d reason=\"%s\"", (int)kind,
-                  status_text(status));
-    }
-}
+enum { INVENTORY_SIZE_MAX = 1 << 20 }; /* bytes */
 
 struct disks_message {
     Tccp__DiskState first, found;
@@ -67,18 +54,6 @@ static void disks_add(const struct vm_entry *entry, uint64_t generation, Tccp__V
     message->n_second_disks = room->seconds.count;
 }
 
-static void send_report(struct vms *vms, const struct digest *vm, uint64_t generation,
-                        Tccp__VmReport *report)
-{
-    OWN(bytes) struct bytes bytes = {0};
-
-    report->vm = protobuf_data(digest_view(vm));
-    report->generation = generation;
-    if (protobuf_pack(&report->base, REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
-        vms_send(vms, TCCP__NODE_MESSAGE_KIND__VM_REPORT, bytes_view(&bytes));
-    }
-}
-
 static void send_event(struct vms *vms, const struct digest *vm, uint64_t generation,
                        Tccp__VmEvent event, const char *detail)
 {
@@ -94,7 +69,7 @@ static void send_event(struct vms *vms, const struct digest *vm, uint64_t genera
     if (entry && entry->disks) {
         disks_add(entry, generation, &message, &disks);
     }
-    send_report(vms, vm, generation, &message);
+    uplink_report(&vms->uplink, vm, generation, &message);
 }
 
 void vms_report(struct vms *vms, const struct digest *vm, uint64_t generation,
@@ -122,7 +97,7 @@ void vms_tell_opened(struct vm_entry *entry)
     const struct entry_disks *disks = entry->disks;
 
     if (disks && entry_disks_are_stored(entry) && disks->order_generation == 0 &&
-        entry->migration == 0 &&
+        entry->record.migration == 0 &&
         (entry->record.state == RECORD_ATTACHING || entry->record.state == RECORD_PREPARED)) {
         send_event(entry->vms, &entry->record.vm, entry->record.generation,
                    TCCP__VM_EVENT__VM_EVENT_DISK_OPENED, "");
@@ -135,7 +110,7 @@ void vms_tell_task(struct vms *vms, const struct disk_task *task, Tccp__VmReport
     if (!digest_equal(&task->place.disk, &task->vm)) {
         report->disk_id = protobuf_data(digest_view(&task->place.disk));
     }
-    send_report(vms, &task->vm, task->generation, report);
+    uplink_report(&vms->uplink, &task->vm, task->generation, report);
 }
 
 static void tell_opening(const struct entry_disk *disk, Tccp__VmReport *report)
@@ -144,7 +119,7 @@ static void tell_opening(const struct entry_disk *disk, Tccp__VmReport *report)
 
     report->disk_id = protobuf_data(digest_view(&disk->id));
     report->number = disk->opening;
-    send_report(disk->entry->vms, &record->vm, record->generation, report);
+    uplink_report(&disk->entry->vms->uplink, &record->vm, record->generation, report);
 }
 
 void vms_tell_attached(const struct entry_disk *disk)
@@ -242,8 +217,8 @@ void vms_tell_guest(struct vm_entry *entry)
     if (entry->disks) {
         disk_statuses_add(entry->disks, &message, &statuses);
     }
-    if (protobuf_pack(&message.base, REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
-        vms_send(entry->vms, TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, bytes_view(&bytes));
+    if (protobuf_pack(&message.base, UPLINK_REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
+        uplink_send(&entry->vms->uplink, TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, bytes_view(&bytes));
     }
 }
 
@@ -254,13 +229,13 @@ static enum status send_launched(struct vm_entry *entry)
     OWN(bytes) struct bytes bytes = {0};
     struct signer signer;
 
-    TRY(vms->config.callbacks.identity(vms->config.argument, &identity));
+    TRY(uplink_identity(&vms->uplink, &identity));
     if (identity.registration_id != entry->launched.registration) {
         return STATUS_CONFLICT;
     }
     signer = signer_of_key(identity.tk_sign);
     TRY(launched_make(&entry->launched, &identity.scope, &signer, &bytes));
-    vms_send(vms, TCCP__NODE_MESSAGE_KIND__LAUNCHED, bytes_view(&bytes));
+    uplink_send(&vms->uplink, TCCP__NODE_MESSAGE_KIND__LAUNCHED, bytes_view(&bytes));
     return STATUS_OK;
 }
 
@@ -268,7 +243,7 @@ static enum status send_launched(struct vm_entry *entry)
 void vms_tell_running(struct vm_entry *entry)
 {
     const bool was_launched =
-        entry->has_launched && entry->launched.generation == entry->granted_generation;
+        entry->has_launched && entry->launched.generation == entry->record.granted_generation;
     enum status status;
 
     if (entry->record.state != RECORD_RUNNING) {
@@ -282,7 +257,7 @@ void vms_tell_running(struct vm_entry *entry)
         }
     }
     if (entry->is_adopted || !was_launched) {
-        send_event(entry->vms, &entry->record.vm, entry->granted_generation,
+        send_event(entry->vms, &entry->record.vm, entry->record.granted_generation,
                    TCCP__VM_EVENT__VM_EVENT_RESUMED, "");
     }
     vms_tell_guest(entry);
@@ -298,7 +273,7 @@ static Tccp__VmHistory history_of(const struct vm_entry *entry)
      */
     history.handed_on =
         entry->needs_keys && entry->grant_generation != 0 &&
-        (entry->grant.size == 0 || entry->grant_generation == entry->granted_generation);
+        (entry->grant.size == 0 || entry->grant_generation == entry->record.granted_generation);
     return history;
 }
 
@@ -361,7 +336,7 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     message.host = &host;
     vms->owes_inventory = false;
     if (protobuf_pack(&message.base, INVENTORY_SIZE_MAX, &bytes) == STATUS_OK) {
-        vms_send(vms, TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, bytes_view(&bytes));
+        uplink_send(&vms->uplink, TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, bytes_view(&bytes));
     }
     free(copies);
     free(histories);

@@ -71,7 +71,7 @@ static void done_store_job(void *argument)
     if (!job->is_removal && !atomic_load(&job->is_cancelled)) {
         upload_report(job);
     } else if (job->is_removal && job->status == STATUS_REFUSED) {
-        vms_log_refusal("export-not-removed", &job->task.place.disk, job->status, &job->refusal);
+        log_vm_refusal("export-not-removed", &job->task.place.disk, job->status, &job->refusal);
     }
     if (job->next_removal != 0) {
         job->task.number = job->next_removal;

@@ -1,6 +1,6 @@
 /*
  * The folders in which disks and their snapshots lie: one on each host, and the shared one. What an
- * agent does there is played after nodeagent/disk/disk_folder.h. That nothing is removed which is
+ * agent does there is played after nodeagent/host/disk_folder.h. That nothing is removed which is
  * needed, and at last everything that is not, is noticed here.
  */
 #include "tests/simulation/world.h"

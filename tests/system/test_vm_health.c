@@ -97,7 +97,7 @@ TEST(an_order_that_cannot_be_served_is_answered_with_why)
 
     order = health_world_order(health, PROPERTY_CPU);
     health_world_send(health, &order);
-    entry_health_free(health->entry);
+    health_checker_free(TAKE(health->checker));
     assert_string_equal(health_world_await(health, &order, PROPERTY_CPU)->findings.text,
                         "not-running");
 }
@@ -292,10 +292,10 @@ TEST(a_guest_that_migrates_or_stands_still_is_not_stopped_and_resumed)
 
     (void)run_with_monitor(health);
     assert_int_equal(health->stop_count, 0);
-    health->entry->record.state = RECORD_LEAVING;
+    health->record.state = RECORD_LEAVING;
     assert_finds(health, PROPERTY_RUNTIME, "no-registers");
     assert_finds(health, PROPERTY_STARTUP, "");
-    health->entry->record.state = RECORD_RUNNING;
+    health->record.state = RECORD_RUNNING;
     node_guest_command(&world->vm, "stop", NULL);
     assert_ok(node_ask(&world->node, LAUNCHER_SETTLE, &world->vm_id));
     assert_finds(health, PROPERTY_RUNTIME, "not-running");
@@ -426,7 +426,7 @@ TEST(what_was_seen_across_a_reset_or_a_pause_does_not_count)
 
     order = health_world_order(health, PROPERTY_MEMORY);
     health_world_send(health, &order);
-    health->entry->record.state = RECORD_PREPARED;
+    health->record.state = RECORD_PREPARED;
     assert_string_equal(health_world_await(health, &order, PROPERTY_MEMORY)->findings.text,
                         "not-running");
 }

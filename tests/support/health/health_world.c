@@ -4,7 +4,6 @@
 #include "lib/daemon/file.h"
 #include "lib/profile/profile_maker.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/health/switch_recorder.h"
 #include "nodeagent/helpers/monitor/monitor_server.h"
 #include "nodeagent/launcher/agent_config.h"
 
@@ -40,12 +39,20 @@ static enum status answer_take(void *argument, Tccp__NodeMessageKind kind, struc
 static void on_event(void *argument, const char *name, UNUSED const struct qmp_value *data)
 {
     struct health_world *health = argument;
-    const bool is_hidden = entry_health_event(health->entry, name);
+    const bool is_hidden = health_checker_on_event(health->checker, name);
 
     health->was_reset |= strcmp(name, "RESET") == 0;
     if (strcmp(name, "STOP") == 0) {
         ++*(is_hidden ? &health->hidden_stop_count : &health->stop_count);
     }
+}
+
+static void service_open(struct health_world *health)
+{
+    struct world *world = health->world;
+
+    health->service = health_service_new(&(struct health_service_config){
+        &world->loop, &health->uplink, world->node.client, health->image_jobs});
 }
 
 int health_world_open(void **state)
@@ -60,28 +67,23 @@ int health_world_open(void **state)
     health->manifest.vcpu_count = 1;
     health->manifest.memory_size = 96 * IMAGE_MEMORY_UNIT;
     assert_ok(private_key_generate(KEY_ECDSA_P256, &health->tk_sign));
-    health->vms.config = (struct vms_config){.loop = &health->world->loop,
-                                             .callbacks = {identity_tell, answer_take, NULL},
-                                             .argument = health};
-    TABLE_INIT(&health->vms.table, struct vm_entry, record.vm);
+    health->uplink =
+        (struct uplink){.identity = identity_tell, .send = answer_take, .argument = health};
     (void)snprintf(cache, sizeof cache, "%s/cache", health->world->files.folder);
     images.folder = cache;
-    assert_ok(image_jobs_open(&health->world->loop, &images, &health->vms.image_jobs));
+    assert_ok(image_jobs_open(&health->world->loop, &images, &health->image_jobs));
+    service_open(health);
     *state = health;
     return 0;
 }
 
 static void agent_end(struct health_world *health)
 {
-    if (health->entry) {
-        health->vms.is_closing = true;
-        health->world->vm.on_event = NULL;
-        entry_health_free(health->entry);
-        health->entry->vm = NULL; /* It is the world's. */
-        entry_forget(TAKE(health->entry));
-        switch_recorder_free(TAKE(health->vms.switches));
-        health->vms.is_closing = false;
-    }
+    health->uplink.is_closing = true;
+    health->world->vm.on_event = NULL;
+    health_checker_free(TAKE(health->checker));
+    health_service_free(TAKE(health->service));
+    health->uplink.is_closing = false;
 }
 
 int health_world_close(void **state)
@@ -93,8 +95,7 @@ int health_world_close(void **state)
     agent_end(health);
     /* The launcher's end would wait for the guest to shut down. */
     (void)node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id);
-    image_jobs_close(health->vms.image_jobs);
-    table_free(&health->vms.table);
+    image_jobs_close(health->image_jobs);
     private_key_free(health->tk_sign);
     bytes_free(&health->answer);
     health_measurement_free(&health->measurement);
@@ -146,28 +147,21 @@ void health_world_publish_kernel(struct health_world *health)
 static void agent_begin(struct health_world *health)
 {
     static const uint8_t nonce[AEAD_NONCE_SIZE];
+    static const struct startup_measurement startup = {.disk = {{1}}, .configuration = {{2}}};
     struct world *world = health->world;
-    struct vm_record record = record_new(&world->vm_id, 1, NODE_REGISTRATION);
     struct guest_setup setup = {0};
     struct ordered_guest guest = {.request.guest = &setup};
     struct launch_order order = {.manifest = health->manifest, .guest = &guest};
     OWN(secret) struct secret box_key = {0};
 
-    record.state = RECORD_RUNNING;
-    health->vms.launcher = world->node.client;
-    health->entry = entry_new(&health->vms, &record);
-    health->entry->manifest = health->manifest;
-    health->entry->launched.measurement =
-        (struct startup_measurement){.disk = {{1}}, .configuration = {{2}}};
-    health->entry->guest = calloc(1, sizeof *health->entry->guest);
-    assert_non_null(health->entry->guest);
-    health->entry->guest->volume_fd = -1;
-    health->entry->vm = world->vm.vm;
-    health->entry->monitor_ready = true;
+    health->record = record_new(&world->vm_id, 1, NODE_REGISTRATION);
+    health->record.state = RECORD_RUNNING;
+    health->qemu = (struct qemu_session){world->vm.vm, true};
+    health->vm = (struct checked_vm){&health->record, &health->qemu, &startup};
     (void)snprintf(order.image_location, sizeof order.image_location, "%s", world->files.folder);
     assert_ok(vm_box_key(view_string(vm_key), BOX_IMAGE_KEY, &world->vm_id, &box_key));
     assert_ok(vm_box_seal(secret_view(&box_key), nonce, world->files.keys.base, &setup.image_key));
-    entry_health_ordered(health->entry, &order, view_string(vm_key));
+    health->checker = health_checker_new(health->service, &health->vm, &order, view_string(vm_key));
     bytes_free(&setup.image_key);
     world->vm.on_event = on_event;
     world->vm.argument = health;
@@ -198,6 +192,7 @@ void health_world_replace_agent(struct health_world *health)
 {
     agent_end(health);
     world_replace_agent(health->world);
+    service_open(health);
     agent_begin(health);
 }
 
@@ -216,11 +211,17 @@ void health_world_send(struct health_world *health, const struct health_order *o
 {
     OWN(bytes) struct bytes message = {0};
     struct registrant_identity identity;
+    struct health_order accepted;
 
     assert_ok(health_order_make(order, &message));
     assert_ok(identity_tell(health, &identity));
     health->is_answered = false;
-    vms_take_health_order(&health->vms, bytes_view(&message), &identity, NULL);
+    if (health_order_accept(bytes_view(&message), &identity, &accepted)) {
+        const bool is_here = digest_equal(&accepted.vm, &health->record.vm);
+
+        health_service_answer(health->service, &accepted, is_here ? &health->vm : NULL,
+                              is_here ? health->checker : NULL);
+    }
 }
 
 const struct health_measured *health_world_await(struct health_world *health,

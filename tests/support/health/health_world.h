@@ -6,15 +6,20 @@
 #include "tests/support/vm/node_guest.h"
 
 #include "lib/protocol/health/health_message.h"
-#include "nodeagent/vm/vm_health.h"
+#include "nodeagent/health/health_checker.h"
 
 struct health_world {
     struct world *world;
     struct image_manifest manifest; /* its platform, CPUs, memory and profile count */
     struct digest published;        /* the file of a profile */
     struct private_key *tk_sign;
-    struct vms vms;
-    struct vm_entry *entry;
+    struct uplink uplink;
+    struct image_jobs *image_jobs;
+    struct health_service *service;
+    struct health_checker *checker;
+    struct vm_record record;
+    struct qemu_session qemu;
+    struct checked_vm vm;
     unsigned order_count;
     /* What came from the agent, and from QEMU. */
     bool is_answered;

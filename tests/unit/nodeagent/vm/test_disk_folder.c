@@ -3,7 +3,7 @@
 #include "tests/support/base/test.h"
 
 #include "lib/base/text.h"
-#include "nodeagent/disk/disk_folder.h"
+#include "nodeagent/host/disk_folder.h"
 #include "nodeagent/host/storage_mark.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* What the agent does with orders, grants and commands, by what it knows of a VM. */
 #include "tests/support/base/test.h"
 
-#include "nodeagent/vm/vm_record.h"
+#include "nodeagent/common/vm_record.h"
 
 #include <string.h>
 

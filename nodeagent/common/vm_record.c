@@ -1,4 +1,4 @@
-#include "nodeagent/vm/vm_record.h"
+#include "nodeagent/common/vm_record.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -72,6 +72,10 @@ struct vm_record {
     enum record_state state;
     uint64_t generation;   /* the highest seen in an order or a grant */
     uint64_t registration; /* of the last order or grant; 0: an earlier agent's */
+    uint64_t migration;    /* that is to bring the VM here; 0: it is started from its image */
+    uint64_t applying_generation; /* of the grant that the launcher has now, or is about to get */
+    uint64_t granted_generation;  /* of the last grant under which the guest was let run */
+    uint64_t paused_generation;   /* at which the coordinator last had the guest frozen */
     bool is_whole; /* its guest ran here, or all of its state came: there is something to lose */
     bool was_shut_down; /* QEMU said that the guest asked for its end */
     enum record_outcome outcome;

@@ -1,4 +1,4 @@
-#include "nodeagent/disk/disk_folder.h"
+#include "nodeagent/host/disk_folder.h"
 
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_export.h"
