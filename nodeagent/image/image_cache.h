@@ -1,6 +1,6 @@
 /*
  * The blobs that this node has fetched, in a folder of the agent's own, so that it fetches each
- * once (docs/guide/images.md). For any number of threads; blocks.
+ * once (docs/operate/storage.md). For any number of threads; blocks.
  *
  * The bytes that run are the bytes that were hashed: a file is handed out only if this process has
  * hashed it, after the last write to it. The folder is trusted for one thing, that nobody else

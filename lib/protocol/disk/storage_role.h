@@ -1,4 +1,4 @@
-/* The directories of a node that need a mark (docs/guide/disks.md, "Mark the storage"). */
+/* The directories of a node that need a mark (docs/operate/storage.md, "Mark the storage"). */
 #ifndef TCCP_PROTOCOL_STORAGE_ROLE_H
 #define TCCP_PROTOCOL_STORAGE_ROLE_H
 
