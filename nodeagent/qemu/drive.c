@@ -1,5 +1,9 @@
 #include "nodeagent/qemu/drive.h"
 
+#include "lib/image/qcow2.h"
+#include "lib/protocol/disk/disk_layout.h"
+#include "lib/protocol/disk/disk_state.h"
+
 #include <stdio.h>
 
 struct drive_name drive_name(unsigned slot)
@@ -22,7 +26,21 @@ struct drive_name drive_base_name(unsigned slot)
     return name;
 }
 
-void drive_script_open(struct qmp_script *script, unsigned slot, int fd, bool has_base)
+/* Released programs cannot open a disk after a discard, and they may have to run older VMs. */
+static bool passes_discards(const struct guest_machine *machine)
+{
+    return machine->version >= GUEST_VERSION_DISCARD;
+}
+
+void drive_add_discard(struct qmp_arguments *node, const struct guest_machine *machine)
+{
+    if (passes_discards(machine)) {
+        qmp_arguments_string(node, "discard", "unmap");
+    }
+}
+
+void drive_script_open(struct qmp_script *script, const struct guest_machine *machine,
+                       unsigned slot, int fd, bool has_base)
 {
     const struct drive_name name = drive_name(slot);
     struct qmp_arguments *arguments = qmp_arguments_new();
@@ -32,12 +50,14 @@ void drive_script_open(struct qmp_script *script, unsigned slot, int fd, bool ha
     qmp_arguments_string(arguments, "driver", "nbd");
     qmp_arguments_string(arguments, "server.type", "fd");
     qmp_arguments_string(arguments, "server.str", name.text);
+    drive_add_discard(arguments, machine);
     qmp_script_add(script, "blockdev-add", arguments);
 
     arguments = qmp_arguments_new();
     qmp_arguments_string(arguments, "node-name", name.text);
     qmp_arguments_string(arguments, "driver", "qcow2");
     qmp_arguments_format(arguments, "file", "%s-file", name.text);
+    drive_add_discard(arguments, machine);
     if (has_base) {
         qmp_arguments_string(arguments, "backing", drive_base_name(slot).text);
     } else {
@@ -64,19 +84,29 @@ void drive_script_close(struct qmp_script *script, unsigned slot)
     script_remove(script, drive_base_name(slot).text);
 }
 
-static struct qmp_arguments *device_of(const struct guest_board *board, unsigned slot,
+static struct qmp_arguments *device_of(const struct guest_machine *machine, unsigned slot,
                                        bool has_store)
 {
+    const struct guest_board board = guest_machine_board(machine);
     struct qmp_arguments *arguments = qmp_arguments_new();
 
-    qmp_arguments_string(arguments, "driver", board->disk_driver);
+    qmp_arguments_string(arguments, "driver", board.disk_driver);
     qmp_arguments_string(arguments, "drive", drive_name(slot).text);
-    if (board->disk_bus) {
-        qmp_arguments_string(arguments, "bus", board->disk_bus);
+    if (board.disk_bus) {
+        qmp_arguments_string(arguments, "bus", board.disk_bus);
     }
     if (has_store) {
         qmp_arguments_string(arguments, "werror", "stop");
         qmp_arguments_string(arguments, "rerror", "stop");
+    }
+    if (passes_discards(machine)) {
+        /* QEMU ignores the size limit of an NBD server here. Writing zeroes can free clusters too.
+         */
+        qmp_arguments_number(arguments, "max-discard-sectors",
+                             DISK_DISCARD_SIZE_MAX / DISK_SECTOR_SIZE);
+        qmp_arguments_number(arguments, "max-write-zeroes-sectors",
+                             DISK_DISCARD_SIZE_MAX / DISK_SECTOR_SIZE);
+        qmp_arguments_number(arguments, "discard_granularity", QCOW2_CLUSTER_SIZE);
     }
     return arguments;
 }
@@ -85,7 +115,7 @@ void drive_script_plug_first(struct qmp_script *script, const struct guest_machi
                              bool has_store, bool has_second_disks)
 {
     const struct guest_board board = guest_machine_board(machine);
-    struct qmp_arguments *arguments = device_of(&board, 0, has_store);
+    struct qmp_arguments *arguments = device_of(machine, 0, has_store);
 
     qmp_arguments_string(arguments, "id", "disk");
     qmp_arguments_string(arguments, "addr", board.disk_address);
@@ -107,8 +137,7 @@ void drive_script_plug_first(struct qmp_script *script, const struct guest_machi
 void drive_script_plug_second(struct qmp_script *script, const struct guest_machine *machine,
                               unsigned slot, const char *serial)
 {
-    const struct guest_board board = guest_machine_board(machine);
-    struct qmp_arguments *arguments = device_of(&board, slot, true);
+    struct qmp_arguments *arguments = device_of(machine, slot, true);
 
     qmp_arguments_format(arguments, "id", "disk%u", slot);
     qmp_arguments_string(arguments, "addr", guest_machine_disk_address(machine, slot).text);

@@ -18,7 +18,10 @@ struct drive_name drive_base_name(unsigned slot);
 
 /* fd: a socket to a store that speaks NBD, and holds a qcow2 in the clear. has_base: that node is
  * there. */
-void drive_script_open(struct qmp_script *script, unsigned slot, int fd, bool has_base);
+void drive_script_open(struct qmp_script *script, const struct guest_machine *machine,
+                       unsigned slot, int fd, bool has_base);
+/* Makes a writable node pass the guest's discards on, if the VM's format has them. */
+void drive_add_discard(struct qmp_arguments *node, const struct guest_machine *machine);
 /* Removes the slot's nodes, its base's too, as far as they are there and no device has them. */
 void drive_script_close(struct qmp_script *script, unsigned slot);
 

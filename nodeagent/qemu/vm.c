@@ -390,10 +390,13 @@ bool vm_disk_is_direct(int fd)
     return set_direct(fd) && fcntl(fd, F_SETFL, flags) == 0;
 }
 
-/* The file, then the format on it. `backing` NULL: it rests on nothing. */
+/* The file, then the format on it. `backing` NULL: it rests on nothing. `writer` is the machine
+ * that writes to it; NULL: it is read-only. */
 static void script_add_image(struct qmp_script *script, const char *name, int fd, unsigned fd_set,
-                             unsigned slot, const char *key, const char *backing, bool writable)
+                             unsigned slot, const char *key, const char *backing,
+                             const struct guest_machine *writer)
 {
+    const bool writable = writer != NULL;
     struct qmp_arguments *arguments = qmp_arguments_new();
 
     qmp_script_add_fd(script, fd, fd_set, slot);
@@ -410,6 +413,9 @@ static void script_add_image(struct qmp_script *script, const char *name, int fd
      * its digest was computed. The flag stays on the descriptor: QEMU 10 takes one from a set only
      * if its O_DIRECT agrees with this option. */
     qmp_arguments_flag(arguments, "cache.direct", writable && set_direct(fd));
+    if (writer) {
+        drive_add_discard(arguments, writer);
+    }
     qmp_script_add(script, "blockdev-add", arguments);
 
     arguments = qmp_arguments_new();
@@ -423,6 +429,9 @@ static void script_add_image(struct qmp_script *script, const char *name, int fd
         qmp_arguments_string(arguments, "backing", backing);
     } else {
         qmp_arguments_null(arguments, "backing");
+    }
+    if (writer) {
+        drive_add_discard(arguments, writer);
     }
     qmp_script_add(script, "blockdev-add", arguments);
 }
@@ -443,12 +452,12 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
         return;
     }
     script_add_image(script, drive_base_name(0).text, base_fd, FD_SET_IMAGE_BASE, SLOT_IMAGE_BASE,
-                     "key-base", NULL, false);
+                     "key-base", NULL, NULL);
     if (has_store) {
-        drive_script_open(script, 0, overlay_fd, true);
+        drive_script_open(script, machine, 0, overlay_fd, true);
     } else {
         script_add_image(script, "overlay", overlay_fd, FD_SET_IMAGE_OVERLAY, SLOT_IMAGE_OVERLAY,
-                         "key-overlay", drive_base_name(0).text, true);
+                         "key-overlay", drive_base_name(0).text, machine);
     }
     drive_script_plug_first(script, machine, has_store, vm->has_second_disks);
     script_remove_keys(script);
@@ -483,8 +492,9 @@ static void script_close_second(struct qmp_script *script, unsigned slot)
     qmp_script_add_cleanup(script, "remove-fd", arguments);
 }
 
-void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, int origin_fd,
-                         struct view origin_key, vm_on_done on_done, void *argument)
+void vm_open_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
+                         int fd, int origin_fd, struct view origin_key, vm_on_done on_done,
+                         void *argument)
 {
     OWN(qmp_script) struct qmp_script *script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
 
@@ -495,10 +505,10 @@ void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, int origin
             return;
         }
         script_add_image(script, drive_base_name(slot).text, origin_fd, FD_SET_IMAGE_ORIGIN + slot,
-                         SLOT_IMAGE_BASE, origin_key_id(slot).text, NULL, false);
+                         SLOT_IMAGE_BASE, origin_key_id(slot).text, NULL, NULL);
         script_remove_key(script, origin_key_id(slot).text);
     }
-    drive_script_open(script, slot, fd, origin_key.size > 0);
+    drive_script_open(script, machine, slot, fd, origin_key.size > 0);
     disk_script_run(vm, TAKE(script), on_done, argument);
 }
 

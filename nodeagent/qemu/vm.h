@@ -72,8 +72,9 @@ void vm_plug_disk(struct vm_handle *vm, const struct guest_machine *machine, int
  * the guest gets it, with `name` as its serial number: at a start before vm_plug_disk(), later only
  * where guest_platform_plugs_disks().
  */
-void vm_open_second_disk(struct vm_handle *vm, unsigned slot, int fd, int origin_fd,
-                         struct view origin_key, vm_on_done on_done, void *argument);
+void vm_open_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
+                         int fd, int origin_fd, struct view origin_key, vm_on_done on_done,
+                         void *argument);
 void vm_plug_second_disk(struct vm_handle *vm, const struct guest_machine *machine, unsigned slot,
                          const char *name, vm_on_done on_done, void *argument);
 /* Takes back the first step. Harmless where there was none, or the second too. */

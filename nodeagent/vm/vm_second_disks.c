@@ -344,8 +344,9 @@ static void step(struct entry_disk *disk)
     } else if (disk->phase == DISK_FETCHED) {
         status = store(disk);
     } else if (disk->phase == DISK_STORED) {
-        vm_open_second_disk(entry->qemu.handle, disk->slot, disk->files.overlay, disk->files.disk,
-                            secret_view(&disk->origin.passphrase), on_qemu_done, disk);
+        vm_open_second_disk(entry->qemu.handle, &machine, disk->slot, disk->files.overlay,
+                            disk->files.disk, secret_view(&disk->origin.passphrase), on_qemu_done,
+                            disk);
     } else {
         vm_plug_second_disk(entry->qemu.handle, &machine, disk->slot, disk->name, on_qemu_done,
                             disk);
