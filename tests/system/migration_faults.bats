@@ -5,6 +5,7 @@
 # process that is stopped: coordinators that do not follow commit nothing, an agent that sleeps takes no decision.
 # With TCCP_CHECK_LEVEL=all every process is killed, and frozen and woken, at every moment. Otherwise each is killed at
 # one moment or more.
+# Each test can run alone.
 
 load_support() {
     bats_require_minimum_version 1.5.0
