@@ -1,5 +1,5 @@
 # Shared by quickstart and check; sourced by bash. Expects $top, the root of the source tree.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154  # top is the caller's
 
 # The compiler, through ccache where there is one.
 build_compiler()
@@ -9,6 +9,30 @@ build_compiler()
     else
         printf 'gcc'
     fi
+}
+
+# build_cores [ROOT]: prints how many cores to keep busy. That is $TCCP_CORES if it is set. Otherwise it is as many as
+# the machine and the container allow, at most one for every 2 GiB of memory, and at least two. Tests give another ROOT
+# for /proc and /sys.
+build_cores()
+{
+    local cgroup=${1:-}/sys/fs/cgroup
+
+    if [[ ${TCCP_CORES:-} =~ ^[1-9][0-9]*$ ]]; then
+        printf '%s\n' "$TCCP_CORES"
+        return
+    fi
+    [ -z "${TCCP_CORES:-}" ] || printf 'TCCP_CORES is not a positive number, and is ignored\n' >&2
+    # Each line is a limit, as an amount and the amount for one core. A cgroup without a limit says "max" or -1.
+    {
+        printf '%s 1\n' "$(OMP_NUM_THREADS='' nproc)"
+        cat "$cgroup/cpu.max" || true
+        paste "$cgroup"/cpu/cpu.cfs_{quota,period}_us || true
+        sed -n 's/^MemTotal: *\([0-9]*\) kB$/\1 2097152/p' "${1:-}/proc/meminfo" || true
+        sed 's/$/ 2147483648/' "$cgroup/memory.max" "$cgroup/memory/memory.limit_in_bytes" || true
+    } 2>/dev/null | awk '
+        $1 ~ /^[0-9]+$/ && $2 > 0 && (cores == "" || $1 / $2 < cores) { cores = $1 / $2 }
+        END { print (cores < 2 ? 2 : int(cores)) }'
 }
 
 # Makes ./configure where it is missing or older than what it is made from.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# An image store that speaks S3: SeaweedFS, if its program `weed` is installed. It verifies each signature.
+# An image store that speaks S3: SeaweedFS, which verifies each signature. Its program is $TCCP_WEED, or `weed` on PATH.
 # The tests of this file build on each other: they follow one image from sealing to removal.
 # network: its own
 
@@ -10,13 +10,13 @@ load_support() {
 }
 
 can_run() {
-    [ "$(id -u)" = 0 ] && command -v weed >/dev/null
+    [ "$(id -u)" = 0 ] && command -v "${TCCP_WEED:-weed}" >/dev/null
 }
 
 # s3 METHOD PATH [OPTION...]: as the store's administrator.
 s3() {
-    curl -sf --aws-sigv4 aws:amz:us-east-1:s3 -u admin:admin-secret -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' \
-        -X "$1" "${@:3}" "http://127.0.0.1:$(cat store-port)/images$2"
+    curl -s --fail-with-body --aws-sigv4 aws:amz:us-east-1:s3 -u admin:admin-secret \
+        -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -X "$1" "${@:3}" "http://127.0.0.1:$(cat store-port)/images$2"
 }
 
 # identity NAME PREFIX
@@ -44,11 +44,13 @@ setup_file() {
         echo '{"name": "anonymous", "actions": ["Read:images"]}'
     } | jq -s '{identities: .}' >s3.json
     mkdir weed
-    process_start weed weed server -ip=127.0.0.1 -ip.bind=127.0.0.1 -dir="$perimeter/weed" -master.telemetry=false \
-        -master.volumeSizeLimitMB=256 -volume.max=40 -s3 -s3.port="$(cat store-port)" -s3.port.grpc=18333 \
-        -s3.config="$perimeter/s3.json"
+    process_start weed "${TCCP_WEED:-weed}" server -ip=127.0.0.1 -ip.bind=127.0.0.1 -dir="$perimeter/weed" \
+        -master.telemetry=false -master.volumeSizeLimitMB=256 -volume.max=40 -s3 -s3.port="$(cat store-port)" \
+        -s3.port.grpc=18333 -s3.config="$perimeter/s3.json"
     eventually 60 weed -- s3 PUT ''
-    eventually 60 weed -- s3 PUT /ready -d yes
+    # For its first 15 seconds the server accepts small objects, but it holds up large ones and may then refuse them.
+    truncate -s 32M ready
+    eventually 120 weed -- s3 PUT /ready -T ready
 }
 
 teardown_file() {
