@@ -91,3 +91,45 @@ list-tests:
 	@printf '%s\n' $(TESTS)
 list-long-tests:
 	@printf '%s\n' $(LONG_TESTS)
+
+# Targets for developers. CONTRIBUTING.md describes them.
+.PHONY: check-unit format compile_commands.json coverage
+
+# check-unit leaves these unit tests to `make check`, because they need:
+# swtpm,
+UNIT_LEFT_OUT = test_attestation test_authority test_busy_tpm test_host test_host_evidence test_quoter \
+	test_registrant test_registrar test_secrets_in_memory test_tpm
+# other programs, such as qemu-img, cpio and openssl, or the demo guest,
+UNIT_LEFT_OUT += test_boot test_download test_file_measurements test_image test_qcow2_flatten test_uki
+# root or a user namespace,
+UNIT_LEFT_OUT += test_agent_config test_dial test_image_cache test_sandbox
+# or most of a minute.
+UNIT_LEFT_OUT += test_client
+UNIT_QUICK = $(filter-out $(addprefix %/,$(UNIT_LEFT_OUT)),$(filter tests/unit/%,$(TESTS)))
+CORES = $(shell bash -c '. "$$0" && build_cores' $(top_srcdir)/build-aux/build.sh)
+
+# Many of these tests wait for timers, so twice as many run as there are cores. A -j of the caller takes precedence.
+unit_make = $(MAKE) -s $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(($(CORES) * $(1)))) \
+	check_PROGRAMS='$(UNIT_QUICK) tests/support/tools/image_server'
+check-unit:
+	+@$(call unit_make,1) TESTS= check >/dev/null
+	+@bash -o pipefail -c '"$$@" | grep -v "^PASS: "' $@ $(call unit_make,2) TESTS='$(UNIT_QUICK)' check-TESTS
+
+# Prints our C sources and headers, relative to the top of the source tree.
+find_c_files = cd $(top_srcdir) && find lib tcd nodeagent cli tests fuzz bench -type f -name '*.[ch]'
+
+format:
+	$(find_c_files) | xargs -n 100 -P $(CORES) clang-format -i
+
+# Every file gets the same flags, without those for hardening, which clang 14 rejects. Editors also need the generated
+# headers.
+compile_commands.json: $(BUILT_SOURCES)
+	$(AM_V_GEN)($(find_c_files)) | LC_ALL=C sort | $(top_srcdir)/build-aux/compile-commands '$(abs_top_srcdir)' \
+		$(CC) $(DEFAULT_INCLUDES) $(TCCP_ALL_CPPFLAGS) $(CPPFLAGS) -std=gnu11 $(TCCP_WARNINGS) $(CFLAGS) >$@
+
+# Reports what has run in this directory since it was built. Tests and generated code are not counted.
+coverage:
+	@$(if $(filter --coverage,$(AM_CFLAGS)),,echo 'Configure this directory with --enable-coverage first.' >&2; exit 1)
+	$(MKDIR_P) coverage
+	gcovr -j $(CORES) --root '$(abs_top_srcdir)' --filter '$(realpath $(top_srcdir))/(lib|tcd|nodeagent|cli)/' \
+		--txt coverage/files.txt --html-details coverage/index.html --print-summary lib tcd nodeagent cli
