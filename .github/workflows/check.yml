@@ -1,0 +1,54 @@
+name: check
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * 0"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  # Proves that the unit tests need neither root nor any package beyond those of the build.
+  unit:
+    runs-on: ubuntu-24.04
+    container: debian:12
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - run: build-aux/install-packages build
+      - run: chown -R nobody .
+      - name: make check-unit
+        run: |
+          runuser -u nobody -- sh -ec 'autoreconf -i; mkdir build; cd build; ../configure CFLAGS=-O0; make check-unit'
+
+  check:
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:12
+      # The tests create namespaces, mounts and VMs. --init reaps the processes that they orphan.
+      options: --privileged --init --shm-size=4g
+    timeout-minutes: 360
+    steps:
+      # Without git, the checkout would have no history, and the upgrade tests and lint would be skipped.
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: ./check ${{ github.event_name == 'schedule' && '--all' || '' }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: |
+            build/check-logs/
+            build/test-suite.log
+            build/sanitize/build/test-suite.log
