@@ -194,7 +194,7 @@ static enum status firmware_assign(struct parser *parser, const struct statement
 
 static enum status events_assign(struct parser *parser, const struct statement *statement)
 {
-    uint32_t mask;
+    uint32_t mask = 0;
 
     if (parser->events_seen) {
         return parser_fail(parser, statement->words[0].column, "`events` is there twice");

@@ -228,7 +228,7 @@ static void on_session_frame(struct connection *connection, void *argument, stru
 {
     struct stranger *stranger = argument;
     const struct connection_peer *peer = connection_peer(connection);
-    struct migration_expected *expected;
+    struct migration_expected *expected = NULL;
     struct migration_hello hello;
     struct refusal refusal = {0};
 
@@ -239,6 +239,8 @@ static void on_session_frame(struct connection *connection, void *argument, stru
         stranger_end(stranger);
         return;
     }
+    /* GCC 14 cannot see that refuse() never returns STATUS_OK. */
+    ASSERT(expected);
     stranger->connection = NULL;
     stranger_end(stranger);
     expected->has_session = true;
