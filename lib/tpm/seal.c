@@ -19,13 +19,16 @@ static enum status srk_make(struct tpm *tpm, struct tpm_slot *ret_srk)
  */
 static void kept_input_overwrite(struct tpm *tpm)
 {
+    /* ESYS counts its handles up from far below this one. Low numbers will not do: tss2 4.1 takes
+     * most of them for permanent handles of the TPM, and would send the command. */
+    const ESYS_TR no_parent = UINT32_MAX;
     const TPM2B_SENSITIVE_CREATE nothing = {0};
     const TPM2B_DATA outside_info = {0};
     const TPML_PCR_SELECTION creation_pcrs = {0};
     const TPM2B_PUBLIC template = template_srk();
 
-    (void)Esys_Create_Async(tpm->esys, ESYS_TR_NONE - 1, ESYS_TR_PASSWORD, ESYS_TR_NONE,
-                            ESYS_TR_NONE, &nothing, &template, &outside_info, &creation_pcrs);
+    (void)Esys_Create_Async(tpm->esys, no_parent, ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE,
+                            &nothing, &template, &outside_info, &creation_pcrs);
 }
 
 enum status tpm_seal(struct tpm *tpm, const struct secret *secret, const struct pcr_policy *pcrs,
