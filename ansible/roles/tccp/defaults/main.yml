@@ -39,11 +39,11 @@ tccp_shared_directory: ""
 tccp_migration_address: ""
 
 # Where nodes put encrypted disks for `tccpctl vm export`: made and mounted before the agent starts, writable for the user
-# tccp, readable for customers, with one path on all nodes (docs/guide/backups.md); empty: no VM is exported.
+# tccp, readable for customers, with one path on all nodes (docs/operate/storage.md); empty: no VM is exported.
 tccp_export_directory: ""
 
-# A node uses these two directories only with their mark (docs/guide/disks.md). The role marks one that is a mount point. For
-# any other, run it once with `-e tccp_mark_storage=true`, while the storage is mounted.
+# A node uses these two directories only with their mark (docs/operate/storage.md). The role marks one that is a mount
+# point. For any other, run it once with `-e tccp_mark_storage=true`, while the storage is mounted.
 tccp_mark_storage: false
 
 # Its TPM, as tpm2-tss names it.
