@@ -114,9 +114,11 @@ int node_accept_channel(struct node *node)
     }
     assert_int_equal(
         setsockopt(node->listen_fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience), 0);
-    node->stub_fd = accept4(node->listen_fd, NULL, NULL, SOCK_CLOEXEC);
+    /* Newer versions of libuv use io_uring. When the kernel frees the ring of an earlier test's
+     * loop, it interrupts a call that has a timeout. */
+    node->stub_fd = (int)TEMP_FAILURE_RETRY(accept4(node->listen_fd, NULL, NULL, SOCK_CLOEXEC));
     assert_true(node->stub_fd >= 0);
-    assert_int_equal(recvmsg(node->stub_fd, &message, MSG_CMSG_CLOEXEC), 1);
+    assert_int_equal(TEMP_FAILURE_RETRY(recvmsg(node->stub_fd, &message, MSG_CMSG_CLOEXEC)), 1);
     if (CMSG_FIRSTHDR(&message)) {
         memcpy(&channel, CMSG_DATA(CMSG_FIRSTHDR(&message)), sizeof channel);
     }
