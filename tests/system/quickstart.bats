@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # ./quickstart does what it says, and `stop` leaves nothing behind. With TCCP_CHECK_LEVEL=all a customer does an ordinary
 # job there with Debian's cloud image.
+# The tests of this file build on each other: they use the one perimeter that an early test starts.
 # network: its own
 
 bats_require_minimum_version 1.5.0
@@ -44,20 +45,30 @@ status_is() {
 }
 
 @test "a perimeter is made, refuses what it must, survives its leader, and goes on running" {
+    local details=$TCCP_DEV/details.txt story
+
     run "$TOP_SRCDIR/quickstart" run
     echo "$output"
     [ "$status" = 0 ]
     [ "$(grep -c '^ok ' <<<"$output")" -ge 8 ]
-    grep -q "refused: the TPM's endorsement key is not in the manifest" <<<"$output"
-    grep -q "refused: a PCR has a value that the policy does not allow (PCR 7" <<<"$output"
-    grep -q "its PCRs protect nothing" <<<"$output"
+    grep -q "TPMs are simulated, so do not give it real secrets" <<<"$output"
+    grep -q "^ok A machine that is not on the list was refused" <<<"$output"
+    grep -q "refused: the TPM's endorsement key is not in the manifest" "$details"
+    grep -q "^ok Node n2 was refused" <<<"$output"
+    grep -q "refused: a PCR has a value that the policy does not allow (PCR 7" "$details"
+    grep -q "its PCRs protect nothing" "$details"
     if [ "$(id -u)" = 0 ]; then
-        grep -A 1 "^ok a web server inside the VM demo answers at http://" <<<"$output" | grep -q "Hello from demo"
-        grep -q "^ok the proof verifies again, offline" <<<"$output"
-        grep -q "^ok demo moved from n1 to n2" <<<"$output"
-        grep -q "^ok demo moved from n2 to n1" <<<"$output"
-        grep -q "^ok an image that was changed does not run: .*image-digest" <<<"$output"
+        grep -A 1 "^ok The VM booted on n1. Its web server at http://" <<<"$output" | grep -q "Hello from demo"
+        grep -q "^ok The customer checked the proof offline" <<<"$output"
+        grep -q "^ok The VM moved from n1 to n2" <<<"$output"
+        grep -q "^ok The VM moved from n2 to n1" <<<"$output"
+        grep -q "^ok An image that was changed after the customer signed it did not start" <<<"$output"
+        grep -q "The node reported: .*image-digest" "$details"
     fi
+    # The story fits a terminal, and leaves the terms of the field to the details.
+    story=$(grep -E '^(ok |[0-9]\. |   )' <<<"$output")
+    refute grep -E '.{81}' <<<"$story"
+    refute grep -wE 'PCR|ETE|seed|manifest|lease' <<<"$story"
     run "$TOP_SRCDIR/quickstart" status
     [ "$status" = 0 ]
     [ -n "$(left_over)" ]
@@ -224,6 +235,20 @@ boot_id_is_not() {
     "$TOP_SRCDIR/quickstart" stop
     [ "$(id -u)" != 0 ] || wait_until 30 no_link_is_left
     [ -z "$(left_over)" ]
+}
+
+@test "with --verbose the story has its details, and a second run replaces the first" {
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "a second run is for ./check --all"
+    run -0 "$TOP_SRCDIR/quickstart" --verbose
+    grep -A 2 "^ok Node n2 was refused" <<<"$output" | grep -q "(PCR 7"
+    grep -q "its PCRs protect nothing" <<<"$output"
+    "$TOP_SRCDIR/quickstart" stop
+}
+
+@test "--verbose may stand before or after a command, but two commands are wrong usage" {
+    run -1 "$TOP_SRCDIR/quickstart" --verbose status
+    run -1 "$TOP_SRCDIR/quickstart" status --verbose
+    run -64 "$TOP_SRCDIR/quickstart" status --verbose stop
 }
 
 @test "an unknown word is wrong usage" {
