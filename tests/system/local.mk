@@ -124,7 +124,7 @@ LONG_TESTS += %D%/disks.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/storage_marks.bats
 # Export, import and copy.
-TESTS += %D%/backups.bats
+TESTS += %D%/backups.bats %D%/discard.bats
 # The programs of the last release beside these.
 TESTS += %D%/upgrade.bats
 # Reports on real guests whose kernels are changed, and the responses.
