@@ -170,49 +170,50 @@ LINK_MIGRATION_LINK = nodeagent/libmigrationlink.a $(LINK_CONSOLE)
 # Launch: the coordinator's orders, carried out.
 noinst_LIBRARIES += nodeagent/libvms.a
 nodeagent_libvms_a_SOURCES = \
+	%D%/common/qemu_session.h \
+	%D%/common/uplink.c %D%/common/uplink.h \
+	%D%/common/vm_record.c %D%/common/vm_record.h \
+	%D%/disk/data_disks.c \
+	%D%/disk/disk_exports.c %D%/disk/disk_exports.h \
+	%D%/disk/disk_internal.h \
+	%D%/disk/disk_labels.c %D%/disk/disk_labels.h \
+	%D%/disk/disk_move.c %D%/disk/disk_move.h \
+	%D%/disk/disk_run.c \
+	%D%/disk/disk_service.c %D%/disk/disk_service.h \
+	%D%/disk/disk_set.c %D%/disk/disk_set.h \
+	%D%/disk/disk_tasks.c %D%/disk/disk_tasks.h \
+	%D%/disk/label_file.c %D%/disk/label_file.h \
+	%D%/disk/live_snapshot.c \
+	%D%/health/health_checker.c %D%/health/health_checker.h \
+	%D%/health/host_threads.c %D%/health/host_threads.h \
+	%D%/health/kernel_probe.c %D%/health/kernel_probe.h \
 	%D%/health/monitor_client.c %D%/health/monitor_client.h \
 	%D%/health/monitor_message.c %D%/health/monitor_message.h \
+	%D%/health/profile_copy.c %D%/health/profile_copy.h \
+	%D%/health/switch_record.c %D%/health/switch_record.h \
+	%D%/health/switch_recorder.c %D%/health/switch_recorder.h \
+	%D%/health/vm_probe.c %D%/health/vm_probe.h \
 	%D%/host/disk_folder.c %D%/host/disk_folder.h \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
-	%D%/health/host_threads.c %D%/health/host_threads.h \
+	%D%/host/resources.c %D%/host/resources.h \
+	%D%/host/storage_mark.c %D%/host/storage_mark.h \
+	%D%/host/storage_watch.c %D%/host/storage_watch.h \
+	%D%/image/export_upload.c %D%/image/export_upload.h \
+	%D%/image/file_search.c %D%/image/file_search.h \
 	%D%/image/image_cache.c %D%/image/image_cache.h \
 	%D%/image/image_fetch.c %D%/image/image_fetch.h \
 	%D%/image/image_jobs.c %D%/image/image_jobs.h \
 	%D%/image/image_overlay.c %D%/image/image_overlay.h \
 	%D%/image/image_shelf.c %D%/image/image_shelf.h \
 	%D%/image/image_source.c %D%/image/image_source.h \
-	%D%/health/kernel_probe.c %D%/health/kernel_probe.h \
-	%D%/health/profile_copy.c %D%/health/profile_copy.h \
-	%D%/host/resources.c %D%/host/resources.h \
-	%D%/host/storage_mark.c %D%/host/storage_mark.h \
-	%D%/host/storage_watch.c %D%/host/storage_watch.h \
-	%D%/health/switch_record.c %D%/health/switch_record.h \
-	%D%/health/switch_recorder.c %D%/health/switch_recorder.h \
-	%D%/vm/vm_disk.c %D%/vm/vm_disk.h \
-	%D%/vm/vm_disk_move.c %D%/vm/vm_disk_move.h \
-	%D%/vm/vm_disk_run.c \
 	%D%/vm/vm_guest.c \
-	%D%/health/health_checker.c %D%/health/health_checker.h \
 	%D%/vm/vm_launch.c \
 	%D%/vm/vm_migration.c \
+	%D%/vm/vm_parts.c \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
-	%D%/health/vm_probe.c %D%/health/vm_probe.h \
-	%D%/common/qemu_session.h \
-	%D%/common/uplink.c %D%/common/uplink.h \
-	%D%/common/vm_record.c %D%/common/vm_record.h \
-	%D%/vm/vm_second_disks.c \
-	%D%/disk/label_file.c %D%/disk/label_file.h \
-	%D%/vm/vms_labels.c \
-	%D%/vm/vm_snapshot.c \
 	%D%/vm/vms.c %D%/vm/vms.h \
-	%D%/vm/vms_disk_tasks.c \
-	%D%/vm/vms_disks.c \
 	%D%/vm/vms_internal.h \
-	%D%/image/export_upload.c %D%/image/export_upload.h \
-	%D%/vm/vms_exports.c \
-	%D%/vm/vms_file_search.c \
-	%D%/vm/vms_store_exports.c \
 	%D%/vm/vms_orders.c \
 	%D%/vm/vms_reports.c
 LINK_VMS = nodeagent/libvms.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a \

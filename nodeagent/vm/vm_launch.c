@@ -3,7 +3,7 @@
 #include "lib/base/text.h"
 #include "nodeagent/host/host_memory.h"
 #include "nodeagent/migration/migration.h"
-#include "nodeagent/vm/vm_disk.h"
+#include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -62,7 +62,7 @@ void entry_free(struct vm_entry *entry)
     entry_move_free(entry);
     monitor_drop(entry);
     entry_guest_free(entry);
-    entry_disks_free(entry);
+    disk_set_free(entry->disks);
     bytes_free(&entry->grant);
     free(entry);
 }
@@ -101,13 +101,12 @@ static void overlay_remove(const struct vm_entry *entry)
     }
 }
 
-/* Is it over? */
-static void entry_consider(struct vm_entry *entry)
+void entry_consider(struct vm_entry *entry)
 {
     struct vm_record *record = &entry->record;
 
     if (entry->calls > 0 || entry->is_held || record->state != RECORD_ENDING ||
-        entry_disks_close(entry) || !record_move(record, RECORD_GONE)) {
+        disk_set_close(entry->disks) || !record_move(record, RECORD_GONE)) {
         return;
     }
     entry->ended = ++entry->vms->ended_count;
@@ -150,9 +149,7 @@ static void entry_take_down(struct vm_entry *entry)
         keys_drop(entry);
         image_set_close(&entry->images);
     }
-    if (entry->disks) {
-        entry_seconds_cancel(entry);
-    }
+    disk_set_cancel(entry->disks);
     monitor_drop(entry);
     entry_guest_ending(entry);
     bytes_free(&entry->grant);
@@ -247,7 +244,7 @@ static void on_run(void *argument, enum status status, const char *error)
     }
     log_entry(entry, LOG_NOTICE, "vm-runs", "");
     vms_tell_running(entry);
-    entry_disks_fit(entry);
+    disk_set_reconcile(entry->disks);
     if (entry->grant_generation > entry->record.granted_generation) {
         entry_apply_grant(entry);
     }
@@ -259,7 +256,7 @@ void entry_let_run(struct vm_entry *entry)
     struct vm_origin_keys origins = {0};
 
     if (entry->disks && entry->needs_keys) {
-        origins = entry_seconds_lend_keys(entry);
+        origins = disk_set_origin_keys(entry->disks);
     }
     vm_run_with_origins(entry->qemu.handle, entry->needs_keys ? &keys : NULL, &origins, on_run,
                         entry);
@@ -268,13 +265,13 @@ void entry_let_run(struct vm_entry *entry)
 /* The launcher has the grant. */
 static void entry_run(struct vm_entry *entry)
 {
-    entry->runs_when_ready = !entry->qemu.is_ready || !entry_disks_may_run(entry) ||
+    entry->runs_when_ready = !entry->qemu.is_ready || !disk_set_may_run(entry->disks) ||
                              (entry->needs_keys && entry->image_key.size == 0);
     if (entry->runs_when_ready) {
         return;
     }
     if (entry->disks) {
-        entry_disks_run(entry);
+        disk_set_run(entry->disks);
     } else {
         entry_let_run(entry);
     }
@@ -380,14 +377,12 @@ void entry_try_attach(struct vm_entry *entry)
     const struct guest_machine machine = entry_machine(entry, &entry->manifest);
 
     /* A QEMU with UEFI says nothing until its store has shown it the variables. */
-    if (entry->record.state != RECORD_ATTACHING || !entry_disks_are_stored(entry)) {
+    if (entry->record.state != RECORD_ATTACHING || !disk_set_is_stored(entry->disks)) {
         return;
     }
     if (!entry->qemu.handle) {
         monitor_open(entry, QMP_FRESH);
-    } else if (entry->disks && !entry_seconds_have_reached(entry, DISK_PLUGGED)) {
-        entry_seconds_advance(entry);
-    } else if (entry->qemu.is_ready) {
+    } else if (disk_set_plug(entry->disks) && entry->qemu.is_ready) {
         vm_plug_disk(entry->qemu.handle, &machine, entry->images.disk, entry->images.overlay, &keys,
                      on_attached, entry);
     }
@@ -419,7 +414,7 @@ static void on_monitor_event(void *argument, const char *name, const struct qmp_
     }
     entry_move_event(entry, name, data);
     entry_power_event(entry, name);
-    entry_disks_event(entry, name, data);
+    disk_set_on_event(entry->disks, name, data);
     if (strcmp(name, "SHUTDOWN") == 0 && data && qmp_value_flag(data, "guest", &by_guest)) {
         entry->record.was_shut_down = by_guest;
     }
@@ -456,9 +451,18 @@ static void monitor_open(struct vm_entry *entry, enum qmp_start start)
     entry->qmp_fd = -1;
 }
 
+/* store_fd is -1 if the VM has no tccp-disk. */
+static enum status disks_connect(struct vm_entry *entry, int store_fd)
+{
+    if (store_fd < 0) {
+        return entry->disks ? STATUS_NOT_FOUND : STATUS_OK;
+    }
+    return disk_set_connect(entry_disks(entry), store_fd);
+}
+
 static enum status descriptors_take(struct vm_entry *entry, const int fds[VM_FD_COUNT])
 {
-    const enum status status = entry_disks_started(entry, fds[VM_FD_DISK]);
+    const enum status status = disks_connect(entry, fds[VM_FD_DISK]);
 
     entry->qmp_fd = fds[VM_FD_QMP];
     entry->memory_fd = fds[VM_FD_MEMORY];
@@ -477,11 +481,7 @@ void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_
         log_entry(entry, LOG_WARNING, "console-not-open", "");
     }
     migration_forget_key(entry->secrets_fd);
-    /* A copy that the earlier agent had under way would slow the guest for nothing. */
-    if (entry->disks && entry->disks->first.store) {
-        disk_client_cancel(entry->disks->first.store, NULL, NULL);
-        entry_seconds_survey(entry);
-    }
+    disk_set_adopt(entry->disks);
     log_entry(entry, LOG_NOTICE, "vm-found", guest_state_name(state));
     /* A QEMU that is stopped would not answer before its grant. */
     if (state == GUEST_RUNNING) {
@@ -511,7 +511,7 @@ static void on_started(void *argument, const struct launcher_reply *reply)
         entry_take_down(entry);
     } else if (status != STATUS_OK) {
         entry_fail(entry, "its console or its disk", status, NULL);
-    } else if ((status = entry_disks_open(entry)) != STATUS_OK) {
+    } else if ((status = disk_set_open(entry->disks, &entry->images)) != STATUS_OK) {
         entry_fail(entry, "its disk", status, NULL);
     } else {
         entry_try_attach(entry);
@@ -551,8 +551,7 @@ void entry_try_start(struct vm_entry *entry)
     };
 
     if (entry->fetch || (guest && guest->tap_count < guest->card_count) ||
-        (entry->disks && !entry_seconds_have_reached(entry, DISK_FETCHED)) ||
-        !record_move(&entry->record, RECORD_FETCHED)) {
+        !disk_set_is_fetched(entry->disks) || !record_move(&entry->record, RECORD_FETCHED)) {
         return;
     }
     if (guest) {
@@ -570,6 +569,9 @@ static void done_fetch(void *argument, struct image_result *result)
     entry->calls--;
     entry->fetch = NULL;
     entry->images = result->set;
+    if (entry->disks) {
+        disk_set_boot_job_done(entry->disks);
+    }
     if (entry->vms->uplink.is_closing) {
         return;
     }
@@ -603,13 +605,12 @@ static enum status fetch_start(struct vm_entry *entry)
     };
 
     if (entry->disks) {
-        disk_order_files(&entry->disks->first, &order);
+        disk_set_add_boot_files(entry->disks, &order);
     }
     TRY(image_job_start(entry->vms->image_jobs, &order, done_fetch, entry, &entry->fetch));
     entry->calls++;
     if (entry->disks) {
-        disk_restore_follow(&entry->disks->first);
-        entry_seconds_advance(entry);
+        disk_set_fetch(entry->disks, entry->fetch);
     }
     return STATUS_OK;
 }

@@ -6,9 +6,10 @@
 #include "lib/protocol/migration/migration_report.h"
 #include "lib/protocol/migration/migration_session.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/disk/disk_move.h"
 #include "nodeagent/migration/migration.h"
 #include "nodeagent/migration/migration_link.h"
-#include "nodeagent/vm/vm_disk_move.h"
+#include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -44,17 +45,7 @@ struct vm_move {
 /* Its disks go along. */
 static bool has_local_disk(const struct vm_entry *entry)
 {
-    return entry->disks && !entry->disks->is_shared;
-}
-
-static unsigned local_disk_slots(const struct vm_entry *entry)
-{
-    unsigned slots = 0;
-
-    for (const struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
-        slots |= 1U << disk->slot;
-    }
-    return has_local_disk(entry) ? slots : 0;
+    return disk_set_local_slots(entry->disks) != 0;
 }
 
 static void log_move(const struct vm_entry *entry, enum log_level level, const char *event,
@@ -213,10 +204,9 @@ static void move_completed(struct vm_entry *entry)
     move_tell(entry);
 }
 
-static void on_released(void *argument, const struct disk_answer *answer)
+static void on_released(void *argument, const struct digest *disk, const struct disk_answer *answer)
 {
-    const struct entry_disk *disk = argument;
-    struct vm_entry *entry = disk->entry;
+    struct vm_entry *entry = argument;
     struct vm_move *move = entry->move;
 
     /* Aborted meanwhile: the store hears of that with the next grant, before a next ticket. */
@@ -231,9 +221,9 @@ static void on_released(void *argument, const struct disk_answer *answer)
         move_fail(entry, disk_move_failure_text(SIDE_SOURCE, answer->copy.failure));
         return;
     }
-    if (disk_is_second(disk)) {
+    if (!digest_equal(disk, &entry->record.vm)) {
         move->second_disks.at[move->second_disks.count++] =
-            (struct second_disk_state){disk->id, answer->state};
+            (struct second_disk_state){*disk, answer->state};
     } else {
         move->disk = answer->state;
     }
@@ -250,13 +240,11 @@ static void source_completed(struct vm_entry *entry)
     migration_link_finish_log(entry->move->link);
     if (!entry->disks) {
         move_completed(entry);
-    } else if (!entry->disks->first.store) {
+        return;
+    }
+    entry->move->releases_asked = disk_set_release(entry->disks, on_released, entry);
+    if (entry->move->releases_asked == 0) {
         move_fail(entry, "the source's tccp-disk has ended");
-    } else {
-        for (struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
-            entry->move->releases_asked++;
-            disk_client_release(disk->store, on_released, disk);
-        }
     }
 }
 
@@ -352,16 +340,19 @@ static void memory_begin(struct vm_entry *entry)
 /* --- local disks --- */
 
 /* Until here the guest was left alone, and it may be in the middle of something. */
-static void on_disk_in_step(struct vm_entry *entry)
+static void on_disk_in_step(void *argument)
 {
+    struct vm_entry *entry = argument;
+
     if (entry->move->memory_fd >= 0 && entry->record.state == RECORD_RUNNING &&
         !entry_is_rebooting(entry)) {
         memory_begin(entry);
     }
 }
 
-static void on_disk_failed(struct vm_entry *entry, const char *reason)
+static void on_disk_failed(void *argument, const char *reason)
 {
+    struct vm_entry *entry = argument;
     struct vm_move *move = entry->move;
 
     disk_move_end(TAKE(move->disk_move));
@@ -373,16 +364,25 @@ static void on_disk_failed(struct vm_entry *entry, const char *reason)
     /* A destination that has reported leaves it to the source, whose release fails too. */
 }
 
+static int disk_channel_take(void *argument, unsigned slot)
+{
+    const struct vm_entry *entry = argument;
+
+    return migration_link_take_disk_channel(entry->move->link, slot);
+}
+
 static enum status disk_begin(struct vm_entry *entry, struct view secret)
 {
     struct vm_move *move = entry->move;
-    const struct disk_move_config config = {.entry = entry,
+    const struct disk_move_config config = {.set = entry->disks,
                                             .side = move->side,
                                             .generation = move->ticket.generation,
+                                            .take_channel = disk_channel_take,
                                             .on_in_step = on_disk_in_step,
-                                            .on_failed = on_disk_failed};
+                                            .on_failed = on_disk_failed,
+                                            .argument = entry};
 
-    TRY(disk_move_start(&config, move->link, &move->scope, secret, &move->disk_move));
+    TRY(disk_move_start(&config, &move->scope, secret, &move->disk_move));
     log_move(entry, LOG_NOTICE, "migration-copies-disk", "");
     return STATUS_OK;
 }
@@ -438,7 +438,7 @@ static struct migration_link_config link_config(struct vm_entry *entry,
         .certificate = identity->certificate,
         .tk_sign = identity->tk_sign,
         .console = entry->guest ? entry->guest->console : NULL,
-        .disk_slots = local_disk_slots(entry),
+        .disk_slots = disk_set_local_slots(entry->disks),
         .callbacks = {on_link_ready, on_link_failed},
         .argument = entry,
     };
@@ -564,18 +564,16 @@ static void take_first(struct vm_entry *entry, const struct migration_ticket *ti
                        const struct registrant_identity *identity)
 {
     const enum migration_side side = side_of(entry, ticket->migration);
+    const char *obstacle = disk_set_migration_obstacle(entry->disks);
     struct vm_move *move;
 
     /* It comes again: QEMU's monitor may not be open yet, and a reboot or a disk's coming ends
      * here. */
-    if (side == SIDE_SOURCE &&
-        (entry->record.state != RECORD_RUNNING || !entry->qemu.is_ready ||
-         entry_is_rebooting(entry) || (entry->disks && entry_seconds_are_busy(entry)))) {
+    if (side == SIDE_SOURCE && (entry->record.state != RECORD_RUNNING || !entry->qemu.is_ready ||
+                                entry_is_rebooting(entry) || disk_set_is_busy(entry->disks))) {
         return;
     }
-    for (struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
-        disk_snapshot_drop(disk, UINT64_MAX);
-    }
+    disk_set_drop_snapshots(entry->disks);
     entry_move_free(entry);
     move = calloc(1, sizeof *move);
     ASSERT(move);
@@ -591,10 +589,8 @@ static void take_first(struct vm_entry *entry, const struct migration_ticket *ti
         move_expect(entry, identity);
     } else if (!entry_can_move(entry)) {
         move_fail(entry, "its disk is not in a folder that other nodes share (shared-directory)");
-    } else if (has_local_disk(entry) && !entry->disks->folder) {
-        move_fail(entry, "the source has not been told where the disk lies");
-    } else if (entry->disks && !entry_seconds_are_settled(entry)) {
-        move_fail(entry, "a disk is still being attached to it");
+    } else if (obstacle) {
+        move_fail(entry, obstacle);
     }
 }
 

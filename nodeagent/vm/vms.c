@@ -4,7 +4,6 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/protocol/vm/run_grant.h"
-#include "lib/transport/timer.h"
 #include "nodeagent/host/host_memory.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -159,6 +158,15 @@ static void pause_do(struct vms *vms, const struct digest *vm, uint64_t generati
     }
 }
 
+static void disks_do(struct vms *vms, const struct digest *vm, const Tccp__VmCommand *command)
+{
+    struct vm_entry *entry = table_find(&vms->table, vm);
+
+    if (disk_service_command(vms->disks, vm, entry ? &entry->record : NULL, command) && entry) {
+        entry_end(entry, RECORD_NO_OUTCOME, "its files are to be erased");
+    }
+}
+
 static void command_take(struct vms *vms, const struct digest *vm, const Tccp__VmCommand *command)
 {
     switch (command->action) {
@@ -181,7 +189,7 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_DISK:
         /* A coordinator of an earlier release sends this, but no VM_ACTION_EXPECT. */
         storage_watch_expect(vms->config.storage, &(struct known_file){.id = *vm});
-        vms_take_disk_command(vms, vm, command);
+        disks_do(vms, vm, command);
         break;
     case TCCP__VM_ACTION__VM_ACTION_ERASE:
     case TCCP__VM_ACTION__VM_ACTION_SNAPSHOT:
@@ -189,10 +197,10 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
     case TCCP__VM_ACTION__VM_ACTION_EXPORT:
     case TCCP__VM_ACTION__VM_ACTION_UNEXPORT:
     case TCCP__VM_ACTION__VM_ACTION_LABEL:
-        vms_take_disk_command(vms, vm, command);
+        disks_do(vms, vm, command);
         break;
     case TCCP__VM_ACTION__VM_ACTION_FIND_FILE:
-        vms_find_file(vms, vm, command->path);
+        file_searches_start(vms->searches, vm, command->path);
         break;
     case TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED:
     case _TCCP__VM_ACTION_IS_INT_SIZE:
@@ -420,8 +428,8 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     tell_lease(vms, identity.registration_id, renewed_ms);
     while ((entry = table_next(&vms->table, &cursor))) {
         entry_try_again(entry);
-        vms_note_disks(entry, is_new_connection);
     }
+    disk_service_checkpoint(vms->disks, is_new_connection);
     if (is_new_connection) {
         consoles_reset(vms->consoles);
         tell_all(vms);
@@ -554,6 +562,31 @@ static enum status port_open(struct vms *vms, char *ret_error)
                : STATUS_OK;
 }
 
+static void on_labels(void *argument, ProtobufCBinaryData *labels, size_t count)
+{
+    vms_send_inventory_with(argument, labels, count);
+}
+
+static enum status disks_open(struct vms *vms)
+{
+    const struct vms_config *config = &vms->config;
+    const struct disk_service_config disks = {
+        .loop = config->loop,
+        .uplink = &vms->uplink,
+        .worker = vms->worker,
+        .disk_folder = config->disk_folder,
+        .shared_folder = config->shared_folder,
+        .storage_name = config->storage_name,
+        .export_folder = config->export_folder,
+        .storage = config->storage,
+        .download = &config->images.download,
+        .on_labels = on_labels,
+        .argument = vms,
+    };
+
+    return disk_service_open(&disks, &vms->disks);
+}
+
 static enum status console_send(void *argument, struct view payload)
 {
     const struct vms_config *config = argument;
@@ -584,7 +617,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
                                   .send = config->callbacks.send,
                                   .argument = config->argument};
     TABLE_INIT(&vms->table, struct vm_entry, record.vm);
-    vms_disk_tasks_init(vms);
+    vms->searches = file_searches_new(config->loop, &vms->uplink);
     vms->folder = strdup(config->folder);
     if (vms->folder) {
         status = worker_open(config->loop, REMOVAL_THREADS, REMOVAL_QUEUE_MAX, &vms->worker);
@@ -595,13 +628,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
             &vms->consoles);
     }
     if (status == STATUS_OK) {
-        status = timer_new(config->loop, vms_send_notes, vms, &vms->notes_timer);
-    }
-    if (status == STATUS_OK) {
-        status = vms_exports_open(vms);
-    }
-    if (status == STATUS_OK) {
-        status = vms_labels_open(vms);
+        status = disks_open(vms);
     }
     if (status == STATUS_OK) {
         status = port_open(vms, ret_error);
@@ -633,16 +660,9 @@ void vms_close(struct vms *vms)
     }
     vms->uplink.is_closing = true;
     image_jobs_close(vms->image_jobs);
-    vms_exports_close(vms);
-    vms_store_exports_close(vms);
-    if (vms->search_worker) {
-        worker_close(vms->search_worker);
-    }
-    vms_labels_close(vms);
-    (void)vms_cancel_disk_task(vms, NULL);
-    if (vms->worker) {
-        worker_close(vms->worker);
-    }
+    disk_service_stop(vms->disks);
+    file_searches_free(vms->searches);
+    worker_close(vms->worker);
     while ((entry = table_first(&vms->table))) {
         entry_forget(entry);
     }
@@ -653,10 +673,7 @@ void vms_close(struct vms *vms)
     health_service_free(vms->health);
     launcher_client_close(vms->launcher);
     migration_port_close(vms->port);
-    if (vms->notes_timer) {
-        timer_free(vms->notes_timer);
-    }
-    table_free(&vms->disk_jobs);
+    disk_service_free(vms->disks);
     table_free(&vms->table);
     free(vms->folder);
     free(vms);

@@ -10,8 +10,9 @@
 #include "lib/protocol/vm/launched.h"
 #include "nodeagent/common/vm_record.h"
 #include "nodeagent/console/console.h"
-#include "nodeagent/disk/disk_client.h"
+#include "nodeagent/disk/disk_set.h"
 #include "nodeagent/health/health_checker.h"
+#include "nodeagent/image/file_search.h"
 #include "nodeagent/image/image_jobs.h"
 #include "nodeagent/migration/migration_port.h"
 #include "nodeagent/net/port_client.h"
@@ -31,14 +32,9 @@ struct vms {
     struct port_client *cards;        /* NULL: this node has no networks */
     struct consoles *consoles;
     struct health_service *health;
-    struct table table;          /* struct vm_entry */
-    struct table disk_jobs;      /* vms_disk_tasks.c */
-    struct vms_exports *exports; /* NULL: this node has no folder for them */
-    struct vms_labels *labels;
-    struct store_exports *store_exports; /* from the first one on */
-    struct worker *search_worker;        /* likewise */
-    struct timer *notes_timer;
-    bool gathers_notes;
+    struct disk_service *disks;
+    struct file_searches *searches;
+    struct table table;   /* struct vm_entry */
     uint64_t ended_count; /* VMs, since the agent started */
     bool is_listed;       /* what the launcher held when this agent started is known */
     bool owes_inventory;
@@ -89,17 +85,6 @@ struct entry_guest {
     bool is_stopping;
 };
 
-/* What the coordinator wants done with a disk's files. */
-struct disk_task {
-    struct disk_place place; /* without a folder where this node does not reach them */
-    struct digest vm;        /* that the coordinator has named, and hears of */
-    uint64_t generation, number;
-    unsigned joint_count; /* of a snapshot, as in a VmCommand */
-    struct disk_order order;
-};
-
-struct entry_disks;
-
 struct vm_entry {
     struct vm_record record; /* key: its vm */
     struct vms *vms;
@@ -138,7 +123,7 @@ struct vm_entry {
                                   before the keys or the disk's state were there */
 
     struct entry_guest *guest;     /* NULL: of guest version 1 */
-    struct entry_disks *disks;     /* NULL: what it writes ends with it */
+    struct disk_set *disks;        /* NULL: what it writes ends with it */
     struct vm_move *move;          /* vm_migration.c; NULL: it took part in none */
     struct health_checker *health; /* NULL: it cannot be measured */
 
@@ -177,13 +162,6 @@ void vms_tell_paused(struct vm_entry *entry);
 void vms_tell_running(struct vm_entry *entry);
 /* The states in which its disks were opened, where the coordinator may be waiting for that. */
 void vms_tell_opened(struct vm_entry *entry);
-/* Of a task: `report` has its event and what belongs to that. */
-void vms_tell_task(struct vms *vms, const struct disk_task *task, Tccp__VmReport *report);
-void vms_tell_copying(struct vms *vms, const struct disk_task *task, uint64_t copied_size,
-                      uint64_t size);
-/* refusal: with STATUS_REFUSED. */
-void vms_tell_no_snapshot(struct vms *vms, const struct disk_task *task, enum status status,
-                          const struct refusal *refusal);
 /* A GuestStatus, where the VM has one. */
 void vms_tell_guest(struct vm_entry *entry);
 void vms_send_inventory(struct vms *vms);
@@ -211,7 +189,9 @@ void entry_keyed(struct vm_entry *entry);
 /* In RECORD_GRANTING: nothing else is waited for; it cannot be now. */
 void entry_let_run(struct vm_entry *entry);
 void entry_does_not_run(struct vm_entry *entry, const char *error);
-/* One of the calls was answered: is it over? */
+/* Is it over? To be called whenever something that its end waits for is done. */
+void entry_consider(struct vm_entry *entry);
+/* One of the calls was answered. */
 void entry_answered(struct vm_entry *entry);
 /* Ends it, wherever it is; nothing happens where it is ending already. */
 PRINTF_LIKE(3, 4)
@@ -257,58 +237,10 @@ void entry_stop(struct vm_entry *entry, uint64_t grace_ms);
 void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command);
 bool entry_is_rebooting(const struct vm_entry *entry);
 
-/* --- vms_disk_tasks.c --- */
+/* --- vm_parts.c --- */
 
-enum disk_task_kind {
-    DISK_TASK_ERASE,
-    DISK_TASK_TIDY,
-    DISK_TASK_SNAPSHOT,   /* of a VM that does not run */
-    DISK_TASK_MAKE_FILES, /* for that of one that does */
-};
-
-void vms_disk_tasks_init(struct vms *vms);
-/* On a thread, one at a time for each disk. False: not now; the coordinator asks again. */
-bool vms_do_disk_task(struct vms *vms, enum disk_task_kind kind, const struct disk_task *task);
-/* Has the disk's task, or with NULL every one, end soon. False: there is none. */
-bool vms_cancel_disk_task(struct vms *vms, const struct digest *disk);
-
-/* --- vms_file_search.c --- */
-
-/* Answers the leader's search with that id, unless too many are under way. */
-void vms_find_file(struct vms *vms, const struct digest *id, const char *path);
-
-/* --- vms_store_exports.c --- */
-
-/* Carries out an EXPORT or UNEXPORT that names the image store. */
-void vms_store_export(struct vms *vms, const struct disk_task *task,
-                      const Tccp__VmCommand *command);
-void vms_store_exports_close(struct vms *vms);
-
-/* --- vms_exports.c --- */
-
-/* What a failure leaves is for vms_exports_close(). */
-WARN_UNUSED enum status vms_exports_open(struct vms *vms);
-void vms_exports_close(struct vms *vms);
-/* VM_ACTION_EXPORT. */
-void vms_export(struct vms *vms, const struct disk_task *task);
-/* As disk_folder_unexport(), on a thread; such a copy that is under way is given up. */
-void vms_unexport(struct vms *vms, const struct digest *disk, uint64_t first, uint64_t last,
-                  const struct disk_order *kept);
-
-/* --- vms_disks.c --- */
-
-/* storage: of a disk_order. NULL: this node does not have it. */
-const char *vms_disk_folder(const struct vms *vms, const char *storage);
-/* May this second disk be opened? Not while a VM here has it, nor while a task works on its files,
- * which is told to end. */
-bool vms_free_disk(struct vms *vms, const struct digest *disk);
-/* After a renewal: how far its disks have come goes to the coordinator, if it is news. */
-void vms_note_disks(struct vm_entry *entry, bool is_new_connection);
-/* Of notes_timer. */
-void vms_send_notes(void *argument);
-/* One that is about a disk. */
-void vms_take_disk_command(struct vms *vms, const struct digest *vm,
-                           const Tccp__VmCommand *command);
+/* Its disk set, which is made if it has none. */
+struct disk_set *entry_disks(struct vm_entry *entry);
 
 /* --- vm_pause.c --- */
 
@@ -338,14 +270,5 @@ void entry_move_stop(struct vm_entry *entry, const char *reason);
  * tickets that come again. */
 void entry_move_drop(struct vm_entry *entry);
 void entry_move_free(struct vm_entry *entry);
-
-/* --- vms_labels.c --- */
-
-WARN_UNUSED enum status vms_labels_open(struct vms *vms);
-void vms_labels_close(struct vms *vms);
-/* VM_ACTION_LABEL. */
-void vms_store_label(struct vms *vms, const struct disk_task *task, struct view label);
-/* True: the coordinator was recovered, and the inventory is sent when the labels have been read. */
-bool vms_search_labels(struct vms *vms);
 
 #endif

@@ -5,7 +5,7 @@
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/launch_proof.h"
 #include "lib/protocol/vm/vm_keys.h"
-#include "nodeagent/vm/vm_disk.h"
+#include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -81,6 +81,14 @@ static enum overlay_mode overlay_mode_of(const struct vm_entry *entry,
                                                                    : OVERLAY_PRIVATE;
 }
 
+static enum status disks_order(struct vm_entry *entry, const struct launch_order *order,
+                               struct view key, struct refusal *refusal)
+{
+    return order->guest && order->guest->request.guest->disk_lasts
+               ? disk_set_order(entry_disks(entry), order, key, refusal)
+               : STATUS_OK;
+}
+
 static void begin(struct vms *vms, struct vm_entry *old, const struct launch_order *order,
                   const struct vm_secret *secret, const struct launch_policy *policy,
                   const struct registrant_identity *identity)
@@ -98,7 +106,7 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     entry = entry_new(vms, &record);
     memcpy(entry->location, order->image_location, sizeof entry->location);
     note_order(entry, order, secret, identity);
-    status = entry_disks_ordered(entry, order, secret->key, &refusal);
+    status = disks_order(entry, order, secret->key, &refusal);
     if (status != STATUS_OK) {
         entry_fail(entry, "its disk", status, &refusal);
         return;
@@ -129,7 +137,7 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
     note_order(entry, order, secret, identity);
     status = order->guest ? entry_guest_ordered(entry, order, secret->key, &refusal) : STATUS_OK;
     if (status == STATUS_OK) {
-        status = entry_disks_ordered(entry, order, secret->key, &refusal);
+        status = disks_order(entry, order, secret->key, &refusal);
     }
     if (status != STATUS_OK) {
         log_vm_refusal("guest-not-taken", &order->header.vm, status, &refusal);
@@ -176,16 +184,6 @@ static void open_order(struct vms *vms, struct vm_entry *entry, const struct lau
     }
 }
 
-static bool free_disks(struct vms *vms, const struct launch_order *order)
-{
-    bool are_free = !vms_cancel_disk_task(vms, &order->header.vm);
-
-    for (unsigned i = 0; order->guest && i < order->guest->second_disks.count; i++) {
-        are_free &= vms_free_disk(vms, &order->guest->second_disks.at[i].id);
-    }
-    return are_free;
-}
-
 static void carry_out(struct vms *vms, const struct launch_order *order,
                       const struct registrant_identity *identity)
 {
@@ -195,7 +193,7 @@ static void carry_out(struct vms *vms, const struct launch_order *order,
         record_take_order(entry ? &entry->record : NULL, header->purpose, header->generation);
 
     /* What is still being done with its files has to end first; the order comes again. */
-    if (answer == ORDER_BEGIN && !free_disks(vms, order)) {
+    if (answer == ORDER_BEGIN && !disk_service_claim(vms->disks, order)) {
         answer = ORDER_WAIT;
     }
     switch (answer) {

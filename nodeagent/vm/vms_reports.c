@@ -1,65 +1,19 @@
 /* What the coordinator is told of this node's VMs. */
+#include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "lib/base/text.h"
-#include "lib/protocol/disk/second_disk_message.h"
 #include "nodeagent/host/resources.h"
-#include "nodeagent/vm/vm_disk.h"
+#include "nodeagent/vm/vms_internal.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { INVENTORY_SIZE_MAX = 1 << 20 }; /* bytes */
-
-struct disks_message {
-    Tccp__DiskState first, found;
-    struct second_disk_states seconds;
-    struct second_disk_states_message room;
-};
-
-/* NULL: no state of the disk belongs to the event. */
-static const struct disk_state *state_for(const struct entry_disk *disk, Tccp__VmEvent event)
-{
-    if (event == TCCP__VM_EVENT__VM_EVENT_DISK_OPENED) {
-        return &disk->opened;
-    }
-    return disk->last.closed && (event == TCCP__VM_EVENT__VM_EVENT_FAILED ||
-                                 event == TCCP__VM_EVENT__VM_EVENT_ENDED)
-               ? &disk->last
-               : NULL;
-}
-
-static void disks_add(const struct vm_entry *entry, uint64_t generation, Tccp__VmReport *message,
-                      struct disks_message *room)
-{
-    const bool has_failed =
-        message->event == TCCP__VM_EVENT__VM_EVENT_FAILED && generation == entry->record.generation;
-
-    room->seconds.count = 0;
-    for (const struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
-        const struct disk_state *state = state_for(disk, message->event);
-
-        if (state && disk_is_second(disk)) {
-            room->seconds.at[room->seconds.count++] = (struct second_disk_state){disk->id, *state};
-        } else if (state) {
-            message->disk = disk_state_to_message(state, &room->first);
-        }
-        if (has_failed && disk->found.closed) {
-            message->found = disk_state_to_message(&disk->found, &room->found);
-            if (disk_is_second(disk)) {
-                message->disk_id = protobuf_data(digest_view(&disk->id));
-            }
-        }
-    }
-    message->second_disks = second_disk_states_to_message(&room->seconds, &room->room);
-    message->n_second_disks = room->seconds.count;
-}
 
 static void send_event(struct vms *vms, const struct digest *vm, uint64_t generation,
                        Tccp__VmEvent event, const char *detail)
 {
     const struct vm_entry *entry = table_find(&vms->table, vm);
     Tccp__VmReport message = TCCP__VM_REPORT__INIT;
-    struct disks_message disks;
+    struct disk_states_room disks;
 
     message.event = event;
     message.detail = protobuf_string(detail);
@@ -67,7 +21,7 @@ static void send_event(struct vms *vms, const struct digest *vm, uint64_t genera
         message.last_words = protobuf_data(bytes_view(&entry->guest->last_words));
     }
     if (entry && entry->disks) {
-        disks_add(entry, generation, &message, &disks);
+        disk_set_add_states(entry->disks, generation, &message, &disks);
     }
     uplink_report(&vms->uplink, vm, generation, &message);
 }
@@ -94,99 +48,10 @@ void vms_tell_paused(struct vm_entry *entry)
 
 void vms_tell_opened(struct vm_entry *entry)
 {
-    const struct entry_disks *disks = entry->disks;
-
-    if (disks && entry_disks_are_stored(entry) && disks->order_generation == 0 &&
-        entry->record.migration == 0 &&
+    if (entry->disks && disk_set_awaits_commit(entry->disks) && entry->record.migration == 0 &&
         (entry->record.state == RECORD_ATTACHING || entry->record.state == RECORD_PREPARED)) {
         send_event(entry->vms, &entry->record.vm, entry->record.generation,
                    TCCP__VM_EVENT__VM_EVENT_DISK_OPENED, "");
-    }
-}
-
-void vms_tell_task(struct vms *vms, const struct disk_task *task, Tccp__VmReport *report)
-{
-    report->number = task->number;
-    if (!digest_equal(&task->place.disk, &task->vm)) {
-        report->disk_id = protobuf_data(digest_view(&task->place.disk));
-    }
-    uplink_report(&vms->uplink, &task->vm, task->generation, report);
-}
-
-static void tell_opening(const struct entry_disk *disk, Tccp__VmReport *report)
-{
-    const struct vm_record *record = &disk->entry->record;
-
-    report->disk_id = protobuf_data(digest_view(&disk->id));
-    report->number = disk->opening;
-    uplink_report(&disk->entry->vms->uplink, &record->vm, record->generation, report);
-}
-
-void vms_tell_attached(const struct entry_disk *disk)
-{
-    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
-    Tccp__DiskState state;
-
-    report.event = TCCP__VM_EVENT__VM_EVENT_DISK_OPENED;
-    report.disk = disk_state_to_message(&disk->opened, &state);
-    tell_opening(disk, &report);
-}
-
-void vms_tell_not_attached(const struct entry_disk *disk, const char *why)
-{
-    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
-
-    report.event = TCCP__VM_EVENT__VM_EVENT_ATTACH_FAILED;
-    report.detail = protobuf_string(why);
-    tell_opening(disk, &report);
-}
-
-void vms_tell_copying(struct vms *vms, const struct disk_task *task, uint64_t copied_size,
-                      uint64_t size)
-{
-    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
-
-    report.event = TCCP__VM_EVENT__VM_EVENT_DISK_COPYING;
-    report.copied_size = copied_size;
-    report.copy_size = size;
-    vms_tell_task(vms, task, &report);
-}
-
-void vms_tell_no_snapshot(struct vms *vms, const struct disk_task *task, enum status status,
-                          const struct refusal *refusal)
-{
-    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
-    char detail[RECORD_DETAIL_SIZE];
-
-    (void)snprintf(detail, sizeof detail, "the disk cannot be copied: %.128s",
-                   status == STATUS_REFUSED ? refusal->detail : status_text(status));
-    log_event(LOG_WARNING, "snapshot-failed", "vm=%s detail=\"%s\"",
-              hex_short(digest_view(&task->vm)).text, detail);
-    report.event = TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_FAILED;
-    report.detail = detail;
-    vms_tell_task(vms, task, &report);
-}
-
-struct second_statuses {
-    Tccp__SecondDiskStatus messages[SECOND_DISK_COUNT_MAX], *list[SECOND_DISK_COUNT_MAX];
-};
-
-static void disk_statuses_add(const struct entry_disks *disks, Tccp__GuestStatus *message,
-                              struct second_statuses *room)
-{
-    message->disk_size = disks->first.size;
-    message->disk_problem = protobuf_string(disks->first.problem);
-    message->second_disks = room->list;
-    for (const struct entry_disk *disk = disks->first.next; disk; disk = disk->next) {
-        if (disk->phase >= DISK_STORED) {
-            Tccp__SecondDiskStatus *status = &room->messages[message->n_second_disks];
-
-            tccp__second_disk_status__init(status);
-            status->id = protobuf_data(digest_view(&disk->id));
-            status->size = disk->size;
-            status->problem = protobuf_string(disk->problem);
-            room->list[message->n_second_disks++] = status;
-        }
     }
 }
 
@@ -195,9 +60,8 @@ void vms_tell_guest(struct vm_entry *entry)
     const struct entry_guest *guest = entry->guest;
     const struct guest_notes *notes = guest ? guest->notes : NULL;
     Tccp__GuestStatus message = TCCP__GUEST_STATUS__INIT;
-    struct second_statuses statuses;
+    struct disk_status_room statuses;
     OWN(bytes) struct bytes last_words = {0};
-    OWN(bytes) struct bytes bytes = {0};
 
     if (!notes || !guest->is_ordered || !record_survives(&entry->record)) {
         return;
@@ -215,11 +79,10 @@ void vms_tell_guest(struct vm_entry *entry)
     message.problem = protobuf_string(guest->problem);
     message.boot_condition = entry_boot_condition(entry);
     if (entry->disks) {
-        disk_statuses_add(entry->disks, &message, &statuses);
+        disk_set_add_status(entry->disks, &message, &statuses);
     }
-    if (protobuf_pack(&message.base, UPLINK_REPORT_SIZE_MAX, &bytes) == STATUS_OK) {
-        uplink_send(&entry->vms->uplink, TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, bytes_view(&bytes));
-    }
+    uplink_send_message(&entry->vms->uplink, TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, &message.base,
+                        UPLINK_REPORT_SIZE_MAX);
 }
 
 static enum status send_launched(struct vm_entry *entry)
@@ -279,7 +142,7 @@ static Tccp__VmHistory history_of(const struct vm_entry *entry)
 
 void vms_send_inventory(struct vms *vms)
 {
-    if (!vms_search_labels(vms)) {
+    if (!vms->launcher || !disk_service_search_labels(vms->disks)) {
         vms_send_inventory_with(vms, NULL, 0);
     }
 }
@@ -293,7 +156,6 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     Tccp__VmCopy *copies = calloc(vms->table.count + 1, sizeof *copies);
     Tccp__VmHistory *histories = calloc(vms->table.count + 1, sizeof *histories);
     Tccp__VmCopy **list = calloc(vms->table.count + 1, sizeof(Tccp__VmCopy *));
-    OWN(bytes) struct bytes bytes = {0};
     struct vm_entry *entry;
     size_t cursor = 0;
 
@@ -335,9 +197,8 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     host.disk_backups = host.second_disks;
     message.host = &host;
     vms->owes_inventory = false;
-    if (protobuf_pack(&message.base, INVENTORY_SIZE_MAX, &bytes) == STATUS_OK) {
-        uplink_send(&vms->uplink, TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, bytes_view(&bytes));
-    }
+    uplink_send_message(&vms->uplink, TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, &message.base,
+                        INVENTORY_SIZE_MAX);
     free(copies);
     free(histories);
     free(list);

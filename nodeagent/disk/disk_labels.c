@@ -1,16 +1,14 @@
-/*
- * Labels of disks (docs/internals/disk-protocol.md, "Labels"). The agent stores those that the
- * coordinator sends, and adds those of earlier eras to its inventory after a recovery. One thread
- * does both in order, so a search sees every label that came before it.
- */
+#include "nodeagent/disk/disk_labels.h"
+
+#include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/disk/label_file.h"
-#include "nodeagent/vm/vm_disk.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     QUEUE_MAX = 4096,
@@ -20,7 +18,8 @@ enum {
     LABELS_SIZE_MAX = 320 * 1024, /* bytes in one inventory, which has to fit into a frame */
 };
 
-struct vms_labels {
+struct disk_labels {
+    struct disk_labels_config config;
     struct worker *worker;
     struct timer *patience;
     bool is_searching;
@@ -55,7 +54,7 @@ static void write_done(void *argument)
     free(job);
 }
 
-void vms_store_label(struct vms *vms, const struct disk_task *task, struct view label)
+void disk_labels_store(struct disk_labels *labels, const struct disk_task *task, struct view label)
 {
     struct label_write *job;
 
@@ -66,7 +65,7 @@ void vms_store_label(struct vms *vms, const struct disk_task *task, struct view 
     ASSERT(job);
     *job = (struct label_write){task->place, task->generation, {0}, STATUS_BUSY};
     if (bytes_copy(label, &job->label) != STATUS_OK ||
-        worker_submit(vms->labels->worker, write_work, write_done, job) != STATUS_OK) {
+        worker_submit(labels->worker, write_work, write_done, job) != STATUS_OK) {
         write_done(job);
     }
 }
@@ -79,13 +78,18 @@ struct found_label {
 };
 
 struct label_search {
-    struct vms *vms;
-    const char *directories[2];
+    struct disk_labels *labels;
     uint64_t era;
-    struct table in_use; /* of struct digest: the disks of the VMs that are here */
+    struct digest *in_use; /* sorted: the disks of the VMs that are here */
+    size_t in_use_count;
     size_t count;
     struct found_label found[2 * LABEL_COUNT_MAX];
 };
+
+static int compare_ids(const void *left, const void *right)
+{
+    return memcmp(left, right, sizeof(struct digest));
+}
 
 /* The disks of VMs that are here come first. A recovery forgets the latest changes, so the newest
  * of the other labels follow. */
@@ -125,17 +129,20 @@ static void on_found(void *argument, struct stored_label *stored)
     if (search->count == ARRAY_SIZE(search->found)) {
         search_trim(search);
     }
-    search->found[search->count].is_in_use = table_find(&search->in_use, &stored->disk) != NULL;
+    search->found[search->count].is_in_use =
+        bsearch(&stored->disk, search->in_use, search->in_use_count, sizeof *search->in_use,
+                compare_ids) != NULL;
     search->found[search->count++].stored = TAKE(*stored);
 }
 
 static void search_work(void *argument)
 {
     struct label_search *search = argument;
+    const struct disk_labels_config *config = &search->labels->config;
 
-    for (size_t i = 0; i < ARRAY_SIZE(search->directories); i++) {
-        if (search->directories[i]) {
-            label_files_read(search->directories[i], on_found, search);
+    for (size_t i = 0; i < ARRAY_SIZE(config->directories); i++) {
+        if (config->directories[i]) {
+            label_files_read(config->directories[i], on_found, search);
         }
     }
     search_trim(search);
@@ -144,104 +151,84 @@ static void search_work(void *argument)
 static void search_done(void *argument)
 {
     struct label_search *search = argument;
-    struct vms *vms = search->vms;
-    ProtobufCBinaryData *labels = calloc(search->count + 1, sizeof *labels);
-    struct digest *disk;
+    struct disk_labels *labels = search->labels;
+    ProtobufCBinaryData *found = calloc(search->count + 1, sizeof *found);
 
-    ASSERT(labels);
+    ASSERT(found);
     for (size_t i = 0; i < search->count; i++) {
-        labels[i] = protobuf_data(bytes_view(&search->found[i].stored.label));
+        found[i] = protobuf_data(bytes_view(&search->found[i].stored.label));
     }
-    vms->labels->is_searching = false;
-    if (!vms->uplink.is_closing) {
-        timer_stop(vms->labels->patience);
-        vms_send_inventory_with(vms, labels, search->count);
+    labels->is_searching = false;
+    if (!labels->config.uplink->is_closing) {
+        timer_stop(labels->patience);
+        labels->config.on_labels(labels->config.argument, found, search->count);
     }
     for (size_t i = 0; i < search->count; i++) {
         bytes_free(&search->found[i].stored.label);
     }
-    while ((disk = table_first(&search->in_use))) {
-        free(table_remove(&search->in_use, disk));
-    }
-    table_free(&search->in_use);
-    free(labels);
+    free(found);
+    free(search->in_use);
     free(search);
-}
-
-static void note_disks_in_use(struct label_search *search)
-{
-    const struct vm_entry *entry;
-    size_t cursor = 0;
-
-    table_init(&search->in_use, sizeof(struct digest), 0);
-    while ((entry = table_next(&search->vms->table, &cursor))) {
-        for (const struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
-            if (!table_find(&search->in_use, &disk->id)) {
-                struct digest *id = malloc(sizeof *id);
-
-                ASSERT(id);
-                *id = disk->id;
-                table_insert(&search->in_use, id);
-            }
-        }
-    }
 }
 
 static void on_impatient(void *argument)
 {
+    const struct disk_labels *labels = argument;
+
     log_event(LOG_WARNING, "labels-not-read", "text=\"a directory of disks does not answer\"");
-    vms_send_inventory_with(argument, NULL, 0);
+    labels->config.on_labels(labels->config.argument, NULL, 0);
 }
 
-bool vms_search_labels(struct vms *vms)
+void disk_labels_search(struct disk_labels *labels, uint64_t era, struct digest *in_use,
+                        size_t in_use_count)
 {
-    struct registrant_identity identity;
     struct label_search *search;
 
-    if (!vms->launcher || uplink_identity(&vms->uplink, &identity) != STATUS_OK ||
-        era_of(identity.registration_id) == 0) {
-        return false;
+    timer_start(labels->patience, SEARCH_PATIENCE_MS);
+    if (labels->is_searching) {
+        free(in_use);
+        return;
     }
-    timer_start(vms->labels->patience, SEARCH_PATIENCE_MS);
-    if (vms->labels->is_searching) {
-        return true;
-    }
+    qsort(in_use, in_use_count, sizeof *in_use, compare_ids);
     search = calloc(1, sizeof *search);
     ASSERT(search);
-    search->vms = vms;
-    search->directories[0] = vms->config.disk_folder;
-    search->directories[1] = vms->config.shared_folder;
-    search->era = era_of(identity.registration_id);
-    note_disks_in_use(search);
-    vms->labels->is_searching = true;
-    if (worker_submit(vms->labels->worker, search_work, search_done, search) != STATUS_OK) {
+    search->labels = labels;
+    search->era = era;
+    search->in_use = in_use;
+    search->in_use_count = in_use_count;
+    labels->is_searching = true;
+    if (worker_submit(labels->worker, search_work, search_done, search) != STATUS_OK) {
         search_done(search);
     }
-    return true;
 }
 
 /* --- start and end --- */
 
-enum status vms_labels_open(struct vms *vms)
+DEFINE_OWN_POINTER(disk_labels, disk_labels_close)
+
+enum status disk_labels_open(const struct disk_labels_config *config,
+                             struct disk_labels **ret_labels)
 {
-    vms->labels = calloc(1, sizeof *vms->labels);
-    if (!vms->labels) {
+    OWN(disk_labels) struct disk_labels *labels = calloc(1, sizeof *labels);
+
+    if (!labels) {
         return STATUS_NO_MEMORY;
     }
-    TRY(timer_new(vms->config.loop, on_impatient, vms, &vms->labels->patience));
-    return worker_open(vms->config.loop, 1, QUEUE_MAX, &vms->labels->worker);
+    labels->config = *config;
+    TRY(timer_new(config->loop, on_impatient, labels, &labels->patience));
+    TRY(worker_open(config->loop, 1, QUEUE_MAX, &labels->worker));
+    *ret_labels = TAKE(labels);
+    return STATUS_OK;
 }
 
-void vms_labels_close(struct vms *vms)
+void disk_labels_close(struct disk_labels *labels)
 {
-    if (!vms->labels) {
+    if (!labels) {
         return;
     }
-    if (vms->labels->worker) {
-        worker_close(vms->labels->worker);
+    worker_close(labels->worker);
+    if (labels->patience) {
+        timer_free(labels->patience);
     }
-    if (vms->labels->patience) {
-        timer_free(vms->labels->patience);
-    }
-    free(TAKE(vms->labels));
+    free(labels);
 }

@@ -1,8 +1,8 @@
-/* A VM's disks under its grant: their stores write, they grow, and a guest may wait for one
+/* A VM's disks under its grant: the stores write, disks grow, and the guest may wait for a disk
  * (docs/internals/protocol.md, section 13). */
 #include "lib/transport/timer.h"
+#include "nodeagent/disk/disk_internal.h"
 #include "nodeagent/qemu/drive.h"
-#include "nodeagent/vm/vm_disk.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -11,19 +11,19 @@ enum { RETRY_MS = 2000 }; /* a guest that waits for its disk tries again so ofte
 
 /* --- a guest that waits for its disk --- */
 
-static void problem_set(struct entry_disk *disk, const char *problem)
+static void problem_set(struct attached_disk *disk, const char *problem)
 {
     if (strncmp(disk->problem, problem, sizeof disk->problem - 1) != 0) {
         (void)snprintf(disk->problem, sizeof disk->problem, "%s", problem);
         disk_log(disk, problem[0] ? LOG_WARNING : LOG_NOTICE,
                  problem[0] ? "vm-waits-for-disk" : "vm-has-disk-again", problem);
-        vms_tell_guest(disk->entry);
+        disk_set_emit(disk->set, DISK_EVENT_STATUS);
     }
 }
 
 static void on_problem(void *argument, const struct disk_answer *answer)
 {
-    struct entry_disk *disk = argument;
+    struct attached_disk *disk = argument;
 
     disk->asks_why = false;
     if (disk->is_waited_for) {
@@ -31,23 +31,23 @@ static void on_problem(void *argument, const struct disk_answer *answer)
     }
 }
 
-/* The first stands in for one whose slot a new agent does not know yet. */
-static struct entry_disk *disk_of_event(struct vm_entry *entry, const struct qmp_value *data)
+/* The boot disk stands in for a disk whose slot a new agent does not know yet. */
+static struct attached_disk *disk_of_event(struct disk_set *set, const struct qmp_value *data)
 {
     const char *node = data ? qmp_value_string(data, "node-name") : NULL;
 
-    for (struct entry_disk *disk = entry_first_disk(entry); disk && node; disk = disk->next) {
+    for (struct attached_disk *disk = &set->boot; disk && node; disk = disk->next) {
         if (strcmp(node, drive_name(disk->slot).text) == 0) {
             return disk;
         }
     }
-    return entry_first_disk(entry);
+    return &set->boot;
 }
 
-void entry_disks_event(struct vm_entry *entry, const char *name, const struct qmp_value *data)
+void disk_set_on_event(struct disk_set *set, const char *name, const struct qmp_value *data)
 {
-    struct entry_disk *disk =
-        strcmp(name, "BLOCK_IO_ERROR") == 0 ? disk_of_event(entry, data) : NULL;
+    struct attached_disk *disk =
+        set && strcmp(name, "BLOCK_IO_ERROR") == 0 ? disk_of_event(set, data) : NULL;
 
     if (!disk || !disk->store) {
         return;
@@ -62,18 +62,19 @@ void entry_disks_event(struct vm_entry *entry, const char *name, const struct qm
 
 void disk_on_timer(void *argument)
 {
-    struct entry_disk *disk = argument;
-    struct vm_entry *entry = disk->entry;
+    struct attached_disk *disk = argument;
+    struct disk_set *set = disk->set;
 
     if (!disk->store) {
-        entry_end(entry, RECORD_FAILED, "its disk: tccp-disk has ended");
+        set->config.on_event(set->config.argument, DISK_EVENT_FAILED,
+                             "its disk: tccp-disk has ended");
     } else if (!disk->is_waited_for) {
         problem_set(disk, "");
     } else {
         /* Not under a migration's hands, and not without a grant. */
-        if (entry->record.state == RECORD_RUNNING) {
+        if (set->record->state == RECORD_RUNNING) {
             disk->is_waited_for = false;
-            vm_retry_disk(entry->qemu.handle);
+            vm_retry_disk(set->config.qemu->handle);
         }
         timer_start(disk->timer, RETRY_MS);
     }
@@ -82,46 +83,45 @@ void disk_on_timer(void *argument)
 /* --- at a grant --- */
 
 /* Its opening is committed, and its store and QEMU have it. */
-static bool is_to_run(const struct entry_disk *disk)
+static bool is_to_run(const struct attached_disk *disk)
 {
-    return disk->store && (!disk_is_second(disk) || disk->has_run ||
+    return disk->store && (!disk_is_data(disk) || disk->has_run ||
                            (disk->slot != 0 && disk->opening == 0 && disk->phase >= DISK_OPEN));
 }
 
-static void store_run(struct entry_disk *disk, disk_on_answer on_answer)
+static void store_run(struct attached_disk *disk, disk_on_answer on_answer)
 {
     disk->has_run = true;
     disk_client_run(disk->store, &disk->order.state, disk->order.size, on_answer, disk);
 }
 
 /* Does an answer about it still count for the grant that is being applied? */
-static bool holds_guest(const struct entry_disk *disk)
+static bool holds_guest(const struct attached_disk *disk)
 {
-    const struct vm_entry *entry = disk->entry;
+    const struct disk_set *set = disk->set;
 
-    return disk->holds_guest && disk->runs_asked == 0 && entry->record.state == RECORD_GRANTING &&
-           entry->disks->run_generation == entry->record.applying_generation;
+    return disk->holds_guest && disk->runs_asked == 0 && set->record->state == RECORD_GRANTING &&
+           set->run_generation == set->record->applying_generation;
 }
 
-static void guest_let_go(struct entry_disk *disk)
+static void guest_let_go(struct attached_disk *disk)
 {
-    struct vm_entry *entry = disk->entry;
+    struct disk_set *set = disk->set;
 
     disk->holds_guest = false;
-    for (disk = entry_first_disk(entry); disk; disk = disk->next) {
+    for (disk = &set->boot; disk; disk = disk->next) {
         if (disk->holds_guest) {
             return;
         }
     }
-    entry_let_run(entry);
+    disk_set_emit(set, DISK_EVENT_WRITABLE);
 }
 
-static void grow(struct entry_disk *disk);
+static void grow(struct attached_disk *disk);
 
 static void on_store_runs(void *argument, const struct disk_answer *answer)
 {
-    struct entry_disk *disk = argument;
-    char error[RECORD_DETAIL_SIZE];
+    struct attached_disk *disk = argument;
 
     disk->runs_asked--;
     if (!holds_guest(disk)) {
@@ -130,10 +130,8 @@ static void on_store_runs(void *argument, const struct disk_answer *answer)
     if (answer->status == STATUS_REFUSED) {
         disk_fail(disk, answer);
     } else if (answer->status != STATUS_OK) {
-        (void)snprintf(error, sizeof error, "%s: %s", disk_words(disk).text,
-                       status_text(answer->status));
-        entry_does_not_run(disk->entry, error);
-    } else if (disk->entry->record.is_whole) {
+        disk_emit_failure(disk, DISK_EVENT_NOT_WRITABLE, status_text(answer->status));
+    } else if (disk->set->record->is_whole) {
         guest_let_go(disk);
     } else if (!disk->is_busy) {
         /* A guest that boots grows its file system to what it finds. */
@@ -141,23 +139,24 @@ static void on_store_runs(void *argument, const struct disk_answer *answer)
     }
 }
 
-bool entry_disks_may_run(const struct vm_entry *entry)
+bool disk_set_may_run(const struct disk_set *set)
 {
-    const struct entry_disks *disks = entry->disks;
-
-    for (const struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
+    if (!set) {
+        return true;
+    }
+    for (const struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
         if (disk->phase == DISK_PLUGGED && !is_to_run(disk)) {
             return false;
         }
     }
-    return !disks || (disks->first.store && disks->survey_count == 0 &&
-                      disks->order_generation >= entry->record.applying_generation);
+    return set->boot.store && set->survey_count == 0 &&
+           set->order_generation >= set->record->applying_generation;
 }
 
-void entry_disks_run(struct vm_entry *entry)
+void disk_set_run(struct disk_set *set)
 {
-    entry->disks->run_generation = entry->record.applying_generation;
-    for (struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
+    set->run_generation = set->record->applying_generation;
+    for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
         disk->holds_guest = is_to_run(disk);
         if (disk->holds_guest) {
             disk->runs_asked++;
@@ -172,7 +171,7 @@ void entry_disks_run(struct vm_entry *entry)
 
 static void on_plugged(void *argument, enum status status, const char *error)
 {
-    struct entry_disk *disk = argument;
+    struct attached_disk *disk = argument;
 
     disk->is_busy = false;
     problem_set(disk, status == STATUS_OK ? "" : error);
@@ -185,14 +184,15 @@ static void on_plugged(void *argument, enum status status, const char *error)
 
 static void on_grown(void *argument, enum status status, const char *error, uint64_t size)
 {
-    struct entry_disk *disk = argument;
-    struct vm_entry *entry = disk->entry;
+    struct attached_disk *disk = argument;
+    struct disk_set *set = disk->set;
 
-    if (status == STATUS_NOT_FOUND && disk_is_second(disk) && disk->phase != DISK_PLUGGED &&
-        entry->record.state == RECORD_RUNNING) {
-        const struct guest_machine machine = entry_machine(entry, &entry->manifest);
+    if (status == STATUS_NOT_FOUND && disk_is_data(disk) && disk->phase != DISK_PLUGGED &&
+        set->record->state == RECORD_RUNNING) {
+        const struct guest_machine machine = set->config.machine(set->config.argument);
 
-        vm_plug_second_disk(entry->qemu.handle, &machine, disk->slot, disk->name, on_plugged, disk);
+        vm_plug_second_disk(set->config.qemu->handle, &machine, disk->slot, disk->name, on_plugged,
+                            disk);
         return;
     }
     disk->is_busy = false;
@@ -204,22 +204,22 @@ static void on_grown(void *argument, enum status status, const char *error, uint
     if (holds_guest(disk)) {
         guest_let_go(disk);
     } else {
-        vms_tell_guest(entry);
+        disk_set_emit(set, DISK_EVENT_STATUS);
     }
 }
 
-static void grow(struct entry_disk *disk)
+static void grow(struct attached_disk *disk)
 {
     disk->is_busy = true;
-    vm_grow_disk(disk->entry->qemu.handle, disk->slot, disk->order.size, on_grown, disk);
+    vm_grow_disk(disk->set->config.qemu->handle, disk->slot, disk->order.size, on_grown, disk);
 }
 
 static void on_limit_raised(void *argument, const struct disk_answer *answer)
 {
-    struct entry_disk *disk = argument;
+    struct attached_disk *disk = argument;
 
     disk->is_busy = false;
-    if (disk->entry->record.state != RECORD_RUNNING) {
+    if (disk->set->record->state != RECORD_RUNNING) {
         return;
     }
     if (answer->status == STATUS_OK) {
@@ -229,16 +229,16 @@ static void on_limit_raised(void *argument, const struct disk_answer *answer)
     }
 }
 
-void entry_disks_fit(struct vm_entry *entry)
+void disk_set_reconcile(struct disk_set *set)
 {
-    if (!entry->disks || entry->record.state != RECORD_RUNNING) {
+    if (!set || set->record->state != RECORD_RUNNING) {
         return;
     }
-    entry_seconds_advance(entry);
-    for (struct entry_disk *disk = entry_first_disk(entry); disk; disk = disk->next) {
+    data_disks_advance(set);
+    for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
         /* A migration's ticket has a later generation, and waits for a disk that is committed. */
         if (is_to_run(disk) && !disk->is_busy && disk->size < disk->order.size &&
-            (entry->disks->order_generation == entry->record.granted_generation ||
+            (set->order_generation == set->record->granted_generation ||
              disk->phase == DISK_OPEN)) {
             disk->is_busy = true;
             store_run(disk, on_limit_raised);
@@ -248,41 +248,39 @@ void entry_disks_fit(struct vm_entry *entry)
 
 /* A store that has written cannot begin as another writer under its guest. The coordinator would
  * wait for ever, and take none of its notes. */
-static void opening_answer(const struct entry_disk *disk)
+static void opening_answer(const struct attached_disk *disk)
 {
-    if (disk->opening == 0 || !disk->entry->record.is_whole) {
+    if (disk->opening == 0 || !disk->set->record->is_whole) {
         return;
     }
     if (disk->has_run) {
-        vms_tell_not_attached(disk, "the guest has it already, by an opening that was forgotten");
+        data_disk_report_not_attached(disk,
+                                      "the guest has it already, by an opening that was forgotten");
     } else if (disk->phase == DISK_OPEN) {
-        vms_tell_attached(disk);
+        data_disk_report_attached(disk);
     }
 }
 
-void entry_disks_command(struct vm_entry *entry, uint64_t generation,
-                         const struct disk_order *first, const struct second_disk_orders *seconds)
+void disk_set_command(struct disk_set *set, uint64_t generation, const struct disk_order *boot,
+                      const struct second_disk_orders *data)
 {
-    struct entry_disks *disks = entry->disks;
-
     /* Until they are open, the states of the order are the ones that count. */
-    if (!disks || generation < disks->order_generation ||
-        (!entry->record.is_whole && !entry_disks_are_stored(entry))) {
+    if (generation < set->order_generation ||
+        (!set->record->is_whole && !disk_set_is_stored(set))) {
         return;
     }
-    disks->first.order = *first;
-    disks->wanted = *seconds;
-    disks->order_generation = generation;
-    if (!entry_seconds_compare(entry)) {
+    set->boot.order = *boot;
+    set->wanted = *data;
+    set->order_generation = generation;
+    if (!data_disks_compare(set)) {
         return;
     }
-    entry_keyed(entry);
-    entry_disks_fit(entry);
-    for (const struct entry_disk *disk = disks->first.next; disk; disk = disk->next) {
+    disk_set_emit(set, DISK_EVENT_MAY_RUN);
+    disk_set_reconcile(set);
+    for (const struct attached_disk *disk = set->boot.next; disk; disk = disk->next) {
         opening_answer(disk);
     }
-    if (entry->record.state == RECORD_RUNNING && !disks->first.is_busy &&
-        !entry_seconds_are_busy(entry)) {
-        vms_tell_guest(entry);
+    if (set->record->state == RECORD_RUNNING && !set->boot.is_busy && !disk_set_is_busy(set)) {
+        disk_set_emit(set, DISK_EVENT_STATUS);
     }
 }

@@ -4,7 +4,7 @@
  */
 #include "lib/protocol/disk/disk_message.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/vm/vm_disk.h"
+#include "nodeagent/disk/disk_internal.h"
 
 #include <stdlib.h>
 
@@ -19,7 +19,7 @@ enum snapshot_phase {
 };
 
 /* The last that was asked for; a command that comes again is answered from it. */
-struct entry_snapshot {
+struct live_snapshot {
     struct disk_task task;
     enum snapshot_phase phase;
     struct timer *timer;
@@ -30,28 +30,28 @@ struct entry_snapshot {
     struct refusal refusal;
 };
 
-static void snapshot_tell(struct entry_disk *disk)
+static void snapshot_report(struct attached_disk *disk)
 {
-    const struct entry_snapshot *snapshot = disk->snapshot;
+    const struct live_snapshot *snapshot = disk->snapshot;
     Tccp__VmReport report = TCCP__VM_REPORT__INIT;
     Tccp__DiskState state;
 
     if (snapshot->phase == SNAPSHOT_PHASE_COPYING) {
-        vms_tell_copying(disk->entry->vms, &snapshot->task, snapshot->copy.copied_size,
-                         snapshot->copy.size);
+        disk_task_report_copying(disk_uplink(disk), &snapshot->task, snapshot->copy.copied_size,
+                                 snapshot->copy.size);
     } else if (snapshot->phase == SNAPSHOT_PHASE_FAILED) {
-        vms_tell_no_snapshot(disk->entry->vms, &snapshot->task, snapshot->failure,
-                             &snapshot->refusal);
+        disk_task_report_no_snapshot(disk_uplink(disk), &snapshot->task, snapshot->failure,
+                                     &snapshot->refusal);
     } else if (snapshot->phase == SNAPSHOT_PHASE_TAKEN) {
         report.event = TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_TAKEN;
         report.disk = disk_state_to_message(&snapshot->state, &state);
-        vms_tell_task(disk->entry->vms, &snapshot->task, &report);
+        disk_task_report(disk_uplink(disk), &snapshot->task, &report);
     }
 }
 
-void disk_snapshot_drop(struct entry_disk *disk, uint64_t bound)
+void disk_snapshot_drop(struct attached_disk *disk, uint64_t bound)
 {
-    struct entry_snapshot *snapshot = disk->snapshot;
+    struct live_snapshot *snapshot = disk->snapshot;
 
     if (!snapshot || snapshot->task.number >= bound) {
         return;
@@ -63,35 +63,42 @@ void disk_snapshot_drop(struct entry_disk *disk, uint64_t bound)
     timer_stop(snapshot->timer);
 }
 
-static void snapshot_fail(struct entry_disk *disk, enum status status)
+void disk_set_drop_snapshots(struct disk_set *set)
 {
-    struct entry_snapshot *snapshot = disk->snapshot;
+    for (struct attached_disk *disk = set ? &set->boot : NULL; disk; disk = disk->next) {
+        disk_snapshot_drop(disk, UINT64_MAX);
+    }
+}
+
+static void snapshot_fail(struct attached_disk *disk, enum status status)
+{
+    struct live_snapshot *snapshot = disk->snapshot;
 
     disk_snapshot_drop(disk, UINT64_MAX);
     snapshot->phase = SNAPSHOT_PHASE_FAILED;
     snapshot->failure = status;
-    snapshot_tell(disk);
+    snapshot_report(disk);
 }
 
 /* The guest runs at this generation, or is frozen at it. */
-static bool store_serves(const struct entry_disk *disk, uint64_t generation)
+static bool store_serves(const struct attached_disk *disk, uint64_t generation)
 {
-    const struct vm_entry *entry = disk->entry;
+    const struct disk_set *set = disk->set;
 
-    if (!disk->store || entry->record.generation != generation) {
+    if (!disk->store || set->record->generation != generation) {
         return false;
     }
-    if (entry->record.paused_generation == generation) {
-        return entry->record.state == RECORD_PREPARED || entry->record.state == RECORD_LOADED;
+    if (set->record->paused_generation == generation) {
+        return set->record->state == RECORD_PREPARED || set->record->state == RECORD_LOADED;
     }
-    return disk->has_run && entry->record.granted_generation == generation &&
-           (entry->record.state == RECORD_RUNNING || entry->record.state == RECORD_GRANTING);
+    return disk->has_run && set->record->granted_generation == generation &&
+           (set->record->state == RECORD_RUNNING || set->record->state == RECORD_GRANTING);
 }
 
 /* At another generation the coordinator asks anew, under another number. */
-static bool goes_on(struct entry_disk *disk, enum snapshot_phase phase)
+static bool goes_on(struct attached_disk *disk, enum snapshot_phase phase)
 {
-    const struct entry_snapshot *snapshot = disk->snapshot;
+    const struct live_snapshot *snapshot = disk->snapshot;
 
     if (snapshot->phase == phase && !store_serves(disk, snapshot->task.generation)) {
         disk_snapshot_drop(disk, UINT64_MAX);
@@ -100,9 +107,9 @@ static bool goes_on(struct entry_disk *disk, enum snapshot_phase phase)
 }
 
 /* Is it an answer to go on from? */
-static bool answer_take(struct entry_disk *disk, const struct disk_answer *answer)
+static bool answer_take(struct attached_disk *disk, const struct disk_answer *answer)
 {
-    struct entry_snapshot *snapshot = disk->snapshot;
+    struct live_snapshot *snapshot = disk->snapshot;
 
     if (--snapshot->asked > 0 || answer->status == STATUS_CLOSED ||
         !goes_on(disk, SNAPSHOT_PHASE_COPYING)) {
@@ -125,28 +132,28 @@ static bool answer_take(struct entry_disk *disk, const struct disk_answer *answe
 
 static void on_cut(void *argument, const struct disk_answer *answer)
 {
-    struct entry_disk *disk = argument;
+    struct attached_disk *disk = argument;
 
     if (answer_take(disk, answer)) {
         disk->snapshot->phase = SNAPSHOT_PHASE_TAKEN;
         disk->snapshot->state = answer->state;
         disk_log(disk, LOG_NOTICE, "snapshot-taken", "");
-        snapshot_tell(disk);
+        snapshot_report(disk);
     }
 }
 
-static bool waits_for_others(const struct entry_snapshot *snapshot)
+static bool waits_for_others(const struct live_snapshot *snapshot)
 {
     return snapshot && snapshot->phase == SNAPSHOT_PHASE_COPYING &&
            snapshot->task.joint_count > 1 && snapshot->copy.state == DISK_COPY_IN_STEP;
 }
 
-static bool all_are_in_step(const struct entry_disk *disk)
+static bool all_are_in_step(const struct attached_disk *disk)
 {
     const struct disk_task *task = &disk->snapshot->task;
     unsigned count = 0;
 
-    for (disk = entry_first_disk(disk->entry); disk; disk = disk->next) {
+    for (disk = &disk->set->boot; disk; disk = disk->next) {
         count +=
             waits_for_others(disk->snapshot) && disk->snapshot->task.generation == task->generation;
     }
@@ -156,8 +163,8 @@ static bool all_are_in_step(const struct entry_disk *disk)
 /* The last copy that comes into step has all cut off. Each learns of that at its next look. */
 static void on_looked(void *argument, const struct disk_answer *answer)
 {
-    struct entry_disk *disk = argument;
-    struct entry_snapshot *snapshot = disk->snapshot;
+    struct attached_disk *disk = argument;
+    struct live_snapshot *snapshot = disk->snapshot;
 
     if (!answer_take(disk, answer)) {
         return;
@@ -175,7 +182,7 @@ static void on_looked(void *argument, const struct disk_answer *answer)
 
 static void on_timer(void *argument)
 {
-    struct entry_disk *disk = argument;
+    struct attached_disk *disk = argument;
 
     if (goes_on(disk, SNAPSHOT_PHASE_COPYING)) {
         disk->snapshot->asked++;
@@ -183,10 +190,10 @@ static void on_timer(void *argument)
     }
 }
 
-void disk_snapshot_begin(struct entry_disk *disk, uint64_t number, enum status status,
+void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum status status,
                          const struct refusal *refusal, const int files[STORE_FILE_COUNT])
 {
-    struct entry_snapshot *snapshot = disk->snapshot;
+    struct live_snapshot *snapshot = disk->snapshot;
 
     if (!snapshot || snapshot->task.number != number || !goes_on(disk, SNAPSHOT_PHASE_OPENING)) {
         return;
@@ -204,13 +211,13 @@ void disk_snapshot_begin(struct entry_disk *disk, uint64_t number, enum status s
     disk_client_copy(disk->store, files, on_looked, disk);
 }
 
-static struct entry_snapshot *snapshot_of(struct entry_disk *disk)
+static struct live_snapshot *snapshot_of(struct attached_disk *disk)
 {
-    struct entry_snapshot *snapshot = disk->snapshot;
+    struct live_snapshot *snapshot = disk->snapshot;
 
     if (!snapshot) {
         snapshot = calloc(1, sizeof *snapshot);
-        if (!snapshot || timer_new(disk->entry->vms->config.loop, on_timer, disk,
+        if (!snapshot || timer_new(disk->set->service->config.loop, on_timer, disk,
                                    &snapshot->timer) != STATUS_OK) {
             free(snapshot);
             return NULL;
@@ -219,9 +226,9 @@ static struct entry_snapshot *snapshot_of(struct entry_disk *disk)
     return disk->snapshot = snapshot;
 }
 
-void disk_snapshot_take(struct entry_disk *disk, const struct disk_task *task)
+void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task)
 {
-    struct entry_snapshot *snapshot =
+    struct live_snapshot *snapshot =
         store_serves(disk, task->generation) ? snapshot_of(disk) : NULL;
 
     if (!snapshot || task->number < snapshot->task.number) {
@@ -230,11 +237,11 @@ void disk_snapshot_take(struct entry_disk *disk, const struct disk_task *task)
     if (task->number == snapshot->task.number) {
         /* One of the others may have failed, or been deleted. */
         snapshot->task.joint_count = task->joint_count;
-        snapshot_tell(disk);
+        snapshot_report(disk);
         return;
     }
     disk_snapshot_drop(disk, task->number);
-    if (vms_do_disk_task(disk->entry->vms, DISK_TASK_MAKE_FILES, task)) {
+    if (disk_tasks_start(disk->set->service->tasks, DISK_TASK_MAKE_FILES, task)) {
         snapshot->task = *task;
         snapshot->phase = SNAPSHOT_PHASE_OPENING;
     }
@@ -242,32 +249,31 @@ void disk_snapshot_take(struct entry_disk *disk, const struct disk_task *task)
 
 static void on_restore_timer(void *argument)
 {
-    struct entry_disk *disk = argument;
-    const struct vm_record *record = &disk->entry->record;
-    const struct image_job *fetch = disk_is_second(disk) ? disk->fetch : disk->entry->fetch;
+    struct attached_disk *disk = argument;
+    const struct vm_record *record = disk->set->record;
     const struct disk_task task = {.place.disk = disk->id,
                                    .vm = record->vm,
                                    .generation = record->generation,
                                    .number = disk->order.restore};
 
-    if (fetch) {
-        const struct disk_copying *copying = image_job_restoring(fetch);
+    if (disk->fetch) {
+        const struct disk_copying *copying = image_job_restoring(disk->fetch);
 
-        vms_tell_copying(disk->entry->vms, &task, atomic_load(&copying->copied_size),
-                         atomic_load(&copying->size));
+        disk_task_report_copying(disk_uplink(disk), &task, atomic_load(&copying->copied_size),
+                                 atomic_load(&copying->size));
         timer_start(disk->restore_timer, RESTORE_TELL_MS);
     }
 }
 
-void disk_restore_follow(struct entry_disk *disk)
+void disk_restore_follow(struct attached_disk *disk)
 {
-    if (disk->order.restore != 0 && timer_new(disk->entry->vms->config.loop, on_restore_timer, disk,
-                                              &disk->restore_timer) == STATUS_OK) {
+    if (disk->order.restore != 0 && timer_new(disk->set->service->config.loop, on_restore_timer,
+                                              disk, &disk->restore_timer) == STATUS_OK) {
         timer_start(disk->restore_timer, RESTORE_TELL_MS);
     }
 }
 
-void disk_snapshot_free(struct entry_disk *disk)
+void disk_snapshot_free(struct attached_disk *disk)
 {
     if (disk->restore_timer) {
         timer_free(TAKE(disk->restore_timer));

@@ -1,22 +1,71 @@
-/* What is done with a disk's files without its store, on the worker's threads. */
+#include "nodeagent/disk/disk_tasks.h"
+
+#include "lib/base/log.h"
+#include "lib/base/protobuf.h"
+#include "lib/base/table.h"
 #include "lib/base/text.h"
 #include "nodeagent/disk/label_file.h"
-#include "nodeagent/vm/vm_disk.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+struct disk_tasks {
+    struct disk_tasks_config config;
+    struct table jobs; /* struct disk_job */
+};
 
 struct disk_job {
     struct disk_task task; /* key: its place's disk */
     enum disk_task_kind kind;
-    struct vms *vms;
+    struct disk_tasks *tasks;
     atomic_bool is_cancelled;
     struct disk_copying copying;
-    /* The thread's, until it is done. */
+    /* The thread owns these until the job is done. */
     enum status status;
     struct refusal refusal;
     int files[STORE_FILE_COUNT];
 };
+
+/* --- reports --- */
+
+void disk_task_report(const struct uplink *uplink, const struct disk_task *task,
+                      Tccp__VmReport *report)
+{
+    report->number = task->number;
+    if (!digest_equal(&task->place.disk, &task->vm)) {
+        report->disk_id = protobuf_data(digest_view(&task->place.disk));
+    }
+    uplink_report(uplink, &task->vm, task->generation, report);
+}
+
+void disk_task_report_copying(const struct uplink *uplink, const struct disk_task *task,
+                              uint64_t copied_size, uint64_t size)
+{
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+
+    report.event = TCCP__VM_EVENT__VM_EVENT_DISK_COPYING;
+    report.copied_size = copied_size;
+    report.copy_size = size;
+    disk_task_report(uplink, task, &report);
+}
+
+void disk_task_report_no_snapshot(const struct uplink *uplink, const struct disk_task *task,
+                                  enum status status, const struct refusal *refusal)
+{
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+    char detail[RECORD_DETAIL_SIZE];
+
+    (void)snprintf(detail, sizeof detail, "the disk cannot be copied: %.128s",
+                   status == STATUS_REFUSED ? refusal->detail : status_text(status));
+    log_event(LOG_WARNING, "snapshot-failed", "vm=%s detail=\"%s\"",
+              hex_short(digest_view(&task->vm)).text, detail);
+    report.event = TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_FAILED;
+    report.detail = detail;
+    disk_task_report(uplink, task, &report);
+}
+
+/* --- tasks --- */
 
 static void files_close(const int files[STORE_FILE_COUNT])
 {
@@ -63,7 +112,7 @@ static void work_job(void *argument)
     job->status = task_do(job);
 }
 
-static void job_tell(struct disk_job *job)
+static void job_report(struct disk_job *job)
 {
     static const struct {
         Tccp__VmEvent event;
@@ -74,22 +123,19 @@ static void job_tell(struct disk_job *job)
         [DISK_TASK_SNAPSHOT] = {TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_TAKEN, "snapshot-taken"},
     };
     const struct digest *vm = &job->task.vm;
-    struct vm_entry *entry = table_find(&job->vms->table, vm);
-    struct entry_disk *disk = entry ? entry_find_disk(entry, &job->task.place.disk) : NULL;
+    const struct disk_tasks_config *config = &job->tasks->config;
     Tccp__VmReport report = TCCP__VM_REPORT__INIT;
 
     if (job->kind == DISK_TASK_MAKE_FILES) {
-        if (disk) {
-            disk_snapshot_begin(disk, job->task.number, job->status, &job->refusal, job->files);
-        }
+        config->on_files(config->argument, &job->task, job->status, &job->refusal, job->files);
     } else if (job->status == STATUS_OK) {
         log_event(LOG_NOTICE, ends[job->kind].logged, "vm=%s", hex_short(digest_view(vm)).text);
         report.event = ends[job->kind].event;
-        vms_tell_task(job->vms, &job->task, &report);
+        disk_task_report(config->uplink, &job->task, &report);
     } else if (job->kind != DISK_TASK_SNAPSHOT) {
         log_vm_refusal("files-not-removed", vm, job->status, &job->refusal);
     } else if (job->status != STATUS_CLOSED) {
-        vms_tell_no_snapshot(job->vms, &job->task, job->status, &job->refusal);
+        disk_task_report_no_snapshot(config->uplink, &job->task, job->status, &job->refusal);
     }
 }
 
@@ -97,9 +143,9 @@ static void done_job(void *argument)
 {
     struct disk_job *job = argument;
 
-    (void)table_remove(&job->vms->disk_jobs, &job->task.place.disk);
-    if (!job->vms->uplink.is_closing) {
-        job_tell(job);
+    (void)table_remove(&job->tasks->jobs, &job->task.place.disk);
+    if (!job->tasks->config.uplink->is_closing) {
+        job_report(job);
     }
     if (job->kind == DISK_TASK_MAKE_FILES && job->status == STATUS_OK) {
         files_close(job->files);
@@ -107,13 +153,8 @@ static void done_job(void *argument)
     free(job);
 }
 
-void vms_disk_tasks_init(struct vms *vms)
-{
-    TABLE_INIT(&vms->disk_jobs, struct disk_job, task.place.disk);
-}
-
 /* Only a copy takes long. It goes on for as long as it is what the coordinator wants. */
-static void job_hears(struct disk_job *job, enum disk_task_kind kind, const struct disk_task *task)
+static void job_meets(struct disk_job *job, enum disk_task_kind kind, const struct disk_task *task)
 {
     if (job->kind != DISK_TASK_SNAPSHOT) {
         return;
@@ -121,17 +162,19 @@ static void job_hears(struct disk_job *job, enum disk_task_kind kind, const stru
     if (kind == DISK_TASK_ERASE || task->number > job->task.number) {
         atomic_store(&job->is_cancelled, true);
     } else if (kind == DISK_TASK_SNAPSHOT) {
-        vms_tell_copying(job->vms, &job->task, atomic_load(&job->copying.copied_size),
-                         atomic_load(&job->copying.size));
+        disk_task_report_copying(job->tasks->config.uplink, &job->task,
+                                 atomic_load(&job->copying.copied_size),
+                                 atomic_load(&job->copying.size));
     }
 }
 
-bool vms_do_disk_task(struct vms *vms, enum disk_task_kind kind, const struct disk_task *task)
+bool disk_tasks_start(struct disk_tasks *tasks, enum disk_task_kind kind,
+                      const struct disk_task *task)
 {
-    struct disk_job *job = table_find(&vms->disk_jobs, &task->place.disk);
+    struct disk_job *job = table_find(&tasks->jobs, &task->place.disk);
 
     if (job) {
-        job_hears(job, kind, task);
+        job_meets(job, kind, task);
         return false;
     }
     if (!task->place.folder) {
@@ -141,29 +184,47 @@ bool vms_do_disk_task(struct vms *vms, enum disk_task_kind kind, const struct di
     ASSERT(job);
     job->task = *task;
     job->kind = kind;
-    job->vms = vms;
+    job->tasks = tasks;
     job->copying.is_cancelled = &job->is_cancelled;
     job->status = STATUS_CLOSED;
     if ((kind == DISK_TASK_SNAPSHOT ? worker_submit_long : worker_submit)(
-            vms->worker, work_job, done_job, job) != STATUS_OK) {
+            tasks->config.worker, work_job, done_job, job) != STATUS_OK) {
         free(job);
         return false;
     }
-    table_insert(&vms->disk_jobs, job);
+    table_insert(&tasks->jobs, job);
     return true;
 }
 
-bool vms_cancel_disk_task(struct vms *vms, const struct digest *disk)
+bool disk_tasks_cancel(struct disk_tasks *tasks, const struct digest *disk)
 {
     struct disk_job *job;
     size_t cursor = 0;
     bool has_one = false;
 
-    while ((job = table_next(&vms->disk_jobs, &cursor))) {
+    while ((job = table_next(&tasks->jobs, &cursor))) {
         if (!disk || digest_equal(disk, &job->task.place.disk)) {
             atomic_store(&job->is_cancelled, true);
             has_one = true;
         }
     }
     return has_one;
+}
+
+struct disk_tasks *disk_tasks_new(const struct disk_tasks_config *config)
+{
+    struct disk_tasks *tasks = calloc(1, sizeof *tasks);
+
+    ASSERT(tasks);
+    tasks->config = *config;
+    TABLE_INIT(&tasks->jobs, struct disk_job, task.place.disk);
+    return tasks;
+}
+
+void disk_tasks_free(struct disk_tasks *tasks)
+{
+    if (tasks) {
+        table_free(&tasks->jobs);
+        free(tasks);
+    }
 }

@@ -1,7 +1,7 @@
-#include "nodeagent/vm/vm_disk_move.h"
+#include "nodeagent/disk/disk_move.h"
 
-#include "lib/protocol/migration/migration_session.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/disk/disk_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,10 +9,10 @@
 
 enum { LOOK_MS = 50, TELL_MS = 1000 };
 
-/* The opening of the snapshots' files, on a thread. One of the entry's calls: what it makes is
- * there before the VM is over here and its files can be erased. */
+/* The opening of the snapshots' files, on a thread. It is one of the set's jobs, so what it makes
+ * is there before the VM is over here and its files can be erased. */
 struct opening {
-    struct vm_entry *entry;
+    struct disk_set *set;
     struct part *part; /* NULL: the move has ended */
     struct disk_place place;
     struct disk_order order;
@@ -27,7 +27,7 @@ struct opening {
 /* One disk's. */
 struct part {
     struct disk_move *move;
-    struct entry_disk *disk;
+    struct attached_disk *disk;
     int channel_fd;    /* -1 once the store has it */
     struct secret key; /* until then */
     struct timer *timer;
@@ -74,14 +74,14 @@ static void store_failed(const struct part *part, enum status failure)
 {
     const struct disk_move_config *config = &part->move->config;
 
-    config->on_failed(config->entry, disk_move_failure_text(config->side, failure));
+    config->on_failed(config->argument, disk_move_failure_text(config->side, failure));
 }
 
 static void source_looked(struct disk_move *move)
 {
-    struct vm_entry *entry = move->config.entry;
-    const struct disk_task task = {.place.disk = entry->record.vm,
-                                   .vm = entry->record.vm,
+    struct disk_set *set = move->config.set;
+    const struct disk_task task = {.place.disk = set->record->vm,
+                                   .vm = set->record->vm,
                                    .generation = move->config.generation};
     const uint64_t now_ms = time_boot_ms();
     uint64_t copied_size = 0, size = 0;
@@ -94,10 +94,10 @@ static void source_looked(struct disk_move *move)
     }
     if (now_ms - move->told_ms >= TELL_MS) {
         move->told_ms = now_ms;
-        vms_tell_copying(entry->vms, &task, copied_size, size);
+        disk_task_report_copying(set->service->config.uplink, &task, copied_size, size);
     }
     if (are_in_step) {
-        move->config.on_in_step(entry);
+        move->config.on_in_step(move->config.argument);
     }
 }
 
@@ -175,15 +175,15 @@ static void opened(struct part *part, const struct opening *opening)
                        part->move->config.side == SIDE_SOURCE ? "source" : "destination",
                        opening->status == STATUS_REFUSED ? opening->refusal.detail
                                                          : status_text(opening->status));
-        part->move->config.on_failed(part->move->config.entry, reason);
+        part->move->config.on_failed(part->move->config.argument, reason);
     }
 }
 
 static void done_open(void *argument)
 {
     struct opening *opening = argument;
-    struct vm_entry *entry = opening->entry;
-    const bool is_closing = entry->vms->uplink.is_closing;
+    struct disk_set *set = opening->set;
+    const bool is_closing = set->service->config.uplink->is_closing;
 
     if (opening->part && is_closing) {
         opening->part->opening = NULL;
@@ -197,13 +197,13 @@ static void done_open(void *argument)
     }
     free(opening);
     if (!is_closing) {
-        entry_answered(entry);
+        disk_set_job_done(set);
     }
 }
 
 static enum status opening_start(struct part *part)
 {
-    struct vm_entry *entry = part->move->config.entry;
+    struct disk_set *set = part->move->config.set;
     struct opening *opening = malloc(sizeof *opening);
     enum status status;
 
@@ -211,19 +211,19 @@ static enum status opening_start(struct part *part)
         return STATUS_NO_MEMORY;
     }
     *opening = (struct opening){
-        .entry = entry,
+        .set = set,
         .part = part,
-        .place = {entry->disks->folder, part->disk->id},
+        .place = {set->folder, part->disk->id},
         .order = part->disk->order,
         .how = part->move->config.side == SIDE_SOURCE ? DISK_FILES_EXISTING : DISK_FILES_EMPTY,
         .status = STATUS_CLOSED,
     };
-    status = worker_submit(entry->vms->worker, work_open, done_open, opening);
+    status = worker_submit(set->service->config.worker, work_open, done_open, opening);
     if (status != STATUS_OK) {
         free(opening);
         return status;
     }
-    entry->calls++;
+    set->job_count++;
     part->opening = opening;
     return STATUS_OK;
 }
@@ -233,8 +233,7 @@ static enum status opening_start(struct part *part)
 /* The destination has them from its order; the source is told beside each ticket. */
 static bool knows_snapshots(const struct disk_move_config *config)
 {
-    return config->side == SIDE_DESTINATION ||
-           config->entry->disks->order_generation >= config->generation;
+    return config->side == SIDE_DESTINATION || config->set->order_generation >= config->generation;
 }
 
 static void on_timer(void *argument)
@@ -242,8 +241,8 @@ static void on_timer(void *argument)
     struct part *part = argument;
     const struct disk_move_config *config = &part->move->config;
 
-    if (config->entry->record.generation > config->generation) {
-        config->on_failed(config->entry, "the coordinator has decided otherwise");
+    if (config->set->record->generation > config->generation) {
+        config->on_failed(config->argument, "the coordinator has decided otherwise");
     } else if (!part->disk->store) {
         store_failed(part, STATUS_IO);
     } else if (store_has_channel(part)) {
@@ -255,9 +254,8 @@ static void on_timer(void *argument)
 
 DEFINE_OWN_POINTER(disk_move, disk_move_end)
 
-enum status disk_move_start(const struct disk_move_config *config, struct migration_link *link,
-                            const struct scope *scope, struct view secret,
-                            struct disk_move **ret_move)
+enum status disk_move_start(const struct disk_move_config *config, const struct scope *scope,
+                            struct view secret, struct disk_move **ret_move)
 {
     OWN(disk_move) struct disk_move *move = calloc(1, sizeof *move);
 
@@ -265,8 +263,8 @@ enum status disk_move_start(const struct disk_move_config *config, struct migrat
         return STATUS_NO_MEMORY;
     }
     move->config = *config;
-    for (struct entry_disk *disk = entry_first_disk(config->entry); disk; disk = disk->next) {
-        const int fd = migration_link_take_disk_channel(link, disk->slot);
+    for (struct attached_disk *disk = &config->set->boot; disk; disk = disk->next) {
+        const int fd = config->take_channel(config->argument, disk->slot);
         struct part *part = &move->parts[move->count];
 
         if (fd < 0) {
@@ -276,7 +274,7 @@ enum status disk_move_start(const struct disk_move_config *config, struct migrat
         move->count++;
         TRY(migration_channel_key(scope, secret, migration_disk_channel(disk->slot),
                                   SIDE_DESTINATION, &part->key));
-        TRY(timer_new(config->entry->vms->config.loop, on_timer, part, &part->timer));
+        TRY(timer_new(config->set->service->config.loop, on_timer, part, &part->timer));
         timer_start(part->timer, 0);
     }
     *ret_move = TAKE(move);

@@ -1,0 +1,178 @@
+/*
+ * The state behind disk_service.h and disk_set.h. Only the files of this directory include it.
+ *
+ * The boot disk and the data disks of a VM are one list, with the boot disk at its head. A disk is
+ * the argument of its callbacks, so it never moves, and it is freed only while it is not busy.
+ */
+#ifndef TCCP_NODEAGENT_DISK_INTERNAL_H
+#define TCCP_NODEAGENT_DISK_INTERNAL_H
+
+#include "lib/base/log.h"
+#include "lib/base/table.h"
+#include "nodeagent/disk/disk_set.h"
+
+struct disk_service {
+    struct disk_service_config config;
+    struct table sets; /* struct disk_set, also of VMs that are over */
+    struct disk_tasks *tasks;
+    struct disk_exports *exports;
+    struct disk_labels *labels;
+    struct timer *notes_timer;
+    bool gathers_notes;
+};
+
+/* The boot disk's files and device come with the image, so it goes from NAMED to STORED and stays
+ * there. */
+enum disk_phase {
+    DISK_NAMED,
+    DISK_FETCHED, /* its files are open */
+    DISK_STORED,  /* its store has accepted them */
+    DISK_OPEN,    /* QEMU reads it */
+    DISK_PLUGGED, /* the guest has it */
+    DISK_FOUND,   /* an earlier agent has made its store, and QEMU has not been asked */
+};
+
+struct live_snapshot;
+
+struct attached_disk {
+    struct attached_disk *next;
+    struct disk_set *set;
+    struct digest id; /* the boot disk has the VM's id */
+    enum disk_phase phase;
+    bool is_busy; /* a step to the next phase, or to its size, is under way */
+
+    /* From the coordinator's last command. A data disk that was found learns them late. */
+    unsigned slot;
+    char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
+    uint64_t opening; /* names the opening of a data disk, until that is committed */
+    struct disk_order order;
+
+    /* Needed while it is being opened. */
+    struct secret key;       /* until the store has it */
+    struct image_job *fetch; /* the boot disk's job belongs to the set's owner */
+    struct image_set files;  /* of a data disk; `overlay` becomes QEMU's socket to the store */
+
+    struct disk_origin origin; /* of a data disk: QEMU needs its passphrase after migrations */
+    struct disk_client *store; /* until it has given its last state, or is gone */
+    struct timer *timer;
+    bool has_run;        /* its store may have written */
+    unsigned runs_asked; /* under a grant, and not answered */
+    bool holds_guest;    /* the guest is resumed when no disk holds it */
+    bool asks_state, asks_why;
+    struct live_snapshot *snapshot; /* NULL: none was asked for */
+    struct timer *restore_timer;    /* NULL: no snapshot was restored */
+
+    /* States for the coordinator; zeroes mean that there is none. */
+    struct disk_state opened, noted, told;
+    struct disk_state last;  /* closed, after QEMU's end */
+    struct disk_state found; /* in files that were refused */
+
+    uint64_t size;      /* as the guest sees it; 0: QEMU has not said so */
+    bool is_waited_for; /* QEMU has paused the guest at an I/O error of this disk */
+    char problem[RECORD_DETAIL_SIZE];
+};
+
+struct disk_set {
+    struct attached_disk boot; /* key: its id */
+    struct disk_service *service;
+    struct disk_set_config config;
+    const struct vm_record *record; /* config.record, which nearly every function reads */
+    unsigned job_count;             /* callbacks that will still come: the set must outlive them */
+
+    /* From the VM's order. */
+    const char *folder; /* NULL: no order has come, or this node does not have its storage */
+    bool is_shared;
+    struct secret box_key; /* opens the keys of data disks */
+
+    struct second_disk_orders wanted; /* from the coordinator's last command */
+    uint64_t order_generation;        /* of that VM_ACTION_DISK; 0: none has come */
+    uint64_t run_generation; /* of the grant under which the stores were last told to run */
+    unsigned survey_count;   /* answers that a new agent lacks to know what its stores are */
+
+    disk_on_released on_released;
+    void *released_argument;
+};
+
+static inline bool disk_is_data(const struct attached_disk *disk)
+{
+    return disk != &disk->set->boot;
+}
+
+static inline const struct uplink *disk_uplink(const struct attached_disk *disk)
+{
+    return disk->set->service->config.uplink;
+}
+
+static inline void disk_set_emit(const struct disk_set *set, enum disk_event event)
+{
+    set->config.on_event(set->config.argument, event, "");
+}
+
+/* --- disk_set.c --- */
+
+/* The directory of the disks in a disk_order's storage, or NULL if this node does not have it. */
+const char *disk_storage_folder(const struct disk_service *service, const char *storage);
+/* Whether a VM that is not over has this disk. */
+bool disk_is_held(const struct disk_service *service, const struct digest *id);
+/* Returns true if no VM has this data disk and no task works on it. Cancels such a task. */
+bool disk_try_claim(struct disk_service *service, const struct digest *id);
+
+/* Returns NULL if the set is NULL or has no such disk. */
+struct attached_disk *disk_set_find(struct disk_set *set, const struct digest *id);
+/* Appends a data disk. */
+struct attached_disk *disk_set_append(struct disk_set *set, const struct digest *id);
+/* Frees a data disk that is not busy. Its store stays. */
+void disk_forget(struct attached_disk *disk);
+/* Ends one of the jobs in job_count. */
+void disk_set_job_done(struct disk_set *set);
+void disk_log(const struct attached_disk *disk, enum log_level level, const char *event,
+              const char *detail);
+/* Emits the event with the detail "its disk NAME: why". */
+void disk_emit_failure(const struct attached_disk *disk, enum disk_event event, const char *why);
+/* Has the VM ended because of a store's answer. */
+void disk_fail(struct attached_disk *disk, const struct disk_answer *answer);
+/* Says which files are to be opened for the disk. */
+void disk_order_files(const struct attached_disk *disk, struct image_order *order);
+/* Hands key and files to the store. files->overlay becomes QEMU's socket to it. */
+WARN_UNUSED enum status disk_set_up(struct attached_disk *disk, struct image_set *files,
+                                    disk_on_answer on_answer);
+
+/* --- disk_run.c --- */
+
+/* VM_ACTION_DISK. */
+void disk_set_command(struct disk_set *set, uint64_t generation, const struct disk_order *boot,
+                      const struct second_disk_orders *data);
+/* The callback of a disk's timer. */
+void disk_on_timer(void *argument);
+
+/* --- data_disks.c --- */
+
+/* Adds the data disks of an order that starts or receives the VM. */
+WARN_UNUSED enum status data_disks_order(struct disk_set *set,
+                                         const struct second_disk_orders *orders,
+                                         struct refusal *refusal);
+/* Each disk that is not busy takes its next step, if the VM's state allows one. */
+void data_disks_advance(struct disk_set *set);
+/* Whether all have come to that phase, or further. */
+bool data_disks_have_reached(const struct disk_set *set, enum disk_phase phase);
+/* Compares them with `wanted`. Returns false if that is not possible yet, or if they differ and the
+ * VM was ended. */
+bool data_disks_compare(struct disk_set *set);
+/* Reports on a disk that comes to a running VM: the state in which it was opened, or why not. */
+void data_disk_report_attached(const struct attached_disk *disk);
+void data_disk_report_not_attached(const struct attached_disk *disk, const char *why);
+
+/* --- live_snapshot.c --- */
+
+/* Reports each second how far the disk's fetch has come with restoring a snapshot. */
+void disk_restore_follow(struct attached_disk *disk);
+/* VM_ACTION_SNAPSHOT. */
+void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task);
+/* DISK_TASK_MAKE_FILES is done. The files are there with STATUS_OK, and stay the caller's. */
+void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum status status,
+                         const struct refusal *refusal, const int files[STORE_FILE_COUNT]);
+/* Gives up a snapshot that is being taken, if its number is below `bound`. */
+void disk_snapshot_drop(struct attached_disk *disk, uint64_t bound);
+void disk_snapshot_free(struct attached_disk *disk);
+
+#endif

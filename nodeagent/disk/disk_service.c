@@ -1,0 +1,320 @@
+#include "nodeagent/disk/disk_service.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/perimeter/era.h"
+#include "lib/transport/timer.h"
+#include "nodeagent/disk/disk_internal.h"
+
+#include <stdlib.h>
+
+enum {
+    GATHER_MS = 100, /* stores that answer within it share a message, and a commit */
+    NOTES_SIZE_MAX = DISK_NOTE_COUNT_MAX * 128, /* bytes */
+};
+
+/* --- checkpoints, which the protocol calls notes --- */
+
+struct notes_message {
+    Tccp__DiskNote notes[DISK_NOTE_COUNT_MAX], *list[DISK_NOTE_COUNT_MAX];
+    Tccp__DiskState states[DISK_NOTE_COUNT_MAX];
+};
+
+static bool is_news(const struct attached_disk *disk)
+{
+    return disk->noted.writer != 0 &&
+           (disk->noted.writer != disk->told.writer || disk->noted.sequence != disk->told.sequence);
+}
+
+/* Returns false if there is no room for all of them. */
+static bool notes_add(struct disk_set *set, struct notes_message *room, size_t *count)
+{
+    for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
+        if (!is_news(disk)) {
+            continue;
+        }
+        if (*count == DISK_NOTE_COUNT_MAX) {
+            return false;
+        }
+        disk->told = disk->noted;
+        tccp__disk_note__init(&room->notes[*count]);
+        room->notes[*count].vm = protobuf_data(digest_view(&disk->id));
+        room->notes[*count].state = disk_state_to_message(&disk->told, &room->states[*count]);
+        room->list[*count] = &room->notes[*count];
+        ++*count;
+    }
+    return true;
+}
+
+static void on_notes_due(void *argument)
+{
+    struct disk_service *service = argument;
+    Tccp__DiskNotes message = TCCP__DISK_NOTES__INIT;
+    struct notes_message *room = malloc(sizeof *room);
+    struct disk_set *set;
+    size_t cursor = 0;
+
+    ASSERT(room);
+    service->gathers_notes = false;
+    while ((set = table_next(&service->sets, &cursor))) {
+        if (record_survives(set->record) && !notes_add(set, room, &message.n_notes)) {
+            timer_start(service->notes_timer, 0);
+            break;
+        }
+    }
+    message.notes = room->list;
+    if (message.n_notes > 0) {
+        uplink_send_message(service->config.uplink, TCCP__NODE_MESSAGE_KIND__DISK_NOTES,
+                            &message.base, NOTES_SIZE_MAX);
+    }
+    free(room);
+}
+
+static void on_noted(void *argument, const struct disk_answer *answer)
+{
+    struct attached_disk *disk = argument;
+    struct disk_service *service = disk->set->service;
+
+    disk->asks_state = false;
+    if (answer->status != STATUS_OK || answer->state.closed) {
+        return;
+    }
+    disk->noted = answer->state;
+    if (is_news(disk) && !service->gathers_notes) {
+        service->gathers_notes = true;
+        timer_start(service->notes_timer, GATHER_MS);
+    }
+}
+
+static void notes_ask(struct disk_set *set, bool is_new_connection)
+{
+    for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
+        if (is_new_connection) {
+            disk->told = (struct disk_state){0};
+        }
+        if (disk->store && !disk->asks_state) {
+            disk->asks_state = true;
+            disk_client_note(disk->store, on_noted, disk);
+        }
+    }
+}
+
+void disk_service_checkpoint(struct disk_service *service, bool is_new_connection)
+{
+    struct disk_set *set;
+    size_t cursor = 0;
+
+    while ((set = table_next(&service->sets, &cursor))) {
+        if (record_survives(set->record)) {
+            notes_ask(set, is_new_connection);
+        }
+    }
+}
+
+/* --- commands --- */
+
+/* VM_ACTION_DISK names all of a VM's disks, any other command one. */
+static bool task_read(const Tccp__VmCommand *command, struct disk_task *task,
+                      struct second_disk_orders *data)
+{
+    if (!second_disk_orders_of_message(command->second_disks, command->n_second_disks, data)) {
+        return false;
+    }
+    if (command->action == TCCP__VM_ACTION__VM_ACTION_DISK || data->count == 0) {
+        task->place.disk = task->vm;
+        return disk_order_of_message(command->disk, &task->order);
+    }
+    task->place.disk = data->at[0].id;
+    task->order = data->at[0].order;
+    return data->count == 1 && !command->disk &&
+           command->action != TCCP__VM_ACTION__VM_ACTION_ERASE;
+}
+
+static void store_export(struct disk_service *service, const struct disk_task *task,
+                         const Tccp__VmCommand *command)
+{
+    OWN(image_store) struct image_store store = {.url = ""};
+
+    if (image_store_of_message(command->store, &store)) {
+        disk_exports_use_store(service->exports, task, &store,
+                               command->action == TCCP__VM_ACTION__VM_ACTION_UNEXPORT);
+    }
+}
+
+bool disk_service_command(struct disk_service *service, const struct digest *vm,
+                          const struct vm_record *record, const Tccp__VmCommand *command)
+{
+    const bool is_here = record && record->state != RECORD_OVER;
+    struct disk_set *set = is_here ? table_find(&service->sets, vm) : NULL;
+    struct disk_task task = {.vm = *vm,
+                             .generation = command->generation,
+                             .number = command->number,
+                             .joint_count = command->joint_count};
+    const struct digest *id = &task.place.disk;
+    struct second_disk_orders data;
+    struct attached_disk *disk;
+
+    if (!task_read(command, &task, &data)) {
+        log_event(LOG_WARNING, "command-malformed", "vm=%s", hex_short(digest_view(vm)).text);
+        return false;
+    }
+    if (record && record->generation > command->generation) {
+        return false;
+    }
+    task.place.folder = disk_storage_folder(service, task.order.storage);
+    disk = disk_set_find(set, id);
+    if (command->action == TCCP__VM_ACTION__VM_ACTION_DISK) {
+        if (set && record->state != RECORD_ENDING) {
+            disk_set_command(set, command->generation, &task.order, &data);
+        }
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_LABEL) {
+        disk_labels_store(service->labels, &task, protobuf_view(command->label));
+    } else if (command->store) {
+        store_export(service, &task, command);
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_EXPORT) {
+        disk_exports_copy(service->exports, &task);
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_UNEXPORT) {
+        disk_exports_remove(service->exports, id, task.number, task.number, NULL);
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_TIDY) {
+        disk_exports_remove(service->exports, id, 1, task.number > 0 ? task.number - 1 : 0,
+                            &task.order);
+        if (disk) {
+            disk_snapshot_drop(disk, task.number);
+        }
+        disk_tasks_start(service->tasks, DISK_TASK_TIDY, &task);
+    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_ERASE) {
+        /* A data disk is erased under its own id, without a VM. */
+        disk_exports_remove(service->exports, id, 1, UINT64_MAX, NULL);
+        if (!is_here && !disk_is_held(service, id)) {
+            disk_tasks_start(service->tasks, DISK_TASK_ERASE, &task);
+        }
+        return is_here;
+    } else if (task.number != 0 && disk) {
+        disk_snapshot_take(disk, &task);
+    } else if (task.number != 0 && !is_here && !disk_is_held(service, id)) {
+        disk_tasks_start(service->tasks, DISK_TASK_SNAPSHOT, &task);
+    }
+    return false;
+}
+
+static void on_snapshot_files(void *argument, const struct disk_task *task, enum status status,
+                              const struct refusal *refusal, const int files[STORE_FILE_COUNT])
+{
+    const struct disk_service *service = argument;
+    struct attached_disk *disk =
+        disk_set_find(table_find(&service->sets, &task->vm), &task->place.disk);
+
+    if (disk) {
+        disk_snapshot_begin(disk, task->number, status, refusal, files);
+    }
+}
+
+bool disk_service_claim(struct disk_service *service, const struct launch_order *order)
+{
+    bool are_free = !disk_tasks_cancel(service->tasks, &order->header.vm);
+
+    for (unsigned i = 0; order->guest && i < order->guest->second_disks.count; i++) {
+        are_free &= disk_try_claim(service, &order->guest->second_disks.at[i].id);
+    }
+    return are_free;
+}
+
+/* --- labels --- */
+
+/* Counts the disks of all sets, and lists them unless `ids` is NULL. */
+static size_t disks_list(const struct disk_service *service, struct digest *ids)
+{
+    const struct disk_set *set;
+    size_t cursor = 0, count = 0;
+
+    while ((set = table_next(&service->sets, &cursor))) {
+        for (const struct attached_disk *disk = &set->boot; disk; disk = disk->next, count++) {
+            if (ids) {
+                ids[count] = disk->id;
+            }
+        }
+    }
+    return count;
+}
+
+bool disk_service_search_labels(struct disk_service *service)
+{
+    struct registrant_identity identity;
+    struct digest *in_use;
+
+    if (uplink_identity(service->config.uplink, &identity) != STATUS_OK ||
+        era_of(identity.registration_id) == 0) {
+        return false;
+    }
+    in_use = calloc(disks_list(service, NULL) + 1, sizeof *in_use);
+    ASSERT(in_use);
+    disk_labels_search(service->labels, era_of(identity.registration_id), in_use,
+                       disks_list(service, in_use));
+    return true;
+}
+
+/* --- lifetime --- */
+
+static enum status parts_open(struct disk_service *service)
+{
+    const struct disk_service_config *config = &service->config;
+    const struct disk_tasks_config tasks = {config->worker, config->uplink, on_snapshot_files,
+                                            service};
+    const struct disk_exports_config exports = {config->loop, config->uplink, config->export_folder,
+                                                config->storage, config->download};
+    const struct disk_labels_config labels = {
+        .loop = config->loop,
+        .uplink = config->uplink,
+        .directories = {config->disk_folder, config->shared_folder},
+        .on_labels = config->on_labels,
+        .argument = config->argument,
+    };
+
+    service->tasks = disk_tasks_new(&tasks);
+    TRY(timer_new(config->loop, on_notes_due, service, &service->notes_timer));
+    TRY(disk_exports_open(&exports, &service->exports));
+    return disk_labels_open(&labels, &service->labels);
+}
+
+enum status disk_service_open(const struct disk_service_config *config,
+                              struct disk_service **ret_service)
+{
+    struct disk_service *service = calloc(1, sizeof *service);
+    enum status status;
+
+    if (!service) {
+        return STATUS_NO_MEMORY;
+    }
+    service->config = *config;
+    TABLE_INIT(&service->sets, struct disk_set, boot.id);
+    status = parts_open(service);
+    if (status != STATUS_OK) {
+        disk_service_stop(service);
+        disk_service_free(service);
+        return status;
+    }
+    *ret_service = service;
+    return STATUS_OK;
+}
+
+void disk_service_stop(struct disk_service *service)
+{
+    if (service) {
+        disk_exports_close(TAKE(service->exports));
+        disk_labels_close(TAKE(service->labels));
+        (void)disk_tasks_cancel(service->tasks, NULL);
+    }
+}
+
+void disk_service_free(struct disk_service *service)
+{
+    if (!service) {
+        return;
+    }
+    if (service->notes_timer) {
+        timer_free(service->notes_timer);
+    }
+    disk_tasks_free(service->tasks);
+    table_free(&service->sets);
+    free(service);
+}

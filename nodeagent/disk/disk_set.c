@@ -1,0 +1,469 @@
+/* A VM's persistent disks from the order to their stores, in reports, at a migration, and at the
+ * VM's end. */
+#include "nodeagent/disk/disk_set.h"
+
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+#include "lib/protocol/vm/vm_keys.h"
+#include "lib/transport/timer.h"
+#include "nodeagent/disk/disk_internal.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* A fence ends QEMU and its store together, and the launcher's word says more than ours. */
+enum { STORE_GONE_MS = 250 };
+
+/* --- all sets of the node --- */
+
+const char *disk_storage_folder(const struct disk_service *service, const char *storage)
+{
+    const struct disk_service_config *config = &service->config;
+
+    if (!storage[0]) {
+        return config->disk_folder;
+    }
+    return strcmp(storage, config->storage_name) == 0 ? config->shared_folder : NULL;
+}
+
+bool disk_is_held(const struct disk_service *service, const struct digest *id)
+{
+    struct disk_set *set;
+    size_t cursor = 0;
+
+    while ((set = table_next(&service->sets, &cursor))) {
+        if (set->record->state != RECORD_OVER && disk_set_find(set, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool disk_try_claim(struct disk_service *service, const struct digest *id)
+{
+    return !disk_is_held(service, id) && !disk_tasks_cancel(service->tasks, id);
+}
+
+/* --- the list --- */
+
+static void disk_init(struct attached_disk *disk, struct disk_set *set, const struct digest *id)
+{
+    *disk = (struct attached_disk){.set = set, .id = *id, .files = IMAGE_SET_NONE};
+    ASSERT(timer_new(set->service->config.loop, disk_on_timer, disk, &disk->timer) == STATUS_OK);
+}
+
+struct disk_set *disk_set_new(struct disk_service *service, const struct disk_set_config *config)
+{
+    struct disk_set *set = calloc(1, sizeof *set);
+
+    ASSERT(set);
+    set->service = service;
+    set->config = *config;
+    set->record = config->record;
+    disk_init(&set->boot, set, &set->record->vm);
+    table_insert(&service->sets, set);
+    return set;
+}
+
+struct attached_disk *disk_set_find(struct disk_set *set, const struct digest *id)
+{
+    struct attached_disk *disk = set ? &set->boot : NULL;
+
+    while (disk && !digest_equal(&disk->id, id)) {
+        disk = disk->next;
+    }
+    return disk;
+}
+
+struct attached_disk *disk_set_append(struct disk_set *set, const struct digest *id)
+{
+    struct attached_disk *last = &set->boot;
+
+    while (last->next) {
+        last = last->next;
+    }
+    last->next = malloc(sizeof *last->next);
+    ASSERT(last->next);
+    disk_init(last->next, set, id);
+    return last->next;
+}
+
+/* Keeps what is reported at the end. */
+static void disk_empty(struct attached_disk *disk)
+{
+    disk_client_close(TAKE(disk->store));
+    secret_free(&disk->key);
+    disk_origin_free(&disk->origin);
+    image_set_close(&disk->files);
+    disk_snapshot_free(disk);
+    if (disk->timer) {
+        timer_free(TAKE(disk->timer));
+    }
+}
+
+void disk_forget(struct attached_disk *disk)
+{
+    struct attached_disk *before = &disk->set->boot;
+
+    while (before->next != disk) {
+        before = before->next;
+    }
+    before->next = disk->next;
+    disk_empty(disk);
+    free(disk);
+}
+
+void disk_log(const struct attached_disk *disk, enum log_level level, const char *event,
+              const char *detail)
+{
+    log_event(level, event, "vm=%s%s%s detail=\"%s\"",
+              hex_short(digest_view(&disk->set->record->vm)).text,
+              disk_is_data(disk) ? " disk=" : "",
+              disk_is_data(disk) ? hex_short(digest_view(&disk->id)).text : "", detail);
+}
+
+void disk_emit_failure(const struct attached_disk *disk, enum disk_event event, const char *why)
+{
+    const struct disk_set_config *config = &disk->set->config;
+    char detail[RECORD_DETAIL_SIZE];
+    const int length = snprintf(detail, sizeof detail, "its disk%s%s: %s", disk->name[0] ? " " : "",
+                                disk->name, why);
+
+    /* A longer text is cut off, as it would be in the record. */
+    config->on_event(config->argument, event, length < 0 ? why : detail);
+}
+
+void disk_fail(struct attached_disk *disk, const struct disk_answer *answer)
+{
+    if (answer->status == STATUS_REFUSED) {
+        disk->found = answer->state;
+    }
+    disk_emit_failure(disk, DISK_EVENT_FAILED, failure_words(answer->status, answer->refusal).text);
+}
+
+/* --- a start --- */
+
+enum status disk_set_order(struct disk_set *set, const struct launch_order *order, struct view key,
+                           struct refusal *refusal)
+{
+    const struct disk_order *ordered = &order->guest->disk;
+
+    if (set->box_key.size > 0) {
+        return STATUS_OK;
+    }
+    TRY(vm_box_key(key, BOX_DISK_KEY, &set->record->vm, &set->box_key));
+    set->is_shared = ordered->storage[0] != '\0';
+    set->folder = disk_storage_folder(set->service, ordered->storage);
+    if (set->record->is_whole) {
+        return STATUS_OK; /* Its stores have keys and files from an earlier agent. */
+    }
+    if (!set->folder) {
+        return refuse(refusal, REFUSAL_DISK_MISSING, "the node does not have the storage %s",
+                      ordered->storage);
+    }
+    set->boot.order = *ordered;
+    TRY(vm_disk_key(key, &set->record->vm, &set->boot.key));
+    return data_disks_order(set, &order->guest->second_disks, refusal);
+}
+
+/* Another node's store still writes to it. */
+static bool is_incoming(const struct attached_disk *disk)
+{
+    return disk->set->record->migration != 0 && !disk->set->record->is_whole;
+}
+
+void disk_order_files(const struct attached_disk *disk, struct image_order *order)
+{
+    const struct disk_set *set = disk->set;
+
+    order->vm = disk->id;
+    order->disk_folder = set->folder;
+    if (is_incoming(disk)) {
+        order->disk_opening = set->is_shared ? DISK_FILES_EXISTING : DISK_FILES_EMPTY;
+    } else {
+        order->disk_opening =
+            disk->order.state.sequence == 0 ? DISK_FILES_ANY : DISK_FILES_EXISTING;
+        order->restore = disk->order.restore;
+    }
+}
+
+void disk_set_add_boot_files(const struct disk_set *set, struct image_order *order)
+{
+    disk_order_files(&set->boot, order);
+}
+
+void disk_set_fetch(struct disk_set *set, struct image_job *boot_job)
+{
+    set->boot.fetch = boot_job;
+    disk_restore_follow(&set->boot);
+    data_disks_advance(set);
+}
+
+void disk_set_boot_job_done(struct disk_set *set)
+{
+    set->boot.fetch = NULL;
+}
+
+bool disk_set_is_fetched(const struct disk_set *set)
+{
+    return !set || data_disks_have_reached(set, DISK_FETCHED);
+}
+
+static void on_store_gone(void *argument)
+{
+    struct disk_set *set = argument;
+
+    timer_start(set->boot.timer, STORE_GONE_MS);
+    for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
+        disk_client_close(TAKE(disk->store));
+    }
+}
+
+enum status disk_set_connect(struct disk_set *set, int store_fd)
+{
+    const enum status status =
+        disk_client_open(set->service->config.loop, store_fd, on_store_gone, set, &set->boot.store);
+
+    if (status != STATUS_OK) {
+        (void)close(store_fd);
+    }
+    return status;
+}
+
+enum status disk_set_up(struct attached_disk *disk, struct image_set *files,
+                        disk_on_answer on_answer)
+{
+    struct disk_setup setup;
+    int pair[2];
+
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
+        return STATUS_IO;
+    }
+    setup = (struct disk_setup){
+        .key = secret_view(&disk->key),
+        .nbd_fd = pair[0],
+        .size = disk->order.size,
+        .remembered = is_incoming(disk) ? NULL : &disk->order.state,
+    };
+    memcpy(setup.files, files->store, sizeof setup.files);
+    disk_client_setup(disk->store, &setup, on_answer, disk);
+    (void)close(pair[0]);
+    secret_free(&disk->key);
+    files->overlay = pair[1];
+    return STATUS_OK;
+}
+
+bool disk_set_is_stored(const struct disk_set *set)
+{
+    return !set || (set->boot.phase == DISK_STORED && data_disks_have_reached(set, DISK_STORED));
+}
+
+static void on_opened(void *argument, const struct disk_answer *answer)
+{
+    struct attached_disk *disk = argument;
+
+    if (disk->set->record->state != RECORD_ATTACHING) {
+        return;
+    }
+    if (answer->status != STATUS_OK) {
+        disk_fail(disk, answer);
+        return;
+    }
+    disk->phase = DISK_STORED;
+    disk->opened = answer->state;
+    disk_set_emit(disk->set, DISK_EVENT_STORED);
+}
+
+enum status disk_set_open(struct disk_set *set, struct image_set *boot_files)
+{
+    if (set) {
+        TRY(disk_set_up(&set->boot, boot_files, on_opened));
+        data_disks_advance(set);
+    }
+    return STATUS_OK;
+}
+
+bool disk_set_plug(struct disk_set *set)
+{
+    if (!set || data_disks_have_reached(set, DISK_PLUGGED)) {
+        return true;
+    }
+    data_disks_advance(set);
+    return false;
+}
+
+/* --- reports --- */
+
+bool disk_set_awaits_commit(const struct disk_set *set)
+{
+    return disk_set_is_stored(set) && set->order_generation == 0;
+}
+
+/* Returns NULL if no state of the disk belongs to the event. */
+static const struct disk_state *state_for(const struct attached_disk *disk, Tccp__VmEvent event)
+{
+    if (event == TCCP__VM_EVENT__VM_EVENT_DISK_OPENED) {
+        return &disk->opened;
+    }
+    return disk->last.closed && (event == TCCP__VM_EVENT__VM_EVENT_FAILED ||
+                                 event == TCCP__VM_EVENT__VM_EVENT_ENDED)
+               ? &disk->last
+               : NULL;
+}
+
+void disk_set_add_states(const struct disk_set *set, uint64_t generation, Tccp__VmReport *report,
+                         struct disk_states_room *room)
+{
+    const bool has_failed =
+        report->event == TCCP__VM_EVENT__VM_EVENT_FAILED && generation == set->record->generation;
+
+    room->data.count = 0;
+    for (const struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
+        const struct disk_state *state = state_for(disk, report->event);
+
+        if (state && disk_is_data(disk)) {
+            room->data.at[room->data.count++] = (struct second_disk_state){disk->id, *state};
+        } else if (state) {
+            report->disk = disk_state_to_message(state, &room->boot);
+        }
+        if (has_failed && disk->found.closed) {
+            report->found = disk_state_to_message(&disk->found, &room->found);
+            if (disk_is_data(disk)) {
+                report->disk_id = protobuf_data(digest_view(&disk->id));
+            }
+        }
+    }
+    report->second_disks = second_disk_states_to_message(&room->data, &room->data_message);
+    report->n_second_disks = room->data.count;
+}
+
+void disk_set_add_status(const struct disk_set *set, Tccp__GuestStatus *status,
+                         struct disk_status_room *room)
+{
+    status->disk_size = set->boot.size;
+    status->disk_problem = protobuf_string(set->boot.problem);
+    status->second_disks = room->list;
+    for (const struct attached_disk *disk = set->boot.next; disk; disk = disk->next) {
+        if (disk->phase >= DISK_STORED) {
+            Tccp__SecondDiskStatus *message = &room->messages[status->n_second_disks];
+
+            tccp__second_disk_status__init(message);
+            message->id = protobuf_data(digest_view(&disk->id));
+            message->size = disk->size;
+            message->problem = protobuf_string(disk->problem);
+            room->list[status->n_second_disks++] = message;
+        }
+    }
+}
+
+/* --- migration --- */
+
+unsigned disk_set_local_slots(const struct disk_set *set)
+{
+    unsigned slots = 0;
+
+    if (!set || set->is_shared) {
+        return 0;
+    }
+    for (const struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
+        slots |= 1U << disk->slot;
+    }
+    return slots;
+}
+
+const char *disk_set_migration_obstacle(const struct disk_set *set)
+{
+    if (!set) {
+        return NULL;
+    }
+    if (!set->is_shared && !set->folder) {
+        return "the source has not been told where the disk lies";
+    }
+    /* Only a disk whose size QEMU has confirmed is known to be with the guest. */
+    for (const struct attached_disk *disk = set->boot.next; disk; disk = disk->next) {
+        if (disk->size == 0) {
+            return "a disk is still being attached to it";
+        }
+    }
+    return NULL;
+}
+
+static void on_store_released(void *argument, const struct disk_answer *answer)
+{
+    const struct attached_disk *disk = argument;
+
+    disk->set->on_released(disk->set->released_argument, &disk->id, answer);
+}
+
+unsigned disk_set_release(struct disk_set *set, disk_on_released on_released, void *argument)
+{
+    unsigned count = 0;
+
+    if (!set->boot.store) {
+        return 0;
+    }
+    set->on_released = on_released;
+    set->released_argument = argument;
+    for (struct attached_disk *disk = &set->boot; disk; disk = disk->next, count++) {
+        disk_client_release(disk->store, on_store_released, disk);
+    }
+    return count;
+}
+
+/* --- the end --- */
+
+void disk_set_job_done(struct disk_set *set)
+{
+    set->job_count--;
+    disk_set_emit(set, DISK_EVENT_JOB_DONE);
+}
+
+static void on_last_state(void *argument, const struct disk_answer *answer)
+{
+    struct attached_disk *disk = argument;
+
+    if (answer->status == STATUS_OK) {
+        disk->last = answer->state;
+    }
+    disk_client_close(TAKE(disk->store));
+    disk_set_job_done(disk->set);
+}
+
+bool disk_set_close(struct disk_set *set)
+{
+    if (!set || set->job_count > 0) {
+        return set != NULL;
+    }
+    for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
+        if (disk->store) {
+            set->job_count++;
+            disk_client_release(disk->store, on_last_state, disk);
+        }
+    }
+    if (set->job_count > 0) {
+        return true;
+    }
+    for (struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
+        disk_empty(disk);
+    }
+    secret_free(&set->box_key);
+    return false;
+}
+
+void disk_set_free(struct disk_set *set)
+{
+    if (!set) {
+        return;
+    }
+    (void)table_remove(&set->service->sets, &set->boot.id);
+    for (struct attached_disk *disk = set->boot.next, *next; disk; disk = next) {
+        next = disk->next;
+        disk_forget(disk);
+    }
+    disk_empty(&set->boot);
+    secret_free(&set->box_key);
+    free(set);
+}
