@@ -206,14 +206,15 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/image/image_overlay.c %D%/image/image_overlay.h \
 	%D%/image/image_shelf.c %D%/image/image_shelf.h \
 	%D%/image/image_source.c %D%/image/image_source.h \
+	%D%/migration/migrator.c %D%/migration/migrator.h \
 	%D%/vm/vm_guest.c \
 	%D%/vm/vm_launch.c \
-	%D%/vm/vm_migration.c \
 	%D%/vm/vm_parts.c \
 	%D%/vm/vm_pause.c \
 	%D%/vm/vm_power.c \
 	%D%/vm/vms.c %D%/vm/vms.h \
 	%D%/vm/vms_internal.h \
+	%D%/vm/vms_migrations.c \
 	%D%/vm/vms_orders.c \
 	%D%/vm/vms_reports.c
 LINK_VMS = nodeagent/libvms.a lib/disk/libdisk.a nodeagent/disk/libdiskclient.a $(LINK_PORT_CLIENT) nodeagent/libmigrationlink.a \

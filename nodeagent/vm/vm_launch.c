@@ -46,7 +46,7 @@ static void keys_drop(struct vm_entry *entry)
 
 static void monitor_drop(struct vm_entry *entry)
 {
-    entry_move_drop(entry);
+    migrator_drop(entry->migrator);
     entry_power_close(entry);
     health_checker_free(TAKE(entry->health));
     vm_close(TAKE(entry->qemu.handle));
@@ -59,7 +59,7 @@ void entry_free(struct vm_entry *entry)
 {
     keys_drop(entry);
     image_set_close(&entry->images);
-    entry_move_free(entry);
+    migrator_free(TAKE(entry->migrator));
     monitor_drop(entry);
     entry_guest_free(entry);
     disk_set_free(entry->disks);
@@ -201,7 +201,7 @@ static void entry_ended_by_itself(struct vm_entry *entry)
 void entry_gone(struct vm_entry *entry, const struct launcher_notice *notice)
 {
     entry->is_held = false;
-    entry_move_gone(entry);
+    migrator_on_gone(entry->migrator);
     (void)snprintf(entry->gone_detail, sizeof entry->gone_detail, "%s: %s",
                    notice->was_killed ? "the launcher ended it, its time without a grant was over"
                                       : "QEMU ended",
@@ -347,7 +347,7 @@ static void on_attached(void *argument, enum status status, const char *error)
     if (status != STATUS_OK) {
         entry_end(entry, RECORD_FAILED, "the disk cannot be attached: %s", error);
     } else if (entry->record.migration != 0) {
-        entry_expected(entry);
+        migrator_expect(entry->migrator);
     } else if (record_move(&entry->record, RECORD_ATTACHED) && entry->grant.size > 0) {
         entry_apply_grant(entry);
     }
@@ -412,7 +412,10 @@ static void on_monitor_event(void *argument, const char *name, const struct qmp_
     if (health_checker_on_event(entry->health, name)) {
         return;
     }
-    entry_move_event(entry, name, data);
+    migrator_on_event(entry->migrator, name, data);
+    if (entry->guest && (strcmp(name, "STOP") == 0 || strcmp(name, "RESUME") == 0)) {
+        console_set_frozen(entry->guest->console, strcmp(name, "STOP") == 0);
+    }
     entry_power_event(entry, name);
     disk_set_on_event(entry->disks, name, data);
     if (strcmp(name, "SHUTDOWN") == 0 && data && qmp_value_flag(data, "guest", &by_guest)) {

@@ -49,7 +49,9 @@ static struct guest_machine machine_of(void *argument)
 
 static bool is_migrating(void *argument)
 {
-    return entry_is_moving(argument);
+    const struct vm_entry *entry = argument;
+
+    return migrator_is_active(entry->migrator);
 }
 
 struct disk_set *entry_disks(struct vm_entry *entry)
@@ -68,4 +70,69 @@ struct disk_set *entry_disks(struct vm_entry *entry)
         entry->disks = disk_set_new(entry->vms->disks, &config);
     }
     return entry->disks;
+}
+
+/* --- migration --- */
+
+static void on_migrator_event(void *argument, enum migrator_event event, const char *detail)
+{
+    struct vm_entry *entry = argument;
+
+    switch (event) {
+    case MIGRATOR_FROZEN:
+        entry->needs_keys = true;
+        return;
+    case MIGRATOR_PROLONG:
+        entry_prolong(entry);
+        return;
+    case MIGRATOR_FAILED:
+        entry_end(entry, RECORD_NOT_MOVED, "%s", detail);
+        return;
+    case MIGRATOR_ABORTED:
+        entry_end(entry, RECORD_NO_OUTCOME, "%s", detail);
+        return;
+    case MIGRATOR_MAY_RUN:
+        entry_try_again(entry);
+        return;
+    }
+}
+
+static struct migrating_vm describe(void *argument)
+{
+    const struct vm_entry *entry = argument;
+
+    return (struct migrating_vm){
+        .disks = entry->disks,
+        .console = entry->guest ? entry->guest->console : NULL,
+        .secrets_fd = entry->secrets_fd,
+        .configuration = entry->launched.measurement.configuration,
+        .can_move = entry_can_move(entry),
+        .is_rebooting = entry_is_rebooting(entry),
+    };
+}
+
+static void report_not_moved(void *argument, uint64_t generation, const char *reason)
+{
+    const struct vm_entry *entry = argument;
+
+    vms_report(entry->vms, &entry->record.vm, generation, RECORD_NOT_MOVED, reason);
+}
+
+struct migrator *entry_migrator_new(struct vm_entry *entry)
+{
+    const struct vms *vms = entry->vms;
+
+    return migrator_new(&(struct migrator_config){
+        .loop = vms->config.loop,
+        .uplink = &vms->uplink,
+        .launcher = vms->launcher,
+        .port = vms->port,
+        .address = vms->config.migration_address,
+        .record = &entry->record,
+        .qemu = &entry->qemu,
+        .describe = describe,
+        .on_event = on_migrator_event,
+        .report_failure = report_not_moved,
+        .argument = entry,
+    });
 }

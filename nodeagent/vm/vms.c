@@ -33,6 +33,7 @@ struct vm_entry *entry_new(struct vms *vms, const struct vm_record *record)
     entry->vms = vms;
     entry->images = IMAGE_SET_NONE;
     entry->qmp_fd = entry->memory_fd = entry->secrets_fd = -1;
+    entry->migrator = entry_migrator_new(entry);
     table_insert(&vms->table, entry);
     return entry;
 }
@@ -145,7 +146,7 @@ static void pause_do(struct vms *vms, const struct digest *vm, uint64_t generati
         entry_pause(entry, generation);
         return;
     case PAUSE_FIRST_STAY:
-        entry_move_stop(entry, "it is to be paused");
+        migrator_stop(entry->migrator, "it is to be paused");
         return;
     case PAUSE_END:
         entry->record.generation = generation;
@@ -361,7 +362,7 @@ void vms_registered(struct vms *vms)
             entry_end(entry, RECORD_NO_OUTCOME, "its registration was lost");
         } else {
             entry->is_adopted = true;
-            entry_move_stop(entry, "its registration was lost");
+            migrator_stop(entry->migrator, "its registration was lost");
         }
     }
     if (vms->port && migration_port_set_identity(vms->port, identity.certificate,

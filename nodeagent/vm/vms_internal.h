@@ -1,7 +1,13 @@
-/* Shared by vms.c (messages of the coordinator and the launcher), vm_launch.c (one VM's way from
- * its order to its end), vm_pause.c (its grants are withdrawn), vm_guest.c and vm_power.c (what
- * guest version 2 has), vms_disks.c and vms_disk_tasks.c (disks that last; vm_disk.h has more) and
- * vm_migration.c (its part in a migration). */
+/*
+ * The state behind vms.h. Only the files of this directory include it.
+ *
+ * An entry takes one VM from its order to its end (vm_launch.c). Its disks, its health checker and
+ * its migrator are objects of other directories, which see its record and its QEMU session but not
+ * the entry. vm_parts.c handles their events.
+ *
+ * An entry is freed only when its VM is over, or when the agent closes. So a callback may end the
+ * VM and go on using the entry.
+ */
 #ifndef TCCP_NODEAGENT_VMS_INTERNAL_H
 #define TCCP_NODEAGENT_VMS_INTERNAL_H
 
@@ -14,7 +20,7 @@
 #include "nodeagent/health/health_checker.h"
 #include "nodeagent/image/file_search.h"
 #include "nodeagent/image/image_jobs.h"
-#include "nodeagent/migration/migration_port.h"
+#include "nodeagent/migration/migrator.h"
 #include "nodeagent/net/port_client.h"
 #include "nodeagent/qemu/boot_watch.h"
 #include "nodeagent/qemu/launcher_client.h"
@@ -39,8 +45,6 @@ struct vms {
     bool is_listed;       /* what the launcher held when this agent started is known */
     bool owes_inventory;
 };
-
-struct vm_move;
 
 /* What one agent leaves the next of a guest, in the launcher's VM_FD_NOTES. A later release may add
  * fields behind the numbers, and finds them zero. */
@@ -122,9 +126,9 @@ struct vm_entry {
     bool runs_when_ready;      /* the launcher took the grant before the monitor was ready, or
                                   before the keys or the disk's state were there */
 
-    struct entry_guest *guest;     /* NULL: of guest version 1 */
-    struct disk_set *disks;        /* NULL: what it writes ends with it */
-    struct vm_move *move;          /* vm_migration.c; NULL: it took part in none */
+    struct entry_guest *guest; /* NULL: of guest version 1 */
+    struct disk_set *disks;    /* NULL: what it writes ends with it */
+    struct migrator *migrator;
     struct health_checker *health; /* NULL: it cannot be measured */
 
     /* For the coordinator; `has_launched` once an order with the key came. */
@@ -241,13 +245,14 @@ bool entry_is_rebooting(const struct vm_entry *entry);
 
 /* Its disk set, which is made if it has none. */
 struct disk_set *entry_disks(struct vm_entry *entry);
+struct migrator *entry_migrator_new(struct vm_entry *entry);
 
 /* --- vm_pause.c --- */
 
 /* Frozen by the launcher until a grant above this generation comes, and reported so. */
 void entry_pause(struct vm_entry *entry, uint64_t generation);
 
-/* --- vm_migration.c --- */
+/* --- vms_migrations.c --- */
 
 /* From the coordinator. */
 void vms_take_ticket(struct vms *vms, struct view payload,
@@ -257,18 +262,5 @@ void vms_take_ready(struct vms *vms, struct view payload,
 void vms_take_decision(struct vms *vms, struct view payload,
                        const struct registrant_identity *identity,
                        const struct public_key *tc_sign);
-/* The disk of a VM that a migration is to bring is attached. */
-void entry_expected(struct vm_entry *entry);
-/* An event of QEMU's monitor; QEMU has ended. */
-void entry_move_event(struct vm_entry *entry, const char *name, const struct qmp_value *data);
-void entry_move_gone(struct vm_entry *entry);
-/* From its ticket until it has failed, or this side is complete. */
-bool entry_is_moving(const struct vm_entry *entry);
-/* A migration that is under way comes to its end. */
-void entry_move_stop(struct vm_entry *entry, const char *reason);
-/* Before the monitor is closed. QEMU is left as it stands; what came of the migration is kept, for
- * tickets that come again. */
-void entry_move_drop(struct vm_entry *entry);
-void entry_move_free(struct vm_entry *entry);
 
 #endif
