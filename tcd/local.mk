@@ -25,6 +25,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/server/startup.c %D%/server/startup.h \
 	%D%/server/survivor.c %D%/server/survivor.h \
 	%D%/server/tcd.h \
+	%D%/admin/admin.h \
 	%D%/admin/admin_call.h \
 	%D%/admin/admin_changes.c \
 	%D%/admin/admin_console.c \
@@ -57,18 +58,22 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/forecast.c %D%/admin/forecast.h \
 	%D%/keys/credentials.c %D%/keys/credentials.h \
 	%D%/keys/custody.c %D%/keys/custody.h \
+	%D%/keys/keyring.c %D%/keys/keyring.h \
 	%D%/keys/quoter.c %D%/keys/quoter.h \
 	%D%/members/conditions.c %D%/members/conditions.h \
+	%D%/members/ek_ends.c %D%/members/ek_ends.h \
 	%D%/members/leadership.c %D%/members/leadership.h \
 	%D%/members/levels.c %D%/members/levels.h \
 	%D%/members/membership.c %D%/members/membership.h \
 	%D%/members/membership_plan.c %D%/members/membership_plan.h \
 	%D%/members/own_pcrs.c %D%/members/own_pcrs.h \
 	%D%/members/peers.c %D%/members/peers.h \
+	%D%/nodes/api_session.h \
 	%D%/nodes/boot_record.c %D%/nodes/boot_record.h \
 	%D%/nodes/evidence_budget.c %D%/nodes/evidence_budget.h \
 	%D%/nodes/evidence_tap.c %D%/nodes/evidence_tap.h \
 	%D%/nodes/leases.c %D%/nodes/leases.h \
+	%D%/nodes/node_link.h \
 	%D%/nodes/node_registration.c \
 	%D%/nodes/node_renewal.c \
 	%D%/nodes/node_server.c %D%/nodes/node_server.h \
@@ -79,6 +84,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/nodes/registration_places.c %D%/nodes/registration_places.h \
 	%D%/nodes/shares.c %D%/nodes/shares.h \
 	%D%/nodes/staged_verdicts.c %D%/nodes/staged_verdicts.h \
+	%D%/state/consensus.c %D%/state/consensus.h \
 	%D%/state/in_force.c %D%/state/in_force.h \
 	%D%/state/machine.c %D%/state/machine.h \
 	%D%/state/member_state.c %D%/state/member_state.h \
@@ -97,6 +103,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/health/vm_health_verdicts.c \
 	%D%/reconcile/vm/vm_hosts.c \
 	%D%/reconcile/migration/vm_migrations.c \
+	%D%/reconcile/node_messages.c \
 	%D%/reconcile/vm_orders.c %D%/reconcile/vm_orders.h \
 	%D%/reconcile/vm_orders_internal.h \
 	%D%/reconcile/vm/vm_release.c \
@@ -110,7 +117,6 @@ tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 # The replicated log.
 noinst_LIBRARIES += tcd/libreplica.a
 tcd_libreplica_a_SOURCES = \
-	%D%/members/ek_ends.c %D%/members/ek_ends.h \
 	%D%/replication/address_book.c %D%/replication/address_book.h \
 	%D%/replication/entry.c %D%/replication/entry.h \
 	%D%/replication/raft_format.c %D%/replication/raft_format.h \

@@ -126,7 +126,7 @@ static void on_stop_signal(void *argument, int signal_number)
 
     log_event(LOG_NOTICE, "stopping", "signal=%d", signal_number);
     notify_stopping();
-    tcd->starts_again = false;
+    tcd->consensus.starts_again = false;
     lifecycle_stop(tcd);
 }
 
@@ -177,7 +177,7 @@ static int run_until_stopped(struct tcd *fresh)
         if (run(&tcd) != EXIT_SUCCESS) {
             return EXIT_FAILURE;
         }
-    } while (tcd.starts_again);
+    } while (tcd.consensus.starts_again);
     config_free(&fresh->config);
     return uv_loop_close(fresh->loop) == 0 ? EXIT_SUCCESS : fail("handles were left open");
 }

@@ -12,7 +12,9 @@
 
 struct admin_session {
     struct api_session api; /* first */
-    struct tcd *tcd;
+    const struct admin *admin;
+    /* Delivers the answer and ends the call. */
+    void (*answer)(struct admin_call *call, Tccp__AdminResponse *response);
     struct connection *connection; /* held by the session and by each call */
     unsigned references;           /* itself while it is open, and its calls */
     bool open;

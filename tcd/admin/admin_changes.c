@@ -95,7 +95,7 @@ void admin_user_remove(struct admin_call *call)
                    command.user_removed.name.text)) {
         return;
     }
-    if (change_check_removal(call->session->tcd, command.user_removed.name.text, &refusal) !=
+    if (change_check_removal(call->session->admin, command.user_removed.name.text, &refusal) !=
         STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
@@ -145,7 +145,7 @@ static void stepped_down(void *argument, enum status status)
         admin_fail(call, status);
         return;
     }
-    done.name = protobuf_string(tcd_leader_address(call->session->tcd));
+    done.name = protobuf_string(consensus_leader_address(call->session->admin->consensus));
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     admin_answer(call, &response);
@@ -155,14 +155,14 @@ void admin_level_hold(struct admin_call *call)
 {
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
-    enum status status = levels_hold(call->session->tcd);
+    enum status status = levels_hold(call->session->admin->levels);
 
     if (status != STATUS_OK) {
         admin_fail(call, status);
         return;
     }
-    done.revision = registry_revision(tcd_registry(call->session->tcd));
-    done.name = protobuf_string(call->session->tcd->config.member);
+    done.revision = registry_revision(admin_registry(call->session->admin));
+    done.name = protobuf_string(call->session->admin->member);
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     admin_answer(call, &response);
@@ -170,15 +170,16 @@ void admin_level_hold(struct admin_call *call)
 
 void admin_level_raise(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
-    uint32_t level = registry_level(tcd_registry(tcd));
+    const struct admin *admin = call->session->admin;
+    uint32_t level = registry_level(admin_registry(admin));
     struct command command = {.kind = COMMAND_LEVEL_RAISED, .level_raised = {level + 1}};
     struct refusal refusal;
 
-    if (tcd_leads(tcd) && level == LEVEL_LATEST) {
+    if (consensus_leads(admin->consensus) && level == LEVEL_LATEST) {
         refusal = refusal_make(REFUSAL_WRONG_STATE, "level %u is the latest that there is", level);
         admin_refuse(call, &refusal);
-    } else if (tcd_leads(tcd) && !levels_all_know(tcd, level + 1, time_boot_ms())) {
+    } else if (consensus_leads(admin->consensus) &&
+               !levels_all_know(admin->levels, level + 1, time_boot_ms())) {
         refusal =
             refusal_make(REFUSAL_LEVEL, "not every member says that it knows level %u", level + 1);
         admin_refuse(call, &refusal);
@@ -191,8 +192,8 @@ void admin_step_down(struct admin_call *call)
 {
     enum status status = STATUS_NOT_LEADER;
 
-    if (tcd_leads(call->session->tcd)) {
-        status = leadership_hand_over(call->session->tcd, stepped_down, call);
+    if (consensus_leads(call->session->admin->consensus)) {
+        status = leadership_hand_over(call->session->admin->leadership, stepped_down, call);
     }
     if (status == STATUS_NOT_FOUND) {
         struct refusal refusal = refusal_make(

@@ -27,7 +27,7 @@ static enum status take_frame(struct admin_session *session, const Tccp__AdminRe
 {
     struct console_frame frame;
 
-    if (!tcd_leads(session->tcd)) {
+    if (!consensus_leads(session->admin->consensus)) {
         return STATUS_NOT_LEADER;
     }
     TRY(console_frame_read(request->console, &frame));
@@ -37,7 +37,7 @@ static enum status take_frame(struct admin_session *session, const Tccp__AdminRe
         connection_set_idle_timeout(session->connection, CONSOLE_IDLE_TIMEOUT_MS);
     }
     session->console_tag = request->tag;
-    return console_relay_from_user(session->tcd->console_relay, &session->console, &frame,
+    return console_relay_from_user(session->admin->console_relay, &session->console, &frame,
                                    time_boot_ms(), ret_refusal);
 }
 

@@ -130,7 +130,8 @@ static enum status deed_check(const struct admin_session *session, const struct 
     struct digest owners[GUEST_OWNER_COUNT_MAX] = {0};
     struct disk_deed deed;
 
-    TRY(disk_deed_check(bytes, authority_scope(session->tcd->authority), &deed, ret_id, refusal));
+    TRY(disk_deed_check(bytes, authority_scope(session->admin->keyring->authority), &deed, ret_id,
+                        refusal));
     for (unsigned i = 0; i < deed.owner_count; i++) {
         owners[i] = sha256(deed.owners[i].key);
     }
@@ -177,7 +178,7 @@ enum status admin_launch_disks(const struct admin_call *call, const struct image
                                struct command *launch, struct refusal *ret_refusal)
 {
     const Tccp__VmLaunch *request = call->request->vm_launch;
-    const uint32_t level = registry_level(tcd_registry(call->session->tcd));
+    const uint32_t level = registry_level(admin_registry(call->session->admin));
     struct guest_launch *guest = &launch->launch_authorized.guest;
 
     /* Older members and nodes cannot read such a manifest, whatever disks the VM is to have. */
@@ -230,7 +231,7 @@ void admin_vm_disk_attach(struct admin_call *call)
                               ? admin_find_vm(call, request->vm)
                               : NULL;
     const struct second_disk *second =
-        vm ? registry_second_disk(tcd_registry(call->session->tcd), &command.vm.disk_id) : NULL;
+        vm ? registry_second_disk(admin_registry(call->session->admin), &command.vm.disk_id) : NULL;
 
     if (second && second->origin.size > 0 && !request->knows_origins &&
         second_disk_is_owned_by(second, &call->session->key_id)) {

@@ -31,7 +31,7 @@ static void add_disks(const struct admin_call *call, size_t cursor, struct disk_
     struct disk_survey survey = {.session = session};
     const struct second_disk *second;
 
-    while ((second = registry_second_disk_next(tcd_registry(session->tcd), &cursor))) {
+    while ((second = registry_second_disk_next(admin_registry(session->admin), &cursor))) {
         Tccp__LastingDisk *item;
 
         if (!admin_may_see_disk(session, second) ||
@@ -58,7 +58,7 @@ void admin_disks_list(struct admin_call *call)
     struct refusal refusal;
     size_t cursor = 0;
 
-    if (!list_go_on(tcd_registry(call->session->tcd),
+    if (!list_go_on(admin_registry(call->session->admin),
                     protobuf_view(call->request->disks_list->after), &cursor)) {
         refusal =
             refusal_make(REFUSAL_STALE_VERSION, "disks were forgotten meanwhile: list them anew");

@@ -53,7 +53,7 @@ static enum refusal_code refusal_of(const struct disk *disk)
 
 static const struct registry *registry_of(const struct disk_survey *survey)
 {
-    return tcd_registry(survey->session->tcd);
+    return admin_registry(survey->session->admin);
 }
 
 static bool can_use(const struct node *node, enum storage_role role)
@@ -128,7 +128,7 @@ static enum disk_condition condition_of_copies(const struct disk *disk)
 static enum disk_condition condition_in_guest(const struct disk_survey *survey,
                                               const struct disk *disk)
 {
-    const struct disk_in_guest guest = vm_orders_disk(survey->session->tcd->vm_orders, disk);
+    const struct disk_in_guest guest = vm_orders_disk(survey->session->admin->vm_orders, disk);
 
     if (guest.problem[0]) {
         return CONDITION_WAITS_FOR_DISK;
@@ -261,7 +261,7 @@ void admin_second_disks_count(struct disk_survey *survey, Tccp__StatusReply *rep
 
 void admin_disk_fill(struct disk_survey *survey, const struct vm *vm, Tccp__VmStatus *item)
 {
-    const struct vm_orders *orders = survey->session->tcd->vm_orders;
+    const struct vm_orders *orders = survey->session->admin->vm_orders;
     const struct disk *disk;
     const enum disk_condition condition = condition_of_vm(survey, vm, &disk);
     size_t cursor = 0;
@@ -371,7 +371,7 @@ Tccp__LastingDisk *admin_disk_describe(struct disk_survey *survey, const struct 
         item->found_left_behind = disk->spare != 0;
     }
     if (disk->vm) {
-        guest_describe(survey->session->tcd->vm_orders, disk, item);
+        guest_describe(survey->session->admin->vm_orders, disk, item);
     }
     if (disk->second) {
         second_describe(registry, disk->second, item);

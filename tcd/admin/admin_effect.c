@@ -74,7 +74,7 @@ static bool was_executed(const struct admin_call *call)
     struct outcome outcome;
 
     return id &&
-           registry_result(tcd_registry(call->session->tcd), id->session, id->number, &outcome);
+           registry_result(admin_registry(call->session->admin), id->session, id->number, &outcome);
 }
 
 static void decide(const struct review *review, const struct change_effect *effect)
@@ -106,7 +106,7 @@ static void decide(const struct review *review, const struct change_effect *effe
 
 static void conclude(const struct review *review)
 {
-    const struct tcd *tcd = review->call->session->tcd;
+    const struct admin *admin = review->call->session->admin;
     OWN(change_effect) struct change_effect *effect = NULL;
     struct roster roster = {.since_ms = review->since_ms};
     enum status status;
@@ -115,8 +115,8 @@ static void conclude(const struct review *review)
         admin_propose(review->call, review->command);
         return;
     }
-    roster.count = replica_members(tcd->replica, roster.members);
-    status = change_effect_new(tcd_registry(tcd), &roster, &review->change, &effect);
+    roster.count = consensus_members(admin->consensus, roster.members);
+    status = change_effect_new(admin_registry(admin), &roster, &review->change, &effect);
     if (status == STATUS_OK) {
         decide(review, effect);
     } else {
@@ -127,7 +127,7 @@ static void conclude(const struct review *review)
 /* --- documents --- */
 
 struct forecaster {
-    const struct tcd *tcd;
+    const struct admin *admin;
     const struct manifest *before, *after;
     uint64_t now_s;
 };
@@ -135,10 +135,10 @@ struct forecaster {
 static struct forecast forecast_of_node(void *argument, const struct node *node)
 {
     const struct forecaster *forecaster = argument;
-    const struct tcd *tcd = forecaster->tcd;
+    const struct admin *admin = forecaster->admin;
     const struct observations observations = {
-        .pcrs = node_server_quoted_pcrs(tcd->node_server, node->registration.id),
-        .staged = staged_verdicts_find(tcd->staged_verdicts, node->name.text),
+        .pcrs = node_server_quoted_pcrs(admin->node_server, node->registration.id),
+        .staged = staged_verdicts_find(admin->staged_verdicts, node->name.text),
     };
 
     return forecast_node(forecaster->before, forecaster->after, node, observations,
@@ -148,12 +148,12 @@ static struct forecast forecast_of_node(void *argument, const struct node *node)
 static struct forecast forecast_of_member(void *argument, const struct member *member)
 {
     const struct forecaster *forecaster = argument;
-    const struct tcd *tcd = forecaster->tcd;
+    const struct admin *admin = forecaster->admin;
     const struct peer_report *report =
-        peer_report(peers_find(&tcd->peers, member->raft_id), time_boot_ms());
+        peer_report(peers_find(admin->peers, member->raft_id), time_boot_ms());
 
     /* change_check_leader() has held a fresh quote of the leader against the new policy. */
-    if (member->raft_id == tcd->raft_id) {
+    if (member->raft_id == admin->consensus->raft_id) {
         return (struct forecast){FORECAST_ADMITTED, ""};
     }
     return forecast_member(forecaster->before, forecaster->after, report ? &report->pcrs : NULL,
@@ -173,9 +173,9 @@ void admin_effect_of_documents(struct admin_call *call, struct command *command,
                                const struct manifest *after, uint64_t since_ms)
 {
     const Tccp__PerimeterApply *request = call->request->perimeter_apply;
-    const struct tcd *tcd = call->session->tcd;
-    const struct in_force *in_force = machine_in_force(tcd->machine);
-    struct forecaster forecaster = {tcd, NULL, after, time_wall_s()};
+    const struct admin *admin = call->session->admin;
+    const struct in_force *in_force = consensus_in_force(admin->consensus);
+    struct forecaster forecaster = {admin, NULL, after, time_wall_s()};
     struct review review = {
         .call = call,
         .command = command,
@@ -188,7 +188,7 @@ void admin_effect_of_documents(struct admin_call *call, struct command *command,
     struct manifest_facts *facts;
     enum status status = in_force ? STATUS_OK : STATUS_NOT_READY;
 
-    status = tcd_leads(tcd) ? status : STATUS_NOT_LEADER;
+    status = consensus_leads(admin->consensus) ? status : STATUS_NOT_LEADER;
     status = status == STATUS_OK ? command_as_committed(command, &committed) : status;
     if (status != STATUS_OK) {
         admin_fail(call, status);
@@ -198,7 +198,7 @@ void admin_effect_of_documents(struct admin_call *call, struct command *command,
     if (facts && review.is_preview && request->references_follow) {
         facts->reference_count = 0;
     }
-    review.verdict = registry_check_documents(tcd_registry(tcd), &committed->manifest_applied);
+    review.verdict = registry_check_documents(admin_registry(admin), &committed->manifest_applied);
     forecaster.before = in_force->bundle->manifest;
     review.change = (struct proposed_change){
         .manifest = facts,
@@ -213,9 +213,9 @@ void admin_effect_of_documents(struct admin_call *call, struct command *command,
 
 void admin_effect_of_revocation(struct admin_call *call, struct command *command)
 {
-    const struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     const char *name = command->node_revoked.node.text;
-    const struct node *node = registry_node_by_name(tcd_registry(tcd), name);
+    const struct node *node = registry_node_by_name(admin_registry(admin), name);
     struct review review = {
         .call = call,
         .command = command,
@@ -224,7 +224,7 @@ void admin_effect_of_revocation(struct admin_call *call, struct command *command
         .change = {.revoked = node},
     };
 
-    if (!tcd_leads(tcd)) {
+    if (!consensus_leads(admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER);
         return;
     }

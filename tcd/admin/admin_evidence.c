@@ -13,29 +13,29 @@
 enum { ATTEMPT_RECENT_S = 300, EVIDENCE_PIECE_SIZE = 256 * 1024 };
 
 /* Will it show anything by itself? A host that is refused has no registration, and tries again. */
-static bool is_there(const struct tcd *tcd, const struct node *node)
+static bool is_there(const struct admin *admin, const struct node *node)
 {
-    const struct refusal_record *record = refusals_find(tcd->refusals, node->name.text);
+    const struct refusal_record *record = refusals_find(admin->refusals, node->name.text);
 
     return (node->registration.live &&
-            node_server_reaches(tcd->node_server, node->registration.id)) ||
+            node_server_reaches(admin->node_server, node->registration.id)) ||
            (record && time_wall_s() - record->at_s < ATTEMPT_RECENT_S);
 }
 
-static enum status tap_open(struct tcd *tcd, const char *name, struct view *ret_token,
+static enum status tap_open(const struct admin *admin, const char *name, struct view *ret_token,
                             struct refusal *ret_refusal)
 {
-    const struct node *node = registry_node_by_name(tcd_registry(tcd), name);
+    const struct node *node = registry_node_by_name(admin_registry(admin), name);
     uint8_t fresh[EVIDENCE_TOKEN_SIZE];
 
     if (!node) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "no node %.100s", name);
     }
-    if (!is_there(tcd, node)) {
+    if (!is_there(admin, node)) {
         return refuse(ret_refusal, REFUSAL_NODE_ABSENT, "node %s", node->name.text);
     }
     entropy_fill(fresh, sizeof fresh);
-    return evidence_tap_open(tcd->evidence_tap, node->name.text, VIEW_OF_ARRAY(fresh),
+    return evidence_tap_open(admin->evidence_tap, node->name.text, VIEW_OF_ARRAY(fresh),
                              time_boot_ms(), ret_token, ret_refusal);
 }
 
@@ -47,7 +47,7 @@ void admin_evidence_get(struct admin_call *call)
     struct refusal refusal = {0};
     struct view token;
 
-    if (tap_open(call->session->tcd, name, &token, &refusal) != STATUS_OK) {
+    if (tap_open(call->session->admin, name, &token, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
     }
@@ -62,7 +62,7 @@ void admin_evidence_get(struct admin_call *call)
 void admin_evidence_part(struct admin_call *call)
 {
     const Tccp__EvidencePart *request = call->request->evidence_part;
-    struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__EvidencePiece reply = TCCP__EVIDENCE_PIECE__INIT;
     struct refusal refusal;
@@ -70,11 +70,11 @@ void admin_evidence_part(struct admin_call *call)
     uint64_t size = 0;
     enum status status;
 
-    if (!tcd_leads(tcd)) {
+    if (!consensus_leads(admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER);
         return;
     }
-    status = evidence_tap_read(tcd->evidence_tap, protobuf_view(request->token), request->offset,
+    status = evidence_tap_read(admin->evidence_tap, protobuf_view(request->token), request->offset,
                                EVIDENCE_PIECE_SIZE, time_boot_ms(), &piece, &size);
     if (status != STATUS_OK && status != STATUS_NOT_READY) {
         refusal = status == STATUS_NOT_FOUND

@@ -10,7 +10,7 @@ static void release(struct admin_call *call, const struct disk *disk, uint64_t n
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
 
-    vm_exports_release(call->session->tcd->vm_orders, disk, number,
+    vm_exports_release(call->session->admin->vm_orders, disk, number,
                        call->request->vm_export->through_store);
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
@@ -26,7 +26,7 @@ static void ask(struct admin_call *call, const struct disk *disk, uint64_t numbe
     struct refusal refusal;
     Tccp__DiskState state;
     enum status status =
-        vm_exports_ask(call->session->tcd->vm_orders, disk, number,
+        vm_exports_ask(call->session->admin->vm_orders, disk, number,
                        call->request->vm_export->through_store, &progress, &refusal);
 
     if (status == STATUS_REFUSED) {

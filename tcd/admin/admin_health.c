@@ -93,11 +93,11 @@ static void reply_free(struct reply *reply)
 DEFINE_OWN_VALUE(reply, reply_free)
 
 /* question: that the verdict answers; NULL: it goes with its subscription's nonce. */
-static enum status report_sign(const struct tcd *tcd, const struct vm *vm,
+static enum status report_sign(const struct admin *admin, const struct vm *vm,
                                const struct health_watch *watch,
                                const struct health_question *question, struct bytes *ret_report)
 {
-    const struct signer signer = vm_orders_signer(tcd);
+    const struct signer signer = keyring_signer(admin->keyring);
     struct health_report report = {
         .vm = vm->id,
         .generation = watch->generation,
@@ -110,16 +110,17 @@ static enum status report_sign(const struct tcd *tcd, const struct vm *vm,
         .time_s = watch->time_s,
         .period_s = question ? 0 : watch->last.period_s,
         .cpu_percent = watch->last.cpu_percent,
-        .development = registry_perimeter(tcd_registry(tcd))->development,
+        .development = registry_perimeter(admin_registry(admin))->development,
     };
 
     (void)snprintf(report.property, sizeof report.property, "%s",
                    health_property_name(watch->property));
     memcpy(report.pseudonym, watch->pseudonym, sizeof report.pseudonym);
-    return health_report_make(&report, authority_scope(tcd->authority), &signer, ret_report);
+    return health_report_make(&report, authority_scope(admin->keyring->authority), &signer,
+                              ret_report);
 }
 
-static enum status add_property(const struct tcd *tcd, const struct vm *vm,
+static enum status add_property(const struct admin *admin, const struct vm *vm,
                                 enum health_property property,
                                 const struct health_question *question, struct reply *reply)
 {
@@ -131,7 +132,7 @@ static enum status add_property(const struct tcd *tcd, const struct vm *vm,
     item->property = protobuf_string(health_property_name(property));
     item->period_s = health_period_s(vm, property);
     if (watch && watch->sequence > 0) {
-        TRY(report_sign(tcd, vm, watch, question, &reply->reports[property]));
+        TRY(report_sign(admin, vm, watch, question, &reply->reports[property]));
         item->report = protobuf_data(bytes_view(&reply->reports[property]));
         item->details = protobuf_data(bytes_view(&watch->details));
         item->in_a_row = watch->in_a_row;
@@ -166,8 +167,8 @@ static void answer(struct admin_call *call, const struct vm *vm,
     enum status status = launch_policy_build(&vm->policy, &reply.policy);
 
     for (unsigned i = 0; i < PROPERTY_COUNT && status == STATUS_OK; i++) {
-        if (question ? question->wants[i] : is_in_use(tcd_registry(call->session->tcd), i)) {
-            status = add_property(call->session->tcd, vm, i, question, &reply);
+        if (question ? question->wants[i] : is_in_use(admin_registry(call->session->admin), i)) {
+            status = add_property(call->session->admin, vm, i, question, &reply);
         }
     }
     if (status != STATUS_OK) {
@@ -234,7 +235,7 @@ static enum status attest_read(const struct admin_call *call, struct health_ques
 {
     const Tccp__VmAttest *request = call->request->vm_attest;
 
-    return question_read(tcd_registry(call->session->tcd), request->properties,
+    return question_read(admin_registry(call->session->admin), request->properties,
                          request->n_properties, request->nonce, ret_question, ret_refusal);
 }
 
@@ -283,7 +284,7 @@ void admin_vm_attest(struct admin_call *call)
         question.argument = call;
         if (!health_is_measurable(vm)) {
             refusal = refusal_to_look(vm);
-        } else if (vm_orders_attest(call->session->tcd->vm_orders, vm, &question) != STATUS_OK) {
+        } else if (vm_orders_attest(call->session->admin->vm_orders, vm, &question) != STATUS_OK) {
             refusal = refusal_make(REFUSAL_RATE, "too many requests wait for a look at this VM");
         }
     }
@@ -300,7 +301,7 @@ void admin_vm_health_watch(struct admin_call *call)
 {
     const Tccp__VmHealthWatch *request = call->request->vm_health_watch;
     const struct vm *vm = find_vm(call, request->vm);
-    const struct registry *registry = tcd_registry(call->session->tcd);
+    const struct registry *registry = admin_registry(call->session->admin);
     const bool ends_all = request->n_properties == 0 && request->period_s == 0;
     struct command command = {.kind = COMMAND_HEALTH_WATCHED};
     struct health_question question;

@@ -9,19 +9,20 @@
 
 void admin_image_store_get(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     OWN(image_store) struct image_store store = {.url = ""};
     Tccp__ImageStore message;
     struct refusal refusal;
 
-    if (store_logins_of_customer(tcd, &call->session->key_id, &store, &refusal) != STATUS_OK) {
+    if (store_logins_of_customer(&admin->store_logins, &call->session->key_id, &store, &refusal) !=
+        STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
     }
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_IMAGE_STORE;
     response.image_store = image_store_to_message(&store, &message);
-    message.ca = protobuf_data(bytes_view(&tcd->config.image_store_ca));
+    message.ca = protobuf_data(admin->image_store_ca);
     admin_answer(call, &response);
 }
 
@@ -56,5 +57,5 @@ void admin_image_search(struct admin_call *call)
         return;
     }
     (void)snprintf(path, sizeof path, "%s/%s", request->directory, hex_digest(&blob).text);
-    image_search_begin(call->session->tcd->vm_orders, path, on_searched, call);
+    image_search_begin(call->session->admin->vm_orders, path, on_searched, call);
 }

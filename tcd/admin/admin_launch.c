@@ -11,7 +11,6 @@
 #include "tcd/admin/launch_version.h"
 #include "tcd/core/vm/vms.h"
 #include "tcd/reconcile/vm_orders.h"
-#include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -71,8 +70,8 @@ static enum status launch_without_place(struct launch *launch,
                                         const struct placement_demand *demand,
                                         struct refusal *refusal)
 {
-    const struct tcd *tcd = launch->call->session->tcd;
-    const struct registry *registry = tcd_registry(tcd);
+    const struct admin *admin = launch->call->session->admin;
+    const struct registry *registry = admin_registry(admin);
     const char *wanted = launch->call->request->vm_launch->node;
 
     /* A VM that exists is not to be told that its own name is taken. */
@@ -84,7 +83,7 @@ static enum status launch_without_place(struct launch *launch,
         return STATUS_REFUSED;
     }
     if (launch->waits++ < WAIT_COUNT_MAX &&
-        vm_orders_await_hosts(tcd->vm_orders, launch_waited, launch)) {
+        vm_orders_await_hosts(admin->vm_orders, launch_waited, launch)) {
         return STATUS_OK;
     }
     refusal->code = REFUSAL_NODES_TOO_OLD;
@@ -101,7 +100,7 @@ static struct placement_demand launch_demand(struct launch *launch)
 {
     const Tccp__VmLaunch *asked = launch->call->request->vm_launch;
 
-    launch_version_choose(tcd_registry(launch->call->session->tcd), asked->guest_version_max,
+    launch_version_choose(admin_registry(launch->call->session->admin), asked->guest_version_max,
                           asked->node, &launch->command);
     return placement_demand_of_launch(&launch->command);
 }
@@ -109,7 +108,7 @@ static struct placement_demand launch_demand(struct launch *launch)
 /* In the place of the launch. Ends it where that is STATUS_OK. */
 static enum status launch_show_places(struct launch *launch, struct refusal *ret_refusal)
 {
-    const struct registry *registry = tcd_registry(launch->call->session->tcd);
+    const struct registry *registry = admin_registry(launch->call->session->admin);
     const struct placement_demand demand = launch_demand(launch);
     const char *wanted = launch->call->request->vm_launch->node;
     const struct node *only = registry_node_by_name(registry, wanted);
@@ -145,7 +144,7 @@ static enum status launch_show_places(struct launch *launch, struct refusal *ret
 static enum status launch_place(struct launch *launch, struct refusal *ret_refusal)
 {
     const struct admin_session *session = launch->call->session;
-    const struct registry *registry = tcd_registry(session->tcd);
+    const struct registry *registry = admin_registry(session->admin);
     struct command *command = &launch->command;
     const struct placement_demand demand = launch_demand(launch);
     const struct node *node =
@@ -157,7 +156,7 @@ static enum status launch_place(struct launch *launch, struct refusal *ret_refus
     launch->placements++;
     registry_rest(registry, &command->rests);
     registry_rest_on_node(node, &command->rests);
-    propose(session->tcd->replica, command, launch_committed, launch);
+    consensus_propose(session->admin->consensus, command, launch_committed, launch);
     return STATUS_OK;
 }
 
@@ -185,14 +184,14 @@ static void launch_committed(void *argument, enum status status, const struct ou
         return;
     }
     if (!outcome->repeated) {
-        vm_orders_release(call->session->tcd->vm_orders, &launch->vm, ORDER_LAUNCH);
-        vm_orders_look(call->session->tcd->vm_orders, &launch->vm);
+        vm_orders_release(call->session->admin->vm_orders, &launch->vm, ORDER_LAUNCH);
+        vm_orders_look(call->session->admin->vm_orders, &launch->vm);
     }
     hex_encode(digest_view(&launch->vm), vm);
     done.revision = outcome->revision;
     done.leaf_index = outcome->leaf_index;
     done.name = vm;
-    launched = registry_vm(tcd_registry(call->session->tcd), &launch->vm);
+    launched = registry_vm(admin_registry(call->session->admin), &launch->vm);
     done.guest_version = launched ? launched->guest_version : 0;
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
@@ -281,19 +280,19 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
                                     struct refusal *ret_refusal)
 {
     struct admin_call *call = launch->call;
-    const struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     const Tccp__RequestId *id = call->request->id;
     struct launch_request_context context = {
-        .scope = *authority_scope(tcd->authority),
+        .scope = *authority_scope(admin->keyring->authority),
         .customer = call->session->key_id,
         .now_s = time_wall_s(),
-        .tombstone_horizon_s = registry_tombstone_horizon_s(tcd_registry(tcd)),
+        .tombstone_horizon_s = registry_tombstone_horizon_s(admin_registry(admin)),
     };
     struct command *command = &launch->command;
 
     TRY(launch_request_check(&launch->request, ticket, &context, &launch->vm, ret_refusal));
-    TRY(words_check(tcd_registry(tcd), launch->request.name, &ticket->policy, ret_refusal));
-    TRY(guest_take(tcd_registry(tcd), &launch->request, &command->launch_authorized.guest,
+    TRY(words_check(admin_registry(admin), launch->request.name, &ticket->policy, ret_refusal));
+    TRY(guest_take(admin_registry(admin), &launch->request, &command->launch_authorized.guest,
                    ret_refusal));
     /* The manifest's word for it is no proof, and applying the command goes by nothing else. */
     if (ticket->policy.needs_host_profile) {
@@ -301,7 +300,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
                       "this version cannot tell which nodes have the hardened host profile: launch "
                       "without needs-host-profile where their root is trusted");
     }
-    if (vm_orders_has_unknown(call->session->tcd->vm_orders, &launch->vm)) {
+    if (vm_orders_has_unknown(call->session->admin->vm_orders, &launch->vm)) {
         return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
                       "a node holds it, frozen, from before the coordinator's recovery: an "
                       "operator can delete it");
@@ -348,13 +347,13 @@ static void ticket_was_opened(void *argument, enum status status, struct secret 
 
 void admin_vm_launch(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     const Tccp__RequestId *id = call->request->id;
     struct launch *launch = calloc(1, sizeof *launch);
     struct refusal refusal = {0};
     enum status status = launch ? STATUS_OK : STATUS_NO_MEMORY;
 
-    if (status == STATUS_OK && !tcd_leads(tcd)) {
+    if (status == STATUS_OK && !consensus_leads(admin->consensus)) {
         status = STATUS_NOT_LEADER;
     }
     if (status == STATUS_OK && !is_check(call) && (!id || id->session == 0 || id->number == 0)) {
@@ -366,7 +365,7 @@ void admin_vm_launch(struct admin_call *call)
                                       &launch->request, &refusal);
     }
     if (status == STATUS_OK) {
-        authority_open_ticket(tcd->authority, bytes_view(&launch->request.ticket),
+        authority_open_ticket(admin->keyring->authority, bytes_view(&launch->request.ticket),
                               &launch->request.image, ticket_was_opened, launch);
     } else if (launch) {
         launch->call = call;

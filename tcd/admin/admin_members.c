@@ -86,9 +86,9 @@ static size_t fill_leaving(const struct registry *registry, const struct conditi
 bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
                         Tccp__MembersReply *reply)
 {
-    struct tcd *tcd = call->session->tcd;
-    const struct registry *registry = tcd_registry(tcd);
-    uint64_t now_ms = time_boot_ms(), leader = tcd->replica ? replica_leader(tcd->replica) : 0;
+    const struct admin *admin = call->session->admin;
+    const struct registry *registry = admin_registry(admin);
+    uint64_t now_ms = time_boot_ms(), leader = consensus_leader(admin->consensus);
     struct conditions conditions = {0};
     size_t count = entry_count(registry), cursor = 0;
     Tccp__MemberStatus *items;
@@ -96,8 +96,8 @@ bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
     if (!admin_list_make(call, count + REPLICA_MEMBER_MAX, sizeof *items, ret_list)) {
         return false;
     }
-    if (tcd->replica) {
-        conditions = leadership_conditions(tcd, now_ms);
+    if (admin->consensus->replica) {
+        conditions = leadership_conditions(admin->leadership, now_ms);
     }
     items = ret_list->items;
     for (size_t i = 0; i < count; i++) {
@@ -118,8 +118,8 @@ bool admin_members_fill(struct admin_call *call, struct admin_list *ret_list,
         items[i].role = protobuf_string("absent");
         if (condition) {
             fill_condition(condition, now_ms, &items[i]);
-            items[i].ek_needs_decision =
-                ek_ends_need_decision(tcd, &entry->ek_name, items[i].ek_not_after_s);
+            items[i].ek_needs_decision = ek_ends_need_decision(
+                consensus_in_force(admin->consensus), &entry->ek_name, items[i].ek_not_after_s);
         }
     }
     reply->n_members = count + fill_leaving(registry, &conditions, leader, now_ms, items + count);

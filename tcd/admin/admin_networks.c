@@ -83,7 +83,7 @@ void admin_network_add(struct admin_call *call)
     if (!admin_has_guests(call, "networks")) {
         return;
     }
-    if (take_settings(tcd_registry(call->session->tcd), call->request->network_add,
+    if (take_settings(admin_registry(call->session->admin), call->request->network_add,
                       &command.network_added, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
@@ -209,7 +209,7 @@ static void fill_customers(const struct admin_session *session, struct network_i
     item->settings.customers = names;
     for (unsigned i = 0; i < settings->customer_count; i++) {
         const struct digest *key_id = &settings->customers[i];
-        const struct user *user = registry_user_by_key(tcd_registry(session->tcd), key_id);
+        const struct user *user = registry_user_by_key(admin_registry(session->admin), key_id);
         char *name = names[item->settings.n_customers];
 
         if (session->caller == CALLER_CUSTOMER && !digest_equal(key_id, &session->key_id)) {
@@ -243,7 +243,7 @@ static void answer_list(struct admin_call *call, const struct admin_list *list, 
     const struct network *network;
     size_t cursor = 0;
 
-    while ((network = registry_network_next(tcd_registry(session->tcd), &cursor))) {
+    while ((network = registry_network_next(admin_registry(session->admin), &cursor))) {
         struct network_item *item = list->pointers[reply.n_networks];
 
         if (session->caller == CALLER_CUSTOMER && !network_is_for(network, &session->key_id)) {
@@ -265,7 +265,7 @@ static void answer_list(struct admin_call *call, const struct admin_list *list, 
 
 void admin_networks_list(struct admin_call *call)
 {
-    const struct registry *registry = tcd_registry(call->session->tcd);
+    const struct registry *registry = admin_registry(call->session->admin);
     OWN(node_counts) struct node_counts *counts = NULL;
     OWN(admin_list) struct admin_list list = {0};
     OWN(admin_list) struct admin_list names = {0};

@@ -15,49 +15,50 @@ static ProtobufCBinaryData digest_data(const struct digest *digest)
     return protobuf_data(digest_view(digest));
 }
 
-static const char *verdict_of(const struct tcd *tcd, const struct node *node)
+static const char *verdict_of(const struct admin *admin, const struct node *node)
 {
     if (node_state(node) == NODE_LIVE) {
         return "good";
     }
-    return refusals_keeping_out(tcd->refusals, node) ? "refused"
-                                                     : node_state_name(node_state(node));
+    return refusals_keeping_out(admin->refusals, node) ? "refused"
+                                                       : node_state_name(node_state(node));
 }
 
-static const char *reason_of(const struct tcd *tcd, const struct node *node)
+static const char *reason_of(const struct admin *admin, const struct node *node)
 {
-    const struct refusal_record *record = refusals_keeping_out(tcd->refusals, node);
+    const struct refusal_record *record = refusals_keeping_out(admin->refusals, node);
 
     return record ? refusal_name(record->refusal.code) : node->reason;
 }
 
-static uint64_t lease_left_ms(const struct tcd *tcd, const struct node *node)
+static uint64_t lease_left_ms(const struct admin *admin, const struct node *node)
 {
     const struct registration *registration = &node->registration;
 
     return registration->id != 0 && registration->live
-               ? leases_left_ms(tcd->leases, registration->id, time_boot_ms())
+               ? leases_left_ms(admin->leases, registration->id, time_boot_ms())
                : 0;
 }
 
 /* attributes, attribute_pointers: as many of each as the node has. */
-static void fill_node(const struct tcd *tcd, Tccp__NodeStatus *item, const struct node *node,
+static void fill_node(const struct admin *admin, Tccp__NodeStatus *item, const struct node *node,
                       Tccp__Attribute *attributes, Tccp__Attribute **attribute_pointers)
 {
     tccp__node_status__init(item);
     item->name = protobuf_string(node->name.text);
     item->registration_id = node->registration.id;
     item->state = protobuf_string(node_state_name(node_state(node)));
-    item->reason = protobuf_string(reason_of(tcd, node));
+    item->reason = protobuf_string(reason_of(admin, node));
     item->renewal = node->registration.renewal;
     item->registered_at_s = node->registration.registered_at_s;
     item->ek_name = protobuf_data(tpm_name_view(&node->ek_name));
     item->ek_not_after_s = node->registration.ek_not_after_s;
-    item->ek_needs_decision = ek_ends_node_needs_decision(tcd, node);
+    item->ek_needs_decision =
+        ek_ends_node_needs_decision(consensus_in_force(admin->consensus), node);
     item->policy = protobuf_string(node->policy_name.text);
     item->cordoned = node->cordoned;
-    item->verdict = protobuf_string(verdict_of(tcd, node));
-    item->lease_left_ms = lease_left_ms(tcd, node);
+    item->verdict = protobuf_string(verdict_of(admin, node));
+    item->lease_left_ms = lease_left_ms(admin, node);
     item->policy_digest = digest_data(&node->policy);
     if (node->registration.id != 0) {
         item->appraised_policy = digest_data(&node->registration.policy);
@@ -133,8 +134,8 @@ static void count(const struct registry *registry, size_t *ret_nodes, size_t *re
 
 void admin_nodes_list(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
-    const struct registry *registry = tcd_registry(tcd);
+    const struct admin *admin = call->session->admin;
+    const struct registry *registry = admin_registry(admin);
     size_t node_count, attribute_count, network_count, cursor = 0, used = 0, named = 0;
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__NodesReply reply = TCCP__NODES_REPLY__INIT;
@@ -155,7 +156,7 @@ void admin_nodes_list(struct admin_call *call)
     for (size_t i = 0; i < node_count; i++) {
         const struct node *node = registry_node_next(registry, &cursor);
 
-        fill_node(tcd, &items[i], node, (Tccp__Attribute *)attributes.items + used,
+        fill_node(admin, &items[i], node, (Tccp__Attribute *)attributes.items + used,
                   (Tccp__Attribute **)attributes.pointers + used);
         used += node->attribute_count;
         fill_guests(&items[i], node, network_count > 0, (char **)names.items + named);
@@ -240,9 +241,9 @@ static const struct node *find_node(const struct registry *registry, const char 
 
 void admin_node_get(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     const char *name = call->request->node_get->node;
-    const struct node *node = find_node(tcd_registry(tcd), name);
+    const struct node *node = find_node(admin_registry(admin), name);
     Tccp__Attribute attributes[CORE_ATTRIBUTE_COUNT_MAX], *pointers[CORE_ATTRIBUTE_COUNT_MAX];
     char *names[FIXED_NAME_COUNT + CORE_HOST_NETWORK_COUNT_MAX];
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
@@ -258,7 +259,7 @@ void admin_node_get(struct admin_call *call)
         admin_refuse(call, &refusal);
         return;
     }
-    fill_node(tcd, &status, node, attributes, pointers);
+    fill_node(admin, &status, node, attributes, pointers);
     fill_guests(&status, node, true, names);
     detail.status = &status;
     detail.detail = protobuf_string(node->detail);
@@ -266,10 +267,10 @@ void admin_node_get(struct admin_call *call)
     detail.standing_since_s = node->standing_since_s;
     detail.renewed_at_s = node->registration.renewed_at_s;
     detail.last_refusal = fill_refusal(
-        &last, node->in_manifest ? refusals_find(tcd->refusals, node->name.text) : NULL);
+        &last, node->in_manifest ? refusals_find(admin->refusals, node->name.text) : NULL);
     detail.vm_count = node->vm_count;
     detail.n_staged =
-        fill_staged(&staged, staged_verdicts_find(tcd->staged_verdicts, node->name.text));
+        fill_staged(&staged, staged_verdicts_find(admin->staged_verdicts, node->name.text));
     detail.staged = staged.pointers;
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_NODE;
     response.node = &detail;

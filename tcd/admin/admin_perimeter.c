@@ -47,10 +47,10 @@ static enum status documents_of(const Tccp__PerimeterApply *request,
 }
 
 /* What would be in force. Every member verifies it again when it applies it. */
-static enum status in_force_after(const struct tcd *tcd, const struct documents *documents,
+static enum status in_force_after(const struct admin *admin, const struct documents *documents,
                                   struct in_force **ret_in_force, struct refusal *ret_refusal)
 {
-    const struct perimeter *perimeter = registry_perimeter(tcd_registry(tcd));
+    const struct perimeter *perimeter = registry_perimeter(admin_registry(admin));
     struct bytes successions[2 * CORE_SUCCESSION_COUNT_MAX];
     OWN(in_force) struct in_force *in_force = NULL;
     size_t count = 0;
@@ -71,7 +71,7 @@ static enum status in_force_after(const struct tcd *tcd, const struct documents 
             .endorsement = bytes_view(documents->endorsement.size ? &documents->endorsement
                                                                   : &perimeter->endorsement),
         },
-        &tcd->config.perimeter_id, time_wall_s(), &in_force, ret_refusal));
+        &admin->perimeter_id, time_wall_s(), &in_force, ret_refusal));
     if (in_force->bundle->manifest_expired) {
         return refuse(ret_refusal, REFUSAL_MANIFEST_EXPIRED, "it would be in force expired");
     }
@@ -140,14 +140,14 @@ static void roll_called(void *argument, enum status status)
  * be heard again. Takes the application. */
 static void application_call_roll(struct application *application)
 {
-    const struct tcd *tcd = application->call->session->tcd;
-    enum status status = tcd_leads(tcd) ? STATUS_OK : STATUS_NOT_LEADER;
+    const struct admin *admin = application->call->session->admin;
+    enum status status = consensus_leads(admin->consensus) ? STATUS_OK : STATUS_NOT_LEADER;
 
     application->since_ms = time_boot_ms() - REPLICA_BEHIND_MS;
     if (status == STATUS_OK &&
-        change_drops_members(tcd_registry(tcd), application->after->bundle->manifest)) {
+        change_drops_members(admin_registry(admin), application->after->bundle->manifest)) {
         application->since_ms = time_boot_ms();
-        status = replica_call_roll(tcd->replica, roll_called, application);
+        status = replica_call_roll(admin->consensus->replica, roll_called, application);
         if (status == STATUS_OK) {
             return;
         }
@@ -163,7 +163,7 @@ static void leader_shown(void *argument, enum status status, struct host_evidenc
     struct refusal refusal = {0};
 
     if (status == STATUS_OK) {
-        status = change_check_leader(application->call->session->tcd, application->after->bundle,
+        status = change_check_leader(application->call->session->admin, application->after->bundle,
                                      evidence, &refusal);
     }
     if (status == STATUS_OK) {
@@ -176,11 +176,11 @@ static void leader_shown(void *argument, enum status status, struct host_evidenc
 /* Nodes appraise the members by the new policy from then on: the leader looks at itself first. */
 static enum status leader_look(struct application *application, struct refusal *ret_refusal)
 {
-    const struct tcd *tcd = application->call->session->tcd;
+    const struct admin *admin = application->call->session->admin;
     const struct manifest_policy *policy = application->after->bundle->manifest->member_policy;
     const struct evidence_demand demand = {.pcr_mask = pcr_policy_mask(&policy->pcrs)};
     enum status status =
-        quoter_show(tcd->quoter, &policy->digest, &demand, leader_shown, application);
+        quoter_show(admin->quoter, &policy->digest, &demand, leader_shown, application);
 
     return status == STATUS_BUSY
                ? refuse(ret_refusal, REFUSAL_RATE, "the TPM is quoting for somebody else")
@@ -193,24 +193,24 @@ static enum status leader_look(struct application *application, struct refusal *
 static enum status application_check(struct application *application, struct refusal *ret_refusal)
 {
     struct documents *documents = &application->documents;
-    const struct tcd *tcd = application->call->session->tcd;
+    const struct admin *admin = application->call->session->admin;
 
-    if (!tcd_leads(tcd)) {
+    if (!consensus_leads(admin->consensus)) {
         return STATUS_NOT_LEADER;
     }
     TRY(documents_of(application->call->request->perimeter_apply, documents));
-    if (!registry_perimeter(tcd_registry(tcd))) {
+    if (!registry_perimeter(admin_registry(admin))) {
         return refuse(ret_refusal, REFUSAL_NOT_READY, "no perimeter was adopted yet");
     }
-    TRY(in_force_after(tcd, documents, &application->after, ret_refusal));
-    return change_check(tcd, application->after->bundle, documents->endorsement.size > 0,
+    TRY(in_force_after(admin, documents, &application->after, ret_refusal));
+    return change_check(admin, application->after->bundle, documents->endorsement.size > 0,
                         ret_refusal);
 }
 
 static bool changes_member_policy(const struct application *application)
 {
     const struct perimeter *perimeter =
-        registry_perimeter(tcd_registry(application->call->session->tcd));
+        registry_perimeter(admin_registry(application->call->session->admin));
 
     return perimeter && !digest_equal(&application->after->bundle->manifest->member_policy->digest,
                                       &perimeter->member_policy);

@@ -65,7 +65,7 @@ void admin_quota_set(struct admin_call *call)
     if (!admin_has_guests(call, "quotas")) {
         return;
     }
-    if (take_quota(tcd_registry(call->session->tcd), call->request->quota_set, &command.quota,
+    if (take_quota(admin_registry(call->session->admin), call->request->quota_set, &command.quota,
                    &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
@@ -81,7 +81,7 @@ void admin_quota_remove(struct admin_call *call)
     if (!admin_has_guests(call, "quotas")) {
         return;
     }
-    if (take_customer(tcd_registry(call->session->tcd), call->request->quota_remove->customer,
+    if (take_customer(admin_registry(call->session->admin), call->request->quota_remove->customer,
                       &command.quota.customer, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
@@ -163,7 +163,7 @@ static size_t fill_all(const struct registry *registry, struct quota_item *items
 void admin_quotas_list(struct admin_call *call)
 {
     const struct admin_session *session = call->session;
-    const struct registry *registry = tcd_registry(session->tcd);
+    const struct registry *registry = admin_registry(session->admin);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__QuotasReply reply = TCCP__QUOTAS_REPLY__INIT;
     OWN(admin_list) struct admin_list list = {0};

@@ -24,23 +24,23 @@ static ProtobufCBinaryData digest_data(const struct digest *digest)
     return protobuf_data(digest_view(digest));
 }
 
-static const char *leader_name(const struct tcd *tcd)
+static const char *leader_name(const struct admin *admin)
 {
-    uint64_t leader = tcd->replica ? replica_leader(tcd->replica) : 0;
-    const struct member *member = leader ? registry_member(tcd_registry(tcd), leader) : NULL;
+    uint64_t leader = consensus_leader(admin->consensus);
+    const struct member *member = leader ? registry_member(admin_registry(admin), leader) : NULL;
 
     return member ? member->name.text : "";
 }
 
-static void count_nodes(const struct tcd *tcd, Tccp__StatusReply *reply)
+static void count_nodes(const struct admin *admin, Tccp__StatusReply *reply)
 {
     const struct node *node;
     size_t cursor = 0;
 
-    while ((node = registry_node_next(tcd_registry(tcd), &cursor))) {
+    while ((node = registry_node_next(admin_registry(admin), &cursor))) {
         reply->nodes_expired += node_state(node) == NODE_EXPIRED;
         reply->nodes_revoked += node_state(node) == NODE_OUT && node->in_manifest;
-        if (ek_ends_node_needs_decision(tcd, node)) {
+        if (ek_ends_node_needs_decision(consensus_in_force(admin->consensus), node)) {
             uint64_t end_s = node->registration.ek_not_after_s;
 
             if (reply->nodes_ek_ending++ == 0 || end_s < reply->nodes_ek_first_end_s) {
@@ -51,7 +51,7 @@ static void count_nodes(const struct tcd *tcd, Tccp__StatusReply *reply)
             reply->nodes_live++;
             reply->nodes_unmarked += node->host.unmarked != 0;
         } else if (node_state(node) == NODE_IN_QUARANTINE ||
-                   refusals_keeping_out(tcd->refusals, node)) {
+                   refusals_keeping_out(admin->refusals, node)) {
             reply->nodes_untrusted++;
         } else {
             reply->nodes_other++;
@@ -62,7 +62,7 @@ static void count_nodes(const struct tcd *tcd, Tccp__StatusReply *reply)
 static void count_guest(const struct admin_session *session, struct disk_survey *survey,
                         const struct vm *vm, Tccp__StatusReply *reply)
 {
-    const struct guest_condition condition = vm_orders_guest(session->tcd->vm_orders, vm);
+    const struct guest_condition condition = vm_orders_guest(session->admin->vm_orders, vm);
 
     reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
     reply->vms_network_problem += condition.problem[0] != '\0';
@@ -78,7 +78,7 @@ static void count_vms(const struct admin_session *session, const struct registry
     size_t cursor = 0;
 
     while (session->caller != CALLER_CUSTOMER &&
-           vm_orders_unknown_next(session->tcd->vm_orders, &cursor)) {
+           vm_orders_unknown_next(session->admin->vm_orders, &cursor)) {
         reply->vms_unknown++;
     }
     admin_second_disks_count(&survey, reply);
@@ -113,31 +113,34 @@ static void count_vms(const struct admin_session *session, const struct registry
 }
 
 /* A member without a leader may have applied less than its own file says, or nothing. */
-static void own_state_fill(const struct tcd *tcd, Tccp__OwnState *own, Tccp__StatusReply *reply)
+static void own_state_fill(const struct admin *admin, Tccp__OwnState *own, Tccp__StatusReply *reply)
 {
-    const struct in_force *documents = tcd_documents(tcd);
+    const struct in_force *documents = consensus_documents(admin->consensus);
+    const struct own_status status = admin->own_status(admin->argument);
 
-    if (documents && documents != machine_in_force(tcd->machine)) {
+    if (documents && documents != consensus_in_force(admin->consensus)) {
         reply->epoch = documents->bundle->manifest->epoch;
         reply->manifest_version = documents->bundle->manifest->version;
         reply->manifest_not_after_s = documents->bundle->manifest->not_after_s;
         reply->endorsement_not_after_s = documents->bundle->endorsement.not_after_s;
         reply->development = documents->bundle->manifest->development;
     }
-    own->endorsement_not_after_s = tcd->credentials ? tcd->credentials->endorsed_until_s : 0;
-    if (tcd->phase == PHASE_JOINING_AGAIN) {
-        own->rejoin_reason = protobuf_string(tcd->rejoin_reason);
-        own->seed_locked = tcd->is_seed_locked;
+    own->endorsement_not_after_s =
+        admin->keyring->credentials ? admin->keyring->credentials->endorsed_until_s : 0;
+    if (status.rejoin_reason) {
+        own->rejoin_reason = protobuf_string(status.rejoin_reason);
+        own->seed_locked = status.is_seed_locked;
     }
+    reply->phase = protobuf_string(status.phase);
     reply->own = own;
 }
 
 void admin_status(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
-    const struct registry *registry = tcd_registry(tcd);
+    const struct admin *admin = call->session->admin;
+    const struct registry *registry = admin_registry(admin);
     const struct perimeter *perimeter = registry_perimeter(registry);
-    const struct in_force *in_force = tcd_documents(tcd);
+    const struct in_force *in_force = consensus_documents(admin->consensus);
     struct digest digest = registry_digest(registry), root = merkle_root(registry_audit(registry));
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__StatusReply reply = TCCP__STATUS_REPLY__INIT;
@@ -151,7 +154,7 @@ void admin_status(struct admin_call *call)
         return;
     }
     reply.members = &members;
-    reply.perimeter_id = digest_data(&tcd->config.perimeter_id);
+    reply.perimeter_id = digest_data(&admin->perimeter_id);
     if (in_force) {
         reply.perimeter_name = protobuf_string(in_force->bundle->root.name);
     }
@@ -165,23 +168,22 @@ void admin_status(struct admin_call *call)
         reply.endorsement_not_after_s = perimeter->endorsed_until_s;
         reply.development = perimeter->development;
     }
-    own_state_fill(tcd, &own, &reply);
-    reply.member = protobuf_string(tcd->config.member);
-    reply.leader = protobuf_string(leader_name(tcd));
-    reply.term = tcd->replica ? replica_term(tcd->replica) : 0;
+    own_state_fill(admin, &own, &reply);
+    reply.member = protobuf_string(admin->member);
+    reply.leader = protobuf_string(leader_name(admin));
+    reply.term = admin->consensus->replica ? replica_term(admin->consensus->replica) : 0;
     reply.revision = registry_revision(registry);
     reply.level = registry_level(registry);
-    if (tcd->replica) {
-        replica_statistics(tcd->replica, &statistics);
+    if (admin->consensus->replica) {
+        consensus_statistics(admin->consensus, &statistics);
     }
     reply.applied_index = statistics.applied_index;
     reply.state_digest = digest_data(&digest);
     reply.audit_size = registry_audit(registry)->size;
     reply.audit_root = digest_data(&root);
     reply.version = protobuf_string(PACKAGE_VERSION);
-    reply.phase = protobuf_string(tcd_phase_name(tcd->phase));
     reply.now_s = time_wall_s();
-    count_nodes(tcd, &reply);
+    count_nodes(admin, &reply);
     count_vms(call->session, registry, &reply);
     if (call->session->caller != CALLER_CUSTOMER) {
         admin_networks_look(registry, &troubles, &reply);
@@ -195,15 +197,16 @@ void admin_status(struct admin_call *call)
  * heartbeat, and who has just applied a document is not to be shown the one before. */
 static bool leader_knows_better(const struct admin_session *session)
 {
-    const struct tcd *tcd = session->tcd;
+    const struct admin *admin = session->admin;
 
-    return session->caller != CALLER_LOCAL && *tcd_leader_address(tcd) && !tcd_leads(tcd) &&
-           replica_awaits_what_matters(tcd->replica);
+    return session->caller != CALLER_LOCAL && *consensus_leader_address(admin->consensus) &&
+           !consensus_leads(admin->consensus) &&
+           replica_awaits_what_matters(admin->consensus->replica);
 }
 
 void admin_perimeter_get(struct admin_call *call)
 {
-    const struct in_force *in_force = tcd_documents(call->session->tcd);
+    const struct in_force *in_force = consensus_documents(call->session->admin->consensus);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__PerimeterBundle *bundle;
     struct refusal refusal = {0};
@@ -247,7 +250,7 @@ static const void *next_user(const struct registry *registry, size_t *cursor)
 
 void admin_users_list(struct admin_call *call)
 {
-    const struct registry *registry = tcd_registry(call->session->tcd);
+    const struct registry *registry = admin_registry(call->session->admin);
     size_t count = count_all(registry, next_user), cursor = 0;
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__UsersReply reply = TCCP__USERS_REPLY__INIT;
@@ -290,8 +293,8 @@ static enum certificate_role certificate_role_of(enum user_role role)
 
 void admin_enroll(struct admin_call *call)
 {
-    struct tcd *tcd = call->session->tcd;
-    const struct user *user = registry_user_by_key(tcd_registry(tcd), &call->session->key_id);
+    const struct admin *admin = call->session->admin;
+    const struct user *user = registry_user_by_key(admin_registry(admin), &call->session->key_id);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Enrolled enrolled = TCCP__ENROLLED__INIT;
     OWN(bytes) struct bytes certificate = {0};
@@ -306,16 +309,17 @@ void admin_enroll(struct admin_call *call)
         return;
     }
     /* Not by the state: an endorsement that ended is renewed by an operator who enrolls first. */
-    status = credentials_issue(tcd->authority, tcd->credentials->endorsed_until_s,
-                               certificate_role_of(user->role), user->name.text,
-                               bytes_view(&call->session->spki), (struct view){0}, 0, time_wall_s(),
-                               &certificate);
+    status = credentials_issue(
+        admin->keyring->authority, admin->keyring->credentials->endorsed_until_s,
+        certificate_role_of(user->role), user->name.text, bytes_view(&call->session->spki),
+        (struct view){0}, 0, time_wall_s(), &certificate);
     if (status != STATUS_OK) {
         admin_fail(call, status);
         return;
     }
     enrolled.certificate = protobuf_data(bytes_view(&certificate));
-    enrolled.ca_certificate = protobuf_data(bytes_view(&tcd->credentials->ca_certificate));
+    enrolled.ca_certificate =
+        protobuf_data(bytes_view(&admin->keyring->credentials->ca_certificate));
     enrolled.role = protobuf_string(user_role_name(user->role));
     enrolled.name = protobuf_string(user->name.text);
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_ENROLLED;

@@ -149,8 +149,8 @@ static size_t count_named(const struct manifest *manifest)
 
 void admin_references_list(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
-    const struct in_force *in_force = machine_in_force(tcd->machine);
+    const struct admin *admin = call->session->admin;
+    const struct in_force *in_force = consensus_in_force(admin->consensus);
     const struct manifest *manifest = in_force ? in_force->bundle->manifest : NULL;
     size_t named = count_named(manifest), capacity = REFERENCE_COUNT_MAX + named;
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
@@ -159,7 +159,7 @@ void admin_references_list(struct admin_call *call)
     OWN(admin_list) struct admin_list uses = {0};
     struct digest prefixes[REFERENCE_COUNT_MAX];
     struct listing listing = {
-        .prefixes = prefixes, .staged_verdicts = tcd->staged_verdicts, .manifest = manifest};
+        .prefixes = prefixes, .staged_verdicts = admin->staged_verdicts, .manifest = manifest};
 
     if (!admin_list_make(call, capacity, sizeof(Tccp__ReferenceStatus), &sets) ||
         !admin_list_make(call, named, sizeof(Tccp__ReferenceUse), &uses)) {
@@ -167,7 +167,7 @@ void admin_references_list(struct admin_call *call)
     }
     listing.sets = sets;
     listing.uses = uses;
-    listing_fill(&listing, tcd_registry(tcd));
+    listing_fill(&listing, admin_registry(admin));
     reply.now_s = time_wall_s();
     reply.n_references = listing.set_count;
     reply.references = (Tccp__ReferenceStatus **)sets.pointers;
@@ -191,7 +191,7 @@ void admin_reference_get(struct admin_call *call)
         refuse_call(call, REFUSAL_MALFORMED, "a set is named by 32 bytes");
         return;
     }
-    reference = registry_reference(tcd_registry(call->session->tcd), &digest);
+    reference = registry_reference(admin_registry(call->session->admin), &digest);
     if (!reference || !reference_is_complete(reference)) {
         refuse_call(call, REFUSAL_NOT_FOUND,
                     reference ? "its upload is not complete" : "no such reference set");

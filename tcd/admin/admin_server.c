@@ -4,7 +4,6 @@
 #include "lib/base/log.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
-#include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,6 +57,11 @@ static void answer_failure(struct admin_call *call, const char *reason, const ch
                            const char *leader_address);
 
 void admin_answer(struct admin_call *call, Tccp__AdminResponse *response)
+{
+    call->session->answer(call, response);
+}
+
+static void answer_on_connection(struct admin_call *call, Tccp__AdminResponse *response)
 {
     OWN(bytes) struct bytes bytes = {0};
     enum status status;
@@ -114,11 +118,11 @@ void admin_fail(struct admin_call *call, enum status status)
 {
     if (status == STATUS_NOT_LEADER) {
         answer_failure(call, "not-leader", "this member does not lead",
-                       tcd_leader_address(call->session->tcd));
+                       consensus_leader_address(call->session->admin->consensus));
     } else if (status == STATUS_UNKNOWN) {
         answer_failure(call, "outcome-unknown",
                        "the leadership was lost meanwhile: ask again with the same request id",
-                       tcd_leader_address(call->session->tcd));
+                       consensus_leader_address(call->session->admin->consensus));
     } else {
         answer_failure(call, refusal_name(refusal_of_status(status)), status_text(status), "");
     }
@@ -162,11 +166,11 @@ static void proposed(void *argument, enum status status, const struct outcome *o
 
 void admin_propose(struct admin_call *call, struct command *command)
 {
-    struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     const Tccp__RequestId *id = call->request->id;
     struct refusal refusal = {0};
 
-    if (!tcd_leads(tcd)) {
+    if (!consensus_leads(admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER);
         return;
     }
@@ -181,34 +185,24 @@ void admin_propose(struct admin_call *call, struct command *command)
         command->number = id->number;
     }
     command->actor = call->session->key_id;
-    registry_rest(tcd_registry(tcd), &command->rests);
-    propose(tcd->replica, command, proposed, call);
+    registry_rest(admin_registry(admin), &command->rests);
+    consensus_propose(admin->consensus, command, proposed, call);
 }
 
 /* --- sessions --- */
 
-static const struct {
-    enum admin_when when;
-    void (*take)(struct admin_call *call);
-} handlers[] = {
-#define X(request, callers, when, take)                                                            \
-    [TCCP__ADMIN_REQUEST__KIND_##request] = {ADMIN_##when, take},
+static const enum admin_when whens[] = {
+#define X(request, callers, when, take) [TCCP__ADMIN_REQUEST__KIND_##request] = ADMIN_##when,
     ADMIN_REQUEST_LIST(X)
 #undef X
 };
-
-/* After authorize(), which passes only what has a row. */
-static void take_call(struct admin_call *call)
-{
-    handlers[call->request->kind_case].take(call);
-}
 
 static void confirmed(void *argument, enum status status)
 {
     struct admin_call *call = argument;
 
     if (status == STATUS_OK) {
-        take_call(call);
+        call->session->admin->dispatch(call);
     } else {
         admin_fail(call, status);
     }
@@ -216,7 +210,7 @@ static void confirmed(void *argument, enum status status)
 
 static bool reads_state(Tccp__AdminRequest__KindCase kind)
 {
-    return (size_t)kind < ARRAY_SIZE(handlers) && handlers[kind].when == ADMIN_CONFIRMED;
+    return (size_t)kind < ARRAY_SIZE(whens) && whens[kind] == ADMIN_CONFIRMED;
 }
 
 static enum caller caller_of_user_role(enum user_role role)
@@ -244,8 +238,8 @@ static enum status caller_now(const struct admin_session *session, enum caller *
     if (session->caller == CALLER_LOCAL || session->caller == CALLER_UNKNOWN) {
         return STATUS_OK;
     }
-    user = registry_user_by_key(tcd_registry(session->tcd), &session->key_id);
-    if (!user && !tcd_leads(session->tcd)) {
+    user = registry_user_by_key(admin_registry(session->admin), &session->key_id);
+    if (!user && !consensus_leads(session->admin->consensus)) {
         return STATUS_NOT_LEADER;
     }
     if (!user || caller_of_user_role(user->role) != session->caller) {
@@ -297,11 +291,12 @@ static void on_frame(struct api_session *api, struct view frame)
         return;
     }
     if (!reads_state(request->kind_case)) {
-        take_call(call);
+        call->session->admin->dispatch(call);
         return;
     }
-    status = tcd_leads(session->tcd) ? replica_read(session->tcd->replica, confirmed, call)
-                                     : STATUS_NOT_LEADER;
+    status = consensus_leads(session->admin->consensus)
+                 ? consensus_read(session->admin->consensus, confirmed, call)
+                 : STATUS_NOT_LEADER;
     if (status != STATUS_OK) {
         admin_fail(call, status);
     }
@@ -314,7 +309,7 @@ static void on_close(struct api_session *api, enum status reason, const char *de
     log_event(LOG_DEBUG, "client-disconnected", "peer=%s reason=\"%s\" detail=\"%s\"",
               session->address, status_text(reason), detail);
     session->open = false;
-    console_relay_user_gone(session->tcd->console_relay, &session->console);
+    console_relay_user_gone(session->admin->console_relay, &session->console);
     share_give_back(session->users, session->share);
     if (session->stranger_timer) {
         timer_free(session->stranger_timer);
@@ -338,7 +333,7 @@ static enum status identify(struct admin_session *session, const struct connecti
         session->caller = CALLER_LOCAL;
         return STATUS_OK;
     }
-    TRY(credentials_identify(session->tcd->credentials, peer->certificate, time_wall_s(),
+    TRY(credentials_identify(session->admin->keyring->credentials, peer->certificate, time_wall_s(),
                              &certificate, NULL));
     session->caller =
         certificate.role == ROLE_NONE ? CALLER_UNKNOWN : caller_of_role(certificate.role);
@@ -354,7 +349,7 @@ static enum status identify(struct admin_session *session, const struct connecti
     return STATUS_OK;
 }
 
-struct api_session *admin_session_new(struct tcd *tcd, struct shares *users,
+struct api_session *admin_session_new(const struct admin *admin, struct shares *users,
                                       struct connection *connection,
                                       const struct connection_peer *peer)
 {
@@ -364,7 +359,8 @@ struct api_session *admin_session_new(struct tcd *tcd, struct shares *users,
         return NULL;
     }
     session->api = (struct api_session){.on_frame = on_frame, .on_close = on_close};
-    session->tcd = tcd;
+    session->admin = admin;
+    session->answer = answer_on_connection;
     session->users = users;
     session->connection = connection_hold(connection);
     session->references = 1;
@@ -376,7 +372,7 @@ struct api_session *admin_session_new(struct tcd *tcd, struct shares *users,
     } else if (session->caller != CALLER_UNKNOWN && !session->is_surplus) {
         connection_recognise(connection);
         connection_set_frame_size_max(connection, FRAME_SIZE_MAX);
-    } else if (timer_new(tcd->loop, on_stranger_timeout, session, &session->stranger_timer) ==
+    } else if (timer_new(admin->loop, on_stranger_timeout, session, &session->stranger_timer) ==
                STATUS_OK) {
         timer_start(session->stranger_timer, STRANGER_TIMEOUT_MS);
     } else {

@@ -78,8 +78,8 @@ static bool is_new_snapshot(const struct admin_call *call, const struct command 
 
     return (command->kind == COMMAND_SNAPSHOT_REQUESTED ||
             command->kind == COMMAND_SNAPSHOTS_REQUESTED) &&
-           !(id &&
-             registry_result(tcd_registry(call->session->tcd), id->session, id->number, &outcome));
+           !(id && registry_result(admin_registry(call->session->admin), id->session, id->number,
+                                   &outcome));
 }
 
 static void change(struct admin_call *call, struct command *command, ProtobufCBinaryData id,
@@ -93,7 +93,7 @@ static void change(struct admin_call *call, struct command *command, ProtobufCBi
     }
     if (name_check(vm_disk_by_id(vm, &command->vm.disk_id), name, number, &refusal) != STATUS_OK ||
         (is_new_snapshot(call, command) &&
-         taker_check(tcd_registry(call->session->tcd), vm, &refusal) != STATUS_OK)) {
+         taker_check(admin_registry(call->session->admin), vm, &refusal) != STATUS_OK)) {
         admin_refuse(call, &refusal);
         return;
     }
@@ -180,7 +180,7 @@ static enum status foresee_start(const struct admin_session *session, const stru
                                  struct refusal *ret_refusal)
 {
     static const enum quota_bound bounds[] = {BOUND_MEMORY, BOUND_VCPUS};
-    const struct registry *registry = tcd_registry(session->tcd);
+    const struct registry *registry = admin_registry(session->admin);
     const struct account account = registry_account(registry, &vm->customer);
     const struct node *node = registry_node(registry, vm->owner.node);
     const struct placement_demand demand = placement_demand_of(vm, NULL);
@@ -239,7 +239,7 @@ static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *requ
     } else if (foresee_start(call->session, vm, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
     } else {
-        vm_orders_try_ticket(call->session->tcd->vm_orders, vm, ticket_foreseen, call);
+        vm_orders_try_ticket(call->session->admin->vm_orders, vm, ticket_foreseen, call);
     }
 }
 

@@ -36,7 +36,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
                        Tccp__VmStatus *item, const struct vm *vm, void **cards)
 {
     const struct admin_session *session = call->session;
-    const struct guest_condition condition = vm_orders_guest(session->tcd->vm_orders, vm);
+    const struct guest_condition condition = vm_orders_guest(session->admin->vm_orders, vm);
     const struct vm_guest *guest = &vm->guest;
 
     item->guest_version = vm->guest_version;
@@ -64,9 +64,11 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
 
 static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, const struct vm *vm)
 {
-    const struct node *node = registry_node(tcd_registry(session->tcd), vm->owner.node);
-    const struct user *customer = registry_user_by_key(tcd_registry(session->tcd), &vm->customer);
-    const struct vm_observed observed = vm_observe(tcd_registry(session->tcd), vm, time_wall_s());
+    const struct node *node = registry_node(admin_registry(session->admin), vm->owner.node);
+    const struct user *customer =
+        registry_user_by_key(admin_registry(session->admin), &vm->customer);
+    const struct vm_observed observed =
+        vm_observe(admin_registry(session->admin), vm, time_wall_s());
 
     tccp__vm_status__init(item);
     item->vm = protobuf_data(digest_view(&vm->id));
@@ -153,12 +155,12 @@ static bool is_asked_for(const struct admin_call *call, const struct vm *vm)
 static void add_unknown(const struct admin_session *session, const char *word,
                         Tccp__VmStatus *items, struct hex_short *names, Tccp__VmsReply *reply)
 {
-    const struct registry *registry = tcd_registry(session->tcd);
+    const struct registry *registry = admin_registry(session->admin);
     const struct unknown_vm *unknown;
     size_t cursor = 0, count = 0;
 
     while (count < VMS_UNKNOWN_COUNT_MAX &&
-           (unknown = vm_orders_unknown_next(session->tcd->vm_orders, &cursor))) {
+           (unknown = vm_orders_unknown_next(session->admin->vm_orders, &cursor))) {
         const struct node *node = registry_node(registry, unknown->copy.node);
         Tccp__VmStatus *item = &items[reply->n_vms];
 
@@ -270,7 +272,7 @@ static void fill_disks(struct disk_survey *survey, const struct vm *vm, bool des
 static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStatus *items,
                       struct vm_parts *parts, Tccp__VmsReply *reply)
 {
-    const struct registry *registry = tcd_registry(call->session->tcd);
+    const struct registry *registry = admin_registry(call->session->admin);
     const char *word = call->request->vms_list->word;
     const size_t count_max = *word ? VMS_REPLY_NAMED_COUNT_MAX : VMS_REPLY_COUNT_MAX;
     struct disk_survey survey = {.session = call->session};
@@ -317,7 +319,8 @@ void admin_vms_list(struct admin_call *call)
 
     if (request->whole && *request->word == '\0') {
         refusal = refusal_make(REFUSAL_MALFORMED, "all of a VM is shown by its name or id only");
-    } else if (!list_go_on(tcd_registry(session->tcd), protobuf_view(request->after), &cursor)) {
+    } else if (!list_go_on(admin_registry(session->admin), protobuf_view(request->after),
+                           &cursor)) {
         refusal =
             refusal_make(REFUSAL_STALE_VERSION, "VMs were forgotten meanwhile: list them anew");
     }

@@ -6,7 +6,6 @@
 #include "lib/crypto/entropy.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/reconcile/vm_orders.h"
-#include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +15,7 @@ const struct node *admin_place(const struct admin_session *session, const char *
                                const struct placement_demand *demand, uint64_t besides,
                                struct refusal *ret_refusal)
 {
-    const struct registry *registry = tcd_registry(session->tcd);
+    const struct registry *registry = admin_registry(session->admin);
     const struct node *node = wanted[0] ? registry_node_by_name(registry, wanted)
                                         : placement_pick(registry, demand, besides);
     enum refusal_code code = REFUSAL_NO_PLACEMENT;
@@ -71,10 +70,10 @@ enum status admin_find_customer(const struct registry *registry, const char *nam
 
 bool admin_has_level(struct admin_call *call, uint32_t needed, const char *what)
 {
-    const uint32_t level = registry_level(tcd_registry(call->session->tcd));
+    const uint32_t level = registry_level(admin_registry(call->session->admin));
     struct refusal refusal;
 
-    if (!tcd_leads(call->session->tcd)) {
+    if (!consensus_leads(call->session->admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER);
         return false;
     }
@@ -103,12 +102,12 @@ const struct vm *admin_find_vm(struct admin_call *call, ProtobufCBinaryData name
     struct digest id;
 
     if (digest_of_view(protobuf_view(name), &id) == STATUS_OK) {
-        vm = registry_vm(tcd_registry(session->tcd), &id);
+        vm = registry_vm(admin_registry(session->admin), &id);
     }
     if (vm && !admin_may_see(session, vm)) {
         vm = NULL;
     }
-    if (!vm && !tcd_leads(session->tcd)) {
+    if (!vm && !consensus_leads(session->admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER); /* the leader may know of it already */
     } else if (!vm) {
         refusal = refusal_make(REFUSAL_NOT_FOUND, "no such VM");
@@ -221,7 +220,7 @@ static void destruction_committed(void *argument, enum status status, const stru
         admin_refuse(call, &refusal);
         return;
     }
-    vm_orders_destroy_unknown(call->session->tcd->vm_orders, &destruction.vm);
+    vm_orders_destroy_unknown(call->session->admin->vm_orders, &destruction.vm);
     done.revision = outcome->revision;
     done.leaf_index = outcome->leaf_index;
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
@@ -232,7 +231,7 @@ static void destruction_committed(void *argument, enum status status, const stru
 /* Whose it is, nobody knows here: who runs the cloud decides, and the audit log says who. */
 static void destroy_unknown(struct admin_call *call, const struct digest *vm)
 {
-    const struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     const Tccp__RequestId *id = call->request->id;
     struct command command = {.kind = COMMAND_AUDIT_NOTE, .actor = call->session->key_id};
     struct destruction *destruction = malloc(sizeof *destruction);
@@ -251,20 +250,20 @@ static void destroy_unknown(struct admin_call *call, const struct digest *vm)
                    "destroy the unknown VM %s", name);
     command.session = id->session;
     command.number = id->number;
-    registry_rest(tcd_registry(tcd), &command.rests);
-    propose(tcd->replica, &command, destruction_committed, destruction);
+    registry_rest(admin_registry(admin), &command.rests);
+    consensus_propose(admin->consensus, &command, destruction_committed, destruction);
 }
 
 void admin_vm_delete(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     const struct vm *known;
     struct refusal refusal;
     struct digest vm;
 
-    if (call->session->caller == CALLER_OPERATOR && tcd_leads(tcd) &&
+    if (call->session->caller == CALLER_OPERATOR && consensus_leads(admin->consensus) &&
         digest_of_view(protobuf_view(call->request->vm_delete->vm), &vm) == STATUS_OK &&
-        !registry_vm(tcd_registry(tcd), &vm) && vm_orders_has_unknown(tcd->vm_orders, &vm)) {
+        !registry_vm(admin_registry(admin), &vm) && vm_orders_has_unknown(admin->vm_orders, &vm)) {
         destroy_unknown(call, &vm);
         return;
     }
@@ -273,8 +272,9 @@ void admin_vm_delete(struct admin_call *call)
         return;
     }
     /* Until the level has risen the state does not check this, so the leader does. */
-    if (tcd_leads(tcd) && registry_level(tcd_registry(tcd)) < LEVEL_OWNER_RIGHTS &&
-        ownership_check_deletion(tcd_registry(tcd), &call->session->key_id, &known->customer,
+    if (consensus_leads(admin->consensus) &&
+        registry_level(admin_registry(admin)) < LEVEL_OWNER_RIGHTS &&
+        ownership_check_deletion(admin_registry(admin), &call->session->key_id, &known->customer,
                                  &known->guest.traits.second_key, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
         return;
@@ -296,8 +296,8 @@ static void transfer_committed(void *argument, enum status status, const struct 
 {
     struct transfer transfer = *(struct transfer *)argument;
     struct admin_call *call = transfer.call;
-    const struct tcd *tcd = call->session->tcd;
-    const struct node *node = registry_node(tcd_registry(tcd), transfer.destination);
+    const struct admin *admin = call->session->admin;
+    const struct node *node = registry_node(admin_registry(admin), transfer.destination);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
     struct refusal refusal = {0};
@@ -321,8 +321,8 @@ static void transfer_committed(void *argument, enum status status, const struct 
     response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
     response.done = &done;
     if (!outcome->repeated) {
-        vm_orders_release(tcd->vm_orders, &transfer.vm, transfer.purpose);
-        vm_orders_look(tcd->vm_orders, &transfer.vm);
+        vm_orders_release(admin->vm_orders, &transfer.vm, transfer.purpose);
+        vm_orders_look(admin->vm_orders, &transfer.vm);
     }
     admin_answer(call, &response);
 }
@@ -332,7 +332,7 @@ static void transfer_propose(struct transfer *transfer, const struct vm *vm,
                              const struct node *destination, struct command *command)
 {
     const struct admin_call *call = transfer->call;
-    const struct registry *registry = tcd_registry(call->session->tcd);
+    const struct registry *registry = admin_registry(call->session->admin);
 
     command->actor = call->session->key_id;
     command->session = call->request->id->session;
@@ -342,14 +342,14 @@ static void transfer_propose(struct transfer *transfer, const struct vm *vm,
     entropy_fill(command->vm.pseudonym, sizeof command->vm.pseudonym);
     registry_rest(registry, &command->rests);
     transfer->destination = destination->id;
-    propose(call->session->tcd->replica, command, transfer_committed, transfer);
+    consensus_propose(call->session->admin->consensus, command, transfer_committed, transfer);
 }
 
 static void authorize_migration(struct transfer *transfer, const struct vm *vm,
                                 const struct node *destination)
 {
     const struct admin_session *session = transfer->call->session;
-    const struct registry *registry = tcd_registry(session->tcd);
+    const struct registry *registry = admin_registry(session->admin);
     struct command command = {.kind = COMMAND_MIGRATION_AUTHORIZED};
 
     registry_rest_on_node(registry_node(registry, vm->owner.node), &command.rests);
@@ -375,7 +375,7 @@ static struct transfer *transfer_begin(struct admin_call *call, ProtobufCBinaryD
     if (!vm) {
         return NULL;
     }
-    if (!tcd_leads(call->session->tcd)) {
+    if (!consensus_leads(call->session->admin->consensus)) {
         admin_fail(call, STATUS_NOT_LEADER);
     } else if (!id || id->session == 0 || id->number == 0) {
         refusal = refusal_make(REFUSAL_MALFORMED, "a change without a request id");
@@ -394,7 +394,7 @@ static struct transfer *transfer_begin(struct admin_call *call, ProtobufCBinaryD
 static const struct node *place_or_repeat(const struct admin_call *call, const struct vm *vm,
                                           const struct node *destination)
 {
-    const struct registry *registry = tcd_registry(call->session->tcd);
+    const struct registry *registry = admin_registry(call->session->admin);
     struct outcome outcome;
 
     return !destination && registry_result(registry, call->request->id->session,
@@ -405,7 +405,7 @@ static const struct node *place_or_repeat(const struct admin_call *call, const s
 
 void admin_vm_migrate(struct admin_call *call)
 {
-    const struct registry *registry = tcd_registry(call->session->tcd);
+    const struct registry *registry = admin_registry(call->session->admin);
     const struct vm *vm;
     struct transfer *transfer =
         transfer_begin(call, call->request->vm_migrate->vm, ORDER_MIGRATE, &vm);
@@ -437,7 +437,7 @@ static void start_tried(void *argument, enum status status)
 {
     struct transfer *transfer = argument;
     struct admin_call *call = transfer->call;
-    const struct vm *vm = registry_vm(tcd_registry(call->session->tcd), &transfer->vm);
+    const struct vm *vm = registry_vm(admin_registry(call->session->admin), &transfer->vm);
     struct command command = {.kind = COMMAND_RESTART_AUTHORIZED};
     const struct node *destination = NULL;
     struct placement_demand demand;
@@ -463,19 +463,19 @@ static void start_tried(void *argument, enum status status)
 
 void admin_vm_start(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
+    const struct admin *admin = call->session->admin;
     const struct vm *vm;
     struct transfer *transfer;
     struct refusal refusal;
 
-    if (registry_level(tcd_registry(tcd)) < 2 && tcd_leads(tcd)) {
+    if (registry_level(admin_registry(admin)) < 2 && consensus_leads(admin->consensus)) {
         refusal = refusal_make(REFUSAL_LEVEL, "a VM is started anew from level 2 on");
         admin_refuse(call, &refusal);
         return;
     }
     transfer = transfer_begin(call, call->request->vm_start->vm, ORDER_LAUNCH, &vm);
     if (transfer) {
-        vm_orders_try_ticket(tcd->vm_orders, vm, start_tried, transfer);
+        vm_orders_try_ticket(admin->vm_orders, vm, start_tried, transfer);
     }
 }
 
@@ -490,8 +490,8 @@ void admin_vm_proof_get(struct admin_call *call)
     if (!vm) {
         return;
     }
-    if (vm_orders_proof(call->session->tcd->vm_orders, vm, &proof) != STATUS_OK) {
-        vm_orders_prove(call->session->tcd->vm_orders, vm);
+    if (vm_orders_proof(call->session->admin->vm_orders, vm, &proof) != STATUS_OK) {
+        vm_orders_prove(call->session->admin->vm_orders, vm);
         refusal =
             vm->state == VM_STOPPED || vm->state == VM_DELETED
                 ? refusal_make(REFUSAL_WRONG_STATE, "the VM is %s: only one that runs is proved",

@@ -7,10 +7,10 @@
 
 /* --- epoch and seed --- */
 
-static enum status check_epoch(const struct tcd *tcd, const struct manifest *manifest,
+static enum status check_epoch(const struct admin *admin, const struct manifest *manifest,
                                struct refusal *ret_refusal)
 {
-    uint64_t epoch = authority_scope(tcd->authority)->epoch;
+    uint64_t epoch = authority_scope(admin->keyring->authority)->epoch;
 
     /* An older one is refused by the state. */
     return manifest->epoch <= epoch
@@ -21,7 +21,7 @@ static enum status check_epoch(const struct tcd *tcd, const struct manifest *man
                         (unsigned long long)manifest->epoch, (unsigned long long)epoch);
 }
 
-static enum status check_endorsement(const struct tcd *tcd, const struct bundle *after,
+static enum status check_endorsement(const struct admin *admin, const struct bundle *after,
                                      struct refusal *ret_refusal)
 {
     const struct endorsement *endorsement = &after->endorsement;
@@ -30,7 +30,8 @@ static enum status check_endorsement(const struct tcd *tcd, const struct bundle 
         *ret_refusal = after->unendorsed;
         return STATUS_REFUSED;
     }
-    return authority_require_keys(tcd->authority, perimeter_key_view(&endorsement->tc_sign),
+    return authority_require_keys(admin->keyring->authority,
+                                  perimeter_key_view(&endorsement->tc_sign),
                                   VIEW_OF_ARRAY(endorsement->tc_kem)) == STATUS_OK
                ? STATUS_OK
                : refuse(ret_refusal, REFUSAL_OTHER_SEED,
@@ -153,10 +154,10 @@ static enum status check_operators(const struct registry *registry, const struct
     return refuse(ret_refusal, REFUSAL_NO_OPERATOR, "the manifest names none, and there is none");
 }
 
-enum status change_check_removal(const struct tcd *tcd, const char *name,
+enum status change_check_removal(const struct admin *admin, const char *name,
                                  struct refusal *ret_refusal)
 {
-    const struct registry *registry = tcd_registry(tcd);
+    const struct registry *registry = admin_registry(admin);
     const struct user *removed = registry_user(registry, name), *user;
     size_t cursor = 0;
 
@@ -197,25 +198,25 @@ static enum status check_level(const struct registry *registry, const struct man
 
 /* --- all of it --- */
 
-enum status change_check(const struct tcd *tcd, const struct bundle *after, bool is_endorsement,
+enum status change_check(const struct admin *admin, const struct bundle *after, bool is_endorsement,
                          struct refusal *ret_refusal)
 {
-    const struct registry *registry = tcd_registry(tcd);
+    const struct registry *registry = admin_registry(admin);
     const struct manifest *manifest = after->manifest;
 
-    TRY(check_epoch(tcd, manifest, ret_refusal));
+    TRY(check_epoch(admin, manifest, ret_refusal));
     if (is_endorsement) {
-        TRY(check_endorsement(tcd, after, ret_refusal));
+        TRY(check_endorsement(admin, after, ret_refusal));
     }
     TRY(check_level(registry, manifest, ret_refusal));
     TRY(check_members(registry, manifest, ret_refusal));
     TRY(check_renumbering(registry, manifest, ret_refusal));
     TRY(check_operators(registry, manifest, ret_refusal));
     /* Whatever runs without locked memory halts where the perimeter is not for development. */
-    return manifest_memory_check(manifest, tcd->memory_is_locked, ret_refusal);
+    return manifest_memory_check(manifest, admin->memory_is_locked, ret_refusal);
 }
 
-enum status change_check_leader(const struct tcd *tcd, const struct bundle *after,
+enum status change_check_leader(const struct admin *admin, const struct bundle *after,
                                 const struct host_evidence *evidence, struct refusal *ret_refusal)
 {
     const struct pcr_policy *policy = &after->manifest->member_policy->pcrs;
@@ -226,7 +227,7 @@ enum status change_check_leader(const struct tcd *tcd, const struct bundle *afte
     TRY(pcr_bank_of_view(bytes_view(&evidence->pcr_values), pcr_policy_mask(policy), &bank));
     status = pcr_policy_check(policy, &bank, &refusal);
     return status == STATUS_REFUSED
-               ? refuse(ret_refusal, REFUSAL_MEMBER_UNFIT, "%s, which leads: %.180s",
-                        tcd->config.member, refusal.detail)
+               ? refuse(ret_refusal, REFUSAL_MEMBER_UNFIT, "%s, which leads: %.180s", admin->member,
+                        refusal.detail)
                : status;
 }

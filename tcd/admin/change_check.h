@@ -9,16 +9,16 @@
 #ifndef TCCP_TCD_CHANGE_CHECK_H
 #define TCCP_TCD_CHANGE_CHECK_H
 
-#include "tcd/server/tcd.h"
+#include "tcd/admin/admin.h"
 
 /* `after`: what would be in force, verified. With `is_endorsement` an endorsement is among what is
  * brought, and has to be valid. For the leader, whose state is the latest. */
-WARN_UNUSED enum status change_check(const struct tcd *tcd, const struct bundle *after,
+WARN_UNUSED enum status change_check(const struct admin *admin, const struct bundle *after,
                                      bool is_endorsement, struct refusal *ret_refusal);
 
 /* Where the members' policy changes: does the leader, which shows this, fit the new one? `evidence`
  * is its own, with the PCRs of that policy. */
-WARN_UNUSED enum status change_check_leader(const struct tcd *tcd, const struct bundle *after,
+WARN_UNUSED enum status change_check_leader(const struct admin *admin, const struct bundle *after,
                                             const struct host_evidence *evidence,
                                             struct refusal *ret_refusal);
 
@@ -26,7 +26,7 @@ WARN_UNUSED enum status change_check_leader(const struct tcd *tcd, const struct 
 bool change_drops_members(const struct registry *registry, const struct manifest *manifest);
 
 /* May this user be removed? Not the last one who can apply a manifest. */
-WARN_UNUSED enum status change_check_removal(const struct tcd *tcd, const char *user,
+WARN_UNUSED enum status change_check_removal(const struct admin *admin, const char *user,
                                              struct refusal *ret_refusal);
 
 #endif

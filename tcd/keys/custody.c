@@ -1,6 +1,7 @@
 #include "tcd/keys/custody.h"
 
 #include "lib/base/log.h"
+#include "tcd/core/codec/level.h"
 #include "tcd/state/state_number.h"
 
 #include <errno.h>
@@ -31,14 +32,14 @@ static enum status pcrs_make(const struct manifest *manifest, struct tpm *tpm,
     return policy->listed & cap ? STATUS_OK : tpm_pcr_allow_present(tpm, cap, ret_pcrs);
 }
 
-static enum status folder_begin(const struct tcd *tcd, const struct manifest *manifest,
+static enum status folder_begin(const struct custody *custody, const struct manifest *manifest,
                                 struct tpm *tpm)
 {
     char folder[PATH_MAX];
     struct state_number_place place = {folder, tpm};
     struct state_number_store store = state_number_store_of(&place);
 
-    (void)snprintf(folder, sizeof folder, "%s/raft", tcd->config.state_directory);
+    (void)snprintf(folder, sizeof folder, "%s/raft", custody->state_directory);
     if (mkdir(folder, 0700) != 0 && errno != EEXIST) {
         return STATUS_IO;
     }
@@ -46,20 +47,20 @@ static enum status folder_begin(const struct tcd *tcd, const struct manifest *ma
     return state_number_require(state_number_raise(&store), manifest->development, NULL);
 }
 
-enum status custody_keep(const struct tcd *tcd, const struct authority *authority,
+enum status custody_keep(const struct custody *custody, const struct authority *authority,
                          const struct manifest *manifest, struct tpm *tpm)
 {
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
 
-    TRY(folder_begin(tcd, manifest, tpm));
+    TRY(folder_begin(custody, manifest, tpm));
     TRY(pcrs_make(manifest, tpm, &pcrs));
-    return authority_store(authority, tpm, &pcrs, tcd->config.state_directory);
+    return authority_store(authority, tpm, &pcrs, custody->state_directory);
 }
 
 /* --- a manifest took effect --- */
 
 struct sealing {
-    struct tcd *tcd;
+    const struct custody *custody;
     struct in_force *in_force;
     struct refusal refusal; /* of the present boot */
 };
@@ -96,15 +97,15 @@ enum status custody_check_boot(const struct manifest *manifest, struct tpm *tpm,
 static enum status seal_anew(void *argument, struct tpm *tpm)
 {
     struct sealing *sealing = argument;
-    const struct tcd *tcd = sealing->tcd;
+    const struct custody *custody = sealing->custody;
     OWN(pcr_policy) struct pcr_policy pcrs = {0};
     enum status status;
 
     TRY(pcrs_make(sealing->in_force->bundle->manifest, tpm, &pcrs));
-    if (authority_is_stored(tcd->authority, &pcrs, tcd->config.state_directory)) {
+    if (authority_is_stored(custody->keyring->authority, &pcrs, custody->state_directory)) {
         return STATUS_OK;
     }
-    TRY(authority_store(tcd->authority, tpm, &pcrs, tcd->config.state_directory));
+    TRY(authority_store(custody->keyring->authority, tpm, &pcrs, custody->state_directory));
     status = boot_check(tpm, &pcrs, &sealing->refusal);
     return status == STATUS_REFUSED ? STATUS_OK : status;
 }
@@ -115,7 +116,7 @@ static void sealed(void *argument, struct host_report *report)
 
     if (report->status != STATUS_OK && report->status != STATUS_CLOSED) {
         log_event(LOG_ERROR, "seed-not-sealed", "member=%s reason=\"%s\" manifest=%llu",
-                  sealing->tcd->config.member, status_text(report->status),
+                  sealing->custody->member, status_text(report->status),
                   (unsigned long long)sealing->in_force->bundle->manifest->version);
     }
     if (sealing->refusal.code != REFUSAL_NONE) {
@@ -123,23 +124,23 @@ static void sealed(void *argument, struct host_report *report)
                   "member=%s detail=\"%s\" hint=\"the manifest in force allows members other boots "
                   "than this one: reboot this machine into one of them; tcd does not start again "
                   "in this one\"",
-                  sealing->tcd->config.member, sealing->refusal.detail);
+                  sealing->custody->member, sealing->refusal.detail);
     }
 }
 
-void custody_follow(struct tcd *tcd, struct in_force *in_force)
+void custody_follow(const struct custody *custody, uint32_t level, struct in_force *in_force)
 {
     struct sealing *sealing;
     enum status status = STATUS_NO_MEMORY;
 
-    if (registry_level(tcd_registry(tcd)) == LEVEL_FIRST) {
+    if (level == LEVEL_FIRST) {
         return;
     }
     sealing = calloc(1, sizeof *sealing);
     if (sealing) {
-        *sealing = (struct sealing){.tcd = tcd, .in_force = in_force_hold(in_force)};
+        *sealing = (struct sealing){.custody = custody, .in_force = in_force_hold(in_force)};
         status = host_send(
-            tcd->host,
+            custody->host,
             &(struct host_work){.run = seal_anew, .free = sealing_free, .argument = sealing},
             sealed, sealing);
     }

@@ -6,14 +6,24 @@
 #ifndef TCCP_TCD_CUSTODY_H
 #define TCCP_TCD_CUSTODY_H
 
-#include "tcd/server/tcd.h"
+#include "lib/attester/host.h"
+#include "tcd/keys/keyring.h"
+
+/* Where the seed is kept. What it points to has to outlive the host. */
+struct custody {
+    struct host *host;
+    const struct keyring *keyring;
+    const char *state_directory;
+    const char *member; /* for the log */
+};
 
 /* What the TPM has to seal a seed, through its troubles. */
 enum { CUSTODY_TIMEOUT_MS = 60 * 1000 };
 
 /* For a member that begins anew: makes the log's folder, with a number that no older one has, and
  * seals the seed into the state directory. On the TPM's thread. As authority_store(). */
-WARN_UNUSED enum status custody_keep(const struct tcd *tcd, const struct authority *authority,
+WARN_UNUSED enum status custody_keep(const struct custody *custody,
+                                     const struct authority *authority,
                                      const struct manifest *manifest, struct tpm *tpm);
 /* Refuses, naming the PCR, unless the manifest allows members the boot that the TPM has measured.
  * Blocks on the TPM. */
@@ -24,6 +34,6 @@ WARN_UNUSED enum status custody_check_boot(const struct manifest *manifest, stru
  * it, as soon as the TPM can. At LEVEL_FIRST it stays as it is: the first release opens only what
  * it sealed itself, and there may be a way back to it.
  */
-void custody_follow(struct tcd *tcd, struct in_force *in_force);
+void custody_follow(const struct custody *custody, uint32_t level, struct in_force *in_force);
 
 #endif

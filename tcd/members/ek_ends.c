@@ -1,17 +1,19 @@
 #include "tcd/members/ek_ends.h"
 
+#include "lib/base/log.h"
 #include "lib/transport/timer.h"
 
-const struct tpm_ek *ek_ends_own_key(const struct tcd *tcd, const struct manifest *manifest)
+const struct tpm_ek *ek_ends_own_key(const struct host *host, const char *member,
+                                     const struct manifest *manifest)
 {
-    const struct manifest_member *entry = manifest_member_by_name(manifest, tcd->config.member);
+    const struct manifest_member *entry = manifest_member_by_name(manifest, member);
 
-    return entry ? tpm_identity_ek(host_identity(tcd->host), tpm_name_view(&entry->ek_name)) : NULL;
+    return entry ? tpm_identity_ek(host_identity(host), tpm_name_view(&entry->ek_name)) : NULL;
 }
 
-uint64_t ek_ends_own_s(const struct tcd *tcd, const struct in_force *in_force)
+uint64_t ek_ends_own_s(const struct host *host, const char *member, const struct in_force *in_force)
 {
-    const struct tpm_ek *ek = ek_ends_own_key(tcd, in_force->bundle->manifest);
+    const struct tpm_ek *ek = ek_ends_own_key(host, member, in_force->bundle->manifest);
     const struct ek_trust trust = {
         .authorities = in_force->authorities, .now_s = time_wall_s(), .accepts_expired = true};
     struct refusal refusal = {0};
@@ -31,17 +33,15 @@ uint64_t ek_ends_own_s(const struct tcd *tcd, const struct in_force *in_force)
     return facts.not_after_s;
 }
 
-bool ek_ends_need_decision(const struct tcd *tcd, const struct tpm_name *ek_name,
+bool ek_ends_need_decision(const struct in_force *in_force, const struct tpm_name *ek_name,
                            uint64_t not_after_s)
 {
-    const struct in_force *in_force = machine_in_force(tcd->machine);
-
     return in_force && ek_ends_soon(not_after_s, time_wall_s()) &&
            !manifest_accepts_expired_ek(in_force->bundle->manifest, tpm_name_view(ek_name));
 }
 
-bool ek_ends_node_needs_decision(const struct tcd *tcd, const struct node *node)
+bool ek_ends_node_needs_decision(const struct in_force *in_force, const struct node *node)
 {
     return node_state(node) != NODE_OUT &&
-           ek_ends_need_decision(tcd, &node->ek_name, node->registration.ek_not_after_s);
+           ek_ends_need_decision(in_force, &node->ek_name, node->registration.ek_not_after_s);
 }

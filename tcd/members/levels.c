@@ -2,7 +2,7 @@
 
 #include "lib/base/log.h"
 #include "lib/daemon/file.h"
-#include "tcd/state/proposals.h"
+#include "tcd/core/codec/level.h"
 
 #include <stdio.h>
 
@@ -10,58 +10,58 @@ enum { PATH_SIZE = 512, HELD_SIZE_MAX = 16 };
 
 /* The level at which it was asked, in decimal: what was held once says nothing about the next one.
  */
-static enum status path_of(const struct tcd *tcd, char path[PATH_SIZE])
+static enum status path_of(const struct levels *levels, char path[PATH_SIZE])
 {
-    return snprintf(path, PATH_SIZE, "%s/level-held", tcd->config.state_directory) < PATH_SIZE
+    return snprintf(path, PATH_SIZE, "%s/level-held", levels->state_directory) < PATH_SIZE
                ? STATUS_OK
                : STATUS_TOO_LARGE;
 }
 
-enum status levels_load(struct tcd *tcd)
+enum status levels_load(struct levels *levels)
 {
     OWN(bytes) struct bytes bytes = {0};
     char path[PATH_SIZE];
     enum status status;
 
-    TRY(path_of(tcd, path));
+    TRY(path_of(levels, path));
     status = file_read(path, HELD_SIZE_MAX, &bytes);
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    tcd->level_held = 0;
+    levels->held = 0;
     for (size_t i = 0; i < bytes.size; i++) {
         if (bytes.data[i] < '0' || bytes.data[i] > '9' || i > 5) {
             return STATUS_MALFORMED;
         }
-        tcd->level_held = tcd->level_held * 10 + (uint32_t)(bytes.data[i] - '0');
+        levels->held = levels->held * 10 + (uint32_t)(bytes.data[i] - '0');
     }
     return STATUS_OK;
 }
 
-enum status levels_hold(struct tcd *tcd)
+enum status levels_hold(struct levels *levels)
 {
-    uint32_t level = registry_level(tcd_registry(tcd));
+    uint32_t level = registry_level(consensus_registry(levels->consensus));
     char path[PATH_SIZE], text[HELD_SIZE_MAX];
 
     (void)snprintf(text, sizeof text, "%u", level);
-    TRY(path_of(tcd, path));
+    TRY(path_of(levels, path));
     TRY(file_replace(path, view_string(text)));
-    tcd->level_held = level;
+    levels->held = level;
     log_event(LOG_NOTICE, "level-held", "level=%u", level);
     return STATUS_OK;
 }
 
-bool levels_is_held(const struct tcd *tcd)
+bool levels_is_held(const struct levels *levels)
 {
-    return tcd->level_held == registry_level(tcd_registry(tcd));
+    return levels->held == registry_level(consensus_registry(levels->consensus));
 }
 
-static bool anybody_holds(const struct tcd *tcd, uint64_t now_ms)
+static bool anybody_holds(const struct levels *levels, uint64_t now_ms)
 {
-    bool held = levels_is_held(tcd);
+    bool held = levels_is_held(levels);
 
-    for (size_t i = 0; i < tcd->peers.count; i++) {
-        const struct peer_report *report = peer_report(&tcd->peers.peers[i], now_ms);
+    for (size_t i = 0; i < levels->peers->count; i++) {
+        const struct peer_report *report = peer_report(&levels->peers->peers[i], now_ms);
 
         held |= report && report->is_level_held;
     }
@@ -70,24 +70,25 @@ static bool anybody_holds(const struct tcd *tcd, uint64_t now_ms)
 
 static void raised(void *argument, enum status status, const struct outcome *outcome)
 {
-    const struct tcd *tcd = argument;
+    const struct levels *levels = argument;
 
     /* STALE_VERSION: it was proposed again before the first one was applied. */
     if (status == STATUS_OK && outcome->verdict == REFUSAL_NONE) {
-        log_event(LOG_NOTICE, "level-raised", "level=%u", registry_level(tcd_registry(tcd)));
+        log_event(LOG_NOTICE, "level-raised", "level=%u",
+                  registry_level(consensus_registry(levels->consensus)));
     }
 }
 
 /* All that joined, voters or not yet: who has a copy of the log would halt. Who is silent may be of
  * any release. */
-bool levels_all_know(const struct tcd *tcd, uint32_t level, uint64_t now_ms)
+bool levels_all_know(const struct levels *levels, uint32_t level, uint64_t now_ms)
 {
     const struct member *member;
     size_t cursor = 0;
 
-    while ((member = registry_member_next(tcd_registry(tcd), &cursor))) {
-        if (member->raft_id != tcd->raft_id &&
-            peer_command_level(peers_find(&tcd->peers, member->raft_id), now_ms) < level) {
+    while ((member = registry_member_next(consensus_registry(levels->consensus), &cursor))) {
+        if (member->raft_id != levels->consensus->raft_id &&
+            peer_command_level(peers_find(levels->peers, member->raft_id), now_ms) < level) {
             return false;
         }
     }
@@ -95,15 +96,15 @@ bool levels_all_know(const struct tcd *tcd, uint32_t level, uint64_t now_ms)
 }
 
 /* All steps are proposed together, so that no request is refused for a level in between. */
-void levels_tick(struct tcd *tcd, uint64_t now_ms)
+void levels_tick(struct levels *levels, uint64_t now_ms)
 {
-    if (anybody_holds(tcd, now_ms)) {
+    if (anybody_holds(levels, now_ms)) {
         return;
     }
-    for (uint32_t next = registry_level(tcd_registry(tcd)) + 1; levels_all_know(tcd, next, now_ms);
-         next++) {
+    for (uint32_t next = registry_level(consensus_registry(levels->consensus)) + 1;
+         levels_all_know(levels, next, now_ms); next++) {
         struct command command = {.kind = COMMAND_LEVEL_RAISED, .level_raised = {next}};
 
-        propose(tcd->replica, &command, raised, tcd);
+        consensus_propose(levels->consensus, &command, raised, levels);
     }
 }

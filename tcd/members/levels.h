@@ -5,20 +5,28 @@
 #ifndef TCCP_TCD_LEVELS_H
 #define TCCP_TCD_LEVELS_H
 
-#include "tcd/server/tcd.h"
+#include "tcd/members/peers.h"
+#include "tcd/state/consensus.h"
+
+struct levels {
+    const struct consensus *consensus;
+    const struct peers *peers;
+    const char *state_directory;
+    uint32_t held; /* the level that this member holds; 0: none. Only levels.c writes it. */
+};
 
 /*
  * An operator may want a way back to the last release: a member that was asked to holds the level
  * where it is, over its restarts, and says so to the others. The next level is not held.
  */
-WARN_UNUSED enum status levels_hold(struct tcd *tcd);
-bool levels_is_held(const struct tcd *tcd);
+WARN_UNUSED enum status levels_hold(struct levels *levels);
+bool levels_is_held(const struct levels *levels);
 /* When the member starts. STATUS_OK also where nothing was held. */
-WARN_UNUSED enum status levels_load(struct tcd *tcd);
+WARN_UNUSED enum status levels_load(struct levels *levels);
 
 /* Every few hundred milliseconds, on the leader. */
-void levels_tick(struct tcd *tcd, uint64_t now_ms);
+void levels_tick(struct levels *levels, uint64_t now_ms);
 /* Did every member say that it knows the level? */
-bool levels_all_know(const struct tcd *tcd, uint32_t level, uint64_t now_ms);
+bool levels_all_know(const struct levels *levels, uint32_t level, uint64_t now_ms);
 
 #endif

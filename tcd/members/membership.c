@@ -1,8 +1,8 @@
 #include "tcd/members/membership.h"
 
 #include "lib/base/log.h"
+#include "lib/transport/timer.h"
 #include "tcd/members/membership_plan.h"
-#include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,19 +11,19 @@
 enum { CONFIRMED_WITHIN_MS = 250 };
 
 struct membership {
-    struct tcd *tcd;
+    const struct consensus *consensus;
     bool busy; /* one change at a time */
     uint64_t last_promoted;
 };
 
-enum status membership_new(struct tcd *tcd, struct membership **ret_membership)
+enum status membership_new(const struct consensus *consensus, struct membership **ret_membership)
 {
     struct membership *membership = calloc(1, sizeof *membership);
 
     if (!membership) {
         return STATUS_NO_MEMORY;
     }
-    membership->tcd = tcd;
+    membership->consensus = consensus;
     *ret_membership = membership;
     return STATUS_OK;
 }
@@ -56,47 +56,45 @@ static void committed(void *argument, enum status status, const struct outcome *
 
 static void submit(struct membership *membership, struct command *command)
 {
-    registry_rest(tcd_registry(membership->tcd), &command->rests);
+    registry_rest(consensus_registry(membership->consensus), &command->rests);
     membership->busy = true;
-    propose(membership->tcd->replica, command, committed, membership);
+    consensus_propose(membership->consensus, command, committed, membership);
 }
 
 /* --- founding --- */
 
 /* The first member: nobody challenged it but the ETE, which appraised it before it endorsed its
  * seed. */
-static struct command first_member_joined(const struct tcd *tcd)
+static struct command first_member_joined(const struct founder *founder)
 {
-    const struct manifest *manifest = tcd->founding->bundle->manifest;
-    const struct manifest_member *entry = manifest_member_by_name(manifest, tcd->config.member);
+    const struct manifest_member *entry = manifest_member_by_name(founder->manifest, founder->name);
     struct command command = {.kind = COMMAND_MEMBER_JOINED};
 
     (void)snprintf(command.member_joined.name.text, sizeof command.member_joined.name.text, "%s",
                    entry->name);
     command.member_joined.ek_name = entry->ek_name;
     command.member_joined.ak_name = entry->ak_name;
-    command.member_joined.key = tcd->credentials->certificate_digest;
+    command.member_joined.key = founder->key;
     return command;
 }
 
 /* True when there was something to do. */
-static bool found(struct membership *membership)
+static bool found(struct membership *membership, const struct founder *founder)
 {
-    const struct tcd *tcd = membership->tcd;
-    const struct registry *registry = tcd_registry(tcd);
+    const struct registry *registry = consensus_registry(membership->consensus);
     const struct perimeter *perimeter = registry_perimeter(registry);
     struct command command = {0};
     size_t cursor = 0;
 
     if (!perimeter || !perimeter->adopted) {
         command.kind = COMMAND_PERIMETER_ADOPTED;
-        command.perimeter_adopted.root = bytes_view(&tcd->founding_root);
+        command.perimeter_adopted.root = founder->root;
     } else if (perimeter->manifest_version == 0) {
         command.kind = COMMAND_MANIFEST_APPLIED;
-        command.manifest_applied.manifest = bytes_view(&tcd->founding_manifest);
-        command.manifest_applied.endorsement = bytes_view(&tcd->founding_endorsement);
+        command.manifest_applied.manifest = founder->signed_manifest;
+        command.manifest_applied.endorsement = founder->endorsement;
     } else if (!registry_member_next(registry, &cursor)) {
-        command = first_member_joined(tcd);
+        command = first_member_joined(founder);
         registry_rest(registry, &command.rests);
         command.rests.policy = registry_perimeter(registry)->member_policy;
     } else {
@@ -118,7 +116,7 @@ static void start_change(struct membership *membership, enum status status)
 
 static void carry_out(struct membership *membership, struct membership_step step)
 {
-    struct replica *replica = membership->tcd->replica;
+    struct replica *replica = membership->consensus->replica;
 
     switch (step.action) {
     case MEMBERSHIP_WAIT:
@@ -142,14 +140,14 @@ static void carry_out(struct membership *membership, struct membership_step step
     }
 }
 
-void membership_tick(struct membership *membership)
+void membership_tick(struct membership *membership, const struct founder *founder)
 {
-    const struct tcd *tcd = membership->tcd;
     struct roster roster = {.since_ms = time_boot_ms() - CONFIRMED_WITHIN_MS};
 
-    if (membership->busy || found(membership)) {
+    if (membership->busy || found(membership, founder)) {
         return;
     }
-    roster.count = replica_members(tcd->replica, roster.members);
-    carry_out(membership, membership_plan(tcd_registry(tcd), &roster, membership->last_promoted));
+    roster.count = consensus_members(membership->consensus, roster.members);
+    carry_out(membership, membership_plan(consensus_registry(membership->consensus), &roster,
+                                          membership->last_promoted));
 }

@@ -6,13 +6,22 @@
 #ifndef TCCP_TCD_MEMBERSHIP_H
 #define TCCP_TCD_MEMBERSHIP_H
 
-#include "tcd/server/tcd.h"
+#include "tcd/state/consensus.h"
 
 struct membership;
 
-WARN_UNUSED enum status membership_new(struct tcd *tcd, struct membership **ret_membership);
+/* What this member commits first if the cluster is new. */
+struct founder {
+    const char *name;
+    struct digest key;               /* of its certificate */
+    const struct manifest *manifest; /* as in signed_manifest */
+    struct view root, signed_manifest, endorsement;
+};
+
+WARN_UNUSED enum status membership_new(const struct consensus *consensus,
+                                       struct membership **ret_membership);
 void membership_free(struct membership *membership);
 /* Every few hundred milliseconds, on the leader. */
-void membership_tick(struct membership *membership);
+void membership_tick(struct membership *membership, const struct founder *founder);
 
 #endif

@@ -1,6 +1,7 @@
 #include "tcd/members/own_pcrs.h"
 
-#include "tcd/server/tcd.h"
+#include "tcd/core/codec/level.h"
+#include "tcd/members/peers.h"
 
 #include <stdlib.h>
 
@@ -27,10 +28,8 @@ static void on_read(void *argument, struct host_report *report)
     }
 }
 
-void own_pcrs_tick(struct tcd *tcd)
+void own_pcrs_tick(struct own_pcrs *own, struct host *host, const struct registry *registry)
 {
-    struct own_pcrs *own = &tcd->own_pcrs;
-    const struct registry *registry = tcd_registry(tcd);
     struct reading *reading;
 
     if (registry_level(registry) < LEVEL_MEMBER_PCRS ||
@@ -42,7 +41,7 @@ void own_pcrs_tick(struct tcd *tcd)
         return;
     }
     reading->own = own;
-    if (host_send(tcd->host, &(struct host_work){read_pcrs, free, reading}, on_read, reading) ==
+    if (host_send(host, &(struct host_work){read_pcrs, free, reading}, on_read, reading) ==
         STATUS_OK) {
         own->manifest_version = registry_perimeter(registry)->manifest_version;
     } else {

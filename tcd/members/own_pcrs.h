@@ -5,8 +5,8 @@
 #define TCCP_TCD_OWN_PCRS_H
 
 #include "lib/attest/pcr_bank.h"
-
-struct tcd;
+#include "lib/attester/host.h"
+#include "tcd/core/registry.h"
 
 struct own_pcrs {
     uint64_t manifest_version; /* under which they were last asked for */
@@ -14,6 +14,6 @@ struct own_pcrs {
 };
 
 /* Every few hundred milliseconds. Reads the PCRs after the start and after each new manifest. */
-void own_pcrs_tick(struct tcd *tcd);
+void own_pcrs_tick(struct own_pcrs *own, struct host *host, const struct registry *registry);
 
 #endif

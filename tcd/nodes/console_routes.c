@@ -2,12 +2,12 @@
 
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/vm/guest_platform.h"
-#include "tcd/nodes/node_session.h"
 
 /* Bytes on a node's connection, behind which a challenge or an order would wait. */
 enum { NODE_QUEUED_SIZE_MAX = 256 * 1024 };
 
-static enum console_close_reason node_objection(const struct tcd *tcd, const struct node *node)
+static enum console_close_reason node_objection(const struct console_routes *routes,
+                                                const struct node *node)
 {
     /* What is typed is a secret like any other: a node that was found bad gets none. */
     if (!node || !node->registration.live || node->standing != NODE_GOOD) {
@@ -17,20 +17,20 @@ static enum console_close_reason node_objection(const struct tcd *tcd, const str
     if (node->host.guest_version < GUEST_VERSION_SETUP) {
         return CONSOLE_ABSENT;
     }
-    return node_server_reaches(tcd->node_server, node->registration.id) ? CONSOLE_AGAIN
-                                                                        : CONSOLE_NODE_AWAY;
+    return node_link_reaches(&routes->nodes, node->registration.id) ? CONSOLE_AGAIN
+                                                                    : CONSOLE_NODE_AWAY;
 }
 
 static enum status route(void *argument, const struct digest *key_id, const struct digest *id,
                          struct console_route *ret_route, struct refusal *ret_refusal)
 {
-    const struct tcd *tcd = argument;
-    const struct registry *registry = tcd_registry(tcd);
+    const struct console_routes *routes = argument;
+    const struct registry *registry = consensus_registry(routes->consensus);
     const struct user *user = registry_user_by_key(registry, key_id);
     const struct vm *vm = registry_vm(registry, id);
     const struct node *node;
 
-    if (!tcd_leads(tcd)) {
+    if (!consensus_leads(routes->consensus)) {
         return STATUS_NOT_LEADER;
     }
     if (!user || user->role != USER_CUSTOMER || !vm || !vm_is_owned_by(vm, key_id) ||
@@ -43,7 +43,7 @@ static enum status route(void *argument, const struct digest *key_id, const stru
     }
     node = registry_node(registry, vm->owner.node);
     *ret_route = (struct console_route){
-        .reason = node_objection(tcd, node),
+        .reason = node_objection(routes, node),
         .start_generation = vm->start_generation,
         .has_ended = vm->state == VM_STOPPED || vm->state == VM_LOST,
     };
@@ -56,22 +56,21 @@ static enum status route(void *argument, const struct digest *key_id, const stru
 static enum status send_to_node(void *argument, uint64_t registration,
                                 const struct console_frame *frame)
 {
-    const struct tcd *tcd = argument;
-    const struct node_session *session = node_session_find(tcd->node_server, registration);
+    const struct console_routes *routes = argument;
     OWN(bytes) struct bytes payload = {0};
 
-    if (session && frame->kind != CONSOLE_CLOSE &&
-        connection_queued_size(session->connection) > NODE_QUEUED_SIZE_MAX) {
+    if (frame->kind != CONSOLE_CLOSE &&
+        node_link_queued_size(&routes->nodes, registration) > NODE_QUEUED_SIZE_MAX) {
         return STATUS_BUSY;
     }
     TRY(console_frame_pack(frame, &payload));
-    return node_server_send(tcd->node_server, registration, TCCP__NODE_MESSAGE_KIND__CONSOLE_FRAME,
-                            bytes_view(&payload));
+    return node_link_send(&routes->nodes, registration, TCCP__NODE_MESSAGE_KIND__CONSOLE_FRAME,
+                          bytes_view(&payload));
 }
 
-enum status console_routes_open(struct tcd *tcd, struct console_relay **ret_relay)
+enum status console_routes_open(struct console_routes *routes, struct console_relay **ret_relay)
 {
-    struct console_relay_config config = {.route = route, .send = send_to_node, .argument = tcd};
+    struct console_relay_config config = {.route = route, .send = send_to_node, .argument = routes};
 
     entropy_fill(&config.first_number, sizeof config.first_number);
     return console_relay_new(&config, ret_relay);

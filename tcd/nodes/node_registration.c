@@ -8,7 +8,6 @@
 #include "tcd/nodes/boot_record.h"
 #include "tcd/nodes/node_session.h"
 #include "tcd/nodes/staged_verdicts.h"
-#include "tcd/state/proposals.h"
 
 #include "lib/base/log.h"
 
@@ -102,7 +101,7 @@ static void quoted(void *argument, enum status status, const struct coordinator_
  * one, it can be told. */
 static enum status check_level(struct node_session *session)
 {
-    uint32_t level = registry_level(tcd_registry(session->server->tcd));
+    uint32_t level = registry_level(node_server_registry(session->server));
     struct verifier_sight sight = verifier_sight(session->task->verifier);
 
     return sight.role == ATTESTER_NODE || sight.command_level >= level
@@ -147,7 +146,7 @@ static void done_hello(struct node_session *session)
     }
     verifier_use_references(task->verifier, &task->references);
     session->has_job = true;
-    status = quoter_request(session->server->tcd->quoter, &scope,
+    status = quoter_request(session->server->config.quoter, &scope,
                             &bundle->manifest->member_policy->pcrs, &task->leaf, quoted, session);
     if (status != STATUS_OK) {
         session->has_job = false;
@@ -157,8 +156,8 @@ static void done_hello(struct node_session *session)
 
 void node_registration_hello(struct node_session *session, struct bytes *payload)
 {
-    struct tcd *tcd = session->server->tcd;
-    struct in_force *in_force = machine_in_force(tcd->machine);
+    const struct node_server *server = session->server;
+    struct in_force *in_force = consensus_in_force(server->config.consensus);
     struct verifier_config config;
     enum status status;
     size_t cursor = 0;
@@ -168,7 +167,7 @@ void node_registration_hello(struct node_session *session, struct bytes *payload
         return;
     }
     /* The first raft id is the founder's: nobody joins before that is committed. */
-    if (!registry_member_next(tcd_registry(tcd), &cursor)) {
+    if (!registry_member_next(node_server_registry(server), &cursor)) {
         fail(session, "the cluster is being founded", STATUS_NOT_READY);
         return;
     }
@@ -220,7 +219,7 @@ static void work_evidence(void *argument)
 static enum status accept(struct node_session *session, uint64_t id)
 {
     const struct registration_facts *facts = &session->task->facts;
-    struct tcd *tcd = session->server->tcd;
+    const struct node_server *server = session->server;
     bool is_member = facts->role == ATTESTER_MEMBER;
     OWN(admission)
     struct admission admission = {
@@ -229,20 +228,24 @@ static enum status accept(struct node_session *session, uint64_t id)
     };
     OWN(bytes) struct bytes message = {0};
 
-    TRY(credentials_issue(tcd->authority, session->task->in_force->bundle->endorsement.not_after_s,
+    TRY(credentials_issue(server->config.keyring->authority,
+                          session->task->in_force->bundle->endorsement.not_after_s,
                           is_member ? ROLE_MEMBER : ROLE_NODE, facts->name, facts->trusted_key.sign,
                           facts->trusted_key.kem, id, time_wall_s(), &admission.certificate));
-    TRY(bytes_copy(bytes_view(&tcd->credentials->ca_certificate), &admission.ca_certificate));
+    TRY(bytes_copy(bytes_view(&server->config.keyring->credentials->ca_certificate),
+                   &admission.ca_certificate));
     if (is_member) {
         uint8_t entropy[HPKE_ENTROPY_SIZE];
         OWN(bytes) struct bytes aad = {0};
         enum status status;
 
         admission.raft_id = id;
-        TRY(seed_aad(authority_scope(tcd->authority), facts->name, id, facts->trusted_key, &aad));
+        TRY(seed_aad(authority_scope(server->config.keyring->authority), facts->name, id,
+                     facts->trusted_key, &aad));
         entropy_fill(entropy, sizeof entropy);
-        status = authority_seal_seed_for(tcd->authority, facts->trusted_key.kem, bytes_view(&aad),
-                                         VIEW_OF_ARRAY(entropy), &admission.sealed_seed);
+        status = authority_seal_seed_for(server->config.keyring->authority, facts->trusted_key.kem,
+                                         bytes_view(&aad), VIEW_OF_ARRAY(entropy),
+                                         &admission.sealed_seed);
         secret_wipe(entropy, sizeof entropy);
         TRY(status);
     }
@@ -321,10 +324,10 @@ static struct command node_registered(const struct node_session *session)
     command.node_registered.firmware_version = boot->firmware;
     command.node_registered.progress = progress_of_boot(boot);
     command.node_registered.evidence = session->task->evidence_digest;
-    if (registry_level(tcd_registry(session->server->tcd)) >= EK_ENDS_LEVEL) {
+    if (registry_level(node_server_registry(session->server)) >= EK_ENDS_LEVEL) {
         command.node_registered.ek_not_after_s = facts->ek_not_after_s;
     }
-    if (registry_level(tcd_registry(session->server->tcd)) >= LEVEL_HEALTH) {
+    if (registry_level(node_server_registry(session->server)) >= LEVEL_HEALTH) {
         command.node_registered.traits = (uint32_t)facts->appraisal.has_secure_boot
                                              << TRAIT_SECURE_BOOT |
                                          (uint32_t)facts->has_tpm_chip << TRAIT_HARDWARE_TPM;
@@ -355,7 +358,7 @@ static void done_evidence(struct node_session *session)
 
     if (sight.is_proven && sight.role == ATTESTER_NODE &&
         (session->task->status == STATUS_OK || session->task->status == STATUS_REFUSED)) {
-        staged_verdicts_note(session->server->tcd->staged_verdicts, sight.name,
+        staged_verdicts_note(session->server->config.staged_verdicts, sight.name,
                              &session->task->references, true, time_wall_s());
     }
     node_tap_end(session);
@@ -366,7 +369,7 @@ static void done_evidence(struct node_session *session)
     command = session->task->facts.role == ATTESTER_MEMBER ? member_joined(session)
                                                            : node_registered(session);
     session->has_job = true;
-    propose(session->server->tcd->replica, &command, committed, session);
+    consensus_propose(session->server->config.consensus, &command, committed, session);
 }
 
 void node_registration_evidence(struct node_session *session, struct bytes *payload)

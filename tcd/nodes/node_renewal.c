@@ -7,8 +7,6 @@
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/node_session.h"
 #include "tcd/nodes/staged_verdicts.h"
-#include "tcd/reconcile/vm_orders.h"
-#include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,27 +28,27 @@ enum {
 
 /* --- which registration the connection speaks for --- */
 
-static uint64_t lease_ms(const struct tcd *tcd)
+static uint64_t lease_ms(const struct node_server *server)
 {
-    return (uint64_t)registry_perimeter(tcd_registry(tcd))->lease_s * 1000;
+    return (uint64_t)registry_perimeter(node_server_registry(server))->lease_s * 1000;
 }
 
 /* No more than the state has noted: a manifest may have taken effect since the commit. */
 static uint64_t lease_given_ms(const struct node_session *session)
 {
-    const struct tcd *tcd = session->server->tcd;
+    const struct node_server *server = session->server;
     const struct node *node =
-        registry_node_by_registration(tcd_registry(tcd), session->registration_id);
+        registry_node_by_registration(node_server_registry(server), session->registration_id);
     uint64_t noted_ms = node ? (uint64_t)node->registration.lease_s * 1000 : 0;
 
-    return noted_ms < lease_ms(tcd) ? noted_ms : lease_ms(tcd);
+    return noted_ms < lease_ms(server) ? noted_ms : lease_ms(server);
 }
 
 /* A third of the lease from now, a tenth of it less or more, so that nodes that came together
  * spread. */
-static uint64_t next_challenge_ms(const struct tcd *tcd)
+static uint64_t next_challenge_ms(const struct node_server *server)
 {
-    uint64_t third = lease_ms(tcd) / 3, jitter;
+    uint64_t third = lease_ms(server) / 3, jitter;
 
     entropy_fill(&jitter, sizeof jitter);
     return time_boot_ms() + third - third / 10 + jitter % (third / 5 + 1);
@@ -60,7 +58,7 @@ void node_renewal_live(struct node_session *session)
 {
     session->state = NODE_SESSION_LIVE;
     registration_place_leave(&session->server->registration_places, &session->place);
-    session->challenge_due_ms = next_challenge_ms(session->server->tcd);
+    session->challenge_due_ms = next_challenge_ms(session->server);
     session->is_whole = false;
     node_task_end(session);
 }
@@ -75,7 +73,7 @@ static struct key_pair_view trusted_key_of(const struct registration *registered
 static enum status check_resume(struct node_session *session, uint64_t registration_id)
 {
     const struct node *node =
-        registry_node_by_registration(tcd_registry(session->server->tcd), registration_id);
+        registry_node_by_registration(node_server_registry(session->server), registration_id);
     const struct node_identity *identity = &session->identity;
     struct digest key_id;
 
@@ -100,11 +98,12 @@ static enum status check_resume(struct node_session *session, uint64_t registrat
 
 static void keep_or_challenge(struct node_session *session)
 {
-    const struct tcd *tcd = session->server->tcd;
+    const struct node_server *server = session->server;
     const struct node *node =
-        registry_node_by_registration(tcd_registry(tcd), session->registration_id);
+        registry_node_by_registration(node_server_registry(server), session->registration_id);
     uint64_t now_ms = time_boot_ms(),
-             wait_ms = leases_resume_wait_ms(tcd->leases, session->registration_id, now_ms);
+             wait_ms =
+                 leases_resume_wait_ms(server->config.leases, session->registration_id, now_ms);
 
     if (node && node->standing != NODE_GOOD) {
         node_session_keep(session, node);
@@ -156,7 +155,7 @@ static struct renewal_binding binding_of(const struct node_session *session)
 /* The node's policy as it is in force now: what it is asked for is what it is appraised by. */
 static enum status use_policy(struct node_session *session, const struct node *node)
 {
-    struct in_force *in_force = machine_in_force(session->server->tcd->machine);
+    struct in_force *in_force = consensus_in_force(session->server->config.consensus);
     const struct manifest_node *entry =
         manifest_node_by_ek(in_force->bundle->manifest, tpm_name_view(&node->ek_name));
 
@@ -237,7 +236,7 @@ static struct evidence_demand demand_of(struct node_session *session, const stru
 {
     struct node_task *task = session->task;
     const struct registration *registered = &task->registered;
-    const struct staged_verdicts *staged = session->server->tcd->staged_verdicts;
+    const struct staged_verdicts *staged = session->server->config.staged_verdicts;
     struct evidence_demand demand = appraisal_demand(&task->policy->pcrs, &task->references);
     size_t size = logs_size(registered, &demand);
     bool is_current = verdict_is_current(task);
@@ -265,7 +264,7 @@ static struct evidence_demand demand_of(struct node_session *session, const stru
 
 void node_renewal_challenge(struct node_session *session)
 {
-    const struct registry *registry = tcd_registry(session->server->tcd);
+    const struct registry *registry = node_server_registry(session->server);
     const struct node *node = registry_node_by_registration(registry, session->registration_id);
     struct evidence_demand demand;
     struct renewal_binding binding;
@@ -343,8 +342,8 @@ static void quarantined(void *argument, enum status status, const struct outcome
     if (!node_session_job_ended(session)) {
         return;
     }
-    node =
-        registry_node_by_registration(tcd_registry(session->server->tcd), session->registration_id);
+    node = registry_node_by_registration(node_server_registry(session->server),
+                                         session->registration_id);
     if (status == STATUS_OK && node && node->standing != NODE_GOOD) {
         node_session_keep(session, node);
     } else {
@@ -366,7 +365,7 @@ static void quarantine(struct node_session *session)
                    refusal->detail);
     command.node_quarantined.finding = refusal->finding;
     session->has_job = true;
-    propose(session->server->tcd->replica, &command, quarantined, session);
+    consensus_propose(session->server->config.consensus, &command, quarantined, session);
 }
 
 static enum status batch_add(struct node_server *server, const struct renewal *item,
@@ -404,13 +403,13 @@ static enum status batch_add(struct node_server *server, const struct renewal *i
 
 static void staged_note(const struct node_session *session)
 {
-    const struct tcd *tcd = session->server->tcd;
+    const struct node_server *server = session->server;
     const struct node *node =
-        registry_node_by_registration(tcd_registry(tcd), session->registration_id);
+        registry_node_by_registration(node_server_registry(server), session->registration_id);
 
     if (node) {
-        staged_verdicts_note(tcd->staged_verdicts, node->name.text, &session->task->references,
-                             session->is_whole, time_wall_s());
+        staged_verdicts_note(server->config.staged_verdicts, node->name.text,
+                             &session->task->references, session->is_whole, time_wall_s());
     }
 }
 
@@ -426,8 +425,8 @@ static void ask_again(struct node_session *session, bool is_whole)
  * good or bad, counts no more. */
 static bool policy_has_moved(const struct node_session *session)
 {
-    const struct node *node =
-        registry_node_by_registration(tcd_registry(session->server->tcd), session->registration_id);
+    const struct node *node = registry_node_by_registration(node_server_registry(session->server),
+                                                            session->registration_id);
 
     return node && !digest_equal(&node->policy, &session->task->policy->digest);
 }
@@ -480,15 +479,15 @@ static void done_renewal(struct node_session *session)
 
 void node_renewal_evidence(struct node_session *session, struct bytes *payload)
 {
-    const struct node *node =
-        registry_node_by_registration(tcd_registry(session->server->tcd), session->registration_id);
+    const struct node *node = registry_node_by_registration(node_server_registry(session->server),
+                                                            session->registration_id);
 
     if (!node || !node->registration.live) {
         session->refusal = refusal_make(REFUSAL_REGISTRATION, "the registration has ended");
         node_session_refuse(session, &session->refusal);
         return;
     }
-    leases_count_renewal(session->server->tcd->leases, session->registration_id, time_boot_ms());
+    leases_count_renewal(session->server->config.leases, session->registration_id, time_boot_ms());
     session->task->input = TAKE(*payload);
     node_tap_begin(session, session->is_whole);
     node_session_work(session, work_renewal, done_renewal);
@@ -500,7 +499,7 @@ static void renewed(struct node_session *session, uint64_t renewal)
 {
     Tccp__RenewAccepted message = TCCP__RENEW_ACCEPTED__INIT;
     OWN(bytes) struct bytes bytes = {0};
-    const struct tcd *tcd = session->server->tcd;
+    const struct node_server *server = session->server;
     uint64_t registration_id = session->registration_id;
     const struct node *node;
 
@@ -514,17 +513,17 @@ static void renewed(struct node_session *session, uint64_t renewal)
     session->quoted = session->task->appraisal.pcrs;
     node_renewal_live(session);
     node_session_send(session, TCCP__NODE_MESSAGE_KIND__RENEW_ACCEPTED, bytes_view(&bytes));
-    node = registry_node_by_registration(tcd_registry(tcd), registration_id);
+    node = registry_node_by_registration(node_server_registry(server), registration_id);
     if (session->is_resumed && node) {
         session->is_resumed = false;
-        vm_orders_resumed(tcd->vm_orders, node);
+        server->vms.on_resumed(server->vms.argument, node);
     }
 }
 
 static void not_renewed(struct node_session *session, enum refusal_code verdict)
 {
-    const struct node *node =
-        registry_node_by_registration(tcd_registry(session->server->tcd), session->registration_id);
+    const struct node *node = registry_node_by_registration(node_server_registry(session->server),
+                                                            session->registration_id);
 
     if (node && node->registration.live && node->standing != NODE_GOOD) {
         node_session_keep(session, node);
@@ -577,10 +576,10 @@ void node_renewal_flush(struct node_server *server)
         return;
     }
     server->batch = NULL;
-    registry_rest(tcd_registry(server->tcd), &command.rests);
+    registry_rest(node_server_registry(server), &command.rests);
     command.renewal_batch.count = batch->count;
     command.renewal_batch.items = batch->items;
-    propose(server->tcd->replica, &command, batch_done, batch);
+    consensus_propose(server->config.consensus, &command, batch_done, batch);
 }
 
 void node_renewal_drop(struct node_server *server)

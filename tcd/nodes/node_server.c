@@ -3,10 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/protocol/wire/node_message.h"
 #include "lib/transport/timer.h"
-#include "tcd/nodes/console_relay.h"
 #include "tcd/nodes/node_session.h"
-#include "tcd/nodes/refusals.h"
-#include "tcd/reconcile/vm_orders.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,19 +21,27 @@ enum {
     EVIDENCE_BUDGET_SIZE = 128 << 20,
 };
 
-enum status node_server_new(struct tcd *tcd, struct node_server **ret_server)
+enum status node_server_new(const struct node_server_config *config,
+                            struct node_server **ret_server)
 {
     struct node_server *server = calloc(1, sizeof *server);
 
     if (!server) {
         return STATUS_NO_MEMORY;
     }
-    server->tcd = tcd;
+    server->config = *config;
     evidence_budget_init(&server->evidence_budget, EVIDENCE_BUDGET_SIZE);
     registration_places_init(&server->registration_places);
     TABLE_INIT(&server->by_registration, struct node_session, registration_id);
     *ret_server = server;
     return STATUS_OK;
+}
+
+void node_server_attach(struct node_server *server, struct node_vm_callbacks vms,
+                        struct console_relay *console_relay)
+{
+    server->vms = vms;
+    server->console_relay = console_relay;
 }
 
 void node_server_free(struct node_server *server)
@@ -120,7 +125,7 @@ void node_session_bind(struct node_session *session, uint64_t registration_id)
     ASSERT(registration_id != 0 && session->registration_id == 0);
     if (other) {
         other->is_bound = false;
-        console_relay_node_gone(server->tcd->console_relay, registration_id);
+        console_relay_node_gone(server->console_relay, registration_id);
         /* Its room for evidence goes at once: a node has one share of it, however often it comes.
          */
         if (!other->has_job) {
@@ -166,12 +171,12 @@ static void on_close(struct api_session *api, enum status reason, const char *de
               node_session_address(session), (unsigned long long)session->registration_id,
               status_text(reason), detail);
     if (session->is_bound) {
-        console_relay_node_gone(session->server->tcd->console_relay, session->registration_id);
+        console_relay_node_gone(session->server->console_relay, session->registration_id);
     }
     connection_release(session->connection);
     session->connection = NULL;
     /* What the quoter forgets ends no job: nothing else would free the session then. */
-    if (!session->has_job || quoter_cancel(session->server->tcd->quoter, session)) {
+    if (!session->has_job || quoter_cancel(session->server->config.quoter, session)) {
         session_free(session);
     }
 }
@@ -221,15 +226,15 @@ void node_session_refuse(struct node_session *session, const struct refusal *ref
         session->task && session->task->verifier && !session->has_job
             ? verifier_sight(session->task->verifier)
             : (struct verifier_sight){0};
-    struct tcd *tcd = session->server->tcd;
+    const struct node_server *server = session->server;
     const struct node *node = sight.name && sight.role == ATTESTER_NODE
-                                  ? registry_node_by_name(tcd_registry(tcd), sight.name)
+                                  ? registry_node_by_name(node_server_registry(server), sight.name)
                                   : NULL;
     struct bytes frame = {0};
 
     if (node && refusal_cause(refusal->code) == REFUSAL_CAUSE_ASKER) {
-        refusals_note(tcd->refusals, node, refusal, sight.is_proven, node_session_address(session),
-                      time_wall_s());
+        refusals_note(server->config.refusals, node, refusal, sight.is_proven,
+                      node_session_address(session), time_wall_s());
     }
 
     log_event(LOG_WARNING, "node-refused", "peer=%s node=%s reason=%s detail=\"%s\"",
@@ -259,7 +264,8 @@ void node_session_redirect(struct node_session *session)
 {
     struct bytes frame = {0};
 
-    if (node_message_not_leader(tcd_leader_address(session->server->tcd), &frame) == STATUS_OK) {
+    if (node_message_not_leader(consensus_leader_address(session->server->config.consensus),
+                                &frame) == STATUS_OK) {
         end_with(session, &frame);
     } else {
         connection_close(session->connection);
@@ -302,7 +308,7 @@ void node_session_work(struct node_session *session, void (*work)(void *session)
         *job = (struct job){.session = session, .work = work, .done = done};
         session->has_job = true;
         if ((session->task->input.size > LONG_INPUT_MIN ? worker_submit_long : worker_submit)(
-                session->server->tcd->verifiers, job_work, job_done, job) == STATUS_OK) {
+                session->server->config.verifiers, job_work, job_done, job) == STATUS_OK) {
             return;
         }
         session->has_job = false;
@@ -325,19 +331,18 @@ static void out_of_order(struct node_session *session, Tccp__NodeMessageKind kin
 
 static void take_console(struct node_session *session, struct bytes *payload)
 {
-    console_relay_from_node(session->server->tcd->console_relay, session->registration_id,
+    console_relay_from_node(session->server->console_relay, session->registration_id,
                             bytes_view(payload));
 }
 
-/* All that a node may send, and what takes it. */
+/* What a node may send, and what takes it. Messages about VMs are not listed: they may come
+ * whenever the registration is live. */
 static const struct step {
     Tccp__NodeMessageKind kind;
     unsigned states;
     void (*take)(struct node_session *session, struct bytes *payload);
     /* Overlooked in these: a challenge may have reached a node before it was found bad. */
     unsigned late_states;
-    /* In place of all that: it is about VMs, and comes whenever the registration is live. */
-    void (*take_vm)(struct vm_orders *orders, const struct node *node, struct view message);
 } steps[] = {
     {TCCP__NODE_MESSAGE_KIND__REGISTER_HELLO, STATE(NEW), .take = node_registration_hello},
     {TCCP__NODE_MESSAGE_KIND__REGISTER_EVIDENCE, STATE(CHALLENGED), .take = node_transfer_direct},
@@ -348,15 +353,6 @@ static const struct step {
      .take = node_transfer_announce, .late_states = STATE(HELD)},
     {TCCP__NODE_MESSAGE_KIND__EVIDENCE_PART, STATE(RECEIVING), .take = node_transfer_part,
      .late_states = STATE(HELD)},
-    {TCCP__NODE_MESSAGE_KIND__LAUNCHED, .take_vm = vm_orders_launched},
-    {TCCP__NODE_MESSAGE_KIND__VM_REPORT, .take_vm = vm_orders_report},
-    {TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, .take_vm = vm_orders_inventory},
-    {TCCP__NODE_MESSAGE_KIND__GUEST_STATUS, .take_vm = vm_orders_guest_status},
-    {TCCP__NODE_MESSAGE_KIND__DISK_NOTES, .take_vm = vm_orders_disk_notes},
-    {TCCP__NODE_MESSAGE_KIND__FILE_FOUND, .take_vm = vm_orders_file_found},
-    {TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT, .take_vm = vm_orders_health_measurement},
-    {TCCP__NODE_MESSAGE_KIND__MIGRATION_REPORT, .take_vm = vm_orders_migration_report},
-    {TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, .take_vm = vm_orders_migration_ready},
     /* The relay takes only what is of a channel that it opened to this registration. */
     {TCCP__NODE_MESSAGE_KIND__CONSOLE_FRAME, ~STATE(NEW), .take = take_console},
 };
@@ -371,20 +367,17 @@ static const struct step *step_find(Tccp__NodeMessageKind kind)
     return NULL;
 }
 
-static bool take_vm_message(const struct node_session *session, const struct step *step,
+static bool take_vm_message(const struct node_session *session, Tccp__NodeMessageKind kind,
                             struct view payload)
 {
-    const struct tcd *tcd = session->server->tcd;
+    const struct node_server *server = session->server;
     const struct node *node =
         session->registration_id == 0
             ? NULL
-            : registry_node_by_registration(tcd_registry(tcd), session->registration_id);
+            : registry_node_by_registration(node_server_registry(server), session->registration_id);
 
-    if (!node || !node->registration.live) {
-        return false;
-    }
-    step->take_vm(tcd->vm_orders, node, payload);
-    return true;
+    return node && node->registration.live &&
+           server->vms.on_message(server->vms.argument, node, kind, payload);
 }
 
 /* False: it is out of place. */
@@ -395,15 +388,12 @@ static bool take_message(struct node_session *session, Tccp__NodeMessage *messag
     OWN(bytes) struct bytes payload = protobuf_take(&message->payload);
 
     if (!step) {
-        return false;
-    }
-    if (step->take_vm) {
-        return take_vm_message(session, step, bytes_view(&payload));
+        return take_vm_message(session, message->kind, bytes_view(&payload));
     }
     if (!(step->states & state)) {
         return (step->late_states & state) != 0;
     }
-    if (tcd_leads(session->server->tcd)) {
+    if (consensus_leads(session->server->config.consensus)) {
         step->take(session, &payload);
     } else {
         node_session_redirect(session);
@@ -451,8 +441,20 @@ bool node_server_reaches(const struct node_server *server, uint64_t registration
     return node_session_find(server, registration_id) != NULL;
 }
 
-enum status node_server_send(struct node_server *server, uint64_t registration_id,
-                             Tccp__NodeMessageKind kind, struct view payload)
+static bool link_reaches(void *server, uint64_t registration_id)
+{
+    return node_server_reaches(server, registration_id);
+}
+
+static size_t link_queued_size(void *server, uint64_t registration_id)
+{
+    const struct node_session *session = node_session_find(server, registration_id);
+
+    return session ? connection_queued_size(session->connection) : 0;
+}
+
+static enum status link_send(void *server, uint64_t registration_id, Tccp__NodeMessageKind kind,
+                             struct view payload)
 {
     const struct node_session *session = node_session_find(server, registration_id);
     OWN(bytes) struct bytes frame = {0};
@@ -462,6 +464,14 @@ enum status node_server_send(struct node_server *server, uint64_t registration_i
     }
     TRY(node_message_pack(kind, payload, &frame));
     return connection_send(session->connection, bytes_view(&frame));
+}
+
+struct node_link node_server_link(struct node_server *server)
+{
+    return (struct node_link){.reaches = link_reaches,
+                              .queued_size = link_queued_size,
+                              .send = link_send,
+                              .argument = server};
 }
 
 struct api_session *node_session_new(struct node_server *server, struct connection *connection,
@@ -486,7 +496,7 @@ struct api_session *node_session_new(struct node_server *server, struct connecti
     session->register_until_ms = time_boot_ms() + REGISTRATION_TIMEOUT_MS;
 
     /* The handshake judged the certificate already; here it is read. */
-    if (credentials_identify(server->tcd->credentials, peer->certificate, time_wall_s(),
+    if (credentials_identify(server->config.keyring->credentials, peer->certificate, time_wall_s(),
                              &certificate, NULL) != STATUS_OK ||
         tls_exporter(connection_tls(connection), EXPORTER_LABEL, (struct view){0}, &exporter) !=
             STATUS_OK) {
@@ -535,7 +545,7 @@ void node_server_applied(struct node_server *server, const struct command *comma
  * applied since the last time. */
 static void end_what_ended(struct node_server *server)
 {
-    const struct registry *registry = tcd_registry(server->tcd);
+    const struct registry *registry = node_server_registry(server);
 
     if (!server->registrations_moved) {
         return;
@@ -588,7 +598,7 @@ void node_server_tick(struct node_server *server, uint64_t now_ms)
             node_renewal_challenge(session);
         } else if (session->connection && session->state == NODE_SESSION_HELD &&
                    !session->has_job &&
-                   !vm_orders_obliges(server->tcd->vm_orders, session->registration_id)) {
+                   !server->vms.needs_connection(server->vms.argument, session->registration_id)) {
             node_session_refuse(session, &session->refusal);
         }
     }

@@ -9,14 +9,55 @@
 #ifndef TCCP_TCD_NODE_SERVER_H
 #define TCCP_TCD_NODE_SERVER_H
 
-#include "tcd/server/api_server.h"
-
-#include "proto/node.pb-c.h"
+#include "lib/daemon/worker.h"
+#include "tcd/keys/keyring.h"
+#include "tcd/keys/quoter.h"
+#include "tcd/nodes/api_session.h"
+#include "tcd/nodes/console_relay.h"
+#include "tcd/nodes/evidence_tap.h"
+#include "tcd/nodes/leases.h"
+#include "tcd/nodes/node_link.h"
+#include "tcd/nodes/refusals.h"
+#include "tcd/nodes/staged_verdicts.h"
+#include "tcd/state/consensus.h"
 
 struct node_server;
 struct pcr_bank;
 
-WARN_UNUSED enum status node_server_new(struct tcd *tcd, struct node_server **ret_server);
+/* What these point to has to outlive the server's sessions. */
+struct node_server_config {
+    const struct consensus *consensus;
+    const struct keyring *keyring;
+    struct quoter *quoter;
+    struct worker *verifiers;
+    struct leases *leases;
+    struct refusals *refusals;
+    struct staged_verdicts *staged_verdicts;
+    struct evidence_tap *evidence_tap;
+};
+
+/* All that the server knows about VMs. */
+struct node_vm_callbacks {
+    /* A message from a live registration, of a kind that the server does not handle itself. False:
+     * the kind is not about VMs either, and the node is refused. */
+    bool (*on_message)(void *argument, const struct node *node, Tccp__NodeMessageKind kind,
+                       struct view payload);
+    /* The node has resumed its registration on a new connection. */
+    void (*on_resumed)(void *argument, const struct node *node);
+    /* Does a quarantined or revoked node still have to be told something about its VMs? Its
+     * connection is kept until it does not. */
+    bool (*needs_connection)(void *argument, uint64_t registration_id);
+    void *argument;
+};
+
+WARN_UNUSED enum status node_server_new(const struct node_server_config *config,
+                                        struct node_server **ret_server);
+/* Valid as long as the server. */
+struct node_link node_server_link(struct node_server *server);
+/* Before the first session. These two parts send through the link, so they are made after the
+ * server. */
+void node_server_attach(struct node_server *server, struct node_vm_callbacks vms,
+                        struct console_relay *console_relay);
 /* After the API's connections and the workers were closed. */
 void node_server_free(struct node_server *server);
 
@@ -42,9 +83,5 @@ bool node_server_reaches(const struct node_server *server, uint64_t registration
  * connection. */
 const struct pcr_bank *node_server_quoted_pcrs(const struct node_server *server,
                                                uint64_t registration_id);
-/* Sends a message to the node of this registration. STATUS_NOT_FOUND while it has no connection to
- * this member. */
-WARN_UNUSED enum status node_server_send(struct node_server *server, uint64_t registration_id,
-                                         Tccp__NodeMessageKind kind, struct view payload);
 
 #endif

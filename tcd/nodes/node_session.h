@@ -109,7 +109,9 @@ struct renewal_batch {
 };
 
 struct node_server {
-    struct tcd *tcd;
+    struct node_server_config config;
+    struct node_vm_callbacks vms;
+    struct console_relay *console_relay;
     struct node_session *sessions;
     struct table by_registration; /* of those that are bound to one */
     unsigned unregistered_count;  /* sessions that were never bound */
@@ -119,6 +121,11 @@ struct node_server {
     size_t reappraisal_size;  /* bytes: long logs that renewals are asked for, about */
     bool registrations_moved; /* some may have ended since the sessions were looked at */
 };
+
+static inline const struct registry *node_server_registry(const struct node_server *server)
+{
+    return consensus_registry(server->config.consensus);
+}
 
 /* The reference sets of the task's policy; what in_force_references() says of them. */
 WARN_UNUSED enum status node_task_use_references(struct node_session *session,

@@ -17,8 +17,8 @@ static const char *node_of(const struct node_session *session)
 
         return sight.role == ATTESTER_NODE ? sight.name : NULL;
     }
-    node =
-        registry_node_by_registration(tcd_registry(session->server->tcd), session->registration_id);
+    node = registry_node_by_registration(node_server_registry(session->server),
+                                         session->registration_id);
     return node ? node->name.text : NULL;
 }
 
@@ -27,7 +27,7 @@ void node_tap_begin(struct node_session *session, bool is_whole)
     const char *node = node_of(session);
 
     session->task->is_tapped =
-        is_whole && node && evidence_tap_wants(session->server->tcd->evidence_tap, node);
+        is_whole && node && evidence_tap_wants(session->server->config.evidence_tap, node);
 }
 
 /* What a reader is shown of it. Out of memory, it is not shown: the next evidence may be. */
@@ -98,20 +98,20 @@ void node_tap_end(struct node_session *session)
 
     task->is_tapped = false;
     if (node) {
-        evidence_tap_put(session->server->tcd->evidence_tap, node, &task->shown, time_boot_ms());
+        evidence_tap_put(session->server->config.evidence_tap, node, &task->shown, time_boot_ms());
     }
     bytes_free(&task->shown);
 }
 
 void node_tap_tick(struct node_server *server, uint64_t now_ms)
 {
-    const struct registry *registry = tcd_registry(server->tcd);
-    const struct evidence_tap *tap = server->tcd->evidence_tap;
+    const struct registry *registry = node_server_registry(server);
+    const struct evidence_tap *tap = server->config.evidence_tap;
     uint64_t lease_ms = (uint64_t)registry_perimeter(registry)->lease_s * 1000;
     const char *name;
     size_t cursor = 0;
 
-    evidence_tap_tick(server->tcd->evidence_tap, now_ms);
+    evidence_tap_tick(server->config.evidence_tap, now_ms);
     while ((name = evidence_tap_next(tap, &cursor))) {
         const struct node *node = registry_node_by_name(registry, name);
         struct node_session *session =

@@ -9,8 +9,6 @@
 #include "lib/transport/timer.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/health/health.h"
-#include "tcd/nodes/node_server.h"
-#include "tcd/state/proposals.h"
 
 #include "proto/node.pb-c.h"
 
@@ -32,14 +30,14 @@ enum {
         DISK_SLOT_COUNT * (1024 + DISK_ORIGIN_SIZE_MAX) + FIREWALL_TEXT_LENGTH_MAX, /* bytes */
 };
 
-enum status vm_orders_new(struct tcd *tcd, struct vm_orders **ret_orders)
+enum status vm_orders_new(const struct vm_orders_config *config, struct vm_orders **ret_orders)
 {
     struct vm_orders *orders = calloc(1, sizeof *orders);
 
     if (!orders) {
         return STATUS_NO_MEMORY;
     }
-    orders->tcd = tcd;
+    orders->config = *config;
     TABLE_INIT(&orders->table, struct order_state, vm);
     TABLE_INIT(&orders->disks, struct disk_news, disk);
     TABLE_INIT(&orders->obligations, struct obligation, registration);
@@ -125,17 +123,6 @@ struct order_state *vm_orders_state(struct vm_orders *orders, const struct diges
     return state;
 }
 
-static enum status sign_with_authority(const void *authority, struct view canonical,
-                                       struct bytes *ret_signature)
-{
-    return authority_sign(authority, canonical, ret_signature);
-}
-
-struct signer vm_orders_signer(const struct tcd *tcd)
-{
-    return (struct signer){.sign = sign_with_authority, .key = tcd->authority};
-}
-
 void vm_orders_log_failure(const char *event, const struct digest *vm, enum status status,
                            const struct refusal *refusal)
 {
@@ -178,7 +165,7 @@ static void restart_rest(const struct vm_orders *orders, struct order_state *sta
 static void proposal_applied(void *argument, enum status status, const struct outcome *outcome)
 {
     struct vm_proposal proposal = *(struct vm_proposal *)argument;
-    const struct registry *registry = tcd_registry(proposal.orders->tcd);
+    const struct registry *registry = vm_orders_registry(proposal.orders);
     const struct vm *vm = registry_vm(registry, &proposal.vm);
     struct order_state *state;
 
@@ -216,7 +203,7 @@ static void proposal_applied(void *argument, enum status status, const struct ou
         if (vm->state != VM_LAUNCHING) {
             vm_migrations_tell(proposal.orders, vm);
             send_grant(proposal.orders, vm, registry_node(registry, vm->owner.node));
-            state->told_ms = time_boot_ms();
+            state->told_ms = proposal.orders->config.now_ms();
         }
     } else if (proposal.kind == COMMAND_MIGRATION_DONE ||
                proposal.kind == COMMAND_MIGRATION_ABORTED) {
@@ -236,10 +223,10 @@ void vm_orders_propose_on(struct vm_orders *orders, const struct vm *vm, const s
         return;
     }
     *proposal = (struct vm_proposal){orders, vm->id, command->kind};
-    registry_rest(tcd_registry(orders->tcd), &command->rests);
+    registry_rest(vm_orders_registry(orders), &command->rests);
     registry_rest_on_node(node, &command->rests);
     command->rests.generation = vm->generation;
-    propose(orders->tcd->replica, command, proposal_applied, proposal);
+    consensus_propose(orders->config.consensus, command, proposal_applied, proposal);
 }
 
 void vm_orders_propose(struct vm_orders *orders, const struct vm *vm, const struct node *node,
@@ -253,11 +240,10 @@ void vm_orders_propose(struct vm_orders *orders, const struct vm *vm, const stru
 
 static void send_grant(struct vm_orders *orders, const struct vm *vm, const struct node *node)
 {
-    const struct tcd *tcd = orders->tcd;
-    struct signer signer = vm_orders_signer(tcd);
+    struct signer signer = keyring_signer(orders->config.keyring);
     /* No longer than is waited for when the node is lost: a manifest may have made leases longer
      * since it was renewed. */
-    uint64_t lease_s = registry_perimeter(tcd_registry(tcd))->lease_s;
+    uint64_t lease_s = registry_perimeter(vm_orders_registry(orders))->lease_s;
     struct run_grant grant = {
         .vm = vm->id,
         .generation = vm->generation,
@@ -268,15 +254,16 @@ static void send_grant(struct vm_orders *orders, const struct vm *vm, const stru
         .action = vm->policy.on_lost_lease,
     };
     OWN(bytes) struct bytes bytes = {0};
-    enum status status = run_grant_make(&grant, authority_scope(tcd->authority), &signer, &bytes);
+    enum status status =
+        run_grant_make(&grant, authority_scope(orders->config.keyring->authority), &signer, &bytes);
 
     /* No guest runs before its store knows as which writer. */
     if (status == STATUS_OK && vm_disk_lasts(vm)) {
         status = vm_disks_tell_all(orders, vm, node);
     }
     if (status == STATUS_OK) {
-        status = node_server_send(tcd->node_server, node->registration.id,
-                                  TCCP__NODE_MESSAGE_KIND__RUN_GRANT, bytes_view(&bytes));
+        status = node_link_send(&orders->config.nodes, node->registration.id,
+                                TCCP__NODE_MESSAGE_KIND__RUN_GRANT, bytes_view(&bytes));
     }
     if (status != STATUS_OK) {
         vm_orders_log_failure("grant-not-sent", &vm->id, status, NULL);
@@ -285,7 +272,7 @@ static void send_grant(struct vm_orders *orders, const struct vm *vm, const stru
 
 void vm_orders_resumed(struct vm_orders *orders, const struct node *node)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct vm *vm;
     size_t cursor = 0;
 
@@ -316,8 +303,8 @@ enum status vm_orders_send_command(struct vm_orders *orders, const struct digest
     message->vm = protobuf_data(digest_view(vm));
     status = protobuf_pack(&message->base, COMMAND_MESSAGE_SIZE_MAX, &bytes);
     if (status == STATUS_OK) {
-        status = node_server_send(orders->tcd->node_server, node->registration.id,
-                                  TCCP__NODE_MESSAGE_KIND__VM_COMMAND, bytes_view(&bytes));
+        status = node_link_send(&orders->config.nodes, node->registration.id,
+                                TCCP__NODE_MESSAGE_KIND__VM_COMMAND, bytes_view(&bytes));
     }
     if (status != STATUS_OK) {
         vm_orders_log_failure("command-not-sent", vm, status, NULL);
@@ -383,7 +370,7 @@ static bool is_fenced(struct vm_orders *orders, struct order_state *state, const
 /* The copy that the migration left behind may run where the customer's policy says so. */
 static void propose_revert(struct vm_orders *orders, const struct vm *vm, const struct node *peer)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     struct command command = {.kind = COMMAND_OWNERSHIP_REVERTED};
 
     registry_rest_on_peer(peer, &command.rests);
@@ -400,7 +387,7 @@ struct restart {
 static void restart_tried(void *argument, enum status status)
 {
     struct restart restart = *(struct restart *)argument;
-    const struct registry *registry = tcd_registry(restart.orders->tcd);
+    const struct registry *registry = vm_orders_registry(restart.orders);
     const struct vm *vm = registry_vm(registry, &restart.vm);
     const struct node *node = registry_node(registry, restart.node);
     struct command command = {.kind = COMMAND_RESTART_AUTHORIZED};
@@ -422,7 +409,7 @@ static void restart(struct vm_orders *orders, struct order_state *state, const s
     struct restart *restart;
 
     if (orders->now_ms < state->restart_at_ms ||
-        !node_server_reaches(orders->tcd->node_server, node->registration.id) ||
+        !node_link_reaches(&orders->config.nodes, node->registration.id) ||
         (orders->restarted_ms != 0 &&
          orders->now_ms - orders->restarted_ms < RESTART_PATIENCE_MS) ||
         !vm_orders_is_due(orders, &state->proposed_ms, RESTART_AGAIN_MS)) {
@@ -453,7 +440,7 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
          * lost. */
         if (state->released_generation != vm->generation ||
             orders->now_ms - state->sent_ms > ANSWER_TIMEOUT_MS) {
-            if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+            if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
                 vm_orders_is_due(orders, &state->sent_ms, REPEAT_MS)) {
                 vm_orders_propose(orders, vm, node,
                                   &(struct command){.kind = COMMAND_KEY_REISSUED});
@@ -471,7 +458,7 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
         /* Its agent may have no key: it was restarted, and the order that readopted the VM was
          * lost on its way. */
         if (orders->now_ms - generation_since(state, vm, orders->now_ms) > RESUME_PATIENCE_MS &&
-            node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+            node_link_reaches(&orders->config.nodes, node->registration.id) &&
             vm_orders_is_due(orders, &state->sent_ms, ANSWER_TIMEOUT_MS)) {
             vm_orders_propose(orders, vm, node, &(struct command){.kind = COMMAND_KEY_REISSUED});
         }
@@ -483,7 +470,7 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
         }
         break;
     case PENDING_REVERT:
-        if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+        if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
             vm_orders_is_due(orders, &state->proposed_ms, PROPOSE_AGAIN_MS)) {
             propose_revert(orders, vm, node);
         }
@@ -547,7 +534,7 @@ static void carry_out(struct vm_orders *orders, const struct pending *pending)
 /* Of VMs that are deleted, and of which no files are left to erase. */
 static void forget_deleted(struct vm_orders *orders)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     struct order_state *state;
     size_t cursor = 0;
 
@@ -583,7 +570,7 @@ static bool is_unfinished(const struct vm_orders *orders, const struct vm *vm,
 
 static void note_obligation(struct vm_orders *orders, const struct vm_place *place)
 {
-    const struct node *node = registry_node(tcd_registry(orders->tcd), place->node);
+    const struct node *node = registry_node(vm_orders_registry(orders), place->node);
     struct obligation *obligation;
 
     if (!node || node->standing == NODE_GOOD || !node->registration.live ||
@@ -600,7 +587,7 @@ static void note_obligation(struct vm_orders *orders, const struct vm_place *pla
 static void look_at(struct vm_orders *orders, const struct vm *vm)
 {
     struct pending pending[PENDING_COUNT_MAX];
-    size_t count = pending_of_vm(tcd_registry(orders->tcd), vm, pending);
+    size_t count = pending_of_vm(vm_orders_registry(orders), vm, pending);
 
     if (is_unfinished(orders, vm, pending, count)) {
         note_obligation(orders, &vm->owner);
@@ -616,17 +603,17 @@ static void look_at(struct vm_orders *orders, const struct vm *vm)
 
 void vm_orders_look(struct vm_orders *orders, const struct digest *vm_id)
 {
-    const struct vm *vm = registry_vm(tcd_registry(orders->tcd), vm_id);
+    const struct vm *vm = registry_vm(vm_orders_registry(orders), vm_id);
 
-    orders->now_ms = time_boot_ms();
-    if (vm && tcd_leads(orders->tcd)) {
+    orders->now_ms = orders->config.now_ms();
+    if (vm && consensus_leads(orders->config.consensus)) {
         look_at(orders, vm);
     }
 }
 
 static void restart_next(struct vm_orders *orders)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     size_t cursor = 0;
     const struct vm *vm;
 
@@ -640,7 +627,7 @@ static void restart_next(struct vm_orders *orders)
 void vm_orders_tick(struct vm_orders *orders, uint64_t now_ms)
 {
     enum { SEARCH_COUNT_MAX = 64 }; /* The others' turn comes at the next ticks. */
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     size_t cursor = 0, seekers = 0, first = orders->first_seeker;
     const struct vm *vm;
 
@@ -669,13 +656,13 @@ bool vm_orders_obliges(const struct vm_orders *orders, uint64_t registration)
 
 void vm_orders_prove(struct vm_orders *orders, const struct vm *vm)
 {
-    const struct node *node = registry_node(tcd_registry(orders->tcd), vm->owner.node);
+    const struct node *node = registry_node(vm_orders_registry(orders), vm->owner.node);
     struct order_state *state = vm_orders_state(orders, &vm->id);
 
     /* With the key comes what the proof is made of. */
-    orders->now_ms = time_boot_ms();
+    orders->now_ms = orders->config.now_ms();
     if (vm->state == VM_RUNNING && node && node->registration.id == vm->owner.registration &&
-        node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+        node_link_reaches(&orders->config.nodes, node->registration.id) &&
         vm_orders_is_due(orders, &state->sent_ms, PROVE_AGAIN_MS)) {
         vm_orders_propose(orders, vm, node, &(struct command){.kind = COMMAND_KEY_REISSUED});
     }

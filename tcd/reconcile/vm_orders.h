@@ -12,15 +12,30 @@
 #define TCCP_TCD_VM_ORDERS_H
 
 #include "lib/protocol/vm/launch_order.h"
-#include "tcd/server/tcd.h"
+#include "tcd/keys/keyring.h"
+#include "tcd/nodes/leases.h"
+#include "tcd/nodes/node_server.h"
+#include "tcd/reconcile/image/store_logins.h"
+#include "tcd/state/consensus.h"
 
 struct vm_orders;
 
-WARN_UNUSED enum status vm_orders_new(struct tcd *tcd, struct vm_orders **ret_orders);
+/* All that the reconciler depends on. What these point to has to outlive it. */
+struct vm_orders_config {
+    const struct consensus *consensus; /* reads the registry, and proposes */
+    const struct keyring *keyring;     /* signs, and opens tickets */
+    struct node_link nodes;            /* sends */
+    const struct leases *leases;
+    struct store_logins store_logins;
+    uint64_t (*now_ms)(void); /* time_boot_ms() */
+};
+
+WARN_UNUSED enum status vm_orders_new(const struct vm_orders_config *config,
+                                      struct vm_orders **ret_orders);
 void vm_orders_free(struct vm_orders *orders);
 
-/* tc_sign, in the authority's custody. */
-struct signer vm_orders_signer(const struct tcd *tcd);
+/* For node_server_attach(): what nodes say about VMs comes here. */
+struct node_vm_callbacks vm_orders_callbacks(struct vm_orders *orders);
 
 /* Every few hundred milliseconds, on the leader: what is pending is proposed, or sent. */
 void vm_orders_tick(struct vm_orders *orders, uint64_t now_ms);

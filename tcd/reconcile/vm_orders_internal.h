@@ -108,7 +108,7 @@ struct obligation {
 };
 
 struct vm_orders {
-    struct tcd *tcd;
+    struct vm_orders_config config;
     struct table table;
     struct table disks;       /* of struct disk_news */
     struct table obligations; /* as of the last tick */
@@ -127,6 +127,11 @@ struct vm_orders {
     uint64_t longest_lease_s;
     size_t undecided_label_count; /* proposed as DISK_FOUND; vm_labels.c */
 };
+
+static inline const struct registry *vm_orders_registry(const struct vm_orders *orders)
+{
+    return consensus_registry(orders->config.consensus);
+}
 
 /* What is known of this VM; made where there was nothing. */
 struct order_state *vm_orders_state(struct vm_orders *orders, const struct digest *vm);

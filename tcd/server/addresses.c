@@ -58,7 +58,7 @@ static enum status listen_on(struct tcd *tcd, const char *address, const char *r
         api = api_server_listen_on(tcd->api_server, address, ret_error);
     }
     if (!tcd->config.raft_listen[0]) {
-        raft = replica_listen_on(tcd->replica, raft_address, ret_error);
+        raft = replica_listen_on(tcd->consensus.replica, raft_address, ret_error);
     }
     return api == STATUS_OK ? raft : api;
 }
@@ -87,7 +87,7 @@ static void listen_as_listed(struct tcd *tcd, const struct listed_member *self,
 
 void addresses_tick(struct tcd *tcd, uint64_t now_ms)
 {
-    const struct in_force *in_force = machine_in_force(tcd->machine);
+    const struct in_force *in_force = machine_in_force(tcd->consensus.machine);
     const struct manifest *manifest = in_force ? in_force->bundle->manifest : NULL;
     struct addresses *addresses = &tcd->addresses;
     struct replica_address listed[CORE_MEMBER_COUNT_MAX];
@@ -103,11 +103,11 @@ void addresses_tick(struct tcd *tcd, uint64_t now_ms)
         listed[i].raft_id = member ? member->raft_id : 0;
         (void)snprintf(listed[i].address, sizeof listed[i].address, "%s", entry->raft_address);
         if (strcmp(entry->name.text, tcd->config.member) == 0) {
-            listed[i].raft_id = tcd->raft_id;
+            listed[i].raft_id = tcd->consensus.raft_id;
             self = entry;
         }
     }
-    replica_set_addresses(tcd->replica, listed, addresses->count);
+    replica_set_addresses(tcd->consensus.replica, listed, addresses->count);
     if (self && now_ms >= addresses->listen_ms) {
         const uint64_t start_ms = time_boot_ms();
 

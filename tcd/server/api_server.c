@@ -2,7 +2,7 @@
 
 #include "lib/base/log.h"
 #include "lib/transport/listener_group.h"
-#include "tcd/admin/admin_server.h"
+#include "tcd/admin/admin_call.h"
 #include "tcd/nodes/node_server.h"
 
 #include <stdio.h>
@@ -26,6 +26,22 @@ struct api_server {
     void *argument;
 };
 
+void api_server_dispatch(struct admin_call *call)
+{
+    static void (*const handlers[])(struct admin_call * call) = {
+#define X(request, callers, when, take) [TCCP__ADMIN_REQUEST__KIND_##request] = (take),
+        ADMIN_REQUEST_LIST(X)
+#undef X
+    };
+
+    handlers[call->request->kind_case](call);
+}
+
+struct tcd *tcd_of_call(const struct admin_call *call)
+{
+    return call->session->admin->argument;
+}
+
 static void on_open(struct connection *connection, void *argument,
                     const struct connection_peer *peer)
 {
@@ -33,7 +49,7 @@ static void on_open(struct connection *connection, void *argument,
     struct api_session *session = NULL;
 
     if (peer->is_local || strcmp(peer->alpn, ALPN_ADMIN) == 0) {
-        session = admin_session_new(server->tcd, &server->users, connection, peer);
+        session = admin_session_new(&server->tcd->admin, &server->users, connection, peer);
     } else {
         session = node_session_new(server->tcd->node_server, connection, peer);
     }
@@ -106,7 +122,7 @@ enum status api_server_listen_on(struct api_server *server, const char *address,
     const struct listener_config config = {
         .loop = server->tcd->loop,
         .address = address,
-        .tls = server->tcd->credentials->api,
+        .tls = server->tcd->keyring.credentials->api,
         .connection_max = API_CONNECTION_MAX,
         .limits = {.queue_max = API_QUEUE_MAX},
         .callbacks = callbacks,
@@ -120,7 +136,7 @@ enum status api_server_listen(struct api_server *server, struct refusal *ret_ref
 {
     char error[LISTENER_ERROR_SIZE] = "";
 
-    listener_group_set_tls(&server->api, server->tcd->credentials->api);
+    listener_group_set_tls(&server->api, server->tcd->keyring.credentials->api);
     return api_server_listen_on(server, server->tcd->config.listen, error) == STATUS_OK
                ? STATUS_OK
                : refuse(ret_refusal, REFUSAL_NOT_READY, "%s", error);

@@ -6,22 +6,20 @@
 #ifndef TCCP_TCD_API_SERVER_H
 #define TCCP_TCD_API_SERVER_H
 
-#include "lib/transport/connection.h"
 #include "tcd/server/tcd.h"
 
-/* The head of every session: what a connection of the API does with its frames. */
-struct api_session {
-    void (*on_frame)(struct api_session *session, struct view frame);
-    /* The last call; the session frees itself. */
-    void (*on_close)(struct api_session *session, enum status reason, const char *detail);
-};
-
 struct api_server;
+
+/* For struct admin. The call has passed authorize(), which lets only known requests through. */
+void api_server_dispatch(struct admin_call *call);
+
+/* The member, for the handlers in this directory. */
+struct tcd *tcd_of_call(const struct admin_call *call);
 
 /* Opens the local socket. *ret_refusal's detail says what failed. */
 WARN_UNUSED enum status api_server_new(struct tcd *tcd, struct api_server **ret_server,
                                        struct refusal *ret_refusal);
-/* Opens the API port, with tcd->credentials; called again it only takes the new credentials over.
+/* Opens the API port, with the credentials; called again it only takes the new credentials over.
  */
 WARN_UNUSED enum status api_server_listen(struct api_server *server, struct refusal *ret_refusal);
 /* After api_server_listen(): also listens on this address. As listener_group_add(). */

@@ -17,6 +17,7 @@
 #include "tcd/admin/admin_call.h"
 #include "tcd/keys/custody.h"
 #include "tcd/members/ek_ends.h"
+#include "tcd/server/api_server.h"
 #include "tcd/server/joining.h"
 #include "tcd/server/lifecycle.h"
 
@@ -86,17 +87,17 @@ static enum status seal(void *argument, struct tpm *tpm)
     if (unlink(path) != 0 && errno != ENOENT) {
         return STATUS_IO;
     }
-    return custody_keep(tcd, founding->authority, tcd->founding->bundle->manifest, tpm);
+    return custody_keep(&tcd->custody, founding->authority, tcd->founding->bundle->manifest, tpm);
 }
 
 /* An EndorsementRequest: the seed's public keys, with the quote over them. */
 static enum status request_pack(const struct tcd *tcd, const struct host_evidence *evidence,
                                 struct view challenge, struct bytes *ret_request)
 {
-    const struct scope *scope = authority_scope(tcd->authority);
-    const struct in_force *in_force = tcd_documents(tcd);
-    const struct tpm_ek *ek =
-        ek_ends_own_key(tcd, (in_force ? in_force : tcd->founding)->bundle->manifest);
+    const struct scope *scope = authority_scope(tcd->keyring.authority);
+    const struct in_force *in_force = consensus_documents(&tcd->consensus);
+    const struct tpm_ek *ek = ek_ends_own_key(
+        tcd->host, tcd->config.member, (in_force ? in_force : tcd->founding)->bundle->manifest);
     struct evidence_view view = host_evidence_view(evidence);
     Tccp__EndorsementRequest request = TCCP__ENDORSEMENT_REQUEST__INIT;
     Tccp__Evidence message;
@@ -110,8 +111,8 @@ static enum status request_pack(const struct tcd *tcd, const struct host_evidenc
     request.format = endorsement_request_format(challenge);
     request.perimeter_id = protobuf_data(digest_view(&scope->perimeter_id));
     request.epoch = scope->epoch;
-    request.tc_sign = protobuf_data(authority_tc_sign_public(tcd->authority));
-    request.tc_kem = protobuf_data(authority_tc_kem_point(tcd->authority));
+    request.tc_sign = protobuf_data(authority_tc_sign_public(tcd->keyring.authority));
+    request.tc_kem = protobuf_data(authority_tc_kem_point(tcd->keyring.authority));
     request.member = protobuf_string(tcd->config.member);
     request.evidence = &message;
     request.challenge = protobuf_data(challenge);
@@ -143,7 +144,7 @@ static void answer_stored_request(struct admin_call *call)
     char path[PATH_MAX];
     enum status status;
 
-    request_path(call->session->tcd, path);
+    request_path(tcd_of_call(call), path);
     status = file_read(path, ENDORSEMENT_REQUEST_SIZE_MAX, &request);
     if (status == STATUS_NOT_FOUND) {
         answer_refusal(call, REFUSAL_WRONG_STATE,
@@ -194,8 +195,8 @@ static void done(void *argument, struct host_report *report)
         admin_fail(founding->call, report->status);
         return;
     }
-    ASSERT(!tcd->authority); /* One founding at a time. */
-    tcd->authority = TAKE(founding->authority);
+    ASSERT(!tcd->keyring.authority); /* One founding at a time. */
+    tcd->keyring.authority = TAKE(founding->authority);
     if (tcd->phase != PHASE_STOPPING) {
         tcd->phase = PHASE_AWAITING_ENDORSEMENT;
     }
@@ -210,7 +211,7 @@ static void done(void *argument, struct host_report *report)
 
 static enum status found(struct admin_call *call, const struct manifest_member *member)
 {
-    struct tcd *tcd = call->session->tcd;
+    struct tcd *tcd = tcd_of_call(call);
     const struct pcr_policy *policy = &tcd->founding->bundle->manifest->member_policy->pcrs;
     OWN(founding) struct founding *founding = calloc(1, sizeof *founding);
     struct host_task task;
@@ -235,7 +236,7 @@ static enum status found(struct admin_call *call, const struct manifest_member *
 
 void admin_bootstrap_begin(struct admin_call *call)
 {
-    struct tcd *tcd = call->session->tcd;
+    struct tcd *tcd = tcd_of_call(call);
     const struct manifest_member *member = own_entry(tcd, tcd->founding->bundle->manifest);
     bool is_member = tcd->phase == PHASE_RUNNING || tcd->phase == PHASE_JOINING_AGAIN ||
                      tcd->phase == PHASE_ENDORSEMENT_EXPIRED;
@@ -251,7 +252,7 @@ void admin_bootstrap_begin(struct admin_call *call)
                        "the manifest does not name this member with this TPM");
         return;
     }
-    if (tcd->authority) {
+    if (tcd->keyring.authority) {
         answer_stored_request(call);
         return;
     }
@@ -273,7 +274,7 @@ static bool is_founding_endorsement(const struct tcd *tcd, const Tccp__SignedDoc
 
 void admin_bootstrap_complete(struct admin_call *call)
 {
-    struct tcd *tcd = call->session->tcd;
+    struct tcd *tcd = tcd_of_call(call);
     const Tccp__SignedDocument *endorsement = call->request->bootstrap_complete->endorsement;
     OWN(in_force) struct in_force *in_force = NULL;
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
@@ -330,8 +331,8 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
         return;
     }
     log_event(LOG_NOTICE, "endorsement-asked", "peer=%s epoch=%llu", call->session->address,
-              (unsigned long long)authority_scope(call->session->tcd->authority)->epoch);
-    status = request_pack(call->session->tcd, evidence,
+              (unsigned long long)authority_scope(tcd_of_call(call)->keyring.authority)->epoch);
+    status = request_pack(tcd_of_call(call), evidence,
                           protobuf_view(call->request->endorsement_ask->challenge), &request);
     answer_request(call, status, bytes_view(&request));
 }
@@ -340,8 +341,8 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
  * quoting what the member has booted now. */
 void admin_endorsement_ask(struct admin_call *call)
 {
-    const struct tcd *tcd = call->session->tcd;
-    const struct in_force *in_force = tcd_documents(tcd);
+    const struct tcd *tcd = tcd_of_call(call);
+    const struct in_force *in_force = consensus_documents(&tcd->consensus);
     const struct view challenge = protobuf_view(call->request->endorsement_ask->challenge);
     const struct manifest_member *member;
     struct evidence_demand demand;
@@ -373,7 +374,7 @@ void admin_endorsement_ask(struct admin_call *call)
         return;
     }
     demand = appraisal_demand(&in_force->bundle->manifest->member_policy->pcrs, NULL);
-    qualifying = request_qualifying(tcd->authority, member, challenge);
+    qualifying = request_qualifying(tcd->keyring.authority, member, challenge);
     status = quoter_show(tcd->quoter, &qualifying, &demand, shown, call);
     if (status == STATUS_BUSY) {
         answer_refusal(call, REFUSAL_RATE, "its TPM is quoting for somebody else");

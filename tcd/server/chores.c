@@ -4,11 +4,6 @@
 #include "lib/transport/timer.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/keys/credentials.h"
-#include "tcd/members/levels.h"
-#include "tcd/nodes/leases.h"
-#include "tcd/nodes/node_server.h"
-#include "tcd/reconcile/vm_orders.h"
-#include "tcd/state/proposals.h"
 
 static void expiry_done(void *argument, enum status status, const struct outcome *outcome)
 {
@@ -20,18 +15,18 @@ static void expiry_done(void *argument, enum status status, const struct outcome
     }
 }
 
-static void expire_leases(struct tcd *tcd, uint64_t now_ms)
+static void expire_leases(struct chores *chores, uint64_t now_ms)
 {
-    const struct registry *registry = tcd_registry(tcd);
+    const struct registry *registry = consensus_registry(chores->consensus);
     struct lease_expiry expiry;
     size_t cursor = 0;
 
-    while (leases_next_expired(tcd->leases, now_ms, &cursor, &expiry)) {
+    while (leases_next_expired(chores->leases, now_ms, &cursor, &expiry)) {
         const struct node *node = registry_node_by_registration(registry, expiry.registration);
         struct command command = {.kind = COMMAND_LEASE_EXPIRED};
 
         if (!node || !node->registration.live) {
-            leases_forget(tcd->leases, expiry.registration);
+            leases_forget(chores->leases, expiry.registration);
             continue;
         }
         log_event(LOG_NOTICE, "lease-expired", "node=%s registration=%llu renewal=%llu",
@@ -39,34 +34,32 @@ static void expire_leases(struct tcd *tcd, uint64_t now_ms)
                   (unsigned long long)expiry.renewal);
         command.rests.registration = expiry.registration;
         command.rests.renewal = expiry.renewal;
-        propose(tcd->replica, &command, expiry_done, tcd);
+        consensus_propose(chores->consensus, &command, expiry_done, chores);
     }
 }
 
-/* A wall clock that was set far away since the start, or is not what the others have, decides
- * nothing. */
-static bool clock_is_steady(const struct tcd *tcd, uint64_t now_ms)
+static bool clock_is_steady(const struct chores *chores, uint64_t now_ms)
 {
     enum { JUMP_MAX_S = 300 };
-    uint64_t expected_s = tcd->started_wall_s + (now_ms - tcd->started_boot_ms) / 1000;
+    uint64_t expected_s = chores->started_wall_s + (now_ms - chores->started_boot_ms) / 1000;
     uint64_t wall_s = time_wall_s();
 
-    return tcd->hindrance != HINDRANCE_CLOCK && wall_s <= expected_s + JUMP_MAX_S &&
-           expected_s <= wall_s + JUMP_MAX_S;
+    return wall_s <= expected_s + JUMP_MAX_S && expected_s <= wall_s + JUMP_MAX_S;
 }
 
-static void expire_manifest(struct tcd *tcd, const struct perimeter *perimeter, uint64_t now_ms)
+static void expire_manifest(struct chores *chores)
 {
+    const struct perimeter *perimeter = registry_perimeter(consensus_registry(chores->consensus));
     struct command command = {.kind = COMMAND_MANIFEST_EXPIRED};
 
     if (perimeter->manifest_version == 0 || perimeter->expired ||
-        time_wall_s() <= perimeter->not_after_s || !clock_is_steady(tcd, now_ms)) {
+        time_wall_s() <= perimeter->not_after_s) {
         return;
     }
     log_event(LOG_WARNING, "manifest-expired", "version=%llu",
               (unsigned long long)perimeter->manifest_version);
-    registry_rest(tcd_registry(tcd), &command.rests);
-    propose(tcd->replica, &command, expiry_done, tcd);
+    registry_rest(consensus_registry(chores->consensus), &command.rests);
+    consensus_propose(chores->consensus, &command, expiry_done, chores);
 }
 
 static bool has_purgeable(const struct registry *registry, uint64_t horizon_s)
@@ -90,32 +83,28 @@ static bool has_purgeable(const struct registry *registry, uint64_t horizon_s)
 
 /* Tickets of deleted VMs that no member takes any more need not be remembered, nor disks that are
  * erased. */
-static void purge_tombstones(struct tcd *tcd, uint64_t now_ms)
+static void purge_tombstones(struct chores *chores, uint64_t now_ms)
 {
     enum { INTERVAL_MS = 10 * 60 * 1000 };
     struct command command = {.kind = COMMAND_TOMBSTONES_PURGED,
                               .tombstones_purged = {time_wall_s() - CLOCK_SKEW_S}};
 
-    if (now_ms < tcd->purge_due_ms || !clock_is_steady(tcd, now_ms)) {
+    if (now_ms < chores->purge_due_ms) {
         return;
     }
-    tcd->purge_due_ms = now_ms + INTERVAL_MS;
-    if (has_purgeable(tcd_registry(tcd), command.tombstones_purged.horizon_s)) {
-        propose(tcd->replica, &command, expiry_done, tcd);
+    chores->purge_due_ms = now_ms + INTERVAL_MS;
+    if (has_purgeable(consensus_registry(chores->consensus), command.tombstones_purged.horizon_s)) {
+        consensus_propose(chores->consensus, &command, expiry_done, chores);
     }
 }
 
-void chores_tick(struct tcd *tcd, uint64_t now_ms)
+void chores_tick(struct chores *chores, enum hindrance hindrance, uint64_t now_ms)
 {
-    const struct perimeter *perimeter = registry_perimeter(tcd_registry(tcd));
-
-    if (!perimeter || !perimeter->adopted) {
-        return;
+    expire_leases(chores, now_ms);
+    /* A wall clock that is not what the others have, or was set far away since the start, decides
+     * nothing. */
+    if (hindrance != HINDRANCE_CLOCK && clock_is_steady(chores, now_ms)) {
+        expire_manifest(chores);
+        purge_tombstones(chores, now_ms);
     }
-    levels_tick(tcd, now_ms);
-    vm_orders_tick(tcd->vm_orders, now_ms);
-    node_server_tick(tcd->node_server, now_ms);
-    expire_leases(tcd, now_ms);
-    expire_manifest(tcd, perimeter, now_ms);
-    purge_tombstones(tcd, now_ms);
 }

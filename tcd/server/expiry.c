@@ -10,7 +10,7 @@ enum { POLL_MS = 1000 };
 
 bool expiry_is_endorsed(const struct tcd *tcd)
 {
-    return tcd->credentials && time_wall_s() <= tcd->credentials->endorsed_until_s;
+    return tcd->keyring.credentials && time_wall_s() <= tcd->keyring.credentials->endorsed_until_s;
 }
 
 /* The configured bundle as it is on the disk now, if this member may show its endorsement. */
@@ -28,11 +28,12 @@ static enum status configured_read(const struct tcd *tcd, uint64_t now_s,
     if (!bundle->endorsed) {
         return refuse(ret_refusal, bundle->unendorsed.code, "%s", bundle->unendorsed.detail);
     }
-    if (bundle->seen.succession < tcd->kept->bundle->seen.succession) {
+    if (bundle->seen.succession < tcd->consensus.kept->bundle->seen.succession) {
         return refuse(ret_refusal, REFUSAL_OLD_SUCCESSION, "it lacks a succession of the root");
     }
-    if (bundle->endorsement.epoch != authority_scope(tcd->authority)->epoch ||
-        authority_require_keys(tcd->authority, perimeter_key_view(&bundle->endorsement.tc_sign),
+    if (bundle->endorsement.epoch != authority_scope(tcd->keyring.authority)->epoch ||
+        authority_require_keys(tcd->keyring.authority,
+                               perimeter_key_view(&bundle->endorsement.tc_sign),
                                VIEW_OF_ARRAY(bundle->endorsement.tc_kem)) != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_OTHER_SEED, "its endorsement is for another seed");
     }
@@ -42,7 +43,7 @@ static enum status configured_read(const struct tcd *tcd, uint64_t now_s,
 
 static void expiry_log(struct tcd *tcd, enum status status, const struct refusal *refusal)
 {
-    const struct endorsement *kept = &tcd->kept->bundle->endorsement;
+    const struct endorsement *kept = &tcd->consensus.kept->bundle->endorsement;
     const enum refusal_code reason = status == STATUS_REFUSED ? refusal->code : REFUSAL_UNREADABLE;
 
     if (reason == tcd->expiry_logged) {
@@ -62,7 +63,7 @@ static void expiry_log(struct tcd *tcd, enum status status, const struct refusal
 struct in_force *expiry_find_endorsed(struct tcd *tcd)
 {
     const uint64_t now_s = time_wall_s();
-    const struct bundle *kept = tcd->kept->bundle;
+    const struct bundle *kept = tcd->consensus.kept->bundle;
     const bool is_kept_valid =
         kept->endorsement.not_before_s <= now_s && now_s <= kept->endorsement.not_after_s;
     OWN(in_force) struct in_force *configured = NULL;
@@ -82,7 +83,7 @@ struct in_force *expiry_find_endorsed(struct tcd *tcd)
           configured->bundle->endorsement.not_after_s > kept->endorsement.not_after_s))) {
         return TAKE(configured);
     }
-    return in_force_hold(tcd->kept);
+    return in_force_hold(tcd->consensus.kept);
 }
 
 struct in_force *expiry_poll(struct tcd *tcd, uint64_t now_ms)

@@ -21,9 +21,9 @@
 bool expiry_is_endorsed(const struct tcd *tcd);
 
 /*
- * The documents whose endorsement this member can show now: tcd->kept, or the configured bundle.
- * The caller releases them. NULL if neither has a valid one; the log then says why, unless it has
- * said the same before.
+ * The documents whose endorsement this member can show now: tcd->consensus.kept, or the configured
+ * bundle. The caller releases them. NULL if neither has a valid one; the log then says why, unless
+ * it has said the same before.
  */
 struct in_force *expiry_find_endorsed(struct tcd *tcd);
 /* The same, for a periodic task: NULL also while nothing is needed, and between two attempts. */

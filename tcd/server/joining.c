@@ -50,7 +50,8 @@ static enum status settle(void *argument, struct tpm *tpm)
         TRY(set_aside(tcd->config.state_directory));
     }
     TRY(lifecycle_keep_member(tcd, joining->in_force, joining->raft_id));
-    return custody_keep(tcd, joining->authority, joining->in_force->bundle->manifest, tpm);
+    return custody_keep(&tcd->custody, joining->authority, joining->in_force->bundle->manifest,
+                        tpm);
 }
 
 static void settled(void *argument, struct host_report *report)
@@ -69,7 +70,7 @@ static void settled(void *argument, struct host_report *report)
                                               "tcd again, which attests what is measured now");
     }
     if (status == STATUS_OK) {
-        tcd->authority = TAKE(joining->authority);
+        tcd->keyring.authority = TAKE(joining->authority);
         tcd->is_seed_locked = false;
         status = lifecycle_run(tcd, joining->in_force, joining->raft_id, false, &refusal);
     }

@@ -24,7 +24,6 @@
 #include "tcd/server/startup.h"
 #include "tcd/server/survivor.h"
 #include "tcd/state/member_state.h"
-#include "tcd/state/proposals.h"
 #include "tcd/state/set_aside.h"
 #include "tcd/state/state_keeper.h"
 
@@ -53,17 +52,6 @@ const char *tcd_phase_name(enum tcd_phase phase)
     return names[phase];
 }
 
-const char *tcd_leader_address(const struct tcd *tcd)
-{
-    const struct registry *registry = tcd_registry(tcd);
-    uint64_t leader = tcd->replica ? replica_leader(tcd->replica) : 0;
-    const struct member *member = leader ? registry_member(registry, leader) : NULL;
-    const struct member_entry *entry =
-        member ? registry_member_entry(registry, member->name.text) : NULL;
-
-    return entry ? entry->address : "";
-}
-
 /* --- the TPM --- */
 
 /* As at a start: the seed opens where the TPM measured what it was sealed under, and nowhere else.
@@ -74,13 +62,13 @@ static enum status on_tpm_reset(void *argument, struct tpm *tpm)
     OWN(authority) struct authority *authority = NULL;
 
     log_event(LOG_WARNING, "tpm-reset", "member=%s", tcd->config.member);
-    if (!tcd->authority) {
+    if (!tcd->keyring.authority) {
         return STATUS_OK;
     }
-    TRY(authority_load(authority_scope(tcd->authority), tpm, tcd->config.state_directory,
+    TRY(authority_load(authority_scope(tcd->keyring.authority), tpm, tcd->config.state_directory,
                        &authority));
-    return authority_require_keys(authority, authority_tc_sign_public(tcd->authority),
-                                  authority_tc_kem_point(tcd->authority));
+    return authority_require_keys(authority, authority_tc_sign_public(tcd->keyring.authority),
+                                  authority_tc_kem_point(tcd->keyring.authority));
 }
 
 enum status lifecycle_open_host(struct tcd *tcd, char *ret_error)
@@ -145,7 +133,7 @@ enum status lifecycle_with_endorsement(struct tcd *tcd, const Tccp__SignedDocume
         return refuse(ret_refusal, REFUSAL_ENDORSEMENT_EXPIRED, "the endorsement is not valid now");
     }
     endorsed = &in_force->bundle->endorsement;
-    if (authority_require_keys(tcd->authority, perimeter_key_view(&endorsed->tc_sign),
+    if (authority_require_keys(tcd->keyring.authority, perimeter_key_view(&endorsed->tc_sign),
                                VIEW_OF_ARRAY(endorsed->tc_kem)) != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_ENDORSEMENT_MISSING,
                       "the endorsement is for another seed than this member's");
@@ -161,7 +149,7 @@ enum status lifecycle_with_endorsement(struct tcd *tcd, const Tccp__SignedDocume
 /* What is in force gets the reference sets that are open, and the others are opened. */
 static void references_follow(struct tcd *tcd)
 {
-    struct in_force *in_force = machine_in_force(tcd->machine);
+    struct in_force *in_force = machine_in_force(tcd->consensus.machine);
 
     if (in_force) {
         reference_sets_follow(tcd->reference_sets, tcd_registry(tcd), in_force->bundle->manifest);
@@ -178,10 +166,10 @@ static void on_reference_opened(void *argument)
 static bool is_voter(const struct tcd *tcd)
 {
     struct replica_member members[REPLICA_MEMBER_MAX];
-    size_t count = replica_members(tcd->replica, members);
+    size_t count = replica_members(tcd->consensus.replica, members);
 
     for (size_t i = 0; i < count; i++) {
-        if (members[i].raft_id == tcd->raft_id) {
+        if (members[i].raft_id == tcd->consensus.raft_id) {
             return members[i].role == REPLICA_VOTER;
         }
     }
@@ -193,11 +181,11 @@ static enum status take_credentials(struct tcd *tcd, const struct in_force *in_f
 {
     struct credentials *credentials;
 
-    TRY(credentials_new(tcd->authority, in_force, tcd->config.member, tcd->raft_id, time_wall_s(),
-                        &credentials));
+    TRY(credentials_new(tcd->keyring.authority, in_force, tcd->config.member,
+                        tcd->consensus.raft_id, time_wall_s(), &credentials));
     /* Connections that are being made still ask the old ones who their peer is. */
-    credentials->previous = tcd->credentials;
-    tcd->credentials = credentials;
+    credentials->previous = tcd->keyring.credentials;
+    tcd->keyring.credentials = credentials;
     return STATUS_OK;
 }
 
@@ -207,16 +195,44 @@ static void endorsement_show(struct tcd *tcd, const struct in_force *in_force)
 {
     struct refusal refusal = {0};
 
-    if (tcd->phase != PHASE_RUNNING || !credentials_are_outdated(tcd->credentials, in_force) ||
+    if (tcd->phase != PHASE_RUNNING ||
+        !credentials_are_outdated(tcd->keyring.credentials, in_force) ||
         take_credentials(tcd, in_force) != STATUS_OK) {
         return;
     }
     log_event(LOG_NOTICE, "endorsement-renewed", "member=%s valid_until=%s", tcd->config.member,
-              time_show(tcd->credentials->endorsed_until_s).text);
-    replica_set_tls(tcd->replica, tcd->credentials->raft_server, tcd->credentials->raft_client);
+              time_show(tcd->keyring.credentials->endorsed_until_s).text);
+    replica_set_tls(tcd->consensus.replica, tcd->keyring.credentials->raft_server,
+                    tcd->keyring.credentials->raft_client);
     if (api_server_listen(tcd->api_server, &refusal) != STATUS_OK) {
         log_event(LOG_ERROR, "port-not-open", "detail=\"%s\"", refusal.detail);
     }
+}
+
+/* What only the leader does at each tick. */
+static void lead(struct tcd *tcd)
+{
+    const struct founder founder = {
+        .name = tcd->config.member,
+        .key = tcd->keyring.credentials->certificate_digest,
+        .manifest = tcd->founding->bundle->manifest,
+        .root = bytes_view(&tcd->founding_root),
+        .signed_manifest = bytes_view(&tcd->founding_manifest),
+        .endorsement = bytes_view(&tcd->founding_endorsement),
+    };
+    const struct perimeter *perimeter;
+    uint64_t now_ms;
+
+    membership_tick(tcd->membership, &founder);
+    perimeter = registry_perimeter(tcd_registry(tcd));
+    if (!perimeter || !perimeter->adopted) {
+        return;
+    }
+    now_ms = time_boot_ms();
+    levels_tick(&tcd->levels, now_ms);
+    vm_orders_tick(tcd->vm_orders, now_ms);
+    node_server_tick(tcd->node_server, now_ms);
+    chores_tick(&tcd->chores, tcd->leadership.hindrance, now_ms);
 }
 
 static void on_tick(void *argument)
@@ -224,7 +240,7 @@ static void on_tick(void *argument)
     struct tcd *tcd = argument;
     OWN(in_force) struct in_force *endorsed = NULL;
 
-    if (tcd->starts_again) {
+    if (tcd->consensus.starts_again) {
         lifecycle_stop(tcd);
         return;
     }
@@ -233,13 +249,13 @@ static void on_tick(void *argument)
     endorsed = expiry_poll(tcd, time_boot_ms());
     if (tcd->phase == PHASE_ENDORSEMENT_EXPIRED) {
         /* It may have waited for days, so it checks its seed and its log again. */
-        tcd->starts_again = endorsed != NULL;
+        tcd->consensus.starts_again = endorsed != NULL;
         return;
     }
     if (endorsed) {
         endorsement_show(tcd, endorsed);
     }
-    state_keeper_tick(tcd->state_keeper, replica_term(tcd->replica), time_boot_ms());
+    state_keeper_tick(tcd->state_keeper, replica_term(tcd->consensus.replica), time_boot_ms());
     if (tcd->has_set_aside && is_voter(tcd)) {
         tcd->has_set_aside = false;
         set_aside_drop(tcd->config.state_directory);
@@ -249,11 +265,11 @@ static void on_tick(void *argument)
         references_follow(tcd);
     }
     addresses_tick(tcd, time_boot_ms());
-    leadership_tick(tcd, time_boot_ms());
+    own_pcrs_tick(&tcd->own_pcrs, tcd->host, tcd_registry(tcd));
+    leadership_tick(&tcd->leadership, time_boot_ms());
     survivor_tick(tcd);
-    if (tcd_leads(tcd)) {
-        membership_tick(tcd->membership);
-        chores_tick(tcd, time_boot_ms());
+    if (consensus_leads(&tcd->consensus)) {
+        lead(tcd);
     }
 }
 
@@ -261,9 +277,9 @@ static void on_tick(void *argument)
 static void seal_anew(struct tcd *tcd, struct in_force *in_force)
 {
     if (tcd->phase == PHASE_RUNNING && in_force && in_force->bundle->endorsed &&
-        bundle_scope(in_force->bundle).epoch == authority_scope(tcd->authority)->epoch &&
+        bundle_scope(in_force->bundle).epoch == authority_scope(tcd->keyring.authority)->epoch &&
         in_force->bundle->manifest->version >= tcd->manifest_version) {
-        custody_follow(tcd, in_force);
+        custody_follow(&tcd->custody, registry_level(tcd_registry(tcd)), in_force);
     }
 }
 
@@ -276,7 +292,7 @@ static void on_applied(void *argument, const struct command *command, const stru
         references_follow(tcd);
     }
     if (command->kind == COMMAND_LEVEL_RAISED && outcome->verdict == REFUSAL_NONE) {
-        seal_anew(tcd, machine_in_force(tcd->machine));
+        seal_anew(tcd, machine_in_force(tcd->consensus.machine));
     }
     refusals_applied(tcd->refusals, tcd_registry(tcd), command, outcome);
     if (tcd->node_server) {
@@ -339,7 +355,8 @@ static enum status identify_member(void *argument, struct view certificate, uint
     struct tcd *tcd = argument;
     struct certificate content;
 
-    TRY(credentials_identify(tcd->credentials, certificate, time_wall_s(), &content, ret_refusal));
+    TRY(credentials_identify(tcd->keyring.credentials, certificate, time_wall_s(), &content,
+                             ret_refusal));
     TRY(certificate_require_role(&content, ROLE_MEMBER, ret_refusal));
     *ret_raft_id = content.registration_id;
     return survivor_check_peer(tcd, *ret_raft_id, ret_refusal);
@@ -356,9 +373,9 @@ enum status lifecycle_keep_member(const struct tcd *tcd, const struct in_force *
 
 static void kept_set(struct tcd *tcd, struct in_force *in_force)
 {
-    struct in_force *former = tcd->kept;
+    struct in_force *former = tcd->consensus.kept;
 
-    tcd->kept = in_force_hold(in_force);
+    tcd->consensus.kept = in_force_hold(in_force);
     in_force_release(former);
 }
 
@@ -375,19 +392,19 @@ static void on_in_force(void *argument, struct in_force *in_force)
             STATUS_OK) {
         lifecycle_halt(tcd, refusal_name(refusal.code), refusal.detail);
     }
-    tcd->ek_not_after_s = ek_ends_own_s(tcd, in_force);
+    tcd->ek_not_after_s = ek_ends_own_s(tcd->host, tcd->config.member, in_force);
     staged_verdicts_follow(tcd->staged_verdicts, in_force->bundle->manifest);
     references_follow(tcd);
     seal_anew(tcd, in_force);
     /* The log is replayed at each start. What it passes through must not replace what is newer. */
     if (!in_force->bundle->has_endorsement ||
-        bundle_scope(in_force->bundle).epoch != authority_scope(tcd->authority)->epoch ||
-        in_force_is_older(in_force, tcd->kept)) {
+        bundle_scope(in_force->bundle).epoch != authority_scope(tcd->keyring.authority)->epoch ||
+        in_force_is_older(in_force, tcd->consensus.kept)) {
         return;
     }
     kept_set(tcd, in_force);
-    if (!tcd->starts_again && tcd->phase != PHASE_STOPPING &&
-        lifecycle_keep_member(tcd, in_force, tcd->raft_id) != STATUS_OK) {
+    if (!tcd->consensus.starts_again && tcd->phase != PHASE_STOPPING &&
+        lifecycle_keep_member(tcd, in_force, tcd->consensus.raft_id) != STATUS_OK) {
         log_event(LOG_ERROR, "member-file-not-written", "directory=%s",
                   tcd->config.state_directory);
     }
@@ -426,21 +443,21 @@ static enum status open_replica(struct tcd *tcd, const struct manifest_member *e
         &(struct replica_config){
             .loop = tcd->loop,
             .directory = directory,
-            .raft_id = tcd->raft_id,
+            .raft_id = tcd->consensus.raft_id,
             .address = entry->raft_address,
             .listen_address = listen[0] ? listen : NULL,
-            .server_tls = tcd->credentials->raft_server,
-            .client_tls = tcd->credentials->raft_client,
+            .server_tls = tcd->keyring.credentials->raft_server,
+            .client_tls = tcd->keyring.credentials->raft_client,
             .identify = identify_member,
             .identify_argument = tcd,
-            .machine = machine_interface(tcd->machine),
+            .machine = machine_interface(tcd->consensus.machine),
             .callbacks = {.on_leadership = on_leadership, .on_fatal = on_fatal, .argument = tcd},
             .memory = {.matters = matters, .keep = keep, .argument = tcd},
-            .talk = leadership_talk(tcd),
+            .talk = leadership_talk(&tcd->leadership),
         },
-        &tcd->replica, error);
+        &tcd->consensus.replica, error);
     if (status == STATUS_OK && first) {
-        status = replica_bootstrap(tcd->replica, error);
+        status = replica_bootstrap(tcd->consensus.replica, error);
         if (status == STATUS_EXISTS) {
             status = STATUS_OK; /* A founding that was interrupted goes on. */
         }
@@ -449,7 +466,7 @@ static enum status open_replica(struct tcd *tcd, const struct manifest_member *e
         status = survivor_prepare(tcd, error);
     }
     if (status == STATUS_OK) {
-        status = replica_start(tcd->replica, error);
+        status = replica_start(tcd->consensus.replica, error);
     }
     return status == STATUS_OK ? STATUS_OK : refuse(ret_refusal, REFUSAL_NOT_READY, "%s", error);
 }
@@ -457,7 +474,7 @@ static enum status open_replica(struct tcd *tcd, const struct manifest_member *e
 static enum status member_keep(const struct tcd *tcd, const struct in_force *in_force,
                                struct refusal *ret_refusal)
 {
-    enum status status = lifecycle_keep_member(tcd, in_force, tcd->raft_id);
+    enum status status = lifecycle_keep_member(tcd, in_force, tcd->consensus.raft_id);
 
     return status == STATUS_OK ? STATUS_OK
                                : refuse(ret_refusal, REFUSAL_NOT_READY, "%s/member: %s",
@@ -478,9 +495,9 @@ static enum status run(struct tcd *tcd, struct in_force *in_force, const struct 
         (void)snprintf(tcd->address, sizeof tcd->address, "%s", entry->address);
         tcd->config.listen = tcd->address;
     }
-    tcd->raft_id = raft_id;
+    tcd->consensus.raft_id = raft_id;
     tcd->manifest_version = in_force->bundle->manifest->version;
-    if (tcd->replica) {
+    if (tcd->consensus.replica) {
         return refuse(ret_refusal, REFUSAL_NOT_READY, "the start failed half-way: restart tcd");
     }
     kept_set(tcd, in_force);
@@ -513,7 +530,7 @@ enum status lifecycle_run(struct tcd *tcd, struct in_force *in_force, uint64_t r
 
 enum status lifecycle_resume(struct tcd *tcd, uint64_t raft_id, struct refusal *ret_refusal)
 {
-    OWN(in_force) struct in_force *kept = in_force_hold(tcd->kept);
+    OWN(in_force) struct in_force *kept = in_force_hold(tcd->consensus.kept);
     OWN(in_force) struct in_force *endorsed = expiry_find_endorsed(tcd);
 
     if (endorsed) {
@@ -526,7 +543,41 @@ enum status lifecycle_resume(struct tcd *tcd, uint64_t raft_id, struct refusal *
 
 /* --- starting --- */
 
-static enum status make_parts(struct tcd *tcd, struct refusal *ret_refusal)
+static struct peer_report describe_to_members(void *argument)
+{
+    const struct tcd *tcd = argument;
+    struct peer_report report = {
+        .is_tpm_well = host_is_well(tcd->host),
+        .ek_not_after_s = tcd->ek_not_after_s,
+        .is_level_held = levels_is_held(&tcd->levels),
+        .pcrs = tcd->own_pcrs.bank,
+        .is_address_unbound = tcd->addresses.is_unbound,
+        .can_lead = tcd->phase == PHASE_RUNNING,
+    };
+
+    (void)snprintf(report.phase, sizeof report.phase, "%s", tcd_phase_name(tcd->phase));
+    return report;
+}
+
+static struct own_status describe_to_users(void *argument)
+{
+    const struct tcd *tcd = argument;
+
+    return (struct own_status){
+        .phase = tcd_phase_name(tcd->phase),
+        .rejoin_reason = tcd->phase == PHASE_JOINING_AGAIN ? tcd->rejoin_reason : NULL,
+        .is_seed_locked = tcd->is_seed_locked,
+    };
+}
+
+static struct store_logins store_logins_of(const struct config *config)
+{
+    return (struct store_logins){.store = &config->image_store,
+                                 .directory = config->image_store_logins,
+                                 .member = config->member};
+}
+
+static enum status make_state(struct tcd *tcd)
 {
     struct machine_callbacks callbacks = {
         .on_applied = on_applied,
@@ -543,17 +594,112 @@ static enum status make_parts(struct tcd *tcd, struct refusal *ret_refusal)
         .argument = tcd,
     };
 
+    tcd->consensus.calls = consensus_raft_calls();
     TRY(reference_sets_new(&references, &tcd->reference_sets));
-    TRY(machine_new(&tcd->config.perimeter_id, &callbacks, &tcd->machine));
+    return machine_new(&tcd->config.perimeter_id, &callbacks, &tcd->consensus.machine);
+}
+
+static enum status make_member_parts(struct tcd *tcd)
+{
+    tcd->custody = (struct custody){
+        .host = tcd->host,
+        .keyring = &tcd->keyring,
+        .state_directory = tcd->config.state_directory,
+        .member = tcd->config.member,
+    };
+    tcd->levels = (struct levels){
+        .consensus = &tcd->consensus,
+        .peers = &tcd->peers,
+        .state_directory = tcd->config.state_directory,
+    };
+    tcd->leadership.config = (struct leadership_config){
+        .consensus = &tcd->consensus,
+        .peers = &tcd->peers,
+        .member = tcd->config.member,
+        .describe = describe_to_members,
+        .argument = tcd,
+    };
+    TRY(quoter_new(tcd->host, &tcd->quoter));
+    return membership_new(&tcd->consensus, &tcd->membership);
+}
+
+static enum status make_node_parts(struct tcd *tcd)
+{
     TRY(leases_new(&tcd->leases));
     TRY(refusals_new(&tcd->refusals));
     TRY(staged_verdicts_new(&tcd->staged_verdicts));
     TRY(evidence_tap_new(&tcd->evidence_tap));
-    TRY(quoter_new(tcd->host, &tcd->quoter));
-    TRY(node_server_new(tcd, &tcd->node_server));
-    TRY(console_routes_open(tcd, &tcd->console_relay));
-    TRY(membership_new(tcd, &tcd->membership));
-    TRY(vm_orders_new(tcd, &tcd->vm_orders));
+    TRY(node_server_new(
+        &(struct node_server_config){
+            .consensus = &tcd->consensus,
+            .keyring = &tcd->keyring,
+            .quoter = tcd->quoter,
+            .verifiers = tcd->verifiers,
+            .leases = tcd->leases,
+            .refusals = tcd->refusals,
+            .staged_verdicts = tcd->staged_verdicts,
+            .evidence_tap = tcd->evidence_tap,
+        },
+        &tcd->node_server));
+    tcd->console_routes = (struct console_routes){
+        .consensus = &tcd->consensus,
+        .nodes = node_server_link(tcd->node_server),
+    };
+    TRY(console_routes_open(&tcd->console_routes, &tcd->console_relay));
+    TRY(vm_orders_new(
+        &(struct vm_orders_config){
+            .consensus = &tcd->consensus,
+            .keyring = &tcd->keyring,
+            .nodes = node_server_link(tcd->node_server),
+            .leases = tcd->leases,
+            .store_logins = store_logins_of(&tcd->config),
+            .now_ms = time_boot_ms,
+        },
+        &tcd->vm_orders));
+    node_server_attach(tcd->node_server, vm_orders_callbacks(tcd->vm_orders), tcd->console_relay);
+    return STATUS_OK;
+}
+
+static struct admin admin_of(struct tcd *tcd)
+{
+    return (struct admin){
+        .loop = tcd->loop,
+        .member = tcd->config.member,
+        .perimeter_id = tcd->config.perimeter_id,
+        .memory_is_locked = tcd->memory_is_locked,
+        .store_logins = store_logins_of(&tcd->config),
+        .image_store_ca = bytes_view(&tcd->config.image_store_ca),
+        .consensus = &tcd->consensus,
+        .keyring = &tcd->keyring,
+        .quoter = tcd->quoter,
+        .peers = &tcd->peers,
+        .leadership = &tcd->leadership,
+        .levels = &tcd->levels,
+        .node_server = tcd->node_server,
+        .leases = tcd->leases,
+        .refusals = tcd->refusals,
+        .staged_verdicts = tcd->staged_verdicts,
+        .evidence_tap = tcd->evidence_tap,
+        .console_relay = tcd->console_relay,
+        .vm_orders = tcd->vm_orders,
+        .dispatch = api_server_dispatch,
+        .own_status = describe_to_users,
+        .argument = tcd,
+    };
+}
+
+static enum status make_parts(struct tcd *tcd, struct refusal *ret_refusal)
+{
+    TRY(make_state(tcd));
+    TRY(make_member_parts(tcd));
+    TRY(make_node_parts(tcd));
+    tcd->chores = (struct chores){
+        .consensus = &tcd->consensus,
+        .leases = tcd->leases,
+        .started_wall_s = tcd->started_wall_s,
+        .started_boot_ms = tcd->started_boot_ms,
+    };
+    tcd->admin = admin_of(tcd);
     TRY(timer_new(tcd->loop, on_tick, tcd, &tcd->ticker));
     return api_server_new(tcd, &tcd->api_server, ret_refusal);
 }
@@ -585,22 +731,22 @@ static void finish(struct tcd *tcd)
     refusals_free(tcd->refusals);
     staged_verdicts_free(tcd->staged_verdicts);
     evidence_tap_free(tcd->evidence_tap);
-    machine_free(tcd->machine);
-    while (tcd->credentials) {
-        struct credentials *previous = tcd->credentials->previous;
+    machine_free(tcd->consensus.machine);
+    while (tcd->keyring.credentials) {
+        struct credentials *previous = tcd->keyring.credentials->previous;
 
-        credentials_free(tcd->credentials);
-        tcd->credentials = previous;
+        credentials_free(tcd->keyring.credentials);
+        tcd->keyring.credentials = previous;
     }
-    if (tcd->authority) {
-        authority_free(tcd->authority);
+    if (tcd->keyring.authority) {
+        authority_free(tcd->keyring.authority);
     }
     in_force_release(tcd->founding);
-    in_force_release(tcd->kept);
+    in_force_release(tcd->consensus.kept);
     bytes_free(&tcd->founding_root);
     bytes_free(&tcd->founding_manifest);
     bytes_free(&tcd->founding_endorsement);
-    bytes_free(&tcd->said);
+    leadership_free(&tcd->leadership);
     log_event(LOG_NOTICE, "stopped", "member=%s", tcd->config.member);
 }
 
@@ -608,7 +754,7 @@ static void on_replica_closed(void *argument)
 {
     struct tcd *tcd = argument;
 
-    tcd->replica = NULL;
+    tcd->consensus.replica = NULL;
     finish(tcd);
 }
 
@@ -616,8 +762,8 @@ static void on_api_closed(void *argument)
 {
     struct tcd *tcd = argument;
 
-    if (tcd->replica) {
-        replica_close(tcd->replica, on_replica_closed, tcd);
+    if (tcd->consensus.replica) {
+        replica_close(tcd->consensus.replica, on_replica_closed, tcd);
     } else {
         finish(tcd);
     }
@@ -641,7 +787,7 @@ enum status lifecycle_start_again(struct tcd *tcd, uint64_t raft_id)
     state.is_superseded = tcd->is_superseded;
     TRY(member_state_write(tcd->config.state_directory, &state));
     if (tcd->phase == PHASE_RUNNING) {
-        tcd->starts_again = true;
+        tcd->consensus.starts_again = true;
         timer_start(tcd->ticker, 0);
     }
     return STATUS_OK;

@@ -24,8 +24,8 @@ WARN_UNUSED enum status lifecycle_start(struct tcd *tcd, struct refusal *ret_ref
 WARN_UNUSED enum status lifecycle_run(struct tcd *tcd, struct in_force *in_force, uint64_t raft_id,
                                       bool first, struct refusal *ret_refusal);
 
-/* Runs as the member that it was, under tcd->kept. Without a valid endorsement it opens neither
- * ports nor log, and waits for one in PHASE_ENDORSEMENT_EXPIRED. */
+/* Runs as the member that it was, under tcd->consensus.kept. Without a valid endorsement it opens
+ * neither ports nor log, and waits for one in PHASE_ENDORSEMENT_EXPIRED. */
 WARN_UNUSED enum status lifecycle_resume(struct tcd *tcd, uint64_t raft_id,
                                          struct refusal *ret_refusal);
 

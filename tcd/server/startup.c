@@ -38,12 +38,12 @@ static enum status kept_load(struct tcd *tcd, const struct member_state *state,
     const struct bundle *configured = tcd->founding->bundle, *kept;
 
     TRY(in_force_of_bundle(bytes_view(&state->bundle), &tcd->config.perimeter_id, time_wall_s(),
-                           &tcd->kept, ret_refusal));
-    kept = tcd->kept->bundle;
+                           &tcd->consensus.kept, ret_refusal));
+    kept = tcd->consensus.kept->bundle;
     if (!kept->endorsed && configured->endorsed && configured->seen.epoch > kept->seen.epoch &&
         perimeter_memory_check(&kept->seen, &configured->seen, NULL) == STATUS_OK) {
-        in_force_release(tcd->kept);
-        tcd->kept = in_force_hold(tcd->founding);
+        in_force_release(tcd->consensus.kept);
+        tcd->consensus.kept = in_force_hold(tcd->founding);
     }
     return STATUS_OK;
 }
@@ -71,18 +71,18 @@ static enum status join_again(struct tcd *tcd, const char *why, struct refusal *
     }
     notify_status("cannot continue from its state: run `tccpctl cluster status` here");
     (void)snprintf(tcd->rejoin_reason, sizeof tcd->rejoin_reason, "%s", why);
-    if (tcd->authority) {
-        authority_free(TAKE(tcd->authority));
+    if (tcd->keyring.authority) {
+        authority_free(TAKE(tcd->keyring.authority));
     }
     tcd->phase = PHASE_JOINING_AGAIN;
-    return joining_start(tcd, &tcd->kept->bundle->seen);
+    return joining_start(tcd, &tcd->consensus.kept->bundle->seen);
 }
 
 /* Anybody can seal a seed to this TPM and the approved PCRs. A seed from the disk is the cluster's
  * only if the key holders have endorsed its keys, however long ago. Otherwise STATUS_UNTRUSTED. */
 static enum status seed_load(struct tcd *tcd)
 {
-    const struct bundle *bundle = tcd->kept->bundle;
+    const struct bundle *bundle = tcd->consensus.kept->bundle;
     const struct scope scope = bundle_scope(bundle);
     OWN(authority) struct authority *authority = NULL;
 
@@ -92,7 +92,7 @@ static enum status seed_load(struct tcd *tcd)
     }
     TRY(authority_require_keys(authority, perimeter_key_view(&bundle->endorsement.tc_sign),
                                VIEW_OF_ARRAY(bundle->endorsement.tc_kem)));
-    tcd->authority = TAKE(authority);
+    tcd->keyring.authority = TAKE(authority);
     return STATUS_OK;
 }
 
@@ -102,7 +102,7 @@ static const char *seed_loss(const struct tcd *tcd, enum status status, char *te
     struct refusal refusal = {0};
 
     if (status == STATUS_REFUSED &&
-        custody_check_boot(tcd->kept->bundle->manifest, host_tpm(tcd->host), &refusal) ==
+        custody_check_boot(tcd->consensus.kept->bundle->manifest, host_tpm(tcd->host), &refusal) ==
             STATUS_REFUSED) {
         (void)snprintf(text, REPLICA_ERROR_SIZE,
                        "the sealed seed does not open, because the manifest does not allow this "
@@ -158,7 +158,7 @@ static enum status log_check(const struct tcd *tcd, char *error, const char **re
                                                  : NULL;
         return status;
     }
-    status = number_step(tcd, tcd->kept->bundle->manifest, state_number_check, NULL);
+    status = number_step(tcd, tcd->consensus.kept->bundle->manifest, state_number_check, NULL);
     *ret_loss = state_number_loss(status);
     return status;
 }
@@ -186,8 +186,8 @@ static enum status restart(struct tcd *tcd, const struct member_state *state,
                       tcd->config.state_directory, state->name);
     }
     TRY(kept_load(tcd, state, ret_refusal));
-    TRY(memory_check(tcd, tcd->kept->bundle->manifest, ret_refusal));
-    TRY(counter_check(tcd, tcd->kept->bundle->manifest, ret_refusal));
+    TRY(memory_check(tcd, tcd->consensus.kept->bundle->manifest, ret_refusal));
+    TRY(counter_check(tcd, tcd->consensus.kept->bundle->manifest, ret_refusal));
     status = seed_load(tcd);
     tcd->is_seed_locked = status == STATUS_REFUSED && !state->is_superseded;
     loss = seed_loss(tcd, status, error);
@@ -197,7 +197,7 @@ static enum status restart(struct tcd *tcd, const struct member_state *state,
     if (state->is_superseded) {
         loss = "the coordinator was recovered without this member";
     }
-    founding_replace(tcd, tcd->kept);
+    founding_replace(tcd, tcd->consensus.kept);
     if (loss) {
         return join_again(tcd, loss, ret_refusal);
     }
@@ -211,7 +211,8 @@ static enum status restart(struct tcd *tcd, const struct member_state *state,
         return STATUS_OK;
     }
     /* Nothing has been said to anybody: that begins when this returns to the loop. */
-    status = number_step(tcd, tcd->kept->bundle->manifest, state_number_raise, ret_refusal);
+    status =
+        number_step(tcd, tcd->consensus.kept->bundle->manifest, state_number_raise, ret_refusal);
     if (status == STATUS_REFUSED) {
         return status;
     }
@@ -219,7 +220,7 @@ static enum status restart(struct tcd *tcd, const struct member_state *state,
         return refuse(ret_refusal, REFUSAL_NOT_READY, "the number of the state in %s: %s",
                       tcd->config.state_directory, status_text(status));
     }
-    custody_follow(tcd, tcd->kept);
+    custody_follow(&tcd->custody, registry_level(tcd_registry(tcd)), tcd->consensus.kept);
     return STATUS_OK;
 }
 
@@ -246,7 +247,7 @@ enum status startup_go_on(struct tcd *tcd, struct refusal *ret_refusal)
     struct scope scope;
     enum status status;
 
-    status = levels_load(tcd);
+    status = levels_load(&tcd->levels);
     if (status != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_UNREADABLE,
                       "%s/level-held: %s: remove it, and ask again "
@@ -264,8 +265,8 @@ enum status startup_go_on(struct tcd *tcd, struct refusal *ret_refusal)
     TRY(memory_check(tcd, tcd->founding->bundle->manifest, ret_refusal));
     TRY(counter_check(tcd, tcd->founding->bundle->manifest, ret_refusal));
     scope = bundle_scope(tcd->founding->bundle);
-    status =
-        authority_load(&scope, host_tpm(tcd->host), tcd->config.state_directory, &tcd->authority);
+    status = authority_load(&scope, host_tpm(tcd->host), tcd->config.state_directory,
+                            &tcd->keyring.authority);
     if (status == STATUS_OK) {
         return founding_resume(tcd, ret_refusal);
     }

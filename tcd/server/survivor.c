@@ -5,10 +5,11 @@
 #include "lib/base/protobuf.h"
 #include "lib/daemon/file.h"
 #include "lib/perimeter/recovery.h"
+#include "tcd/admin/admin_call.h"
 #include "tcd/core/cluster/recovery.h"
+#include "tcd/server/api_server.h"
 #include "tcd/server/expiry.h"
 #include "tcd/server/lifecycle.h"
-#include "tcd/state/proposals.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -34,7 +35,7 @@ static enum status order_read(const struct tcd *tcd, struct recovery *ret_order,
     TRY(file_read(path, RECOVERY_SIZE_MAX, &bytes));
     TRY(recovery_parse(bytes_view(&bytes), ret_order, NULL));
     *ret_digest = sha256(bytes_view(&bytes));
-    return era_floor(ret_order->era) == tcd->raft_id ? STATUS_OK : STATUS_NOT_FOUND;
+    return era_floor(ret_order->era) == tcd->consensus.raft_id ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
 /* --- asking --- */
@@ -42,7 +43,7 @@ static enum status order_read(const struct tcd *tcd, struct recovery *ret_order,
 /* Without a leader a member that starts applies nothing: its state may be older than its file. */
 static const struct in_force *newest_documents(const struct tcd *tcd)
 {
-    const struct in_force *applied = machine_in_force(tcd->machine);
+    const struct in_force *applied = machine_in_force(tcd->consensus.machine);
 
     return applied && perimeter_memory_check(&tcd->founding->bundle->seen, &applied->bundle->seen,
                                              NULL) == STATUS_OK
@@ -54,7 +55,7 @@ static uint64_t last_index(const struct tcd *tcd)
 {
     struct replica_statistics statistics;
 
-    replica_statistics(tcd->replica, &statistics);
+    replica_statistics(tcd->consensus.replica, &statistics);
     return statistics.last_index;
 }
 
@@ -62,7 +63,7 @@ static uint64_t state_time_s(const struct tcd *tcd)
 {
     OWN(command) struct command *command = NULL;
     const uint64_t applied_s = registry_time_s(tcd_registry(tcd));
-    const struct view loaded = replica_last_loaded(tcd->replica);
+    const struct view loaded = replica_last_loaded(tcd->consensus.replica);
 
     return loaded.size > 0 && command_decode(loaded, &command) == STATUS_OK &&
                    command->time_s > applied_s
@@ -95,7 +96,7 @@ static enum status check_has_state(const struct tcd *tcd, struct refusal *ret_re
 
 static enum status check_is_alone(const struct tcd *tcd, struct refusal *ret_refusal)
 {
-    if (replica_leader(tcd->replica) != 0) {
+    if (replica_leader(tcd->consensus.replica) != 0) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,
                       "a member leads, so a majority lives: those that were lost join again by "
                       "themselves");
@@ -140,7 +141,7 @@ static void shown(void *argument, enum status status, struct host_evidence *evid
 
 static enum status ask(struct admin_call *call, struct refusal *ret_refusal)
 {
-    const struct tcd *tcd = call->session->tcd;
+    const struct tcd *tcd = tcd_of_call(call);
     const struct manifest *manifest = newest_documents(tcd)->bundle->manifest;
     const struct evidence_demand demand = appraisal_demand(&manifest->member_policy->pcrs, NULL);
     OWN(asking) struct asking *asking = calloc(1, sizeof *asking);
@@ -153,9 +154,9 @@ static enum status ask(struct admin_call *call, struct refusal *ret_refusal)
     TRY(check_has_state(tcd, ret_refusal));
     TRY(check_is_alone(tcd, ret_refusal));
     draft = (struct recovery){
-        .scope = *authority_scope(tcd->authority),
-        .era = era_of(tcd->raft_id) + 1,
-        .raft_id = tcd->raft_id,
+        .scope = *authority_scope(tcd->keyring.authority),
+        .era = era_of(tcd->consensus.raft_id) + 1,
+        .raft_id = tcd->consensus.raft_id,
         .last_index = last_index(tcd),
         .state_time_s = state_time_s(tcd),
         .manifest_version = manifest->version,
@@ -202,16 +203,17 @@ static enum status order_take(struct tcd *tcd, const Tccp__SignedDocument *docum
 
     TRY(check_has_state(tcd, ret_refusal));
     TRY(recovery_check(document, &newest_documents(tcd)->bundle->root,
-                       authority_scope(tcd->authority)->epoch, time_wall_s(), &order, ret_refusal));
+                       authority_scope(tcd->keyring.authority)->epoch, time_wall_s(), &order,
+                       ret_refusal));
     if (strcmp(order.member, tcd->config.member) != 0) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE, "the order is for member %s, this is %s",
                       order.member, tcd->config.member);
     }
-    if (era_floor(order.era) == tcd->raft_id) {
+    if (era_floor(order.era) == tcd->consensus.raft_id) {
         return STATUS_OK; /* It was taken before. */
     }
     TRY(check_is_alone(tcd, ret_refusal));
-    if (order.raft_id != tcd->raft_id || order.last_index != last_index(tcd)) {
+    if (order.raft_id != tcd->consensus.raft_id || order.last_index != last_index(tcd)) {
         return refuse(ret_refusal, REFUSAL_RECOVERY_VOID,
                       "this member has been part of a majority since it asked");
     }
@@ -225,7 +227,7 @@ static enum status order_take(struct tcd *tcd, const Tccp__SignedDocument *docum
 
 void admin_recovery_order(struct admin_call *call)
 {
-    struct tcd *tcd = call->session->tcd;
+    struct tcd *tcd = tcd_of_call(call);
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__Done done = TCCP__DONE__INIT;
     struct refusal refusal = {0};
@@ -250,7 +252,7 @@ enum status survivor_prepare(struct tcd *tcd, char *ret_error)
 
     /* Without its order it leads nobody, and can ask for another one. */
     return order_read(tcd, &order, &digest) == STATUS_OK
-               ? replica_recover(tcd->replica, order.last_index, ret_error)
+               ? replica_recover(tcd->consensus.replica, order.last_index, ret_error)
                : STATUS_OK;
 }
 
@@ -271,7 +273,7 @@ void survivor_tick(struct tcd *tcd)
     struct command command = {.kind = COMMAND_RECOVERED};
     struct recovery order;
 
-    if (!replica_is_leader(tcd->replica) || tcd_is_in_its_era(tcd)) {
+    if (!replica_is_leader(tcd->consensus.replica) || consensus_is_in_its_era(&tcd->consensus)) {
         return;
     }
     if (order_read(tcd, &order, &command.recovered.order) != STATUS_OK) {
@@ -285,18 +287,18 @@ void survivor_tick(struct tcd *tcd)
     if (level < RECOVERY_LEVEL) {
         command = (struct command){.kind = COMMAND_LEVEL_RAISED, .level_raised = {level + 1}};
     }
-    propose(tcd->replica, &command, committed, tcd);
+    consensus_propose(&tcd->consensus, &command, committed, tcd);
 }
 
 /* --- the others --- */
 
 enum status survivor_check_peer(struct tcd *tcd, uint64_t raft_id, struct refusal *ret_refusal)
 {
-    const uint64_t era = era_of(raft_id), own_era = era_of(tcd->raft_id);
+    const uint64_t era = era_of(raft_id), own_era = era_of(tcd->consensus.raft_id);
 
     if (era > own_era && !tcd->is_superseded) {
         tcd->is_superseded = true;
-        if (lifecycle_start_again(tcd, tcd->raft_id) != STATUS_OK) {
+        if (lifecycle_start_again(tcd, tcd->consensus.raft_id) != STATUS_OK) {
             lifecycle_halt(tcd, "disk", "cannot note that the coordinator went on without it");
         }
     }

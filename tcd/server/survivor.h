@@ -7,7 +7,7 @@
 #ifndef TCCP_TCD_SURVIVOR_H
 #define TCCP_TCD_SURVIVOR_H
 
-#include "tcd/admin/admin_call.h"
+#include "tcd/server/tcd.h"
 
 /* Between replica_open() and replica_start(): leaves the lost members out, where that was ordered
  * and is not done yet. ret_error holds REPLICA_ERROR_SIZE characters. */

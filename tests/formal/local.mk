@@ -5,5 +5,4 @@ TESTS += %D%/test_ownership.sh
 check_PROGRAMS += tests/formal/test_health_claims
 TESTS += tests/formal/test_health_claims
 tests_formal_test_health_claims_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
-tests_formal_test_health_claims_LDFLAGS = $(AM_LDFLAGS) -Wl,-z,muldefs
-tests_formal_test_health_claims_LDADD = $(tests_unit_tcd_reconcile_test_vm_orders_LDADD)
+tests_formal_test_health_claims_LDADD = $(LINK_LEADER_TEST)

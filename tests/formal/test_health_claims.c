@@ -4,6 +4,7 @@
  * is the network, and holds the key of one certified node. Each commit and each report is held
  * against what the nodes have signed. Run one seed alone with `test_health_claims SEED`.
  */
+#include "tests/support/cluster/leader_fixture.h"
 #include "tests/support/health/health_fixture.h"
 #include "tests/support/vm/vm.h"
 
@@ -12,10 +13,7 @@
 #include "tcd/admin/admin_requests.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/health/health.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/replication/replica.h"
-#include "tcd/state/proposals.h"
 
 #include <stdlib.h>
 
@@ -44,7 +42,7 @@ struct request {
 
 static struct {
     struct fixture core;
-    struct tcd tcd;
+    struct leader leader;
     struct admin_session session;
     struct private_key *tk_sign[NODE_COUNT];
     uint64_t now_ms, random;
@@ -96,13 +94,13 @@ static void assert_rests_on_a_measurement(const struct request *request,
     const struct measured *measured;
     enum health_property property;
 
-    assert_ok(public_key_parse(authority_tc_sign_public(world.tcd.authority), &tc_sign));
-    assert_ok(
-        health_report_check(protobuf_view(status->report),
-                            &(struct health_report_expectation){
-                                *authority_scope(world.tcd.authority), tc_sign, &request->vm,
-                                request->property ? &request->nonce : NULL, request->property},
-                            report, NULL));
+    assert_ok(public_key_parse(authority_tc_sign_public(world.leader.keyring.authority), &tc_sign));
+    assert_ok(health_report_check(protobuf_view(status->report),
+                                  &(struct health_report_expectation){
+                                      *authority_scope(world.leader.keyring.authority), tc_sign,
+                                      &request->vm, request->property ? &request->nonce : NULL,
+                                      request->property},
+                                  report, NULL));
     world.report_count++;
     if (digest_is_zero(&report->measurement)) {
         assert_int_equal(report->verdict, VERDICT_UNKNOWN);
@@ -120,36 +118,20 @@ static void assert_rests_on_a_measurement(const struct request *request,
 
 /* --- around the leader: what it proposes is committed at once --- */
 
-uint64_t time_boot_ms(void)
+static uint64_t now_ms(void)
 {
     return world.now_ms;
 }
 
-const struct registry *machine_registry(UNUSED const struct machine *machine)
-{
-    return world.core.registry;
-}
-
-bool replica_is_leader(UNUSED const struct replica *replica)
-{
-    return true;
-}
-
-bool node_server_reaches(UNUSED const struct node_server *server, UNUSED uint64_t registration_id)
-{
-    return true;
-}
-
-enum status node_server_send(UNUSED struct node_server *server, UNUSED uint64_t registration_id,
-                             Tccp__NodeMessageKind kind, struct view payload)
+static enum status on_send(UNUSED uint64_t registration_id, Tccp__NodeMessageKind kind,
+                           struct view payload)
 {
     assert_int_equal(kind, TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER);
     assert_true(world.order_count < ARRAY_SIZE(world.orders));
     return health_order_parse(payload, &world.orders[world.order_count++], NULL);
 }
 
-void propose(UNUSED struct replica *replica, struct command *command, proposal_done done,
-             void *argument)
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
     assert_int_equal(command->kind, COMMAND_HEALTH_JUDGED);
     if (fixture_do(&world.core, command) == REFUSAL_NONE &&
@@ -159,26 +141,21 @@ void propose(UNUSED struct replica *replica, struct command *command, proposal_d
     done(argument, STATUS_OK, &world.core.outcome);
 }
 
-void admin_answer(struct admin_call *call, Tccp__AdminResponse *response)
+static void on_answer(struct admin_call *call, Tccp__AdminResponse *response)
 {
+    if (response->kind_case == TCCP__ADMIN_RESPONSE__KIND_FAILURE) {
+        assert_true(leader_refusal_of(response).code == REFUSAL_RATE ||
+                    strcmp(response->failure->reason, "not-leader") == 0 ||
+                    strcmp(response->failure->detail, status_text(STATUS_BUSY)) == 0);
+        free(call);
+        return;
+    }
     for (size_t i = 0; i < response->vm_health->n_properties; i++) {
         if (response->vm_health->properties[i]->report.len > 0) {
             assert_rests_on_a_measurement((struct request *)call,
                                           response->vm_health->properties[i]);
         }
     }
-    free(call);
-}
-
-void admin_refuse(struct admin_call *call, const struct refusal *refusal)
-{
-    assert_int_equal(refusal->code, REFUSAL_RATE);
-    free(call);
-}
-
-void admin_fail(struct admin_call *call, enum status status)
-{
-    assert_true(status == STATUS_NOT_LEADER || status == STATUS_BUSY);
     free(call);
 }
 
@@ -192,7 +169,7 @@ static const struct vm *vm_of(unsigned vm)
 static void time_passes(uint64_t ms)
 {
     world.now_ms += ms;
-    vm_orders_tick(world.tcd.vm_orders, world.now_ms);
+    vm_orders_tick(world.leader.orders, world.now_ms);
 }
 
 static void agent_starts(unsigned node)
@@ -288,7 +265,7 @@ static const struct measured *node_signs(unsigned node, struct health_order orde
         }
     }
     assert_ok(health_measurement_make(&order, readings, VIEW_OF_ARRAY(box_key), &entropy,
-                                      authority_scope(world.tcd.authority), &signer,
+                                      authority_scope(world.leader.keyring.authority), &signer,
                                       &measured->bytes));
     assert_ok(signed_message_parse(SIGNED_HEALTH_MEASUREMENT, bytes_view(&measured->bytes), &parts,
                                    NULL));
@@ -303,7 +280,7 @@ static bool is_taken_from(unsigned node, const struct measured *measured)
 {
     const unsigned before = world.taken_count;
 
-    vm_orders_health_measurement(world.tcd.vm_orders, fixture_node(&world.core, node),
+    vm_orders_health_measurement(world.leader.orders, fixture_node(&world.core, node),
                                  bytes_view(&measured->bytes));
     return world.taken_count > before;
 }
@@ -327,9 +304,6 @@ static struct health_order order_after_asking(unsigned vm)
 /* Both VMs run on node 0. */
 static int start(UNUSED void **state)
 {
-    const struct digest seed = sha256(view_string("a seed"));
-    struct scope scope;
-
     memset(&world, 0, sizeof world);
     world.now_ms = SOON_MS;
     fixture_start_health(&world.core, NODE_COUNT, 0, (struct health_policy){0});
@@ -338,27 +312,24 @@ static int start(UNUSED void **state)
     for (unsigned node = 0; node < NODE_COUNT; node++) {
         agent_starts(node);
     }
-    scope = registry_scope(world.core.registry);
-    assert_ok(authority_create(&scope, digest_view(&seed), &world.tcd.authority));
-    world.tcd.replica = (struct replica *)&world;
-    world.session = (struct admin_session){
-        .tcd = &world.tcd, .caller = CALLER_CUSTOMER, .key_id = fixture_key_id(FIXTURE_ALICE)};
-    assert_ok(vm_orders_new(&world.tcd, &world.tcd.vm_orders));
-    vm_orders_restart(world.tcd.vm_orders, time_boot_ms());
+    leader_start(
+        &world.leader, &world.core,
+        (struct leader_hooks){
+            .propose = on_propose, .send = on_send, .answer = on_answer, .now_ms = now_ms});
+    world.session = leader_session(&world.leader, CALLER_CUSTOMER, fixture_key_id(FIXTURE_ALICE));
+    vm_orders_restart(world.leader.orders, world.now_ms);
     return 0;
 }
 
 static int stop(UNUSED void **state)
 {
-    vm_orders_free(world.tcd.vm_orders);
-    authority_free(world.tcd.authority);
+    leader_stop(&world.leader);
     for (unsigned node = 0; node < NODE_COUNT; node++) {
         private_key_free(world.tk_sign[node]);
     }
     for (unsigned i = 0; i < world.measured_count; i++) {
         bytes_free(&world.measured[i].bytes);
     }
-    fixture_stop(&world.core);
     return 0;
 }
 
@@ -469,7 +440,7 @@ static void step(void)
     } else if (choice < 9 && draw(2)) {
         agent_starts(node);
     } else if (choice < 9) {
-        vm_orders_restart(world.tcd.vm_orders, time_boot_ms());
+        vm_orders_restart(world.leader.orders, world.now_ms);
     } else if (choice < 14) {
         time_passes(draw(40) ? SOON_MS : 31000);
     } else if (choice < 28 && world.order_count > 0) {

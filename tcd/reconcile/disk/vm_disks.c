@@ -11,9 +11,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -150,7 +148,7 @@ static struct erasure_news *erasure_of(struct vm_orders *orders, const struct di
 
 void vm_disks_erase(struct vm_orders *orders, const struct disk *disk, const struct node *node)
 {
-    if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+    if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
         vm_orders_is_due_for(orders, disk_generation(disk), &erasure_of(orders, disk, node)->told,
                              node->id, ERASE_AGAIN_MS)) {
         (void)send_command(orders, node,
@@ -163,7 +161,7 @@ void vm_disks_erase(struct vm_orders *orders, const struct disk *disk, const str
 
 static void erase_detached(struct vm_orders *orders)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct second_disk *second;
     size_t cursor = 0;
 
@@ -182,20 +180,20 @@ static void erase_detached(struct vm_orders *orders)
 
 static void inherit(struct vm_orders *orders, const struct disk *disk)
 {
-    const struct node *heir = disk_heir(tcd_registry(orders->tcd), disk);
+    const struct node *heir = disk_heir(vm_orders_registry(orders), disk);
 
     if (heir &&
         vm_orders_is_due(orders, &vm_disks_news(orders, disk)->inherited_ms, PROPOSE_AGAIN_MS)) {
         struct command command = {.kind = COMMAND_DISK_INHERITED, .vm = {.disk_id = disk->id}};
 
         registry_rest_on_node(heir, &command.rests);
-        propose(orders->tcd->replica, &command, vm_orders_ignore_outcome, NULL);
+        consensus_propose(orders->config.consensus, &command, vm_orders_ignore_outcome, NULL);
     }
 }
 
 static void inherit_all(struct vm_orders *orders)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct second_disk *second;
     const struct vm *vm;
     size_t cursor = 0;
@@ -300,7 +298,7 @@ void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const st
     }
     if (disk->second) {
         registry_rest_on_node(node, &command.rests);
-        propose(orders->tcd->replica, &command, vm_orders_ignore_outcome, NULL);
+        consensus_propose(orders->config.consensus, &command, vm_orders_ignore_outcome, NULL);
     } else {
         vm_orders_propose(orders, disk->vm, node, &(struct command){.kind = COMMAND_DISK_ERASED});
     }
@@ -336,9 +334,9 @@ static void take_note(struct vm_orders *orders, const struct node *node,
 
     if (digest_of_view(protobuf_view(message->vm), &note.disk) == STATUS_OK &&
         disk_state_of_message(message->state, &note.state) &&
-        disk_check_note(tcd_registry(orders->tcd), &note) == REFUSAL_NONE) {
+        disk_check_note(vm_orders_registry(orders), &note) == REFUSAL_NONE) {
         struct disk_news *news =
-            vm_disks_news(orders, registry_disk(tcd_registry(orders->tcd), &note.disk));
+            vm_disks_news(orders, registry_disk(vm_orders_registry(orders), &note.disk));
 
         news->note = note;
         news->noted_ms = 0;
@@ -366,7 +364,7 @@ void vm_orders_disk_notes(struct vm_orders *orders, const struct node *node, str
 static bool note_is_due(const struct vm_orders *orders, struct disk_news *news)
 {
     if (news->note.registration != 0 &&
-        disk_check_note(tcd_registry(orders->tcd), &news->note) != REFUSAL_NONE) {
+        disk_check_note(vm_orders_registry(orders), &news->note) != REFUSAL_NONE) {
         news->note = (struct disk_note){0};
     }
     return news->note.registration != 0 &&
@@ -376,7 +374,7 @@ static bool note_is_due(const struct vm_orders *orders, struct disk_news *news)
 static void propose_notes(struct vm_orders *orders, struct command *batch)
 {
     if (batch->disks_noted.count > 0) {
-        propose(orders->tcd->replica, batch, vm_orders_ignore_outcome, NULL);
+        consensus_propose(orders->config.consensus, batch, vm_orders_ignore_outcome, NULL);
         batch->disks_noted.count = 0;
     }
 }
@@ -390,7 +388,7 @@ void vm_disks_tick(struct vm_orders *orders)
     erase_detached(orders);
     inherit_all(orders);
     while ((news = table_next(&orders->disks, &cursor))) {
-        const struct disk *disk = registry_disk(tcd_registry(orders->tcd), &news->disk);
+        const struct disk *disk = registry_disk(vm_orders_registry(orders), &news->disk);
 
         if (!disk || vm_disks_is_gone(disk)) {
             free(table_remove(&orders->disks, &news->disk));

@@ -3,7 +3,6 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "tcd/core/disk/disk_snapshots.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/image/store_logins.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
@@ -35,10 +34,10 @@ static const struct node *find_exporter(struct vm_orders *orders, const struct d
 {
     const uint64_t before = news_of(orders, disk)->node;
     const struct node *node =
-        snapshots_holder(tcd_registry(orders->tcd), disk, before ? before : disk->vm->owner.node);
+        snapshots_holder(vm_orders_registry(orders), disk, before ? before : disk->vm->owner.node);
 
     return node && node->host.guest_version >= GUEST_VERSION_SETUP &&
-                   node_server_reaches(orders->tcd->node_server, node->registration.id)
+                   node_link_reaches(&orders->config.nodes, node->registration.id)
                ? node
                : NULL;
 }
@@ -50,7 +49,7 @@ static enum status export_tell(struct vm_orders *orders, const struct disk *disk
     OWN(image_store) struct image_store store = {.url = ""};
 
     if (through_store) {
-        TRY(store_logins_of_nodes(orders->tcd, &store, ret_refusal));
+        TRY(store_logins_of_nodes(&orders->config.store_logins, &store, ret_refusal));
     }
     vm_disks_tell_export(orders, disk, node, action, number, *store.login ? &store : NULL);
     return STATUS_OK;

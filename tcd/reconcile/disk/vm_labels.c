@@ -8,16 +8,14 @@
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/disk_labels.h"
 #include "tcd/core/disk/disks.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/state/proposals.h"
 
 enum { LABEL_COUNT_MAX = 2048 }; /* of one inventory: each may cost a signature check */
 
 static enum status label_send(struct vm_orders *orders, const struct disk *disk,
                               const struct node *node)
 {
-    const struct signer signer = vm_orders_signer(orders->tcd);
+    const struct signer signer = keyring_signer(orders->config.keyring);
     const struct disk_order order = disk_order_of(disk);
     struct command command = {.kind = COMMAND_DISK_FOUND};
     Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
@@ -27,7 +25,7 @@ static enum status label_send(struct vm_orders *orders, const struct disk *disk,
 
     disk_label_of(disk, &command.disk_found);
     TRY(command_encode(&command, &document));
-    TRY(signed_message_make(SIGNED_DISK_LABEL, authority_scope(orders->tcd->authority),
+    TRY(signed_message_make(SIGNED_DISK_LABEL, authority_scope(orders->config.keyring->authority),
                             bytes_view(&document), &signer, &label));
     message.action = TCCP__VM_ACTION__VM_ACTION_LABEL;
     message.generation = disk_generation(disk);
@@ -38,8 +36,8 @@ static enum status label_send(struct vm_orders *orders, const struct disk *disk,
 
 void vm_labels_send(struct vm_orders *orders, const struct vm *vm, const struct node *node)
 {
-    if (!node || registry_level(tcd_registry(orders->tcd)) < LEVEL_DISK_RESCUE ||
-        !node_server_reaches(orders->tcd->node_server, node->registration.id)) {
+    if (!node || registry_level(vm_orders_registry(orders)) < LEVEL_DISK_RESCUE ||
+        !node_link_reaches(&orders->config.nodes, node->registration.id)) {
         return;
     }
     /* The boot disk's label names the data disks, so theirs are stored first. */
@@ -64,8 +62,8 @@ static void label_decided(void *argument, enum status status, const struct outco
 static enum status label_take(struct vm_orders *orders, const struct node *node, struct view bytes,
                               struct refusal *refusal)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
-    const struct authority *authority = orders->tcd->authority;
+    const struct registry *registry = vm_orders_registry(orders);
+    const struct authority *authority = orders->config.keyring->authority;
     OWN(signed_message) struct signed_message message = {{0}, {0}};
     OWN(public_key) struct public_key *tc_sign = NULL;
     OWN(command) struct command *command = NULL;
@@ -96,7 +94,7 @@ static enum status label_take(struct vm_orders *orders, const struct node *node,
                   hex_short(digest_view(&command->disk_found.id)).text, node->name.text);
         registry_rest_on_node(node, &command->rests);
         orders->undecided_label_count++;
-        propose(orders->tcd->replica, command, label_decided, orders);
+        consensus_propose(orders->config.consensus, command, label_decided, orders);
     }
     return STATUS_OK;
 }
@@ -107,7 +105,7 @@ void vm_labels_take(struct vm_orders *orders, const struct node *node,
     struct refusal refusal = {0};
     size_t refused = 0;
 
-    if (registry_level(tcd_registry(orders->tcd)) < LEVEL_DISK_RESCUE) {
+    if (registry_level(vm_orders_registry(orders)) < LEVEL_DISK_RESCUE) {
         return;
     }
     for (size_t i = 0; i < inventory->n_labels && i < LABEL_COUNT_MAX; i++) {
@@ -122,6 +120,6 @@ void vm_labels_take(struct vm_orders *orders, const struct node *node,
 
 bool vm_labels_are_awaited(const struct vm_orders *orders, const struct node *node)
 {
-    return registry_perimeter(tcd_registry(orders->tcd))->era > 0 &&
+    return registry_perimeter(vm_orders_registry(orders))->era > 0 &&
            (!table_find(&orders->shown, &node->id) || orders->undecided_label_count > 0);
 }

@@ -4,7 +4,6 @@
  */
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/disk_snapshots.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdio.h>
@@ -23,7 +22,7 @@ void vm_snapshots_take(struct vm_orders *orders, const struct disk *disk, const 
 {
     const uint64_t number = snapshot_wanted(disk)->number;
 
-    if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+    if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
         vm_orders_is_due_for(orders, disk->vm->generation,
                              &vm_disks_news(orders, disk)->told_snapshot, number,
                              SNAPSHOT_AGAIN_MS)) {
@@ -48,7 +47,7 @@ void vm_snapshots_tidy(struct vm_orders *orders, const struct disk *disk, const 
 {
     const uint64_t bound = snapshots_bound(disk);
 
-    if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+    if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
         !vm_labels_are_awaited(orders, node) &&
         vm_orders_is_due_for(orders, disk->vm->generation, &vm_disks_news(orders, disk)->told_tidy,
                              bound, TIDY_AGAIN_MS)) {
@@ -81,7 +80,7 @@ void vm_snapshots_ended(struct vm_orders *orders, const struct disk *disk, const
         return; /* It has ended there, and that report is on its way. */
     } else if (vm_has_ended(disk->vm) ||
                (disk_state_of_message(report->disk, &command.vm.disk) &&
-                snapshot_may_be_cut_at(tcd_registry(orders->tcd), disk, &command.vm.disk))) {
+                snapshot_may_be_cut_at(vm_orders_registry(orders), disk, &command.vm.disk))) {
         command.kind = COMMAND_SNAPSHOT_TAKEN;
     } else {
         /* Else it would be asked for again and again. */
@@ -100,7 +99,7 @@ void vm_snapshots_tidied(struct vm_orders *orders, const struct disk *disk, cons
 {
     struct disk_news *news = vm_disks_news(orders, disk);
 
-    if (node == snapshots_tidier(tcd_registry(orders->tcd), disk) &&
+    if (node == snapshots_tidier(vm_orders_registry(orders), disk) &&
         report->number == snapshots_bound(disk) &&
         vm_orders_is_due_for(orders, disk->vm->generation, &news->decided_tidy, report->number,
                              PROPOSE_AGAIN_MS)) {

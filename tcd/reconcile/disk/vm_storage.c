@@ -36,7 +36,7 @@ static void sample_disk(struct sample *sample, const struct disk *disk)
 
 static void sample_send(struct vm_orders *orders, const struct node *node, const char *storage)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     struct sample sample = {orders, node, storage, 0};
     const struct second_disk *second;
     const struct vm *vm;

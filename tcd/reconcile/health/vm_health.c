@@ -8,9 +8,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/transport/timer.h"
 #include "tcd/core/health/health.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/state/proposals.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -119,7 +117,7 @@ static void verdicts_applied(void *argument, enum status status, const struct ou
             news->looked_ms[property] = news->begun_ms;
         }
     }
-    vm = registry_vm(tcd_registry(proposed.orders->tcd), &proposed.vm);
+    vm = registry_vm(vm_orders_registry(proposed.orders), &proposed.vm);
     log_response(vm, news);
     answer_first(news, news->served_count, STATUS_OK);
     if (vm->health.response != HEALTH_IGNORE) {
@@ -136,10 +134,10 @@ static void conclude(struct vm_orders *orders, const struct vm *vm, struct healt
 
     ASSERT(proposed);
     *proposed = (struct verdicts_proposed){orders, vm->id, news->look.order.nonce};
-    vm_health_judge(tcd_registry(orders->tcd), vm, &news->look, measurement,
+    vm_health_judge(vm_orders_registry(orders), vm, &news->look, measurement,
                     &command.health_judged);
     news->state = LOOK_PROPOSED;
-    propose(orders->tcd->replica, &command, verdicts_applied, proposed);
+    consensus_propose(orders->config.consensus, &command, verdicts_applied, proposed);
 }
 
 /* While a VM moves there are moments in which its node cannot look. */
@@ -170,7 +168,7 @@ static enum status take_measurement(struct vm_orders *orders, const struct node 
     const struct vm *vm;
 
     TRY(health_measurement_peek(message, ret_vm, ret_refusal));
-    vm = registry_vm(tcd_registry(orders->tcd), ret_vm);
+    vm = registry_vm(vm_orders_registry(orders), ret_vm);
     if (!vm || vm->owner.registration != registration->id) {
         return refuse(ret_refusal, REFUSAL_REGISTRATION, "this registration does not own the VM");
     }
@@ -181,8 +179,8 @@ static enum status take_measurement(struct vm_orders *orders, const struct node 
     TRY(public_key_parse((struct view){registration->tk_sign, registration->tk_sign_size},
                          &tk_sign));
     TRY(health_measurement_check(message, &news->look.order,
-                                 authority_scope(orders->tcd->authority), tk_sign, &measurement,
-                                 ret_refusal));
+                                 authority_scope(orders->config.keyring->authority), tk_sign,
+                                 &measurement, ret_refusal));
     if (!is_worth_repeating(vm, &measurement)) {
         conclude(orders, vm, news, &measurement);
     }
@@ -280,8 +278,8 @@ static void order_send(const struct vm_orders *orders, const struct health_order
 
     /* It is repeated, and at last its VM is unknown. */
     if (health_order_make(order, &bytes) == STATUS_OK) {
-        (void)!node_server_send(orders->tcd->node_server, order->registration,
-                                TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, bytes_view(&bytes));
+        (void)!node_link_send(&orders->config.nodes, order->registration,
+                              TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, bytes_view(&bytes));
     }
 }
 
@@ -295,12 +293,12 @@ static bool is_settled(const struct vm *vm, const struct node *node)
 
 static void look_pursue(struct vm_orders *orders, const struct vm *vm, struct health_news *news)
 {
-    const struct node *node = registry_node(tcd_registry(orders->tcd), vm->owner.node);
+    const struct node *node = registry_node(vm_orders_registry(orders), vm->owner.node);
 
     if (!order_fill(node, &news->look) || orders->now_ms > news->begun_ms + ANSWER_PATIENCE_MS) {
         conclude(orders, vm, news, NULL);
     } else if (is_settled(vm, node) &&
-               node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+               node_link_reaches(&orders->config.nodes, node->registration.id) &&
                vm_orders_is_due(orders, &news->told_ms, ORDER_AGAIN_MS)) {
         order_send(orders, &news->look.order);
     }
@@ -355,7 +353,7 @@ enum status vm_orders_attest(struct vm_orders *orders, const struct vm *vm,
         return STATUS_BUSY;
     }
     news->questions[news->question_count++] = *question;
-    orders->now_ms = time_boot_ms();
+    orders->now_ms = orders->config.now_ms();
     vm_health_look(orders, vm);
     return STATUS_OK;
 }

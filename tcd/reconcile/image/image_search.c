@@ -3,7 +3,6 @@
 #include "lib/base/protobuf.h"
 #include "lib/crypto/entropy.h"
 #include "lib/transport/timer.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdlib.h>
@@ -45,11 +44,11 @@ static void search_go_on(struct vm_orders *orders, struct image_search **link)
     command.action = TCCP__VM_ACTION__VM_ACTION_FIND_FILE;
     command.path = search->path;
     while (search->asked_count < goal &&
-           (node = registry_node_next(tcd_registry(orders->tcd), &search->cursor))) {
+           (node = registry_node_next(vm_orders_registry(orders), &search->cursor))) {
         if (!node->registration.live) {
             continue;
         }
-        if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+        if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
             vm_orders_send_command(orders, &search->id, node, &command) == STATUS_OK) {
             search->asked_count++;
         } else {
@@ -74,7 +73,7 @@ void image_search_begin(struct vm_orders *orders, const char *path, image_search
     }
     *search = (struct image_search){.next = orders->image_searches,
                                     .path = copy,
-                                    .begun_ms = time_boot_ms(),
+                                    .begun_ms = orders->config.now_ms(),
                                     .done = done,
                                     .argument = argument};
     entropy_fill(search->id.bytes, sizeof search->id.bytes);
@@ -105,7 +104,7 @@ void vm_orders_file_found(struct vm_orders *orders, UNUSED const struct node *no
 
 void image_search_tick(struct vm_orders *orders)
 {
-    const uint64_t now_ms = time_boot_ms();
+    const uint64_t now_ms = orders->config.now_ms();
 
     for (struct image_search **link = &orders->image_searches; *link;) {
         if (now_ms - (*link)->begun_ms > PATIENCE_MS) {

@@ -6,7 +6,7 @@
 #include <limits.h>
 #include <stdio.h>
 
-static enum status login_read(const struct config *config, const char *name,
+static enum status login_read(const struct store_logins *logins, const char *name,
                               struct image_store *ret_store, struct refusal *ret_refusal)
 {
     OWN(bytes) struct bytes file = {0};
@@ -14,11 +14,11 @@ static enum status login_read(const struct config *config, const char *name,
     enum status status;
     struct view login;
 
-    *ret_store = config->image_store;
+    *ret_store = *logins->store;
     if (!*ret_store->url) {
         return STATUS_OK;
     }
-    (void)snprintf(path, sizeof path, "%s/%s", config->image_store_logins, name);
+    (void)snprintf(path, sizeof path, "%s/%s", logins->directory, name);
     status = file_read(path, IMAGE_STORE_LOGIN_LENGTH_MAX + sizeof "\r\n", &file);
     if (status == STATUS_NOT_FOUND) {
         return STATUS_OK;
@@ -38,17 +38,17 @@ static enum status login_read(const struct config *config, const char *name,
                : refuse(ret_refusal, REFUSAL_IMAGE_STORE,
                         "the member %.63s cannot read USER:SECRET from the file %.64s in its "
                         "image-store-logins",
-                        config->member, name);
+                        logins->member, name);
 }
 
-enum status store_logins_of_customer(const struct tcd *tcd, const struct digest *key_id,
+enum status store_logins_of_customer(const struct store_logins *logins, const struct digest *key_id,
                                      struct image_store *ret_store, struct refusal *ret_refusal)
 {
-    return login_read(&tcd->config, hex_digest(key_id).text, ret_store, ret_refusal);
+    return login_read(logins, hex_digest(key_id).text, ret_store, ret_refusal);
 }
 
-enum status store_logins_of_nodes(const struct tcd *tcd, struct image_store *ret_store,
+enum status store_logins_of_nodes(const struct store_logins *logins, struct image_store *ret_store,
                                   struct refusal *ret_refusal)
 {
-    return login_read(&tcd->config, "nodes", ret_store, ret_refusal);
+    return login_read(logins, "nodes", ret_store, ret_refusal);
 }

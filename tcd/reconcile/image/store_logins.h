@@ -9,14 +9,24 @@
 #ifndef TCCP_TCD_STORE_LOGINS_H
 #define TCCP_TCD_STORE_LOGINS_H
 
-#include "tcd/server/tcd.h"
+#include "lib/base/refusal.h"
+#include "lib/base/sha256.h"
+#include "lib/protocol/image/image_store.h"
+
+struct store_logins {
+    const struct image_store *store; /* without a login */
+    const char *directory;
+    const char *member; /* for refusals */
+};
 
 /* Without a store the URL is empty, and without a file the login. Refusals: IMAGE_STORE. */
-WARN_UNUSED enum status store_logins_of_customer(const struct tcd *tcd, const struct digest *key_id,
+WARN_UNUSED enum status store_logins_of_customer(const struct store_logins *logins,
+                                                 const struct digest *key_id,
                                                  struct image_store *ret_store,
                                                  struct refusal *ret_refusal);
 /* Likewise. */
-WARN_UNUSED enum status store_logins_of_nodes(const struct tcd *tcd, struct image_store *ret_store,
+WARN_UNUSED enum status store_logins_of_nodes(const struct store_logins *logins,
+                                              struct image_store *ret_store,
                                               struct refusal *ret_refusal);
 
 #endif

@@ -7,8 +7,6 @@
 #include "lib/protocol/migration/migration_report.h"
 #include "lib/transport/address.h"
 #include "tcd/core/health/health.h"
-#include "tcd/nodes/leases.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include "proto/node.pb-c.h"
@@ -56,9 +54,8 @@ static enum status party_of(const struct node *node, struct migration_party *ret
 static enum status make_ticket(const struct vm_orders *orders, const struct vm *vm,
                                struct bytes *ret_ticket)
 {
-    const struct tcd *tcd = orders->tcd;
-    const struct registry *registry = tcd_registry(tcd);
-    struct signer signer = vm_orders_signer(tcd);
+    const struct registry *registry = vm_orders_registry(orders);
+    struct signer signer = keyring_signer(orders->config.keyring);
     struct migration_ticket ticket = {.migration = vm->migration,
                                       .vm = vm->id,
                                       .generation = vm->generation,
@@ -68,7 +65,8 @@ static enum status make_ticket(const struct vm_orders *orders, const struct vm *
     TRY(party_of(registry_node(registry, vm->peer.node), &ticket.parties[SIDE_DESTINATION]));
     memcpy(ticket.nonces[SIDE_SOURCE], vm->source_nonce.bytes, MIGRATION_NONCE_SIZE);
     memcpy(ticket.nonces[SIDE_DESTINATION], vm->destination_nonce.bytes, MIGRATION_NONCE_SIZE);
-    return migration_ticket_make(&ticket, authority_scope(tcd->authority), &signer, ret_ticket);
+    return migration_ticket_make(&ticket, authority_scope(orders->config.keyring->authority),
+                                 &signer, ret_ticket);
 }
 
 static void send_ticket(struct vm_orders *orders, const struct vm *vm, const struct node *node)
@@ -77,8 +75,8 @@ static void send_ticket(struct vm_orders *orders, const struct vm *vm, const str
     enum status status = make_ticket(orders, vm, &ticket);
 
     if (status == STATUS_OK) {
-        status = node_server_send(orders->tcd->node_server, node->registration.id,
-                                  TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET, bytes_view(&ticket));
+        status = node_link_send(&orders->config.nodes, node->registration.id,
+                                TCCP__NODE_MESSAGE_KIND__MIGRATION_TICKET, bytes_view(&ticket));
     }
     if (status != STATUS_OK) {
         vm_orders_log_failure("ticket-not-sent", &vm->id, status, NULL);
@@ -90,7 +88,7 @@ static void send_ticket(struct vm_orders *orders, const struct vm *vm, const str
 static void propose_end(struct vm_orders *orders, const struct vm *vm, enum command_kind kind,
                         const char *reason)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     struct command command = {.kind = kind};
 
     registry_rest_on_peer(registry_node(registry, vm->peer.node), &command.rests);
@@ -154,26 +152,25 @@ static bool takes_too_long(const struct vm_orders *orders, struct order_state *s
 /* A migration away from a quarantined node ends while that can still be told what to do instead. */
 static bool lease_runs_out(const struct vm_orders *orders, const struct vm *vm)
 {
-    const struct tcd *tcd = orders->tcd;
-    const struct registry *registry = tcd_registry(tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     uint64_t lease_ms = (uint64_t)registry_perimeter(registry)->lease_s * 1000;
 
     return registry_node(registry, vm->owner.node)->standing == NODE_QUARANTINED &&
-           leases_left_ms(tcd->leases, vm->owner.registration, orders->now_ms) <
+           leases_left_ms(orders->config.leases, vm->owner.registration, orders->now_ms) <
                lease_ms / RESERVE_OF_LEASE;
 }
 
 void vm_migrations_evacuate(struct vm_orders *orders, struct order_state *state,
                             const struct vm *vm, const struct node *destination)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct node *owner = registry_node(registry, vm->owner.node);
     struct command command = {.kind = COMMAND_MIGRATION_AUTHORIZED};
 
     if (!vm_orders_is_due(orders, &state->proposed_ms, DECIDE_AGAIN_MS)) {
         return;
     }
-    if (!node_server_reaches(orders->tcd->node_server, destination->registration.id) ||
+    if (!node_link_reaches(&orders->config.nodes, destination->registration.id) ||
         lease_runs_out(orders, vm)) {
         vm_orders_propose(orders, vm, owner, &(struct command){.kind = COMMAND_GRANT_WITHDRAWN});
         return;
@@ -220,7 +217,7 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
     case PENDING_TICKET_DESTINATION:
         if ((state->released_generation != vm->generation ||
              (!state->is_ready && orders->now_ms - state->sent_ms > KEY_AGAIN_MS)) &&
-            node_server_reaches(orders->tcd->node_server, pending->node->registration.id) &&
+            node_link_reaches(&orders->config.nodes, pending->node->registration.id) &&
             vm_orders_is_due(orders, &state->sent_ms, TELL_AGAIN_MS)) {
             vm_orders_propose(
                 orders, vm, pending->node,
@@ -240,7 +237,7 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
     case PENDING_ABORT:
         if (vm_orders_is_due(orders, &state->proposed_ms, DECIDE_AGAIN_MS)) {
             propose_end(orders, vm, COMMAND_MIGRATION_ABORTED,
-                        abort_reason(tcd_registry(orders->tcd), vm));
+                        abort_reason(vm_orders_registry(orders), vm));
         }
         break;
     case PENDING_LAUNCH:
@@ -269,21 +266,20 @@ void vm_migrations_carry_out(struct vm_orders *orders, struct order_state *state
 static void send_decision(const struct vm_orders *orders, const struct vm *vm, uint64_t node_id,
                           struct view decision)
 {
-    const struct node *node = registry_node(tcd_registry(orders->tcd), node_id);
+    const struct node *node = registry_node(vm_orders_registry(orders), node_id);
 
     /* A node without a connection hears it when it is back: by its grant, or by the order to
      * destroy what it has. */
     if (node && node->registration.live &&
-        node_server_send(orders->tcd->node_server, node->registration.id,
-                         TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, decision) != STATUS_OK) {
+        node_link_send(&orders->config.nodes, node->registration.id,
+                       TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, decision) != STATUS_OK) {
         vm_orders_log_failure("decision-not-sent", &vm->id, STATUS_NOT_FOUND, NULL);
     }
 }
 
 void vm_migrations_tell(const struct vm_orders *orders, const struct vm *vm)
 {
-    const struct tcd *tcd = orders->tcd;
-    struct signer signer = vm_orders_signer(tcd);
+    struct signer signer = keyring_signer(orders->config.keyring);
     const struct migration_decision decision = {
         .verdict = vm->last_migration_done ? MIGRATION_IS_DONE : MIGRATION_IS_ABORTED,
         .migration = vm->last_migration,
@@ -298,7 +294,8 @@ void vm_migrations_tell(const struct vm_orders *orders, const struct vm *vm)
     if (vm->state != VM_RESUMING || vm->last_migration == 0) {
         return;
     }
-    status = migration_decision_make(&decision, authority_scope(tcd->authority), &signer, &bytes);
+    status = migration_decision_make(&decision, authority_scope(orders->config.keyring->authority),
+                                     &signer, &bytes);
     if (status != STATUS_OK) {
         vm_orders_log_failure("decision-not-made", &vm->id, status, NULL);
         return;
@@ -330,16 +327,16 @@ static enum status take_report(struct vm_orders *orders, const struct node *node
                                struct view message, struct digest *ret_vm,
                                struct refusal *ret_refusal)
 {
-    const struct tcd *tcd = orders->tcd;
     OWN(public_key) struct public_key *tk_sign = NULL;
-    struct migration_report_expectation expectation = {.scope = *authority_scope(tcd->authority)};
+    struct migration_report_expectation expectation = {
+        .scope = *authority_scope(orders->config.keyring->authority)};
     struct command command = {.kind = COMMAND_MIGRATION_REPORTED};
     struct migration_report report;
     uint64_t migration;
     const struct vm *vm;
 
     TRY(migration_report_peek(message, &migration, ret_refusal));
-    vm = registry_vm_by_migration(tcd_registry(tcd), migration);
+    vm = registry_vm_by_migration(vm_orders_registry(orders), migration);
     if (!vm) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "migration %" PRIu64 " is not open",
                       migration);
@@ -366,7 +363,7 @@ static enum status take_report(struct vm_orders *orders, const struct node *node
         command.migration.disk = report.disk;
     }
     /* Below that level no entry of the log may name one. */
-    if (registry_level(tcd_registry(orders->tcd)) >= LEVEL_SECOND_DISKS) {
+    if (registry_level(vm_orders_registry(orders)) >= LEVEL_SECOND_DISKS) {
         command.migration.seconds = report.second_disks;
     }
     if (!vm->reported[command.migration.side] &&
@@ -392,11 +389,10 @@ void vm_orders_migration_report(struct vm_orders *orders, const struct node *nod
 void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node,
                                struct view message)
 {
-    const struct tcd *tcd = orders->tcd;
     Tccp__MigrationReady *ready = (Tccp__MigrationReady *)protobuf_unpack(
         &tccp__migration_ready__descriptor, message, READY_SIZE_MAX);
     const struct vm *vm =
-        ready ? registry_vm_by_migration(tcd_registry(tcd), ready->migration) : NULL;
+        ready ? registry_vm_by_migration(vm_orders_registry(orders), ready->migration) : NULL;
     struct order_state *state;
     struct address address;
 
@@ -410,8 +406,8 @@ void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node
         if (state->migration == vm->migration && state->ready_since_ms == 0) {
             state->ready_since_ms = orders->now_ms;
         }
-        if (node_server_send(tcd->node_server, vm->owner.registration,
-                             TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, message) != STATUS_OK) {
+        if (node_link_send(&orders->config.nodes, vm->owner.registration,
+                           TCCP__NODE_MESSAGE_KIND__MIGRATION_READY, message) != STATUS_OK) {
             /* It comes again with the next ticket. */
             vm_orders_log_failure("ready-not-sent", &vm->id, STATUS_NOT_FOUND, NULL);
         }

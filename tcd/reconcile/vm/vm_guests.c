@@ -4,7 +4,6 @@
  */
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include <stdlib.h>
@@ -86,7 +85,7 @@ struct guest_condition vm_orders_guest(const struct vm_orders *orders, const str
 static void tell(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                  struct told_number *told, uint64_t number, Tccp__VmCommand *message)
 {
-    if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+    if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
         vm_orders_is_due_for(orders, vm->generation, told, number, REPEAT_MS)) {
         message->generation = vm->generation;
         (void)vm_orders_send_command(orders, &vm->id, node, message);
@@ -119,7 +118,7 @@ static uint64_t disks_fingerprint(const struct vm *vm)
 static void tell_disks(struct vm_orders *orders, const struct vm *vm, const struct node *node,
                        struct guest_news *news)
 {
-    if (node_server_reaches(orders->tcd->node_server, node->registration.id) &&
+    if (node_link_reaches(&orders->config.nodes, node->registration.id) &&
         vm_orders_is_due_for(orders, vm->generation, &news->told_disks, disks_fingerprint(vm),
                              REPEAT_MS)) {
         (void)vm_disks_tell_all(orders, vm, node);
@@ -137,7 +136,7 @@ void vm_guests_look(struct vm_orders *orders, const struct vm *vm)
         vm->state == VM_LAUNCHING || vm_has_ended(vm)) {
         return;
     }
-    node = registry_node(tcd_registry(orders->tcd), vm->owner.node);
+    node = registry_node(vm_orders_registry(orders), vm->owner.node);
     if (!node->registration.live || node->registration.id != vm->owner.registration) {
         return;
     }
@@ -234,7 +233,7 @@ static const struct vm *subject_of(const struct vm_orders *orders, const struct 
     if (message && message->last_words.len <= CORE_LAST_WORDS_SIZE_MAX &&
         message->n_second_disks <= SECOND_DISK_COUNT_MAX &&
         digest_of_view(protobuf_view(message->vm), &id) == STATUS_OK) {
-        vm = registry_vm(tcd_registry(orders->tcd), &id);
+        vm = registry_vm(vm_orders_registry(orders), &id);
     }
     return vm && vm->guest_version >= GUEST_VERSION_SETUP && !vm_has_ended(vm) &&
                    vm->owner.registration == node->registration.id &&

@@ -4,7 +4,6 @@
 #include "tcd/core/vm/placement.h"
 #include "tcd/reconcile/disk/vm_storage.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -120,7 +119,7 @@ static void report_decided(void *argument, UNUSED enum status status,
 /* No more than all members understand; the rest is kept until they do. */
 static void bring_in(struct vm_orders *orders, struct reported_host *report)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct node *node = registry_node_by_registration(registry, report->registration);
     const struct host_resources host = at_level(report->host, registry_level(registry));
     /* An earlier report that is still on its way may yet overwrite what the state has now. */
@@ -137,7 +136,7 @@ static void bring_in(struct vm_orders *orders, struct reported_host *report)
         report->was_proposed = true;
         orders->host_proposal_count++;
         registry_rest_on_node(node, &command.rests);
-        propose(orders->tcd->replica, &command, report_decided, orders);
+        consensus_propose(orders->config.consensus, &command, report_decided, orders);
     }
 }
 
@@ -219,10 +218,10 @@ bool vm_orders_await_hosts(struct vm_orders *orders, hosts_awaited done, void *a
     const struct node *node;
     size_t cursor = 0;
 
-    while (!is_coming && (node = registry_node_next(tcd_registry(orders->tcd), &cursor))) {
+    while (!is_coming && (node = registry_node_next(vm_orders_registry(orders), &cursor))) {
         is_coming = is_about_to_report(node, now_s);
     }
-    waiter = is_coming && tcd_leads(orders->tcd) ? malloc(sizeof *waiter) : NULL;
+    waiter = is_coming && consensus_leads(orders->config.consensus) ? malloc(sizeof *waiter) : NULL;
     if (waiter) {
         *waiter = (struct host_waiter){orders->host_waiters, done, argument};
         orders->host_waiters = waiter;

@@ -5,7 +5,6 @@
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/vm/placement.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
 
 #include "proto/node.pb-c.h"
@@ -57,10 +56,10 @@ static enum status make_order(const struct release *release, const struct vm *vm
                               const struct node *node, const struct ticket *ticket,
                               struct bytes *ret_order)
 {
-    const struct tcd *tcd = release->orders->tcd;
-    struct signer signer = vm_orders_signer(tcd);
+    const struct vm_orders *orders = release->orders;
+    struct signer signer = keyring_signer(orders->config.keyring);
     const struct disk_order disk = disk_order_of(&vm->disk);
-    const struct guest_order guest = guest_order_of(tcd_registry(tcd), vm, &disk);
+    const struct guest_order guest = guest_order_of(vm_orders_registry(orders), vm, &disk);
     struct order_content content = {
         .header = {.vm = vm->id,
                    .node_size = node->ek_name.size,
@@ -88,7 +87,7 @@ static enum status make_order(const struct release *release, const struct vm *vm
     entropy_fill(content.header.order, sizeof content.header.order);
     entropy_fill(entropy, sizeof entropy);
     status =
-        launch_order_make(&content, authority_scope(tcd->authority),
+        launch_order_make(&content, authority_scope(orders->config.keyring->authority),
                           VIEW_OF_ARRAY(node->registration.tk_kem), &signer, entropy, ret_order);
     secret_wipe(entropy, sizeof entropy);
     return status;
@@ -124,7 +123,7 @@ static enum status send_order(const struct release *release, const struct ticket
                               struct refusal *ret_refusal)
 {
     struct vm_orders *orders = release->orders;
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct vm *vm = registry_vm(registry, &release->vm);
     const struct node *node = vm ? registry_node(registry, recipient_of(release, vm)) : NULL;
     struct order_state *state = vm_orders_state(orders, &release->vm);
@@ -138,8 +137,8 @@ static enum status send_order(const struct release *release, const struct ticket
     TRY(make_order(release, vm, node, ticket, &order));
     TRY(order_digest(bytes_view(&order), &digest));
     state->sent_ms = orders->now_ms;
-    TRY(node_server_send(orders->tcd->node_server, node->registration.id,
-                         TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER, bytes_view(&order)));
+    TRY(node_link_send(&orders->config.nodes, node->registration.id,
+                       TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER, bytes_view(&order)));
     /* Only now is there an answer to wait for: a node that is not here yet gets its order as soon
      * as it is. */
     state->order = digest;
@@ -179,7 +178,7 @@ static void still_leads(void *argument, enum status status)
 {
     struct release *release = argument;
     struct vm_orders *orders = release->orders;
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct vm *vm = registry_vm(registry, &release->vm);
     const struct node *node = vm ? registry_node(registry, recipient_of(release, vm)) : NULL;
 
@@ -195,14 +194,14 @@ static void still_leads(void *argument, enum status status)
         release_free(release);
         return;
     }
-    authority_open_ticket(orders->tcd->authority, bytes_view(&release->request.ticket),
+    authority_open_ticket(orders->config.keyring->authority, bytes_view(&release->request.ticket),
                           &release->request.image, ticket_was_opened, release);
 }
 
 void vm_orders_release(struct vm_orders *orders, const struct digest *vm_id,
                        enum order_purpose purpose)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct vm *vm = registry_vm(registry, vm_id);
     struct release *release = vm ? calloc(1, sizeof *release) : NULL;
     const struct node *node;
@@ -221,7 +220,7 @@ void vm_orders_release(struct vm_orders *orders, const struct digest *vm_id,
     release->registration = node ? node->registration.id : 0;
     status = launch_request_parse(bytes_view(&vm->request), &release->request, &refusal);
     if (status == STATUS_OK) {
-        status = replica_read(orders->tcd->replica, still_leads, release);
+        status = consensus_read(orders->config.consensus, still_leads, release);
     }
     if (status != STATUS_OK) {
         vm_orders_log_failure("key-not-released", vm_id, status, &refusal);
@@ -258,8 +257,8 @@ void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, t
         status = launch_request_parse(bytes_view(&vm->request), &request, &refusal);
     }
     if (status == STATUS_OK) {
-        authority_open_ticket(orders->tcd->authority, bytes_view(&request.ticket), &request.image,
-                              trial_opened, trial);
+        authority_open_ticket(orders->config.keyring->authority, bytes_view(&request.ticket),
+                              &request.image, trial_opened, trial);
     } else {
         free(trial);
         done(argument, status);

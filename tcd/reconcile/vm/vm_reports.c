@@ -6,7 +6,6 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/state/proposals.h"
 
 #include "proto/node.pb-c.h"
 
@@ -40,8 +39,7 @@ static void commit_free(struct launch_commit *commit)
 static enum status keep_proof(const struct launch_commit *commit, const struct outcome *outcome)
 {
     struct vm_orders *orders = commit->orders;
-    const struct tcd *tcd = orders->tcd;
-    const struct registry *registry = tcd_registry(tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct vm *vm = registry_vm(registry, &commit->launched.vm);
     struct order_state *state = vm_orders_state(orders, &vm->id);
     struct digest mac_digest = sha256(digest_view(&commit->launched.proof));
@@ -67,7 +65,8 @@ static enum status keep_proof(const struct launch_commit *commit, const struct o
     };
     memcpy(state->report.fields.pseudonym, vm->pseudonym, sizeof vm->pseudonym);
     memcpy(state->report.fields.nonce, state->nonce, VM_NONCE_SIZE);
-    TRY(machine_last_leaf_proof(tcd->machine, state->report.leaf_index, &state->inclusion));
+    TRY(machine_last_leaf_proof(orders->config.consensus->machine, state->report.leaf_index,
+                                &state->inclusion));
     state->has_proof = true;
     return STATUS_OK;
 }
@@ -92,17 +91,17 @@ static enum status take_launched(struct vm_orders *orders, const struct node *no
                                  struct view message, struct digest *ret_vm,
                                  struct refusal *ret_refusal)
 {
-    const struct tcd *tcd = orders->tcd;
     OWN(launch_request) struct launch_request request = {0};
     OWN(public_key) struct public_key *tk_sign = NULL;
-    struct launched_expectation expectation = {.scope = *authority_scope(tcd->authority)};
+    struct launched_expectation expectation = {
+        .scope = *authority_scope(orders->config.keyring->authority)};
     struct command command = {.kind = COMMAND_LAUNCHED};
     struct launch_commit *commit;
     const struct vm *vm;
     enum status status;
 
     TRY(launched_peek(message, ret_vm, ret_refusal));
-    vm = registry_vm(tcd_registry(tcd), ret_vm);
+    vm = registry_vm(vm_orders_registry(orders), ret_vm);
     if (!vm || vm->owner.registration != node->registration.id) {
         return refuse(ret_refusal, REFUSAL_REGISTRATION, "this registration does not own the VM");
     }
@@ -136,13 +135,13 @@ static enum status take_launched(struct vm_orders *orders, const struct node *no
         commit_free(commit);
         return status;
     }
-    registry_rest(tcd_registry(tcd), &command.rests);
+    registry_rest(vm_orders_registry(orders), &command.rests);
     registry_rest_on_node(node, &command.rests);
     command.rests.generation = vm->generation;
     command.vm.vm = vm->id;
     command.vm.measurement = commit->measurement;
     command.vm.proof = sha256(digest_view(&commit->launched.proof));
-    propose(tcd->replica, &command, launch_committed, commit);
+    consensus_propose(orders->config.consensus, &command, launch_committed, commit);
     return STATUS_OK;
 }
 
@@ -260,8 +259,8 @@ void vm_orders_report(struct vm_orders *orders, const struct node *node, struct 
     struct digest id = {{0}};
 
     if (report && digest_of_view(protobuf_view(report->vm), &id) == STATUS_OK) {
-        vm = registry_vm(tcd_registry(orders->tcd), &id);
-        disk = registry_disk(tcd_registry(orders->tcd), &id);
+        vm = registry_vm(vm_orders_registry(orders), &id);
+        disk = registry_disk(vm_orders_registry(orders), &id);
     }
     if (report && !vm &&
         (report->event == TCCP__VM_EVENT__VM_EVENT_DESTROYED ||
@@ -296,7 +295,7 @@ static bool inventory_has(const Tccp__VmInventory *inventory, const struct diges
 void vm_reports_take_copy(struct vm_orders *orders, const struct digest *id,
                           const struct node *node, const Tccp__VmCopy *copy)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     struct command command = {.kind = COMMAND_VM_READOPTED};
     const struct vm *vm = registry_vm(registry, id);
 
@@ -332,7 +331,7 @@ static void forget_unknown(struct vm_orders *orders, const struct node *node,
         const struct digest vm = unknown->copy.vm;
 
         if (unknown->copy.node == node->id &&
-            (!inventory_has(inventory, &vm) || registry_vm(tcd_registry(orders->tcd), &vm))) {
+            (!inventory_has(inventory, &vm) || registry_vm(vm_orders_registry(orders), &vm))) {
             vm_unknown_gone(orders, &vm, node);
         }
     }
@@ -347,7 +346,7 @@ static bool lacks_launcher(const Tccp__VmInventory *inventory)
 
 void vm_orders_inventory(struct vm_orders *orders, const struct node *node, struct view message)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     Tccp__VmInventory *inventory =
         (Tccp__VmInventory *)protobuf_unpack(&tccp__vm_inventory__descriptor, message, 1 << 20);
     const struct vm *vm;
@@ -401,16 +400,16 @@ void vm_orders_inventory(struct vm_orders *orders, const struct node *node, stru
 enum status vm_orders_proof(const struct vm_orders *orders, const struct vm *vm,
                             struct bytes *ret_proof)
 {
-    const struct tcd *tcd = orders->tcd;
     const struct order_state *state = table_find(&orders->table, &vm->id);
-    struct signer signer = vm_orders_signer(tcd);
+    struct signer signer = keyring_signer(orders->config.keyring);
     OWN(bytes) struct bytes report = {0};
 
     /* It speaks of who runs the VM now. */
     if (!state || !state->has_proof || state->report.fields.generation != vm->generation) {
         return STATUS_NOT_READY;
     }
-    TRY(launch_report_make(&state->report, authority_scope(tcd->authority), &signer, &report));
+    TRY(launch_report_make(&state->report, authority_scope(orders->config.keyring->authority),
+                           &signer, &report));
     return launch_proof_make(
         &(struct launch_proof_content){
             .report = bytes_view(&report),

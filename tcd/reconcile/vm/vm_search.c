@@ -43,7 +43,7 @@ void vm_search_inventory(struct vm_orders *orders, const struct node *node)
     struct shown *shown;
     size_t cursor = 0;
 
-    if (registry_perimeter(tcd_registry(orders->tcd))->era == 0) {
+    if (registry_perimeter(vm_orders_registry(orders))->era == 0) {
         return;
     }
     if (!table_find(&orders->shown, &node->id)) {
@@ -94,7 +94,7 @@ struct sighting *vm_search_sighting(const struct vm_orders *orders, const struct
 
 void vm_search_tick(struct vm_orders *orders)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct perimeter *perimeter = registry_perimeter(registry);
     const struct node *node;
     size_t cursor = 0;
@@ -129,7 +129,7 @@ static bool is_time_to_decide(const struct vm_orders *orders, const struct vm *v
 
 static void locate(struct vm_orders *orders, struct order_state *state, const struct vm *vm)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     const struct sighting *chosen = recovery_choose(vm, state->sightings, state->sighting_count);
 
     if ((chosen || recovery_doubts(registry, vm)) &&
@@ -151,7 +151,7 @@ static void settle(struct vm_orders *orders, struct order_state *state, const st
 {
     for (size_t i = state->sighting_count; i-- > 0;) {
         const struct sighting sighting = state->sightings[i];
-        const struct node *node = registry_node(tcd_registry(orders->tcd), sighting.node);
+        const struct node *node = registry_node(vm_orders_registry(orders), sighting.node);
         const Tccp__VmCopy copy = {.generation = sighting.generation};
 
         if (!node || !node->registration.live || node->registration.id == vm->owner.registration) {
@@ -168,7 +168,7 @@ static void settle(struct vm_orders *orders, struct order_state *state, const st
 
 void vm_search_look(struct vm_orders *orders, const struct vm *vm)
 {
-    const struct registry *registry = tcd_registry(orders->tcd);
+    const struct registry *registry = vm_orders_registry(orders);
     struct order_state *state;
 
     if (recovery_seeks(registry, vm)) {

@@ -88,7 +88,7 @@ void vm_orders_destroy_unknown(struct vm_orders *orders, const struct digest *vm
     size_t cursor = 0;
 
     while ((unknown = table_next(&orders->unknown, &cursor))) {
-        const struct node *node = registry_node(tcd_registry(orders->tcd), unknown->copy.node);
+        const struct node *node = registry_node(vm_orders_registry(orders), unknown->copy.node);
 
         if (digest_equal(&unknown->copy.vm, vm)) {
             unknown->is_condemned = true;

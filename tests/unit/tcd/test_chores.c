@@ -2,42 +2,23 @@
 #include "tcd/server/chores.h"
 
 #include "lib/transport/timer.h"
-#include "tcd/nodes/leases.h"
-#include "tcd/nodes/node_server.h"
-#include "tcd/reconcile/vm_orders.h"
-#include "tcd/state/proposals.h"
 
 #include "tests/support/base/test.h"
-#include "tests/support/cluster/core_fixture.h"
+#include "tests/support/cluster/leader_fixture.h"
 
 static struct {
     struct fixture fixture;
-    struct tcd tcd;
+    struct leader leader;
+    struct chores chores;
     uint64_t purged_until_s; /* 0: nobody asked for it */
 } world;
 
-const struct registry *machine_registry(const struct machine *machine)
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
-    (void)machine;
-    return world.fixture.registry;
-}
-
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
-{
-    (void)replica, (void)done, (void)argument;
+    (void)done, (void)argument;
     if (command->kind == COMMAND_TOMBSTONES_PURGED) {
         world.purged_until_s = command->tombstones_purged.horizon_s;
     }
-}
-
-void vm_orders_tick(struct vm_orders *orders, uint64_t now_ms)
-{
-    (void)orders, (void)now_ms;
-}
-
-void node_server_tick(struct node_server *server, uint64_t now_ms)
-{
-    (void)server, (void)now_ms;
 }
 
 static void delete_vm(unsigned vm, uint64_t ticket_expiry_s)
@@ -59,21 +40,22 @@ TEST(deleted_vms_are_forgotten_when_their_tickets_have_expired)
 
     fixture_start(&world.fixture, 1);
     fixture_register(&world.fixture, 0);
-    assert_ok(leases_new(&world.tcd.leases));
-    world.tcd.started_wall_s = now_s;
-    world.tcd.started_boot_ms = now_ms;
+    leader_start(&world.leader, &world.fixture, (struct leader_hooks){.propose = on_propose});
+    world.chores = (struct chores){.consensus = &world.leader.consensus,
+                                   .leases = world.leader.leases,
+                                   .started_wall_s = now_s,
+                                   .started_boot_ms = now_ms};
 
     delete_vm(1, now_s + 3600);
-    chores_tick(&world.tcd, now_ms);
+    chores_tick(&world.chores, HINDRANCE_NONE, now_ms);
     assert_int_equal(world.purged_until_s, 0);
     delete_vm(2, now_s - 3600);
-    chores_tick(&world.tcd, now_ms + 1000);
+    chores_tick(&world.chores, HINDRANCE_NONE, now_ms + 1000);
     assert_int_equal(world.purged_until_s, 0); /* It looks now and then. */
-    chores_tick(&world.tcd, now_ms + 20 * 60 * 1000);
+    chores_tick(&world.chores, HINDRANCE_NONE, now_ms + 20 * 60 * 1000);
     assert_int_equal(world.purged_until_s, 0); /* The wall clock did not come along. */
-    world.tcd.started_wall_s -= 20 * 60;
-    chores_tick(&world.tcd, now_ms + 20 * 60 * 1000);
+    world.chores.started_wall_s -= 20 * 60;
+    chores_tick(&world.chores, HINDRANCE_NONE, now_ms + 20 * 60 * 1000);
     assert_in_range(world.purged_until_s, now_s - 3600, now_s - 1);
-    leases_free(world.tcd.leases);
-    fixture_stop(&world.fixture);
+    leader_stop(&world.leader);
 }

@@ -175,8 +175,8 @@ static const char *launch_up_to(const char *network, enum cpu_level cpu, uint32_
                                                    .policy = bytes_view(&policy),
                                                    .cust_sign = public_key_spki(vm->cust_public),
                                                    .expiry_s = time_wall_s() + 3600},
-                          &vm->scope, authority_tc_kem_point(world.tcd.authority), &digest,
-                          vm_entropy, &ticket));
+                          &vm->scope, authority_tc_kem_point(world.leader.keyring.authority),
+                          &digest, vm_entropy, &ticket));
     assert_ok(launch_request_make(
         &(struct launch_request_content){.name = "web",
                                          .image_manifest = bytes_view(&manifest),
@@ -340,13 +340,13 @@ static const char *condition_of(unsigned vm)
         ->disk_condition;
 }
 
-/* What the status counts of one VM, of whose guest its node says this. */
-static Tccp__StatusReply counted(unsigned vm, enum caller caller, const char *disk_problem)
+/* What the status counts of one VM. */
+static Tccp__StatusReply counted(unsigned vm, enum caller caller)
 {
-    const struct admin_session session = {.tcd = &world.tcd, .caller = caller};
+    const struct admin_session session =
+        leader_session(&world.leader, caller, (struct digest){{0}});
     Tccp__StatusReply reply = TCCP__STATUS_REPLY__INIT;
 
-    world.guest.problem = disk_problem;
     admin_disk_count(&(struct disk_survey){.session = &session}, fixture_vm(&world.core, vm),
                      &reply);
     return reply;
@@ -403,8 +403,8 @@ TEST(a_refused_disk_is_listed_and_counted_by_its_name)
     assert_string_equal(condition_of(2), "disk-missing");
     assert_null(world.response->vms->vms[0]->disk->found);
     assert_string_equal(condition_of(3), "");
-    assert_int_equal(counted(1, CALLER_CUSTOMER, "").vms_disk_refused, 1);
-    assert_int_equal(counted(3, CALLER_CUSTOMER, "").vms_disk_refused, 0);
+    assert_int_equal(counted(1, CALLER_CUSTOMER).vms_disk_refused, 1);
+    assert_int_equal(counted(3, CALLER_CUSTOMER).vms_disk_refused, 0);
 }
 
 TEST(who_waits_for_a_node_is_listed_and_counted)
@@ -416,28 +416,42 @@ TEST(who_waits_for_a_node_is_listed_and_counted)
             fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_DELETED, vm));
         }
         assert_string_equal(condition_of(vm), vm >= 2 ? "erasing" : "");
-        assert_int_equal(counted(vm, CALLER_OPERATOR, "").vms_not_erased, 0);
+        assert_int_equal(counted(vm, CALLER_OPERATOR).vms_not_erased, 0);
     }
     fixture_expire(&world.core, 0);
     for (unsigned vm = 0; vm < 2; vm++) {
         assert_string_equal(condition_of(vm), "waits-for-node");
-        assert_int_equal(counted(vm, CALLER_CUSTOMER, "").vms_waiting_for_node, 1);
-        assert_int_equal(counted(vm + 2, CALLER_OPERATOR, "").vms_not_erased, 1);
-        assert_int_equal(counted(vm + 2, CALLER_CUSTOMER, "").vms_not_erased, 0);
+        assert_int_equal(counted(vm, CALLER_CUSTOMER).vms_waiting_for_node, 1);
+        assert_int_equal(counted(vm + 2, CALLER_OPERATOR).vms_not_erased, 1);
+        assert_int_equal(counted(vm + 2, CALLER_CUSTOMER).vms_not_erased, 0);
     }
     fixture_must(&world.core, fixture_node_command(&world.core, COMMAND_NODE_REVOKED, 0));
     assert_string_equal(condition_of(0), "node-gone");
-    assert_int_equal(counted(2, CALLER_OPERATOR, "").vms_not_erased, 0);
+    assert_int_equal(counted(2, CALLER_OPERATOR).vms_not_erased, 0);
+}
+
+static void node_reports_disk(unsigned number, uint64_t size, const char *problem)
+{
+    const struct vm *vm = fixture_vm(&world.core, number);
+    Tccp__GuestStatus status = TCCP__GUEST_STATUS__INIT;
+    OWN(bytes) struct bytes bytes = {0};
+
+    status.vm = protobuf_data(digest_view(&vm->id));
+    status.generation = vm->generation;
+    status.disk_size = size;
+    status.disk_problem = protobuf_string(problem);
+    assert_ok(protobuf_pack(&status.base, FRAME_SIZE_MAX, &bytes));
+    vm_orders_guest_status(world.leader.orders, fixture_node(&world.core, 0), bytes_view(&bytes));
 }
 
 TEST(a_guest_that_waits_for_its_disk_or_its_size_is_listed)
 {
     (void)launch_lasting(1, "");
-    world.guest.size = FIXTURE_DISK_SIZE / 2;
+    node_reports_disk(1, FIXTURE_DISK_SIZE / 2, "");
     assert_string_equal(condition_of(1), "growing");
-    world.guest.problem = "its folder is full";
+    node_reports_disk(1, FIXTURE_DISK_SIZE / 2, "its folder is full");
     assert_string_equal(condition_of(1), "waits-for-disk");
-    assert_int_equal(counted(1, CALLER_CUSTOMER, world.guest.problem).vms_disk_waiting, 1);
+    assert_int_equal(counted(1, CALLER_CUSTOMER).vms_disk_waiting, 1);
 }
 
 static const char *accept_as(uint64_t caller, const struct vm *vm, const struct disk_state *state)
@@ -560,8 +574,8 @@ TEST(a_snapshot_is_listed_from_its_request_to_its_end)
     assert_string_equal(listed[0]->state, "ready");
     assert_true(listed[0]->sequence == 40 && listed[0]->size == FIXTURE_DISK_SIZE);
     assert_string_equal(listed[1]->detail, "its folder is full");
-    assert_int_equal(counted(1, CALLER_CUSTOMER, "").snapshots_failed, 1);
-    assert_int_equal(counted(1, CALLER_OPERATOR, "").snapshots_failed, 0);
+    assert_int_equal(counted(1, CALLER_CUSTOMER).snapshots_failed, 1);
+    assert_int_equal(counted(1, CALLER_OPERATOR).snapshots_failed, 0);
 }
 
 TEST(only_the_snapshot_that_was_shown_is_restored_or_deleted)

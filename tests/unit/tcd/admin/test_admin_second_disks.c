@@ -101,7 +101,7 @@ static const Tccp__DisksReply *disks_of(struct digest caller, const char *word, 
 
 static Tccp__StatusReply counted(enum caller caller, struct digest key_id)
 {
-    const struct admin_session session = {.tcd = &world.tcd, .caller = caller, .key_id = key_id};
+    const struct admin_session session = leader_session(&world.leader, caller, key_id);
     Tccp__StatusReply reply = TCCP__STATUS_REPLY__INIT;
 
     admin_second_disks_count(&(struct disk_survey){.session = &session}, &reply);
@@ -289,7 +289,8 @@ static const char *import_take(struct import *import)
 {
     const struct image_manifest manifest = {
         .second_disk_count = 1, .second_disks = {{.name = "data", .size = 3 * FIXTURE_DISK_SIZE}}};
-    struct admin_session session = {.tcd = &world.tcd, .key_id = world.vm->customer};
+    struct admin_session session =
+        leader_session(&world.leader, CALLER_CUSTOMER, world.vm->customer);
     Tccp__VmLaunch message = {.n_second_disks = import->count,
                               .second_disks = (Tccp__LaunchDisk *[]){&import->disk, &import->disk}};
     struct refusal refusal = {.code = REFUSAL_NONE};

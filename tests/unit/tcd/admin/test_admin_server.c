@@ -1,15 +1,16 @@
 /* Connections of users: how many one may have, and how much it may ask for before it is answered.
- * The connection, the state and what answers are the test's. */
+ * The connection and what answers are the test's. */
 #include "lib/base/protobuf.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
-#include "tcd/state/proposals.h"
 
 #include "tests/support/base/test.h"
+#include "tests/support/cluster/leader_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <uv.h>
 
 enum { CALLS_MAX = 2000 };
 
@@ -20,7 +21,9 @@ struct connection {
 };
 
 struct world {
-    struct tcd tcd;
+    struct fixture core;
+    struct leader leader;
+    uv_loop_t loop;
     struct shares users;
     struct admin_call *calls[CALLS_MAX]; /* under way */
     size_t call_count;
@@ -86,30 +89,7 @@ enum status connection_send(struct connection *connection, struct view content)
     return STATUS_OK;
 }
 
-enum status timer_new(struct uv_loop_s *loop, void (*on_fire)(void *argument), void *argument,
-                      struct timer **ret_timer)
-{
-    (void)loop, (void)on_fire, (void)argument;
-    *ret_timer = (struct timer *)&world;
-    return STATUS_OK;
-}
-
-void timer_start(struct timer *timer, uint64_t delay_ms)
-{
-    (void)timer, (void)delay_ms;
-}
-
-void timer_free(struct timer *timer)
-{
-    (void)timer;
-}
-
-uint64_t time_wall_s(void)
-{
-    return 0;
-}
-
-/* A certificate is the name of its key: an operator's. */
+/* A certificate is just its key: an operator's. */
 enum status credentials_identify(const struct credentials *credentials, struct view certificate,
                                  uint64_t now_s, struct certificate *ret_certificate,
                                  struct refusal *ret_refusal)
@@ -120,81 +100,44 @@ enum status credentials_identify(const struct credentials *credentials, struct v
     return STATUS_OK;
 }
 
-const struct registry *machine_registry(const struct machine *machine)
-{
-    (void)machine;
-    return NULL;
-}
-
-const struct user *registry_user_by_key(const struct registry *registry, const struct digest *key)
-{
-    static const struct user operator_user = {.role = USER_OPERATOR};
-
-    (void)registry, (void)key;
-    return &operator_user;
-}
-
-void registry_rest(const struct registry *registry, struct rests *ret_rests)
-{
-    (void)registry, (void)ret_rests;
-    fail();
-}
-
-const struct perimeter *registry_perimeter(const struct registry *registry)
-{
-    static const struct perimeter never_recovered;
-
-    (void)registry;
-    return &never_recovered;
-}
-
-bool replica_is_leader(const struct replica *replica)
-{
-    (void)replica;
-    return true;
-}
-
-const char *tcd_leader_address(const struct tcd *tcd)
-{
-    (void)tcd;
-    return "";
-}
-
 static void call_keep(struct admin_call *call)
 {
     assert_true(world.call_count < CALLS_MAX);
     world.calls[world.call_count++] = call;
 }
 
-enum status replica_read(struct replica *replica, replica_done done, void *argument)
+static enum status on_read(replica_done done, void *argument)
 {
-    (void)replica, (void)done;
+    (void)done;
     call_keep(argument);
     return STATUS_OK;
 }
 
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
-    (void)replica, (void)command, (void)done, (void)argument;
+    (void)command, (void)done, (void)argument;
     fail();
 }
 
 /* No handler is reached but that of notes. */
-#define X(request, callers, when, take)                                                            \
-    void take(struct admin_call *call)                                                             \
-    {                                                                                              \
-        assert_string_equal(#take, "admin_audit_note");                                            \
-        call_keep(call);                                                                           \
-    }
-ADMIN_REQUEST_LIST(X)
-#undef X
+static void dispatch(struct admin_call *call)
+{
+    assert_int_equal(call->request->kind_case, TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE);
+    call_keep(call);
+}
 
 /* --- the world --- */
 
 static int setup(void **state)
 {
     (void)state;
-    world = (struct world){.tcd.replica = (struct replica *)&world};
+    memset(&world, 0, sizeof world);
+    assert_int_equal(uv_loop_init(&world.loop), 0);
+    fixture_start(&world.core, 1);
+    leader_start(&world.leader, &world.core,
+                 (struct leader_hooks){.propose = on_propose, .read = on_read});
+    world.leader.admin.loop = &world.loop;
+    world.leader.admin.dispatch = dispatch;
     shares_init(&world.users, ADMIN_CONNECTION_OF_USER_MAX);
     return 0;
 }
@@ -204,16 +147,19 @@ static int teardown(void **state)
     (void)state;
     assert_int_equal(world.call_count, 0);
     shares_free(&world.users);
-    return 0;
+    leader_stop(&world.leader);
+    (void)uv_run(&world.loop, UV_RUN_DEFAULT);
+    return uv_loop_close(&world.loop);
 }
 
 TESTS_HAVE(.before_each = setup, .after_each = teardown);
 
-static struct api_session *connect_as(const char *user, struct connection *connection)
+static struct api_session *connect_as(uint64_t user, struct connection *connection)
 {
-    const struct connection_peer peer = {.address = "test", .certificate = view_string(user)};
+    uint8_t key[CORE_KEY_SIZE_MAX];
+    const struct connection_peer peer = {.address = "test", .certificate = fixture_key(user, key)};
 
-    return admin_session_new(&world.tcd, &world.users, connection, &peer);
+    return admin_session_new(&world.leader.admin, &world.users, connection, &peer);
 }
 
 static void ask(struct api_session *session, Tccp__AdminRequest__KindCase kind)
@@ -249,7 +195,7 @@ TEST(a_user_has_so_many_connections_and_is_told)
     struct api_session *sessions[MAX + 2];
 
     for (unsigned i = 0; i <= MAX; i++) {
-        sessions[i] = connect_as("alice", &connections[i]);
+        sessions[i] = connect_as(FIXTURE_OPERATOR, &connections[i]);
         assert_int_equal(connections[i].is_recognised, i < MAX);
     }
     ask(sessions[MAX], TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE);
@@ -257,10 +203,10 @@ TEST(a_user_has_so_many_connections_and_is_told)
     assert_true(connections[MAX].is_closed);
     sessions[MAX]->on_close(sessions[MAX], STATUS_OK, "");
     /* Others are not concerned, nor is she once one has gone. */
-    sessions[MAX] = connect_as("bob", &connections[MAX]);
+    sessions[MAX] = connect_as(FIXTURE_AUDITOR, &connections[MAX]);
     assert_true(connections[MAX].is_recognised);
     sessions[0]->on_close(sessions[0], STATUS_OK, "");
-    sessions[0] = connect_as("alice", &connections[MAX + 1]);
+    sessions[0] = connect_as(FIXTURE_OPERATOR, &connections[MAX + 1]);
     assert_true(connections[MAX + 1].is_recognised);
     for (unsigned i = 0; i <= MAX; i++) {
         sessions[i]->on_close(sessions[i], STATUS_OK, "");
@@ -272,7 +218,7 @@ TEST(a_user_has_so_many_connections_and_is_told)
 TEST(answers_that_may_be_large_are_given_one_by_one)
 {
     struct connection connection = {0};
-    struct api_session *session = connect_as("alice", &connection);
+    struct api_session *session = connect_as(FIXTURE_OPERATOR, &connection);
 
     ask(session, TCCP__ADMIN_REQUEST__KIND_NODES_LIST);
     assert_int_equal(connection.pauses, 1);
@@ -284,7 +230,7 @@ TEST(answers_that_may_be_large_are_given_one_by_one)
 TEST(changes_go_on_together_up_to_a_limit)
 {
     struct connection connection = {0};
-    struct api_session *session = connect_as("alice", &connection);
+    struct api_session *session = connect_as(FIXTURE_OPERATOR, &connection);
 
     while (connection.pauses == 0) {
         ask(session, TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE);

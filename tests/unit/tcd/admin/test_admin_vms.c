@@ -4,7 +4,7 @@
 #include "lib/base/protobuf.h"
 
 #include "tests/support/base/test.h"
-#include "tests/support/cluster/core_fixture.h"
+#include "tests/support/cluster/leader_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +13,7 @@ enum { VM_COUNT = 9000 };
 
 static struct {
     struct fixture fixture;
+    struct leader leader;
     unsigned vms, answers; /* seen so far */
     bool has_more;
     uint8_t last[SHA256_SIZE];
@@ -20,17 +21,15 @@ static struct {
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* of the first VM of the last answer */
 } world;
 
-const struct registry *machine_registry(const struct machine *machine)
-{
-    (void)machine;
-    return world.fixture.registry;
-}
-
-void admin_answer(struct admin_call *call, Tccp__AdminResponse *response)
+static void on_answer(struct admin_call *call, Tccp__AdminResponse *response)
 {
     const Tccp__VmsReply *reply = response->vms;
 
     (void)call;
+    world.refusal = leader_refusal_of(response).code;
+    if (world.refusal != REFUSAL_NONE) {
+        return;
+    }
     assert_int_equal(response->kind_case, TCCP__ADMIN_RESPONSE__KIND_VMS);
     assert_in_range(protobuf_c_message_get_packed_size(&response->base), 1, FRAME_SIZE_MAX);
     for (size_t i = 0; i < reply->n_vms; i++) {
@@ -44,16 +43,10 @@ void admin_answer(struct admin_call *call, Tccp__AdminResponse *response)
     memcpy(world.last, reply->vms[reply->n_vms - 1]->vm.data, sizeof world.last);
 }
 
-void admin_refuse(struct admin_call *call, const struct refusal *refusal)
-{
-    (void)call;
-    world.refusal = refusal->code;
-}
-
 static void ask(struct view after)
 {
-    struct tcd tcd = {0};
-    struct admin_session session = {.tcd = &tcd, .caller = CALLER_OPERATOR};
+    struct admin_session session =
+        leader_session(&world.leader, CALLER_OPERATOR, (struct digest){{0}});
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__VmsList list = TCCP__VMS_LIST__INIT;
 
@@ -69,6 +62,7 @@ TEST(every_vm_is_listed_once_however_many_there_are)
 
     fixture_start(&world.fixture, 1);
     fixture_register(&world.fixture, 0);
+    leader_start(&world.leader, &world.fixture, (struct leader_hooks){.answer = on_answer});
     for (unsigned vm = 1; vm <= VM_COUNT; vm++) {
         struct command command = fixture_launch(&world.fixture, vm, 0);
 
@@ -83,7 +77,7 @@ TEST(every_vm_is_listed_once_however_many_there_are)
     /* Where the last one is gone, it would be a guess where to go on. */
     ask(digest_view(&unknown));
     assert_int_equal(world.refusal, REFUSAL_STALE_VERSION);
-    fixture_stop(&world.fixture);
+    leader_stop(&world.leader);
 }
 
 TEST(a_vm_that_was_fenced_has_a_reason)
@@ -93,6 +87,7 @@ TEST(a_vm_that_was_fenced_has_a_reason)
     memset(&world, 0, sizeof world);
     fixture_start(&world.fixture, 1);
     fixture_register(&world.fixture, 0);
+    leader_start(&world.leader, &world.fixture, (struct leader_hooks){.answer = on_answer});
     fixture_run(&world.fixture, 1, 0);
     ask((struct view){0});
     assert_string_equal(world.detail, "");
@@ -102,5 +97,5 @@ TEST(a_vm_that_was_fenced_has_a_reason)
     world.vms = 0;
     ask((struct view){0});
     assert_non_null(strstr(world.detail, "lost its lease"));
-    fixture_stop(&world.fixture);
+    leader_stop(&world.leader);
 }

@@ -1,8 +1,8 @@
-/* Documents that a coordinator would not outlive. The state is real; the seed is the test's. */
+/* Documents that a coordinator would not outlive. The state and the seed are real. */
 #include "tcd/admin/change_check.h"
 
 #include "tests/support/base/test.h"
-#include "tests/support/cluster/core_fixture.h"
+#include "tests/support/cluster/leader_fixture.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -11,8 +11,7 @@ enum { MEMBERS = 3, EPOCH = 1 };
 
 static struct {
     struct fixture fixture;
-    struct tcd tcd;
-    struct scope scope;
+    struct leader leader;
     /* What is to be in force: all three members, an operator, this epoch. */
     struct manifest manifest;
     struct manifest_member members[MEMBERS];
@@ -20,24 +19,13 @@ static struct {
     struct bundle after;
 } world;
 
-const struct registry *machine_registry(const struct machine *machine)
+static void endorse(const struct authority *authority, struct endorsement *endorsement)
 {
-    (void)machine;
-    return world.fixture.registry;
-}
+    const struct view tc_sign = authority_tc_sign_public(authority);
 
-const struct scope *authority_scope(const struct authority *authority)
-{
-    (void)authority;
-    return &world.scope;
-}
-
-/* The seed's tc_kem begins with a 1. */
-enum status authority_require_keys(const struct authority *authority, struct view tc_sign,
-                                   struct view tc_kem)
-{
-    (void)authority, (void)tc_sign;
-    return tc_kem.data[0] == 1 ? STATUS_OK : STATUS_UNTRUSTED;
+    memcpy(endorsement->tc_sign.spki, tc_sign.data, tc_sign.size);
+    endorsement->tc_sign.size = tc_sign.size;
+    memcpy(endorsement->tc_kem, authority_tc_kem_point(authority).data, sizeof endorsement->tc_kem);
 }
 
 static int setup(void **state)
@@ -62,7 +50,7 @@ static int setup(void **state)
                                                     .ak_name = entry->ak_name,
                                                     .raft_address = entry->raft_address};
     }
-    world.scope.epoch = EPOCH;
+    leader_start(&world.leader, &world.fixture, (struct leader_hooks){0});
     world.people[0] = (struct manifest_operator){.name = "zoe", .role = OPERATOR_ROLE_OPERATOR};
     world.manifest = (struct manifest){
         .epoch = EPOCH,
@@ -72,15 +60,15 @@ static int setup(void **state)
         .operators = world.people,
         .development = true,
     };
-    world.after = (struct bundle){
-        .manifest = &world.manifest, .endorsed = true, .endorsement = {.tc_kem = {1}}};
+    world.after = (struct bundle){.manifest = &world.manifest, .endorsed = true};
+    endorse(world.leader.keyring.authority, &world.after.endorsement);
     return 0;
 }
 
 static int teardown(void **state)
 {
     (void)state;
-    fixture_stop(&world.fixture);
+    leader_stop(&world.leader);
     return 0;
 }
 
@@ -89,7 +77,7 @@ TESTS_HAVE(.before_each = setup, .after_each = teardown);
 static enum refusal_code check(bool is_endorsement)
 {
     struct refusal refusal = {0};
-    enum status status = change_check(&world.tcd, &world.after, is_endorsement, &refusal);
+    enum status status = change_check(&world.leader.admin, &world.after, is_endorsement, &refusal);
 
     assert_true(status == (refusal.code == REFUSAL_NONE ? STATUS_OK : STATUS_REFUSED));
     return refusal.code;
@@ -106,7 +94,7 @@ TEST(a_new_epoch_would_end_it)
 
 TEST(an_endorsement_of_another_seed_would_end_it)
 {
-    world.after.endorsement.tc_kem[0] = 2;
+    world.after.endorsement.tc_kem[1] ^= 1;
     assert_int_equal(check(true), REFUSAL_OTHER_SEED);
 }
 
@@ -206,12 +194,12 @@ TEST(the_last_operator_is_not_removed)
     command.user_added.role = USER_OPERATOR;
     command.user_added.key = fixture_key(7, key);
     assert_int_equal(fixture_do(&world.fixture, &command), REFUSAL_NONE);
-    assert_ok(change_check_removal(&world.tcd, "zoe", &refusal));
-    assert_ok(change_check_removal(&world.tcd, "nobody", &refusal));
+    assert_ok(change_check_removal(&world.leader.admin, "zoe", &refusal));
+    assert_ok(change_check_removal(&world.leader.admin, "nobody", &refusal));
     world.fixture.manifest.version++;
     world.fixture.manifest.without_operator = true;
     fixture_apply_manifest(&world.fixture);
-    assert_int_equal(change_check_removal(&world.tcd, "zoe", &refusal), STATUS_REFUSED);
+    assert_int_equal(change_check_removal(&world.leader.admin, "zoe", &refusal), STATUS_REFUSED);
     assert_int_equal(refusal.code, REFUSAL_NO_OPERATOR);
 }
 
@@ -219,7 +207,7 @@ TEST(members_without_locked_memory_would_halt)
 {
     world.manifest.development = false;
     assert_int_equal(check(false), REFUSAL_DEVELOPMENT);
-    world.tcd.memory_is_locked = true;
+    world.leader.admin.memory_is_locked = true;
     assert_int_equal(check(false), REFUSAL_NONE);
 }
 
@@ -233,11 +221,11 @@ TEST(a_leader_that_the_new_policy_shuts_out_says_so)
     world.manifest.member_policy = &policy;
     assert_ok(pcr_policy_allow(&policy.pcrs, 7, &other));
     assert_ok(bytes_copy(digest_view(&value), &evidence.pcr_values));
-    assert_int_equal(change_check_leader(&world.tcd, &world.after, &evidence, &refusal),
+    assert_int_equal(change_check_leader(&world.leader.admin, &world.after, &evidence, &refusal),
                      STATUS_REFUSED);
     assert_int_equal(refusal.code, REFUSAL_MEMBER_UNFIT);
     assert_ok(pcr_policy_allow(&policy.pcrs, 7, &value));
-    assert_ok(change_check_leader(&world.tcd, &world.after, &evidence, &refusal));
+    assert_ok(change_check_leader(&world.leader.admin, &world.after, &evidence, &refusal));
     bytes_free(&evidence.pcr_values);
     pcr_policy_free(&policy.pcrs);
 }

@@ -2,6 +2,7 @@
 check_LIBRARIES += tests/support/libcorefixture.a
 tests_support_libcorefixture_a_SOURCES = \
 	tests/support/cluster/core_fixture.c tests/support/cluster/core_fixture.h \
+	tests/support/cluster/leader_fixture.c tests/support/cluster/leader_fixture.h \
 	tests/support/vm/guest_fixture.c tests/support/vm/guest_fixture.h \
 	tests/support/health/health_fixture.h \
 	tests/unit/tcd/core/disk_steps.h tests/unit/tcd/core/second_disk_steps.h

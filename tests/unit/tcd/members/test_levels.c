@@ -2,10 +2,8 @@
  */
 #include "tcd/members/levels.h"
 
-#include "tcd/state/proposals.h"
-
 #include "tests/support/base/test.h"
-#include "tests/support/cluster/core_fixture.h"
+#include "tests/support/cluster/leader_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,20 +14,16 @@ enum { NOW_MS = 100000 };
 
 static struct {
     struct fixture fixture;
-    struct tcd tcd;
+    struct leader leader;
+    struct peers peers;
+    struct levels levels;
     char directory[64];
     uint32_t proposed; /* 0: nothing */
 } world;
 
-const struct registry *machine_registry(const struct machine *machine)
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
-    (void)machine;
-    return world.fixture.registry;
-}
-
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
-{
-    (void)replica, (void)done, (void)argument;
+    (void)done, (void)argument;
     assert_int_equal(command->kind, COMMAND_LEVEL_RAISED);
     world.proposed = command->level_raised.level;
 }
@@ -54,8 +48,10 @@ static int setup(void **state)
     fixture_start(&world.fixture, 1);
     (void)strcpy(world.directory, "/tmp/tccp-levels-XXXXXX");
     assert_non_null(mkdtemp(world.directory));
-    world.tcd.config.state_directory = world.directory;
-    world.tcd.raft_id = 1;
+    leader_start(&world.leader, &world.fixture, (struct leader_hooks){.propose = on_propose});
+    world.levels = (struct levels){.consensus = &world.leader.consensus,
+                                   .peers = &world.peers,
+                                   .state_directory = world.directory};
     join(0);
     join(1);
     return 0;
@@ -68,7 +64,7 @@ static int teardown(void **state)
     (void)state;
     (void)snprintf(path, sizeof path, "%s/level-held", world.directory);
     (void)unlink(path);
-    fixture_stop(&world.fixture);
+    leader_stop(&world.leader);
     return rmdir(world.directory);
 }
 
@@ -77,8 +73,8 @@ TESTS_HAVE(.before_each = setup, .after_each = teardown);
 /* The other member says so. */
 static void says(unsigned level, bool is_held)
 {
-    world.tcd.peers.count = 1;
-    world.tcd.peers.peers[0] = (struct peer){
+    world.peers.count = 1;
+    world.peers.peers[0] = (struct peer){
         .raft_id = 2,
         .heard_ms = NOW_MS,
         .reported_ms = NOW_MS,
@@ -89,7 +85,7 @@ static void says(unsigned level, bool is_held)
 static uint32_t tick(void)
 {
     world.proposed = 0;
-    levels_tick(&world.tcd, NOW_MS);
+    levels_tick(&world.levels, NOW_MS);
     return world.proposed;
 }
 
@@ -116,12 +112,12 @@ TEST(whoever_holds_it_keeps_it_where_it_is_over_a_restart)
     says(LEVEL_LATEST, true);
     assert_int_equal(tick(), 0);
     says(LEVEL_LATEST, false);
-    assert_ok(levels_hold(&world.tcd));
+    assert_ok(levels_hold(&world.levels));
     assert_int_equal(tick(), 0);
-    world.tcd.level_held = 0;
-    assert_ok(levels_load(&world.tcd));
-    assert_true(levels_is_held(&world.tcd));
+    world.levels.held = 0;
+    assert_ok(levels_load(&world.levels));
+    assert_true(levels_is_held(&world.levels));
     assert_int_equal(tick(), 0);
     fixture_raise_level(world.fixture.registry);
-    assert_false(levels_is_held(&world.tcd));
+    assert_false(levels_is_held(&world.levels));
 }

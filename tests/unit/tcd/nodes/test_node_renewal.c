@@ -1,29 +1,24 @@
-/* A renewal whose surroundings change while a worker checks its evidence. The session, the policy,
- * the state and the worker around it are the test's. */
+/* A renewal whose surroundings change while a worker checks its evidence. The session, the policy
+ * and the worker around it are the test's. */
 #include "lib/base/protobuf.h"
 #include "lib/protocol/registration/renewal.h"
 #include "lib/protocol/wire/node_message.h"
 #include "lib/transport/timer.h"
-#include "tcd/core/registry.h"
-#include "tcd/nodes/leases.h"
 #include "tcd/nodes/node_session.h"
-#include "tcd/nodes/staged_verdicts.h"
-#include "tcd/reconcile/vm_orders.h"
-#include "tcd/server/tcd.h"
-#include "tcd/state/machine.h"
-#include "tcd/state/proposals.h"
 
 #include "tests/support/base/test.h"
+#include "tests/support/cluster/leader_fixture.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 static struct {
-    struct tcd tcd;
+    struct fixture core;
+    struct leader leader;
     struct node_server server;
     struct node_session session;
-    struct perimeter perimeter;
-    struct node node;
+    struct perimeter *perimeter;
+    struct node *node;
     struct in_force in_force;
     struct bundle bundle;
     struct manifest manifest;
@@ -44,36 +39,6 @@ static struct {
 
 /* --- what it leans on --- */
 
-struct in_force *machine_in_force(const struct machine *machine)
-{
-    (void)machine;
-    return &world.in_force;
-}
-
-const struct registry *machine_registry(const struct machine *machine)
-{
-    (void)machine;
-    return NULL;
-}
-
-const struct perimeter *registry_perimeter(const struct registry *registry)
-{
-    (void)registry;
-    return &world.perimeter;
-}
-
-const struct node *registry_node_by_registration(const struct registry *registry,
-                                                 uint64_t registration)
-{
-    (void)registry;
-    return registration == world.session.registration_id ? &world.node : NULL;
-}
-
-void registry_rest(const struct registry *registry, struct rests *ret_rests)
-{
-    (void)registry, (void)ret_rests;
-}
-
 const struct manifest_node *manifest_node_by_ek(const struct manifest *manifest,
                                                 struct view ek_name)
 {
@@ -81,48 +46,12 @@ const struct manifest_node *manifest_node_by_ek(const struct manifest *manifest,
     return &world.entry;
 }
 
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
-    (void)replica;
     world.proposed = command->kind;
     world.committed = done;
     world.commit = argument;
     world.proposals++;
-}
-
-uint64_t in_force_last_end_s(const struct manifest_policy *policy, uint64_t now_s)
-{
-    (void)policy, (void)now_s;
-    return 0;
-}
-
-void leases_count_renewal(struct leases *leases, uint64_t registration, uint64_t now_ms)
-{
-    (void)leases, (void)registration, (void)now_ms;
-}
-
-uint64_t leases_resume_wait_ms(const struct leases *leases, uint64_t registration, uint64_t now_ms)
-{
-    (void)leases, (void)registration, (void)now_ms;
-    return 0;
-}
-
-bool staged_verdicts_are_complete(const struct staged_verdicts *verdicts, const char *node,
-                                  const struct reference_list *staged)
-{
-    (void)verdicts, (void)node;
-    return staged->count == 0;
-}
-
-void staged_verdicts_note(struct staged_verdicts *verdicts, const char *node,
-                          const struct references *references, bool is_whole, uint64_t now_s)
-{
-    (void)verdicts, (void)node, (void)references, (void)is_whole, (void)now_s;
-}
-
-void vm_orders_resumed(struct vm_orders *orders, const struct node *node)
-{
-    (void)orders, (void)node;
 }
 
 enum status node_task_begin(struct node_session *session, struct in_force *in_force)
@@ -181,7 +110,8 @@ void node_session_send(struct node_session *session, Tccp__NodeMessageKind kind,
     }
     assert_int_equal(kind, TCCP__NODE_MESSAGE_KIND__RENEW_CHALLENGE);
     assert_int_equal(session->state, NODE_SESSION_RENEWING);
-    assert_ok(renewal_read_challenge(payload, 5, nonce, &world.demand, NULL));
+    assert_ok(
+        renewal_read_challenge(payload, session->registration_id, nonce, &world.demand, NULL));
     world.challenges++;
 }
 
@@ -248,14 +178,23 @@ static int setup(void **state)
 
     (void)state;
     memset(&world, 0, sizeof world);
-    world.server.tcd = &world.tcd;
+    fixture_start(&world.core, 1);
+    fixture_register(&world.core, 0);
+    world.perimeter = EDITABLE(struct perimeter, registry_perimeter(world.core.registry));
+    world.node = EDITABLE(struct node, fixture_node(&world.core, 0));
+    world.node->policy = world.node->registration.policy = (struct digest){{0}};
+    leader_start(&world.leader, &world.core, (struct leader_hooks){.propose = on_propose});
+    world.leader.in_force = &world.in_force;
+    world.server.config = (struct node_server_config){.consensus = &world.leader.consensus,
+                                                      .leases = world.leader.leases};
+    world.server.vms = vm_orders_callbacks(world.leader.orders);
+    assert_ok(staged_verdicts_new(&world.server.config.staged_verdicts));
     world.in_force.bundle = &world.bundle;
     world.bundle.manifest = &world.manifest;
     world.entry = (struct manifest_node){.name = "n1", .policy = &world.policy};
     assert_ok(pcr_policy_list(&world.policy.pcrs, 0));
-    world.node.registration = (struct registration){.id = 5, .live = true};
     world.session.server = &world.server;
-    world.session.registration_id = 5;
+    world.session.registration_id = world.node->registration.id;
     world.session.state = NODE_SESSION_LIVE;
     node_renewal_challenge(&world.session);
     assert_int_equal(world.challenges, 1);
@@ -270,6 +209,8 @@ static int teardown(void **state)
     (void)state;
     node_task_end(&world.session);
     pcr_policy_free(&world.policy.pcrs);
+    staged_verdicts_free(world.server.config.staged_verdicts);
+    leader_stop(&world.leader);
     return 0;
 }
 
@@ -313,13 +254,13 @@ TEST(verdict_of_a_policy_that_has_moved_is_not_committed)
 
     for (unsigned i = 0; i < ARRAY_SIZE(ends); i++) {
         world.session.task->status = ends[i];
-        world.node.policy.bytes[0] = world.policy.digest.bytes[0] + 1;
+        world.node->policy.bytes[0] = world.policy.digest.bytes[0] + 1;
         world.done(&world.session);
         assert_int_equal(world.proposals, 0);
         assert_null(world.server.batch);
         assert_int_equal(world.session.state, NODE_SESSION_RENEWING);
         assert_int_equal(world.challenges, i + 2);
-        world.policy.digest = world.node.policy;
+        world.policy.digest = world.node->policy;
         node_renewal_evidence(&world.session, &evidence);
     }
 }
@@ -340,7 +281,7 @@ TEST(renewal_whose_policy_moved_before_the_commit_is_asked_for_again)
  * what nobody counted. */
 TEST(whole_evidence_takes_room_and_waits_for_it_an_hour_at_most)
 {
-    struct registration *registration = &world.node.registration;
+    struct registration *registration = &world.node->registration;
 
     world.policy.pcrs.needs_ima_log = true;
     registration->progress.ima_count = IMA_ENTRY_COUNT_MAX;
@@ -351,7 +292,7 @@ TEST(whole_evidence_takes_room_and_waits_for_it_an_hour_at_most)
 
     /* The policy has changed since the node was appraised. */
     registration->policy.bytes[0]++;
-    world.node.policy_since_s = time_wall_s() - 1000;
+    world.node->policy_since_s = time_wall_s() - 1000;
     world.session.is_whole = false;
     node_renewal_challenge(&world.session);
     assert_true(world.session.is_whole);
@@ -362,7 +303,7 @@ TEST(whole_evidence_takes_room_and_waits_for_it_an_hour_at_most)
     node_renewal_challenge(&world.session);
     assert_false(world.session.is_whole);
     assert_true(world.session.task->keeps_verdict);
-    world.node.policy_since_s = time_wall_s() - 3601;
+    world.node->policy_since_s = time_wall_s() - 3601;
     node_renewal_challenge(&world.session);
     assert_true(world.session.is_whole);
 }
@@ -371,7 +312,7 @@ TEST(whole_evidence_takes_room_and_waits_for_it_an_hour_at_most)
  */
 TEST(node_of_an_older_epoch_registers_anew)
 {
-    world.perimeter.epoch++;
+    world.perimeter->epoch++;
     world.session.state = NODE_SESSION_LIVE;
     node_renewal_challenge(&world.session);
     assert_int_equal(world.refused, REFUSAL_OLD_EPOCH);
@@ -396,8 +337,8 @@ TEST(node_is_told_no_longer_lease_than_was_committed)
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
         struct bytes evidence = {0};
 
-        world.node.registration.lease_s = cases[i][0];
-        world.perimeter.lease_s = cases[i][1];
+        world.node->registration.lease_s = cases[i][0];
+        world.perimeter->lease_s = cases[i][1];
         world.done(&world.session);
         node_renewal_flush(&world.server);
         world.committed(world.commit, STATUS_OK,
@@ -411,7 +352,7 @@ TEST(node_is_told_no_longer_lease_than_was_committed)
 /* The host would be refused for not showing what nobody asked for. */
 TEST(renewal_asks_for_what_the_verdict_rests_on)
 {
-    world.node.registration.progress.boot_pcr_mask = 1u << 15;
+    world.node->registration.progress.boot_pcr_mask = 1u << 15;
     node_renewal_challenge(&world.session);
     assert_false(world.session.is_whole);
     assert_int_equal(world.demand.pcr_mask, 1u << 15 | 1u << 0);
@@ -429,7 +370,7 @@ TEST(older_verdict_is_not_committed_as_one_by_the_new_policy)
 {
     struct node_task *task = world.session.task;
 
-    world.policy.digest = world.node.policy = (struct digest){{7}};
+    world.policy.digest = world.node->policy = (struct digest){{7}};
     task->keeps_verdict = true;
     world.done(&world.session);
     task->keeps_verdict = false;
@@ -454,7 +395,7 @@ static enum refusal_code resume(const struct node_identity *identity)
     Tccp__Resume message = TCCP__RESUME__INIT;
     OWN(bytes) struct bytes payload = {0};
 
-    message.registration_id = world.node.registration.id;
+    message.registration_id = world.node->registration.id;
     assert_ok(protobuf_pack(&message.base, NODE_MESSAGE_SIZE_MAX, &payload));
     world.refused = REFUSAL_NONE;
     world.session.identity = *identity;
@@ -464,16 +405,17 @@ static enum refusal_code resume(const struct node_identity *identity)
 
 TEST(only_the_registered_key_goes_on_with_its_registration)
 {
-    struct registration *registration = &world.node.registration;
-    const struct node_identity good = {
-        .role = ROLE_NODE, .registration_id = 5, .key_id = sha256(view_string("key"))};
+    struct registration *registration = &world.node->registration;
+    const struct node_identity good = {.role = ROLE_NODE,
+                                       .registration_id = registration->id,
+                                       .key_id = sha256(view_string("key"))};
     struct node_identity other_role = good, other_registration = good, other_key = good;
 
     memcpy(registration->tk_sign, "key", 3);
     registration->tk_sign_size = 3;
     other_role.role = ROLE_MEMBER;
     assert_int_equal(resume(&other_role), REFUSAL_CERTIFICATE_ROLE);
-    other_registration.registration_id = 6;
+    other_registration.registration_id++;
     assert_int_equal(resume(&other_registration), REFUSAL_REGISTRATION);
     other_key.key_id.bytes[0] ^= 1;
     assert_int_equal(resume(&other_key), REFUSAL_REGISTRATION);

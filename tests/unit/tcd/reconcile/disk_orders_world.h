@@ -1,20 +1,17 @@
 /* For a program that tests what the leader tells nodes about disks that last, and what it makes of
- * their words. What it proposes is committed at once; no tick comes but where a test says so. It
- * takes the place of some of tcd's functions. */
-#ifndef TCCP_TESTS_UNIT_TCD_VMS_DISK_ORDERS_WORLD_H
-#define TCCP_TESTS_UNIT_TCD_VMS_DISK_ORDERS_WORLD_H
+ * their words. What it proposes is committed at once; no tick comes but where a test says so. */
+#ifndef TCCP_TESTS_UNIT_TCD_RECONCILE_DISK_ORDERS_WORLD_H
+#define TCCP_TESTS_UNIT_TCD_RECONCILE_DISK_ORDERS_WORLD_H
 
 #include "tests/support/vm/guest_fixture.h"
 #include "tests/support/vm/vm.h"
+#include "tests/unit/tcd/reconcile/tickets.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/second_disk_message.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/state.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/replication/replica.h"
-#include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -24,9 +21,7 @@ enum { VM = 1, LATER_MS = 6000 };
 
 static struct {
     struct fixture core;
-    struct tcd tcd;
-    struct authority *authority;
-    struct vm_orders *orders;
+    struct leader leader;
     uint64_t now_ms;
     char told[256]; /* "grant@NODE;", "ACTION@NODE WRITER/SEQUENCE GIB;", "ACTION@NODE #NUMBER of
                        READY;"; a second disk as "NAME WRITER/SEQUENCE GIB[ opening];" */
@@ -38,24 +33,6 @@ static struct {
     unsigned batches, notes;
     unsigned labels; /* that were sent; they are not in `told` */
 } world;
-
-const struct registry *machine_registry(const struct machine *machine)
-{
-    (void)machine;
-    return world.core.registry;
-}
-
-bool replica_is_leader(const struct replica *replica)
-{
-    (void)replica;
-    return true;
-}
-
-bool node_server_reaches(const struct node_server *server, uint64_t registration_id)
-{
-    (void)server, (void)registration_id;
-    return true;
-}
 
 static inline void tell_command(struct view payload, const char *node, char *text, size_t size)
 {
@@ -105,14 +82,13 @@ static inline void tell_command(struct view payload, const char *node, char *tex
     tccp__vm_command__free_unpacked(command, NULL);
 }
 
-enum status node_server_send(struct node_server *server, uint64_t registration_id,
-                             Tccp__NodeMessageKind kind, struct view payload)
+static enum status on_send(uint64_t registration_id, Tccp__NodeMessageKind kind,
+                           struct view payload)
 {
     const struct node *node = registry_node_by_registration(world.core.registry, registration_id);
     const char *number = node->name.text + strlen("node-");
     const size_t length = strlen(world.told);
 
-    (void)server;
     if (kind == TCCP__NODE_MESSAGE_KIND__RUN_GRANT) {
         (void)snprintf(world.told + length, sizeof world.told - length, "grant@%s;", number);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND && world.loses_commands) {
@@ -123,9 +99,8 @@ enum status node_server_send(struct node_server *server, uint64_t registration_i
     return STATUS_OK;
 }
 
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
-    (void)replica;
     if (world.is_busy) {
         done(argument, STATUS_BUSY, NULL);
         return;
@@ -140,35 +115,7 @@ void propose(struct replica *replica, struct command *command, proposal_done don
         world.before_commit = NULL;
         before_commit();
     }
-    (void)fixture_do(&world.core, command);
-    done(argument, STATUS_OK, &world.core.outcome);
-}
-
-/* As if the order had been sent. */
-void vm_orders_release(struct vm_orders *orders, const struct digest *vm,
-                       enum order_purpose purpose)
-{
-    struct order_state *state = vm_orders_state(orders, vm);
-
-    (void)purpose;
-    state->released_generation = registry_vm(world.core.registry, vm)->generation;
-    state->sent_ms = time_boot_ms();
-}
-
-void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, ticket_tried done,
-                          void *argument)
-{
-    (void)orders, (void)vm;
-    done(argument, STATUS_OK);
-}
-
-/* Not reached by these tests. */
-enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
-                                    struct merkle_proof *ret_proof)
-{
-    (void)machine, (void)leaf_index, (void)ret_proof;
-    fail();
-    return STATUS_IO;
+    leader_commit(&world.leader, command, done, argument);
 }
 
 static inline const struct vm *vm(void)
@@ -178,31 +125,24 @@ static inline const struct vm *vm(void)
 
 static inline int start(void **state)
 {
-    const struct digest seed = sha256(view_string("a seed"));
-    struct scope scope;
-
     (void)state;
     memset(&world, 0, sizeof world);
     world.now_ms = time_boot_ms();
     fixture_start_guests(&world.core, 2);
-    scope = registry_scope(world.core.registry);
-    assert_ok(authority_create(&scope, digest_view(&seed), &world.authority));
-    world.tcd = (struct tcd){.replica = (struct replica *)&world, .authority = world.authority};
+    leader_start(&world.leader, &world.core,
+                 (struct leader_hooks){.propose = on_propose, .send = on_send});
     fixture_must(&world.core, fixture_storage(&world.core, 0, "nas", 0));
     fixture_must(&world.core, fixture_storage(&world.core, 1, "nas", 0));
-    fixture_must(&world.core, fixture_lasting_launch(&world.core, VM, 0));
-    assert_ok(vm_orders_new(&world.tcd, &world.orders));
-    vm_orders_restart(world.orders, world.now_ms);
-    vm_orders_release(world.orders, &vm()->id, ORDER_LAUNCH);
+    launch_with_real_ticket(&world.leader, fixture_lasting_launch(&world.core, VM, 0));
+    vm_orders_restart(world.leader.orders, world.now_ms);
+    leader_assume_key_sent(&world.leader, vm(), time_boot_ms());
     return 0;
 }
 
 static inline int stop(void **state)
 {
     (void)state;
-    vm_orders_free(world.orders);
-    authority_free(world.authority);
-    fixture_stop(&world.core);
+    leader_stop(&world.leader);
     return 0;
 }
 
@@ -212,7 +152,7 @@ static inline const char *told_after(uint64_t passed_ms)
 
     world.told[0] = '\0';
     world.now_ms = (world.now_ms > now_ms ? world.now_ms : now_ms) + passed_ms;
-    vm_orders_tick(world.orders, world.now_ms);
+    vm_orders_tick(world.leader.orders, world.now_ms);
     return world.told;
 }
 
@@ -225,7 +165,7 @@ static inline const char *say(unsigned node, taker take, const ProtobufCMessage 
 
     world.told[0] = '\0';
     assert_ok(protobuf_pack(message, 1 << 20, &bytes));
-    take(world.orders, fixture_node(&world.core, node), bytes_view(&bytes));
+    take(world.leader.orders, fixture_node(&world.core, node), bytes_view(&bytes));
     return world.told;
 }
 
@@ -270,7 +210,7 @@ static inline const char *told_when_owner(enum command_kind kind, const char *na
 {
     fixture_must(&world.core, fixture_snapshot_command(&world.core, kind, VM, 0, name));
     world.told[0] = '\0';
-    vm_orders_look(world.orders, &vm()->id);
+    vm_orders_look(world.leader.orders, &vm()->id);
     return world.told;
 }
 

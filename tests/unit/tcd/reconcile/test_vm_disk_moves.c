@@ -14,7 +14,7 @@ static void begin_move(void)
     fixture_must(&world.core, fixture_lasting_launch(&world.core, VM, 0));
     bring_up();
     fixture_must(&world.core, fixture_migration(&world.core, VM, 1));
-    vm_orders_release(world.orders, &vm()->id, ORDER_MIGRATE);
+    leader_assume_key_sent(&world.leader, vm(), time_boot_ms());
     ready.migration = vm()->migration;
     ready.address = protobuf_string("192.0.2.1:7000");
     (void)say(1, vm_orders_migration_ready, &ready.base);

@@ -49,7 +49,7 @@ TEST(the_disk_goes_before_a_grant_on_a_new_connection_and_after_a_readoption)
     Tccp__VmCopy copy = TCCP__VM_COPY__INIT, *copies[] = {&copy};
 
     bring_up();
-    vm_orders_resumed(world.orders, fixture_node(&world.core, 0));
+    vm_orders_resumed(world.leader.orders, fixture_node(&world.core, 0));
     assert_string_equal(world.told, "disk@0 1/0 1G;grant@0;");
     fixture_register(&world.core, 0);
     copy.vm = protobuf_data(digest_view(&vm()->id));
@@ -91,8 +91,10 @@ TEST(the_state_that_the_source_reports_goes_to_the_destination_before_its_grant)
     source.session = destination.migration.session;
     source.configuration = destination.migration.configuration;
     source.disk = fixture_disk_state(2, 7, true);
-    assert_ok(migration_report_make(&source, authority_scope(world.authority), &signer, &bytes));
-    vm_orders_migration_report(world.orders, fixture_node(&world.core, 0), bytes_view(&bytes));
+    assert_ok(migration_report_make(&source, authority_scope(world.leader.keyring.authority),
+                                    &signer, &bytes));
+    vm_orders_migration_report(world.leader.orders, fixture_node(&world.core, 0),
+                               bytes_view(&bytes));
     assert_string_equal(world.told, "disk@1 4/7 1G;grant@1;");
 }
 
@@ -137,7 +139,7 @@ TEST(notes_of_another_node_and_beyond_their_bounds_displace_none)
     say_notes(0, VM, 4, 1);
     say_notes(1, VM, 5, 1);
     say_notes(0, VM, 6, DISK_NOTE_COUNT_MAX + 1);
-    vm_orders_disk_notes(world.orders, fixture_node(&world.core, 0), view_string("\xff"));
+    vm_orders_disk_notes(world.leader.orders, fixture_node(&world.core, 0), view_string("\xff"));
     (void)told_after(0);
     assert_int_equal(vm()->disk.state.sequence, 4);
 }
@@ -186,13 +188,13 @@ TEST(a_new_size_is_told_until_the_guest_has_it)
     assert_string_equal(fixture_try_as(&world.core, FIXTURE_ALICE, resize), "none");
     assert_string_equal(told_after(0), "disk@0 1/0 2G;");
     say_status(FIXTURE_DISK_SIZE, "full\x1b[2J");
-    assert_string_equal(vm_orders_disk(world.orders, &vm()->disk).problem, "full?[2J");
-    assert_int_equal(vm_orders_disk(world.orders, &vm()->disk).size, FIXTURE_DISK_SIZE);
+    assert_string_equal(vm_orders_disk(world.leader.orders, &vm()->disk).problem, "full?[2J");
+    assert_int_equal(vm_orders_disk(world.leader.orders, &vm()->disk).size, FIXTURE_DISK_SIZE);
     assert_string_equal(told_after(LATER_MS), "disk@0 1/0 2G;");
     say_status(2 * FIXTURE_DISK_SIZE, "full");
     assert_string_equal(told_after(LATER_MS), "");
     (void)report(0, EVENT(ENDED), (struct disk_state){0});
-    assert_string_equal(vm_orders_disk(world.orders, &vm()->disk).problem, "");
+    assert_string_equal(vm_orders_disk(world.leader.orders, &vm()->disk).problem, "");
 }
 
 TEST(a_node_is_told_to_erase_from_the_delete_until_it_has)
@@ -203,7 +205,7 @@ TEST(a_node_is_told_to_erase_from_the_delete_until_it_has)
     assert_string_equal(told_after(LATER_MS), "");
     fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_DELETED, VM));
     assert_string_equal(told_after(0), "erase@0 1/0 1G;");
-    vm_orders_restart(world.orders, world.now_ms);
+    vm_orders_restart(world.leader.orders, world.now_ms);
     fixture_expire(&world.core, 0);
     assert_string_equal(told_after(LATER_MS), "erase@1 1/0 1G;");
     assert_string_equal(told_after(LATER_MS), "erase@1 1/0 1G;");
@@ -217,13 +219,13 @@ TEST(folder_and_space_of_a_node_enter_the_state_but_no_name_that_is_none)
     Tccp__HostReport message = TCCP__HOST_REPORT__INIT;
 
     message.storage = protobuf_string("../nas");
-    vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
+    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 1), &message);
     assert_string_equal(host->storage, "");
     message.storage = protobuf_string("san");
-    vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
+    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 1), &message);
     assert_string_equal(host->storage, "san");
     message.disk_space = 77;
-    vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
+    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 1), &message);
     assert_int_equal(host->disk_space, 77);
 }
 
@@ -232,7 +234,7 @@ static void report_unmarked(uint32_t unmarked)
     Tccp__HostReport message = TCCP__HOST_REPORT__INIT;
 
     message.unmarked = unmarked;
-    vm_hosts_take(world.orders, fixture_node(&world.core, 1), &message);
+    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 1), &message);
 }
 
 static void report_marked(void)

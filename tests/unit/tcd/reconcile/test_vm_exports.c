@@ -23,7 +23,7 @@ static const char *export_ask(uint64_t number)
     struct refusal refusal;
 
     world.told[0] = '\0';
-    if (vm_exports_ask(world.orders, &vm()->disk, number, false, &progress, &refusal) !=
+    if (vm_exports_ask(world.leader.orders, &vm()->disk, number, false, &progress, &refusal) !=
         STATUS_OK) {
         return refusal_name(refusal.code);
     }
@@ -60,7 +60,7 @@ TEST(a_vm_has_one_export_at_a_time_until_it_is_released_or_abandoned)
     two_snapshots_take();
     assert_string_equal(export_ask(1), "export@0 #1 of 2;");
     assert_string_equal(export_ask(2), "another export of the VM");
-    vm_exports_release(world.orders, &vm()->disk, 1, false);
+    vm_exports_release(world.leader.orders, &vm()->disk, 1, false);
     assert_string_equal(world.told, "unexport@0 #1 of 2;");
     assert_string_equal(export_ask(2), "export@0 #2 of 2;");
     (void)told_after(LATER_MS);

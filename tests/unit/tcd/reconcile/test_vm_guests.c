@@ -1,13 +1,11 @@
 /* What the leader tells nodes about guests, and what it makes of their answers. What it proposes is
  * committed at once here. */
 #include "tests/support/base/test.h"
+#include "tests/support/cluster/leader_fixture.h"
 #include "tests/support/vm/guest_fixture.h"
 
 #include "lib/base/protobuf.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/replication/replica.h"
-#include "tcd/state/proposals.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -16,40 +14,20 @@ enum { GUEST = 1, LATER_MS = 3000 };
 
 static struct {
     struct fixture core;
-    struct tcd tcd;
-    struct vm_orders *orders;
+    struct leader leader;
     uint64_t now_ms;
     char told[256]; /* "ACTION NUMBER GRACE TEXT;" of each command */
     unsigned woken;
 } world;
 
-const struct registry *machine_registry(const struct machine *machine)
-{
-    (void)machine;
-    return world.core.registry;
-}
-
-bool replica_is_leader(const struct replica *replica)
-{
-    (void)replica;
-    return true;
-}
-
-bool node_server_reaches(const struct node_server *server, uint64_t registration_id)
-{
-    (void)server, (void)registration_id;
-    return true;
-}
-
-enum status node_server_send(struct node_server *server, uint64_t registration_id,
-                             Tccp__NodeMessageKind kind, struct view payload)
+static enum status on_send(uint64_t registration_id, Tccp__NodeMessageKind kind,
+                           struct view payload)
 {
     static const char *const actions[] = {"", "stop", "destroy", "pause", "reboot", "allow"};
     const struct vm *vm = fixture_vm(&world.core, GUEST);
     const size_t length = strlen(world.told);
     Tccp__VmCommand *command;
 
-    (void)server;
     if (kind != TCCP__NODE_MESSAGE_KIND__VM_COMMAND) {
         return STATUS_OK;
     }
@@ -64,9 +42,8 @@ enum status node_server_send(struct node_server *server, uint64_t registration_i
 }
 
 /* What nodes have said; the test decides the rest. */
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
-    (void)replica;
     if (command->kind != COMMAND_VM_REBOOTED && command->kind != COMMAND_VM_STOPPED &&
         command->kind != COMMAND_HOST_REPORTED) {
         done(argument, STATUS_BUSY, NULL);
@@ -76,46 +53,24 @@ void propose(struct replica *replica, struct command *command, proposal_done don
     done(argument, STATUS_OK, &world.core.outcome);
 }
 
-/* Not reached by these tests. */
-void vm_orders_release(struct vm_orders *orders, const struct digest *vm,
-                       enum order_purpose purpose)
-{
-    (void)orders, (void)vm, (void)purpose;
-    fail();
-}
-void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, ticket_tried done,
-                          void *argument)
-{
-    (void)orders, (void)vm, (void)done, (void)argument;
-    fail();
-}
-enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
-                                    struct merkle_proof *ret_proof)
-{
-    (void)machine, (void)leaf_index, (void)ret_proof;
-    fail();
-    return STATUS_IO;
-}
-
 static int start(void **state)
 {
     (void)state;
     memset(&world, 0, sizeof world);
-    world.tcd.replica = (struct replica *)&world;
     world.now_ms = time_boot_ms();
     fixture_start_guests(&world.core, 2);
     fixture_must(&world.core, fixture_guest_launch(&world.core, GUEST, 0));
     fixture_bring_up(&world.core, GUEST);
-    assert_ok(vm_orders_new(&world.tcd, &world.orders));
-    vm_orders_restart(world.orders, world.now_ms);
+    leader_start(&world.leader, &world.core,
+                 (struct leader_hooks){.propose = on_propose, .send = on_send});
+    vm_orders_restart(world.leader.orders, world.now_ms);
     return 0;
 }
 
 static int stop(void **state)
 {
     (void)state;
-    vm_orders_free(world.orders);
-    fixture_stop(&world.core);
+    leader_stop(&world.leader);
     return 0;
 }
 
@@ -125,7 +80,7 @@ static const char *told_after(uint64_t passed_ms)
 {
     world.told[0] = '\0';
     world.now_ms += passed_ms;
-    vm_orders_tick(world.orders, world.now_ms);
+    vm_orders_tick(world.leader.orders, world.now_ms);
     return world.told;
 }
 
@@ -154,12 +109,13 @@ static void say(unsigned node, const Tccp__GuestStatus *status)
     OWN(bytes) struct bytes bytes = {0};
 
     assert_ok(protobuf_pack(&status->base, 65536, &bytes));
-    vm_orders_guest_status(world.orders, fixture_node(&world.core, node), bytes_view(&bytes));
+    vm_orders_guest_status(world.leader.orders, fixture_node(&world.core, node),
+                           bytes_view(&bytes));
 }
 
 static struct guest_condition condition(void)
 {
-    return vm_orders_guest(world.orders, fixture_vm(&world.core, GUEST));
+    return vm_orders_guest(world.leader.orders, fixture_vm(&world.core, GUEST));
 }
 
 TEST(a_status_counts_only_from_the_owner_of_this_run_and_within_its_bounds)
@@ -176,7 +132,7 @@ TEST(a_status_counts_only_from_the_owner_of_this_run_and_within_its_bounds)
     status.generation++;
     status.last_words = protobuf_data(VIEW_OF_ARRAY(words));
     say(0, &status);
-    vm_orders_guest_status(world.orders, fixture_node(&world.core, 0), view_string("\xff"));
+    vm_orders_guest_status(world.leader.orders, fixture_node(&world.core, 0), view_string("\xff"));
     assert_int_equal(condition().panicked_at_s, 0);
     status.last_words.len--;
     status.problem = protobuf_string("no bridge\x1b[2J");
@@ -242,7 +198,7 @@ TEST(a_reboot_is_told_until_it_is_done_and_not_by_the_next_leader)
     assert_string_equal(told_after(LATER_MS), "reboot 1 5000 ;");
     status.reboot_number = 1;
     say(0, &status);
-    vm_orders_restart(world.orders, world.now_ms);
+    vm_orders_restart(world.leader.orders, world.now_ms);
     assert_string_equal(told_after(LATER_MS), "");
 }
 
@@ -268,7 +224,7 @@ static size_t words_kept(size_t size)
     report.event = TCCP__VM_EVENT__VM_EVENT_ENDED;
     report.last_words = protobuf_data((struct view){words, size});
     assert_ok(protobuf_pack(&report.base, 65536, &bytes));
-    vm_orders_report(world.orders, fixture_node(&world.core, 0), bytes_view(&bytes));
+    vm_orders_report(world.leader.orders, fixture_node(&world.core, 0), bytes_view(&bytes));
     assert_int_equal(vm->state, VM_STOPPED);
     return condition().last_words.size;
 }
@@ -306,19 +262,19 @@ TEST(what_a_node_runs_enters_the_state_when_the_level_has_risen)
     report.cpu_level = report.firmwares = UINT32_MAX; /* of a later release */
     report.networks = networks;
     report.n_networks = ARRAY_SIZE(networks);
-    vm_hosts_take(world.orders, fixture_node(&world.core, 0), &report);
+    vm_hosts_take(world.leader.orders, fixture_node(&world.core, 0), &report);
     (void)told_after(LATER_MS);
     assert_string_equal(host->accelerator, "kvm");
     assert_int_equal(host->guest_version, 0);
     fixture_raise_level(world.core.registry);
-    assert_true(vm_orders_await_hosts(world.orders, count_waking, &expected));
+    assert_true(vm_orders_await_hosts(world.leader.orders, count_waking, &expected));
     (void)told_after(100);
     assert_int_equal(world.woken, 1);
     assert_true(host->guest_version == GUEST_VERSION_SETUP && host->cpu_level == CPU_V4);
     assert_int_equal(host->network_count, 1);
     expected = STATUS_NOT_LEADER;
-    assert_true(vm_orders_await_hosts(world.orders, count_waking, &expected));
-    vm_orders_restart(world.orders, world.now_ms);
+    assert_true(vm_orders_await_hosts(world.leader.orders, count_waking, &expected));
+    vm_orders_restart(world.leader.orders, world.now_ms);
     assert_int_equal(world.woken, 2);
-    assert_false(vm_orders_await_hosts(world.orders, count_waking, &expected));
+    assert_false(vm_orders_await_hosts(world.leader.orders, count_waking, &expected));
 }

@@ -1,20 +1,17 @@
 /* When the leader has a VM looked at, and what it makes of the answer. What it proposes is
  * committed at once here; no tick comes but where a test says so. */
+#include "tests/support/cluster/leader_fixture.h"
 #include "tests/support/health/health_fixture.h"
 #include "tests/support/vm/vm.h"
 
 #include "tcd/core/health/health.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/replication/replica.h"
-#include "tcd/state/proposals.h"
 
 enum { VM = 1, SOON_MS = 300 };
 
 static struct {
     struct fixture core;
-    struct tcd tcd;
-    struct vm_orders *orders;
+    struct leader leader;
     struct private_key *tk_sign[2];
     uint64_t now_ms;
     unsigned order_count, pause_count, answer_count;
@@ -22,28 +19,9 @@ static struct {
     enum status answer;
 } world;
 
-const struct registry *machine_registry(const struct machine *machine)
+static enum status on_send(uint64_t registration_id, Tccp__NodeMessageKind kind,
+                           struct view payload)
 {
-    (void)machine;
-    return world.core.registry;
-}
-
-bool replica_is_leader(const struct replica *replica)
-{
-    (void)replica;
-    return true;
-}
-
-bool node_server_reaches(const struct node_server *server, uint64_t registration_id)
-{
-    (void)server, (void)registration_id;
-    return true;
-}
-
-enum status node_server_send(struct node_server *server, uint64_t registration_id,
-                             Tccp__NodeMessageKind kind, struct view payload)
-{
-    (void)server;
     if (kind == TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER) {
         assert_ok(health_order_parse(payload, &world.order, NULL));
         assert_int_equal(world.order.registration, registration_id);
@@ -51,40 +29,6 @@ enum status node_server_send(struct node_server *server, uint64_t registration_i
     }
     world.pause_count += kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND;
     return STATUS_OK;
-}
-
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
-{
-    (void)replica;
-    (void)fixture_do(&world.core, command);
-    done(argument, STATUS_OK, &world.core.outcome);
-}
-
-/* As if the order had been sent. */
-void vm_orders_release(struct vm_orders *orders, const struct digest *vm,
-                       enum order_purpose purpose)
-{
-    struct order_state *state = vm_orders_state(orders, vm);
-
-    (void)purpose;
-    state->released_generation = registry_vm(world.core.registry, vm)->generation;
-    state->sent_ms = world.now_ms;
-}
-
-/* These two are not reached by these tests. */
-void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, ticket_tried done,
-                          void *argument)
-{
-    (void)orders, (void)vm, (void)done, (void)argument;
-    fail();
-}
-
-enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
-                                    struct merkle_proof *ret_proof)
-{
-    (void)machine, (void)leaf_index, (void)ret_proof;
-    fail();
-    return STATUS_IO;
 }
 
 static const struct vm *vm(void)
@@ -95,9 +39,6 @@ static const struct vm *vm(void)
 /* Two nodes, with keys that sign. The policy suspends for a bad kernel, and looks seldom. */
 static int start(void **state)
 {
-    const struct digest seed = sha256(view_string("a seed"));
-    struct scope scope;
-
     (void)state;
     memset(&world, 0, sizeof world);
     fixture_start_health(&world.core, 2, VM,
@@ -115,24 +56,19 @@ static int start(void **state)
     }
     fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_READOPTED, VM));
     fixture_grant(&world.core, VM);
-    scope = registry_scope(world.core.registry);
-    assert_ok(authority_create(&scope, digest_view(&seed), &world.tcd.authority));
-    world.tcd.replica = (struct replica *)&world;
-    assert_ok(vm_orders_new(&world.tcd, &world.orders));
+    leader_start(&world.leader, &world.core, (struct leader_hooks){.send = on_send});
     /* Ahead of the clock, which so plays no part. */
     world.now_ms = time_boot_ms() + UINT64_C(1000) * 1000 * 1000;
-    vm_orders_restart(world.orders, world.now_ms);
+    vm_orders_restart(world.leader.orders, world.now_ms);
     return 0;
 }
 
 static int stop(void **state)
 {
     (void)state;
-    vm_orders_free(world.orders);
-    authority_free(world.tcd.authority);
+    leader_stop(&world.leader);
     private_key_free(world.tk_sign[0]);
     private_key_free(world.tk_sign[1]);
-    fixture_stop(&world.core);
     return 0;
 }
 
@@ -142,7 +78,7 @@ static unsigned orders_after(uint64_t passed_ms)
 {
     world.order_count = 0;
     world.now_ms += passed_ms;
-    vm_orders_tick(world.orders, world.now_ms);
+    vm_orders_tick(world.leader.orders, world.now_ms);
     return world.order_count;
 }
 
@@ -164,8 +100,10 @@ static void measure_as(unsigned node, const struct health_order *order, enum hea
     health_findings_add(&readings[PROPERTY_COVERT].findings, FOUND_TWO_PEAKS, "5 ms and 15 ms");
     health_findings_add(&readings[PROPERTY_MEMORY].findings, FOUND_QEMU_TRACED, "gdb");
     assert_ok(health_measurement_make(order, readings, VIEW_OF_ARRAY(key), &entropy,
-                                      authority_scope(world.tcd.authority), &signer, &bytes));
-    vm_orders_health_measurement(world.orders, fixture_node(&world.core, node), bytes_view(&bytes));
+                                      authority_scope(world.leader.keyring.authority), &signer,
+                                      &bytes));
+    vm_orders_health_measurement(world.leader.orders, fixture_node(&world.core, node),
+                                 bytes_view(&bytes));
 }
 
 static void measure(void)
@@ -185,7 +123,7 @@ static enum status ask(enum health_property property)
     struct health_question question = {.nonce = {{7}}, .answered = answered};
 
     question.wants[property] = true;
-    return vm_orders_attest(world.orders, vm(), &question);
+    return vm_orders_attest(world.leader.orders, vm(), &question);
 }
 
 static const struct health_watch *watch(enum health_property property)
@@ -250,7 +188,7 @@ TEST(silence_is_unknown_and_a_new_leader_looks_at_once)
 {
     settle();
     assert_ok(ask(PROPERTY_CPU));
-    vm_orders_restart(world.orders, world.now_ms);
+    vm_orders_restart(world.leader.orders, world.now_ms);
     assert_status(world.answer, STATUS_NOT_LEADER);
     assert_int_equal(orders_after(SOON_MS), 1);
     assert_int_equal(orders_after(2000), 1);
@@ -323,7 +261,7 @@ TEST(a_start_that_is_not_shown_is_not_the_images_and_no_detail_tells_of_the_host
 TEST(a_response_follows_its_commit_at_once_and_who_still_waits_is_refused)
 {
     settle();
-    vm_orders_restart(world.orders, world.now_ms);
+    vm_orders_restart(world.leader.orders, world.now_ms);
     assert_int_equal(orders_after(SOON_MS), 1);
     assert_ok(ask(PROPERTY_CPU));
     measure_as(0, &world.order, FOUND_COUNT, 2);
@@ -341,7 +279,7 @@ TEST(a_migration_has_the_look_begun_anew_and_its_blind_moments_are_no_verdict)
     assert_int_equal(orders_after(0), 1);
     before = world.order;
     fixture_must(&world.core, fixture_migration(&world.core, VM, 1));
-    vm_orders_release(world.orders, &vm()->id, ORDER_MIGRATE);
+    leader_assume_key_sent(&world.leader, vm(), world.now_ms);
     assert_int_equal(orders_after(SOON_MS), 1);
     measure_as(0, &before, FOUND_COUNT, 1);
     measure_as(0, &world.order, FOUND_NO_REGISTERS, 0);

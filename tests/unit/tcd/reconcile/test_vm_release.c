@@ -6,11 +6,10 @@
  */
 #include "tests/support/vm/guest_fixture.h"
 #include "tests/support/vm/vm.h"
+#include "tests/unit/tcd/reconcile/tickets.h"
 
 #include "lib/protocol/disk/disk_message.h"
-#include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/replication/replica.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,10 +17,8 @@
 struct fixture_release {
     struct fixture core;
     struct vm_fixture *vm;
-    struct tcd tcd;
-    struct vm_orders orders;
-    struct order_state state;
-    struct authority *authority;
+    struct leader leader;
+    struct order_state *state;
     /* The question that the majority was asked last. */
     replica_done done;
     void *argument;
@@ -30,28 +27,31 @@ struct fixture_release {
     struct bytes order;
 };
 
-/* The functions that are played have no argument that leads to the test. */
+/* The hooks have no argument that leads to the test. */
 static struct fixture_release *played;
 
-const struct registry *machine_registry(const struct machine *machine)
+static uint64_t now_ms(void)
 {
-    (void)machine;
-    return played->core.registry;
+    return 5000;
 }
 
-enum status replica_read(struct replica *replica, replica_done done, void *argument)
+/* What follows a release is not committed. */
+static void on_propose(UNUSED struct command *command, proposal_done done, void *argument)
 {
-    (void)replica;
+    done(argument, STATUS_BUSY, NULL);
+}
+
+static enum status on_read(replica_done done, void *argument)
+{
     assert_null(played->done);
     played->done = done;
     played->argument = argument;
     return STATUS_OK;
 }
 
-enum status node_server_send(struct node_server *server, uint64_t registration_id,
-                             Tccp__NodeMessageKind kind, struct view payload)
+static enum status on_send(uint64_t registration_id, Tccp__NodeMessageKind kind,
+                           struct view payload)
 {
-    (void)server;
     assert_int_equal(kind, TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER);
     assert_int_equal(registration_id, fixture_node(&played->core, 0)->registration.id);
     if (played->send_status == STATUS_OK) {
@@ -61,65 +61,17 @@ enum status node_server_send(struct node_server *server, uint64_t registration_i
     return played->send_status;
 }
 
-struct order_state *vm_orders_state(struct vm_orders *orders, const struct digest *vm)
-{
-    assert_ptr_equal(orders, &played->orders);
-    assert_true(digest_equal(vm, &played->vm->vm));
-    return &played->state;
-}
-
-void vm_orders_look(struct vm_orders *orders, const struct digest *vm)
-{
-    assert_ptr_equal(orders, &played->orders);
-    assert_true(digest_equal(vm, &played->vm->vm));
-}
-
-static enum status sign_with_authority(const void *authority, struct view canonical,
-                                       struct bytes *ret_signature)
-{
-    return authority_sign(authority, canonical, ret_signature);
-}
-
-struct signer vm_orders_signer(const struct tcd *tcd)
-{
-    return (struct signer){.sign = sign_with_authority, .key = tcd->authority};
-}
-
-void vm_orders_log_failure(const char *event, const struct digest *vm, enum status status,
-                           const struct refusal *refusal)
-{
-    (void)event;
-    (void)vm;
-    (void)refusal;
-    assert_int_not_equal(status, STATUS_OK);
-}
-
 /* A registry in which node 0, whose keys are the VM's fixture's, was just given the VM. */
 static void launch(struct fixture_release *fixture, bool disk_lasts)
 {
     const struct vm_fixture *vm = fixture->vm;
-    const struct scope *scope = authority_scope(fixture->authority);
     struct command command = fixture_registration(&fixture->core, 0);
-    OWN(bytes) struct bytes ticket = {0};
     OWN(bytes) struct bytes request = {0};
 
     command.node_registered.tk_kem = VIEW_OF_ARRAY(vm->tk_point);
     assert_int_equal(fixture_do(&fixture->core, &command), REFUSAL_NONE);
     fixture_register(&fixture->core, 1);
-    assert_ok(ticket_seal(&(struct ticket_content){.nonce = VIEW_OF_ARRAY(vm->nonce),
-                                                   .key = VIEW_OF_ARRAY(vm->key),
-                                                   .policy = bytes_view(&vm->policy_bytes),
-                                                   .cust_sign = public_key_spki(vm->cust_public),
-                                                   .expiry_s = VM_TICKET_EXPIRY_S},
-                          scope, authority_tc_kem_point(fixture->authority), &vm->image, vm_entropy,
-                          &ticket));
-    assert_ok(launch_request_make(
-        &(struct launch_request_content){.name = "web",
-                                         .image_manifest = bytes_view(&vm->manifest_bytes),
-                                         .image_signature = bytes_view(&vm->manifest_signature),
-                                         .ticket = bytes_view(&ticket),
-                                         .image_location = "/srv/images"},
-        scope, &vm->by_customer, &request));
+    request = request_with_ticket(&fixture->leader, vm);
     if (disk_lasts) {
         fixture_add_guests(&fixture->core);
     }
@@ -147,7 +99,7 @@ static int set_up(void **state)
 {
     struct fixture_release *fixture = calloc(1, sizeof *fixture);
     void *vm = NULL;
-    struct digest seed = sha256(view_string("a seed"));
+    struct scope scope;
 
     assert_non_null(fixture);
     played = fixture;
@@ -155,11 +107,16 @@ static int set_up(void **state)
     fixture->vm = vm;
     policy_set(fixture->vm, "even", true);
     fixture_start(&fixture->core, 2);
-    assert_ok(authority_create(&(struct scope){fixture->vm->scope.perimeter_id,
-                                               registry_perimeter(fixture->core.registry)->epoch},
-                               digest_view(&seed), &fixture->authority));
-    fixture->tcd = (struct tcd){.authority = fixture->authority};
-    fixture->orders = (struct vm_orders){.tcd = &fixture->tcd, .now_ms = 5000};
+    scope = (struct scope){fixture->vm->scope.perimeter_id,
+                           registry_perimeter(fixture->core.registry)->epoch};
+    leader_start(&fixture->leader, &fixture->core,
+                 (struct leader_hooks){.propose = on_propose,
+                                       .read = on_read,
+                                       .send = on_send,
+                                       .now_ms = now_ms,
+                                       .scope = &scope});
+    vm_orders_restart(fixture->leader.orders, now_ms());
+    fixture->state = vm_orders_state(fixture->leader.orders, &fixture->vm->vm);
     launch(fixture, false);
     *state = fixture;
     return 0;
@@ -172,8 +129,7 @@ static int tear_down(void **state)
 
     assert_null(fixture->done);
     bytes_free(&fixture->order);
-    authority_free(fixture->authority);
-    fixture_stop(&fixture->core);
+    leader_stop(&fixture->leader);
     (void)vm_tear_down(&vm);
     free(fixture);
     return 0;
@@ -183,7 +139,7 @@ TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
 
 static void release(struct fixture_release *fixture)
 {
-    vm_orders_release(&fixture->orders, &fixture->vm->vm, ORDER_LAUNCH);
+    vm_orders_release(fixture->leader.orders, &fixture->vm->vm, ORDER_LAUNCH);
     assert_non_null(fixture->done);
     assert_null(fixture->order.data);
 }
@@ -212,7 +168,7 @@ static void answer(struct fixture_release *fixture, enum status status)
 static void expect_nothing_sent(struct fixture_release *fixture)
 {
     assert_null(fixture->order.data);
-    assert_int_equal(fixture->state.released_generation, 0);
+    assert_int_equal(fixture->state->released_generation, 0);
 }
 
 TEST(a_leader_that_leads_no_more_releases_no_key)
@@ -315,7 +271,7 @@ TEST(a_migration_that_only_the_states_copy_of_the_policy_allows_gets_no_key)
     command.vm.vm = fixture->vm->vm;
     command.vm.lifetime_ms = 1000;
     assert_int_equal(fixture_do(&fixture->core, &command), REFUSAL_NONE);
-    vm_orders_release(&fixture->orders, &fixture->vm->vm, ORDER_MIGRATE);
+    vm_orders_release(fixture->leader.orders, &fixture->vm->vm, ORDER_MIGRATE);
     answer(fixture, STATUS_OK);
     expect_nothing_sent(fixture);
 }
@@ -329,7 +285,7 @@ TEST(a_node_that_is_not_connected_has_nothing_released_to_it)
     answer(fixture, STATUS_OK);
     expect_nothing_sent(fixture);
     /* No report is taken for one about this order. */
-    assert_true(digest_is_zero(&fixture->state.order));
+    assert_true(digest_is_zero(&fixture->state->order));
 }
 
 TEST(the_owner_gets_the_key_once_a_majority_has_confirmed)
@@ -340,7 +296,8 @@ TEST(the_owner_gets_the_key_once_a_majority_has_confirmed)
     OWN(launch_order) struct launch_order order = {.image_location = ""};
     OWN(vm_secret) struct vm_secret secret = {.plaintext = {0}};
     OWN(public_key) struct public_key *tc_sign = NULL;
-    struct order_expectation expectation = {.scope = *authority_scope(fixture->authority),
+    struct order_expectation expectation = {.scope =
+                                                *authority_scope(fixture->leader.keyring.authority),
                                             .node = tpm_name_view(&node->ek_name),
                                             .registration = node->registration.id};
     struct launch_policy policy;
@@ -348,13 +305,14 @@ TEST(the_owner_gets_the_key_once_a_majority_has_confirmed)
 
     release(fixture);
     answer(fixture, STATUS_OK);
-    assert_int_equal(fixture->state.released_generation,
+    assert_int_equal(fixture->state->released_generation,
                      registry_vm(fixture->core.registry, &vm->vm)->generation);
-    assert_int_equal(fixture->state.sent_ms, fixture->orders.now_ms);
-    assert_ok(public_key_parse(authority_tc_sign_public(fixture->authority), &tc_sign));
+    assert_int_equal(fixture->state->sent_ms, now_ms());
+    assert_ok(
+        public_key_parse(authority_tc_sign_public(fixture->leader.keyring.authority), &tc_sign));
     expectation.tc_sign = tc_sign;
     assert_ok(launch_order_check(bytes_view(&fixture->order), &expectation, &order, &refusal));
-    assert_true(digest_equal(&order.digest, &fixture->state.order));
+    assert_true(digest_equal(&order.digest, &fixture->state->order));
     assert_ok(
         launch_order_open(&order, &expectation.scope, 0, vm->tk_kem, &secret, &policy, &refusal));
     assert_true(view_equal(secret.key, VIEW_OF_ARRAY(vm->key)));

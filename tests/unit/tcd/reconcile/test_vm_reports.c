@@ -1,10 +1,9 @@
 /* What nodes say of VMs, and what the coordinator makes of it. What is proposed is caught here. */
 #include "tests/support/base/test.h"
-#include "tests/support/cluster/core_fixture.h"
+#include "tests/support/cluster/leader_fixture.h"
 
 #include "lib/base/protobuf.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/state/proposals.h"
 
 #include "proto/node.pb-c.h"
 
@@ -13,182 +12,60 @@
 
 struct fixture_reports {
     struct fixture core;
-    struct tcd tcd;
-    struct vm_orders orders;
+    struct leader leader;
     struct command command; /* that was proposed last */
     unsigned proposals;
-    char failure[CORE_DETAIL_LENGTH_MAX + 1]; /* of the migration */
-    Tccp__VmAction told;                      /* to the node */
+    Tccp__VmAction told; /* to the node */
     uint64_t told_generation;
 };
 
-/* The functions that are played have no argument that leads to the test. */
+/* The hooks have no argument that leads to the test. */
 static struct fixture_reports *played;
 
-const struct registry *machine_registry(const struct machine *machine)
+/* Nothing is committed. */
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
-    (void)machine;
-    return played->core.registry;
-}
-
-void vm_orders_propose(struct vm_orders *orders, const struct vm *vm, const struct node *node,
-                       struct command *command)
-{
-    (void)orders;
-    (void)vm;
-    (void)node;
     played->command = *command;
     played->proposals++;
+    if (command->kind == COMMAND_HOST_REPORTED) {
+        done(argument, STATUS_OK, &played->core.outcome);
+    } else {
+        done(argument, STATUS_BUSY, NULL);
+    }
 }
 
-void vm_migrations_failed(struct vm_orders *orders, const struct node *node, const struct vm *vm,
-                          const char *detail)
+static enum status on_send(UNUSED uint64_t registration_id, Tccp__NodeMessageKind kind,
+                           struct view payload)
 {
-    (void)orders;
-    (void)node;
-    (void)vm;
-    (void)snprintf(played->failure, sizeof played->failure, "%s", detail);
-}
+    Tccp__VmCommand *command = tccp__vm_command__unpack(NULL, payload.size, payload.data);
 
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
-{
-    (void)replica;
-    assert_int_equal(command->kind, COMMAND_HOST_REPORTED);
-    played->command = *command;
-    played->proposals++;
-    done(argument, STATUS_OK, &played->core.outcome);
-}
-
-/* Not reached by these tests. */
-uint64_t vm_orders_fence_ms(const struct vm *vm, uint64_t lease_s)
-{
-    (void)vm, (void)lease_s;
-    fail();
-    return 0;
-}
-bool vm_orders_is_due(const struct vm_orders *orders, uint64_t *last_ms, uint64_t interval_ms)
-{
-    (void)orders, (void)last_ms, (void)interval_ms;
-    fail();
-    return false;
-}
-struct order_state *vm_orders_state(struct vm_orders *orders, const struct digest *vm)
-{
-    (void)orders;
-    (void)vm;
-    fail();
-    return NULL;
-}
-struct signer vm_orders_signer(const struct tcd *tcd)
-{
-    (void)tcd;
-    fail();
-    return (struct signer){0};
-}
-void vm_orders_log_failure(const char *event, const struct digest *vm, enum status status,
-                           const struct refusal *refusal)
-{
-    (void)event;
-    (void)vm;
-    (void)status;
-    (void)refusal;
-}
-void vm_orders_command(struct vm_orders *orders, const struct digest *vm, uint64_t generation,
-                       const struct node *node, Tccp__VmAction action)
-{
-    (void)orders;
-    (void)vm;
-    (void)node;
-    played->told_generation = generation;
-    played->told = action;
-}
-void vm_disks_opened(struct vm_orders *orders, const struct disk *disk, const struct node *node,
-                     const Tccp__VmReport *report)
-{
-    (void)orders, (void)disk, (void)node, (void)report;
-    fail();
-}
-
-const struct disk *vm_disks_named(const struct vm *vm, const Tccp__VmReport *report)
-{
-    (void)report;
-    return &vm->disk;
-}
-
-void vm_disks_not_attached(struct vm_orders *orders, const struct disk *disk,
-                           const struct node *node, const Tccp__VmReport *report,
-                           const char *detail)
-{
-    (void)orders, (void)disk, (void)node, (void)report, (void)detail;
-    fail();
-}
-
-void vm_disks_erased(struct vm_orders *orders, const struct disk *disk, const struct node *node)
-{
-    (void)orders, (void)disk, (void)node;
-    fail();
-}
-
-void vm_labels_take(struct vm_orders *orders, const struct node *node,
-                    const Tccp__VmInventory *inventory)
-{
-    (void)orders, (void)node, (void)inventory;
-}
-
-void vm_disks_take_end(const struct vm *vm, const Tccp__VmReport *report, struct command *command)
-{
-    (void)report, (void)command;
-    assert_false(vm_disk_lasts(vm));
-}
-
-void vm_snapshots_ended(struct vm_orders *orders, const struct disk *disk, const struct node *node,
-                        const Tccp__VmReport *report, const char *detail)
-{
-    (void)orders, (void)disk, (void)node, (void)report, (void)detail;
-    fail();
-}
-
-void vm_snapshots_tidied(struct vm_orders *orders, const struct disk *disk, const struct node *node,
-                         const Tccp__VmReport *report)
-{
-    (void)orders, (void)disk, (void)node, (void)report;
-    fail();
-}
-
-void vm_snapshots_copying(struct vm_orders *orders, const struct disk *disk,
-                          const struct node *node, const Tccp__VmReport *report)
-{
-    (void)orders, (void)disk, (void)node, (void)report;
-    fail();
-}
-
-void vm_exports_heard(struct vm_orders *orders, const struct disk *disk, const struct node *node,
-                      const Tccp__VmReport *report, const char *detail)
-{
-    (void)orders, (void)disk, (void)node, (void)report, (void)detail;
-    fail();
-}
-
-enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
-                                    struct merkle_proof *ret_proof)
-{
-    (void)machine;
-    (void)leaf_index;
-    (void)ret_proof;
-    fail();
-    return STATUS_IO;
+    assert_int_equal(kind, TCCP__NODE_MESSAGE_KIND__VM_COMMAND);
+    played->told_generation = command->generation;
+    played->told = command->action;
+    tccp__vm_command__free_unpacked(command, NULL);
+    return STATUS_OK;
 }
 
 static void start(struct fixture_reports *fixture)
 {
     memset(fixture, 0, sizeof *fixture);
-    fixture->orders.tcd = &fixture->tcd;
-    vm_hosts_init(&fixture->orders);
     fixture_start(&fixture->core, 2);
     fixture_register(&fixture->core, 0);
     fixture_register(&fixture->core, 1);
     fixture_run(&fixture->core, 1, 0);
+    leader_start(&fixture->leader, &fixture->core,
+                 (struct leader_hooks){.propose = on_propose, .send = on_send});
+    vm_orders_restart(fixture->leader.orders, time_boot_ms());
     played = fixture;
+}
+
+/* Returns the generation of the VM while it migrates. */
+static uint64_t migration_begins(struct fixture_reports *fixture)
+{
+    const struct command command = fixture_migration(&fixture->core, 1, 1);
+
+    assert_int_equal(fixture_do(&fixture->core, &command), REFUSAL_NONE);
+    return fixture_vm(&fixture->core, 1)->generation;
 }
 
 static void report(struct fixture_reports *fixture, Tccp__VmEvent event, uint64_t generation,
@@ -202,7 +79,7 @@ static void report(struct fixture_reports *fixture, Tccp__VmEvent event, uint64_
     message.event = event;
     message.detail = protobuf_string(detail);
     assert_ok(protobuf_pack(&message.base, 4096, &bytes));
-    vm_orders_report(&fixture->orders, fixture_node(&fixture->core, 0), bytes_view(&bytes));
+    vm_orders_report(fixture->leader.orders, fixture_node(&fixture->core, 0), bytes_view(&bytes));
 }
 
 TEST(a_report_about_another_generation_is_ignored)
@@ -211,10 +88,10 @@ TEST(a_report_about_another_generation_is_ignored)
 
     start(&fixture);
     report(&fixture, TCCP__VM_EVENT__VM_EVENT_FAILED, 2, "QEMU ended");
-    report(&fixture, TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED, 2, "QEMU ended");
+    report(&fixture, TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED, migration_begins(&fixture) + 1,
+           "QEMU ended");
     assert_int_equal(fixture.proposals, 0);
-    assert_string_equal(fixture.failure, "");
-    fixture_stop(&fixture.core);
+    leader_stop(&fixture.leader);
 }
 
 /* What QEMU said may have line ends in it. */
@@ -228,14 +105,16 @@ TEST(a_detail_with_control_characters_is_not_the_end_of_the_report)
     assert_int_equal(fixture.proposals, 1);
     assert_int_equal(fixture.command.kind, COMMAND_VM_STOPPED);
     assert_string_equal(fixture.command.vm.detail, "one two  three ");
-    report(&fixture, TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED, 1, "the\rlink\n");
-    assert_string_equal(fixture.failure, "the link ");
     memset(longest, '\n', sizeof longest);
     longest[sizeof longest - 1] = '\0';
     report(&fixture, TCCP__VM_EVENT__VM_EVENT_FAILED, 1, longest);
     assert_int_equal(strlen(fixture.command.vm.detail), 160);
     assert_null(strchr(fixture.command.vm.detail, '\n'));
-    fixture_stop(&fixture.core);
+    report(&fixture, TCCP__VM_EVENT__VM_EVENT_MIGRATION_FAILED, migration_begins(&fixture),
+           "the\rlink\n");
+    assert_int_equal(fixture.command.kind, COMMAND_MIGRATION_ABORTED);
+    assert_string_equal(fixture.command.migration.reason, "source: the link ");
+    leader_stop(&fixture.leader);
 }
 
 TEST(a_vm_that_is_lost_or_failed_has_a_reason)
@@ -248,11 +127,11 @@ TEST(a_vm_that_is_lost_or_failed_has_a_reason)
     assert_string_equal(fixture.command.vm.detail, "its node gave no reason");
     /* Its node registers anew, and holds nothing. */
     fixture_register(&fixture.core, 0);
-    vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), (struct view){0});
+    vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0), (struct view){0});
     assert_int_equal(fixture.proposals, 2);
     assert_int_equal(fixture.command.vm.cause, STOP_LOST);
     assert_string_equal(fixture.command.vm.detail, "its node came back without it");
-    fixture_stop(&fixture.core);
+    leader_stop(&fixture.leader);
 }
 
 /* Whether it is still there matters only where it could be started anew. */
@@ -276,9 +155,10 @@ TEST(a_vm_that_had_ended_is_not_lost_again_with_each_registration)
         assert_int_equal(fixture_do(&fixture.core, &command), REFUSAL_NONE);
         assert_int_equal(fixture_vm(&fixture.core, 1)->state, VM_LOST);
         fixture_register(&fixture.core, 0);
-        vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), (struct view){0});
+        vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0),
+                            (struct view){0});
         assert_int_equal(fixture.proposals, with_node);
-        fixture_stop(&fixture.core);
+        leader_stop(&fixture.leader);
     }
 }
 
@@ -295,12 +175,10 @@ TEST(a_vm_is_not_lost_with_its_node_for_an_agent_without_a_launcher)
     inventory.host = &host;
     assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
     fixture_register(&fixture.core, 0);
-    vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
+    vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
     assert_int_equal(fixture.command.kind, COMMAND_VM_STOPPED);
     assert_int_equal(fixture.command.vm.cause, STOP_FAILED);
-    vm_hosts_clear(&fixture.orders, STATUS_NOT_LEADER);
-    table_free(&fixture.orders.hosts);
-    fixture_stop(&fixture.core);
+    leader_stop(&fixture.leader);
 }
 
 static void show_inventory(struct fixture_reports *fixture, const struct digest *vm)
@@ -317,7 +195,8 @@ static void show_inventory(struct fixture_reports *fixture, const struct digest 
     }
     assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
     fixture->told = TCCP__VM_ACTION__VM_ACTION_UNSPECIFIED;
-    vm_orders_inventory(&fixture->orders, fixture_node(&fixture->core, 0), bytes_view(&bytes));
+    vm_orders_inventory(fixture->leader.orders, fixture_node(&fixture->core, 0),
+                        bytes_view(&bytes));
 }
 
 /* Its coordinator lost its state: the VM is all that there is. */
@@ -328,20 +207,18 @@ TEST(a_vm_that_the_state_does_not_know_is_frozen_until_people_decide)
     size_t cursor = 0;
 
     start(&fixture);
-    TABLE_INIT(&fixture.orders.unknown, struct unknown_vm, copy);
     show_inventory(&fixture, &vm);
     assert_int_equal(fixture.told, TCCP__VM_ACTION__VM_ACTION_PAUSE);
     assert_int_equal(fixture.told_generation, 5);
-    assert_true(vm_orders_has_unknown(&fixture.orders, &vm));
-    vm_orders_destroy_unknown(&fixture.orders, &vm);
+    assert_true(vm_orders_has_unknown(fixture.leader.orders, &vm));
+    vm_orders_destroy_unknown(fixture.leader.orders, &vm);
     assert_int_equal(fixture.told, TCCP__VM_ACTION__VM_ACTION_DESTROY);
     /* That may have been lost on its way. */
     show_inventory(&fixture, &vm);
     assert_int_equal(fixture.told, TCCP__VM_ACTION__VM_ACTION_DESTROY);
     show_inventory(&fixture, NULL);
-    assert_null(vm_orders_unknown_next(&fixture.orders, &cursor));
-    table_free(&fixture.orders.unknown);
-    fixture_stop(&fixture.core);
+    assert_null(vm_orders_unknown_next(fixture.leader.orders, &cursor));
+    leader_stop(&fixture.leader);
 }
 
 /* What a node says that it has waits until all members understand it, and is proposed until the
@@ -363,21 +240,20 @@ TEST(what_a_node_has_is_brought_into_the_state)
     host.cpu_model = model;
     inventory.host = &host;
     assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
-    vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
+    vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
     assert_int_equal(fixture.proposals, 0);
     fixture_raise_level(fixture.core.registry);
-    vm_hosts_tick(&fixture.orders);
+    vm_hosts_tick(fixture.leader.orders);
     assert_int_equal(fixture.proposals, 1);
     assert_int_equal(fixture.command.host_reported.memory_size, 1 << 30);
     assert_string_equal(fixture.command.host_reported.accelerator, "kvm");
     assert_int_equal(strlen(fixture.command.host_reported.cpu_model), CORE_VALUE_LENGTH_MAX);
     assert_int_equal(fixture.command.host_reported.cpu_model[1], '?');
     assert_int_equal(fixture_do(&fixture.core, &fixture.command), REFUSAL_NONE);
-    vm_hosts_tick(&fixture.orders);
+    vm_hosts_tick(fixture.leader.orders);
     assert_int_equal(fixture.proposals, 1);
-    assert_int_equal(fixture.orders.hosts.count, 0);
-    table_free(&fixture.orders.hosts);
-    fixture_stop(&fixture.core);
+    assert_int_equal(fixture.leader.orders->hosts.count, 0);
+    leader_stop(&fixture.leader);
 }
 
 /* It would keep the coordinator from everything else while it is compared. */
@@ -390,7 +266,6 @@ TEST(an_inventory_of_more_copies_than_a_node_can_hold_is_ignored)
     Tccp__VmInventory inventory = TCCP__VM_INVENTORY__INIT;
 
     start(&fixture);
-    TABLE_INIT(&fixture.orders.unknown, struct unknown_vm, copy);
     for (unsigned i = 0; i < COPIES; i++) {
         tccp__vm_copy__init(&copies[i]);
         vms[i] = fixture_digest("unknown", i);
@@ -403,11 +278,10 @@ TEST(an_inventory_of_more_copies_than_a_node_can_hold_is_ignored)
         OWN(bytes) struct bytes bytes = {0};
 
         assert_ok(protobuf_pack(&inventory.base, 1 << 20, &bytes));
-        vm_orders_inventory(&fixture.orders, fixture_node(&fixture.core, 0), bytes_view(&bytes));
-        assert_int_equal(fixture.orders.unknown.count,
+        vm_orders_inventory(fixture.leader.orders, fixture_node(&fixture.core, 0),
+                            bytes_view(&bytes));
+        assert_int_equal(fixture.leader.orders->unknown.count,
                          inventory.n_copies == COPIES ? 0 : COPIES - 1);
     }
-    vm_unknown_clear(&fixture.orders);
-    table_free(&fixture.orders.unknown);
-    fixture_stop(&fixture.core);
+    leader_stop(&fixture.leader);
 }

@@ -1,83 +1,44 @@
 /* The state after a recovery, and the leader's search for VMs. What it proposes is committed at
- * once here; nothing reaches a node but commands. */
+ * once here; nothing reaches a node but commands and keys. */
 #include "tests/support/base/test.h"
-#include "tests/support/cluster/core_fixture.h"
+#include "tests/unit/tcd/reconcile/tickets.h"
 
 #include "lib/base/protobuf.h"
-#include "tcd/nodes/node_server.h"
+#include "lib/perimeter/era.h"
 #include "tcd/reconcile/vm_orders_internal.h"
-#include "tcd/state/proposals.h"
 
 enum { NODES = 3, DAY_MS = 24 * 3600 * 1000 };
 
-/* The functions that are played have no argument that leads to the test. */
 static struct world {
     struct fixture core;
-    struct tcd tcd;
-    struct vm_orders *orders;
+    struct leader leader;
     uint64_t now_ms;
     uint64_t commanded;  /* the registration that was told last to end a copy */
     bool lacks_launcher; /* the next node that comes back */
 } world;
 
-const struct registry *machine_registry(const struct machine *machine)
+static enum status on_send(uint64_t registration_id, Tccp__NodeMessageKind kind,
+                           struct view payload)
 {
-    (void)machine;
-    return world.core.registry;
-}
-
-bool replica_is_leader(const struct replica *replica)
-{
-    (void)replica;
-    return true;
-}
-
-bool node_server_reaches(const struct node_server *server, uint64_t registration_id)
-{
-    (void)server, (void)registration_id;
-    return true;
-}
-
-enum status node_server_send(struct node_server *server, uint64_t registration_id,
-                             Tccp__NodeMessageKind kind, struct view payload)
-{
-    (void)server, (void)payload;
+    if (kind == TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER) {
+        assert_int_equal(purpose_of_order(&world.leader, registration_id, payload), ORDER_READOPT);
+        return STATUS_OK;
+    }
     assert_int_equal(kind, TCCP__NODE_MESSAGE_KIND__VM_COMMAND);
     world.commanded = registration_id;
     return STATUS_OK;
 }
 
-enum status machine_last_leaf_proof(const struct machine *machine, uint64_t leaf_index,
-                                    struct merkle_proof *ret_proof)
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
-    (void)machine, (void)leaf_index, (void)ret_proof;
-    fail();
-    return STATUS_IO;
-}
-
-void propose(struct replica *replica, struct command *command, proposal_done done, void *argument)
-{
-    (void)replica;
+    if (command->kind == COMMAND_RESTART_AUTHORIZED) {
+        fail_msg("started anew, though its customer may have stopped it");
+    }
     if (command->kind == COMMAND_GRANT_ISSUED) {
         done(argument, STATUS_BUSY, NULL);
         return;
     }
-    (void)fixture_do(&world.core, command);
-    done(argument, STATUS_OK, &world.core.outcome);
-}
-
-void vm_orders_release(struct vm_orders *orders, const struct digest *vm,
-                       enum order_purpose purpose)
-{
-    (void)orders, (void)vm;
-    assert_int_equal(purpose, ORDER_READOPT);
-}
-
-void vm_orders_try_ticket(const struct vm_orders *orders, const struct vm *vm, ticket_tried done,
-                          void *argument)
-{
-    (void)orders, (void)vm, (void)done, (void)argument;
-    fail_msg("started anew, though its customer may have stopped it");
+    leader_commit(&world.leader, command, done, argument);
 }
 
 static enum refusal_code apply(struct command command)
@@ -104,21 +65,22 @@ static int set_up(void **state)
     world = (struct world){.now_ms = time_boot_ms()};
     fixture_start(&world.core, NODES);
     for (unsigned node = 0; node < NODES; node++) {
-        fixture_register(&world.core, node);
+        register_with_real_key(&world.core, node);
     }
+    leader_start(&world.leader, &world.core,
+                 (struct leader_hooks){.propose = on_propose, .send = on_send});
     launch = fixture_launch(&world.core, 1, 0);
     launch.launch_authorized.policy.may_revert = false;
-    assert_int_equal(apply(launch), REFUSAL_NONE);
+    launch_with_real_ticket(&world.leader, launch);
     fixture_grant(&world.core, 1);
     assert_int_equal(apply_to_vm(COMMAND_LAUNCHED), REFUSAL_NONE);
-    return vm_orders_new(&world.tcd, &world.orders) != STATUS_OK;
+    return 0;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    vm_orders_free(world.orders);
-    fixture_stop(&world.core);
+    leader_stop(&world.leader);
     return 0;
 }
 
@@ -134,14 +96,14 @@ static void pass(uint64_t duration_ms)
         registry_free(world.core.registry);
         assert_ok(registry_restore(bytes_view(&snapshot), &world.core.registry));
         world.now_ms += i == 0 ? duration_ms : 0;
-        vm_orders_tick(world.orders, world.now_ms);
+        vm_orders_tick(world.leader.orders, world.now_ms);
     }
 }
 
 static void recover(void)
 {
     assert_int_equal(apply(fixture_recovery(&world.core)), REFUSAL_NONE);
-    vm_orders_restart(world.orders, world.now_ms);
+    vm_orders_restart(world.leader.orders, world.now_ms);
     pass(0);
 }
 
@@ -166,9 +128,9 @@ static void comes_back(unsigned node, const struct sighting *has)
         inventory.n_copies = 1;
         inventory.copies = &copies;
     }
-    fixture_register(&world.core, node);
+    register_with_real_key(&world.core, node);
     assert_ok(protobuf_pack(&inventory.base, 4096, &bytes));
-    vm_orders_inventory(world.orders, fixture_node(&world.core, node), bytes_view(&bytes));
+    vm_orders_inventory(world.leader.orders, fixture_node(&world.core, node), bytes_view(&bytes));
     pass(0);
 }
 
@@ -294,11 +256,10 @@ TEST(between_copies_that_older_agents_cannot_tell_apart_nobody_guesses)
 
 TEST(a_survivor_serves_nobody_before_its_recovery_is_committed)
 {
-    const struct tcd survivor = {.replica = (struct replica *)&world, .raft_id = ERA_SPAN};
-
-    assert_false(tcd_leads(&survivor));
+    world.leader.consensus.raft_id = ERA_SPAN;
+    assert_false(consensus_leads(&world.leader.consensus));
     recover();
-    assert_true(tcd_leads(&survivor));
+    assert_true(consensus_leads(&world.leader.consensus));
 }
 
 TEST(an_agent_without_a_launcher_cannot_say_that_nothing_runs_there)

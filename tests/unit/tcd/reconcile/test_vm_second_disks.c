@@ -85,7 +85,7 @@ static void restart_with_data(void)
         fixture_try_as(&world.core, FIXTURE_ALICE,
                        fixture_vm_command(&world.core, COMMAND_RESTART_AUTHORIZED, VM)),
         "none");
-    vm_orders_release(world.orders, &vm()->id, ORDER_LAUNCH);
+    leader_assume_key_sent(&world.leader, vm(), time_boot_ms());
 }
 
 TEST(a_second_disk_is_told_until_it_is_opened_and_then_until_the_guest_has_it)
@@ -101,12 +101,12 @@ TEST(a_second_disk_is_told_until_it_is_opened_and_then_until_the_guest_has_it)
                         "disk@0 1/0 1G;disk-1 1/0 1G;");
     say_status_of_data(0, 1);
     say_status_of_data(FIXTURE_DISK_SIZE, SECOND_DISK_COUNT_MAX + 1);
-    assert_int_equal(vm_orders_disk(world.orders, data()).size, 0);
+    assert_int_equal(vm_orders_disk(world.leader.orders, data()).size, 0);
     assert_string_equal(told_after(LATER_MS), "disk@0 1/0 1G;disk-1 1/0 1G;");
     say_status_of_data(FIXTURE_DISK_SIZE, 1);
     assert_string_equal(told_after(LATER_MS), "");
-    assert_string_equal(vm_orders_disk(world.orders, data()).problem, "full?");
-    assert_string_equal(vm_orders_disk(world.orders, &vm()->disk).problem, "");
+    assert_string_equal(vm_orders_disk(world.leader.orders, data()).problem, "full?");
+    assert_string_equal(vm_orders_disk(world.leader.orders, &vm()->disk).problem, "");
 }
 
 TEST(one_that_is_refused_or_another_is_detached_and_its_node_is_told_until_it_has_dropped_it)
@@ -214,7 +214,7 @@ TEST(a_removed_disk_is_erased_under_its_own_id_and_generation)
     erased.generation = disk_generation(data());
     (void)say(0, vm_orders_report, &erased.base);
     assert_string_equal(told_after(LATER_MS), "");
-    assert_int_equal(world.orders->disks.count, 0);
+    assert_int_equal(world.leader.orders->disks.count, 0);
 }
 
 TEST(a_nodes_word_that_it_runs_second_disks_waits_for_their_level)
@@ -224,7 +224,7 @@ TEST(a_nodes_word_that_it_runs_second_disks_waits_for_their_level)
 
     host.second_disks = true;
     world.core.registry->level = LEVEL_GUESTS;
-    vm_hosts_take(world.orders, node, &host);
+    vm_hosts_take(world.leader.orders, node, &host);
     assert_true(node->host.guest_version == 0 && !node->host.second_disks);
     fixture_raise_level(world.core.registry);
     (void)told_after(LATER_MS);
@@ -238,7 +238,7 @@ TEST(its_word_that_it_knows_backups_of_them_waits_for_the_next_level)
 
     host.second_disks = host.disk_backups = true;
     world.core.registry->level = LEVEL_SECOND_DISKS;
-    vm_hosts_take(world.orders, node, &host);
+    vm_hosts_take(world.leader.orders, node, &host);
     assert_true(node->host.guest_version == 0 && !node->host.disk_backups);
     fixture_raise_level(world.core.registry);
     (void)told_after(LATER_MS);

@@ -1,0 +1,100 @@
+#include "tcd/state/consensus.h"
+
+#include "lib/perimeter/era.h"
+
+bool consensus_is_in_its_era(const struct consensus *consensus)
+{
+    return registry_perimeter(consensus_registry(consensus))->era == era_of(consensus->raft_id);
+}
+
+bool consensus_leads(const struct consensus *consensus)
+{
+    return consensus->calls->is_leader(consensus) && consensus_is_in_its_era(consensus) &&
+           !consensus->starts_again;
+}
+
+const char *consensus_leader_address(const struct consensus *consensus)
+{
+    const struct registry *registry = consensus_registry(consensus);
+    const uint64_t leader = consensus_leader(consensus);
+    const struct member *member = leader ? registry_member(registry, leader) : NULL;
+    const struct member_entry *entry =
+        member ? registry_member_entry(registry, member->name.text) : NULL;
+
+    return entry ? entry->address : "";
+}
+
+const struct in_force *consensus_documents(const struct consensus *consensus)
+{
+    const struct in_force *applied = consensus_in_force(consensus);
+
+    return applied && consensus_leader(consensus) != 0 ? applied : consensus->kept;
+}
+
+/* --- the calls of a real member --- */
+
+static const struct registry *call_registry(const struct consensus *consensus)
+{
+    return machine_registry(consensus->machine);
+}
+
+static struct in_force *call_in_force(const struct consensus *consensus)
+{
+    return machine_in_force(consensus->machine);
+}
+
+static bool call_is_leader(const struct consensus *consensus)
+{
+    return consensus->replica && replica_is_leader(consensus->replica);
+}
+
+static uint64_t call_leader(const struct consensus *consensus)
+{
+    return consensus->replica ? replica_leader(consensus->replica) : 0;
+}
+
+static void call_propose(const struct consensus *consensus, struct command *command,
+                         proposal_done done, void *argument)
+{
+    propose(consensus->replica, command, done, argument);
+}
+
+static enum status call_read(const struct consensus *consensus, replica_done done, void *argument)
+{
+    return replica_read(consensus->replica, done, argument);
+}
+
+static enum status call_step_down(const struct consensus *consensus, uint64_t raft_id,
+                                  replica_done done, void *argument)
+{
+    return replica_step_down(consensus->replica, raft_id, done, argument);
+}
+
+static size_t call_members(const struct consensus *consensus,
+                           struct replica_member ret_members[REPLICA_MEMBER_MAX])
+{
+    return replica_members(consensus->replica, ret_members);
+}
+
+static void call_statistics(const struct consensus *consensus,
+                            struct replica_statistics *ret_statistics)
+{
+    replica_statistics(consensus->replica, ret_statistics);
+}
+
+const struct consensus_calls *consensus_raft_calls(void)
+{
+    static const struct consensus_calls calls = {
+        .registry = call_registry,
+        .in_force = call_in_force,
+        .is_leader = call_is_leader,
+        .leader = call_leader,
+        .propose = call_propose,
+        .read = call_read,
+        .step_down = call_step_down,
+        .members = call_members,
+        .statistics = call_statistics,
+    };
+
+    return &calls;
+}
