@@ -1,103 +1,39 @@
 /* Connections of users: how many one may have, and how much it may ask for before it is answered.
- * The connection and what answers are the test's. */
+ * The test holds each call until it chooses to answer it. */
 #include "lib/base/protobuf.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_call.h"
 
-#include "tests/support/base/test.h"
 #include "tests/support/cluster/leader_fixture.h"
-
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <uv.h>
+#include "tests/unit/tcd/wire.h"
 
 enum { CALLS_MAX = 2000 };
+enum { ALICE, BOB, USER_COUNT }; /* operators */
 
-struct connection {
-    unsigned references, pauses;
-    bool is_recognised, is_closed;
-    char failure[32]; /* the reason of the last one that was sent */
-};
-
-struct world {
+static struct {
     struct fixture core;
     struct leader leader;
-    uv_loop_t loop;
+    struct credentials credentials;
+    struct bytes certificates[USER_COUNT];
+    struct wires wires;
     struct shares users;
     struct admin_call *calls[CALLS_MAX]; /* under way */
     size_t call_count;
-};
-
-static struct world world;
+    char failure[32]; /* the reason of the last one that a user received */
+} world;
 
 /* --- what it leans on --- */
 
-struct connection *connection_hold(struct connection *connection)
-{
-    connection->references++;
-    return connection;
-}
-
-void connection_release(struct connection *connection)
-{
-    connection->references--;
-}
-
-void connection_recognise(struct connection *connection)
-{
-    connection->is_recognised = true;
-}
-
-void connection_set_frame_size_max(struct connection *connection, size_t size_max)
-{
-    assert_true(connection->is_recognised && size_max == FRAME_SIZE_MAX);
-}
-
-void connection_pause(struct connection *connection)
-{
-    connection->pauses++;
-}
-
-void connection_resume(struct connection *connection)
-{
-    connection->pauses--;
-}
-
-void connection_close(struct connection *connection)
-{
-    connection->is_closed = true;
-}
-
-void connection_abort(struct connection *connection, enum status reason, const char *detail)
-{
-    (void)connection, (void)reason;
-    fail_msg("%s", detail);
-}
-
-enum status connection_send(struct connection *connection, struct view content)
+static void on_frame(struct view frame)
 {
     Tccp__AdminResponse *response = (Tccp__AdminResponse *)protobuf_unpack(
-        &tccp__admin_response__descriptor, content, FRAME_SIZE_MAX);
+        &tccp__admin_response__descriptor, frame, FRAME_SIZE_MAX);
 
     assert_non_null(response);
     if (response->kind_case == TCCP__ADMIN_RESPONSE__KIND_FAILURE) {
-        (void)snprintf(connection->failure, sizeof connection->failure, "%s",
-                       response->failure->reason);
+        (void)snprintf(world.failure, sizeof world.failure, "%s", response->failure->reason);
     }
     tccp__admin_response__free_unpacked(response, NULL);
-    return STATUS_OK;
-}
-
-/* A certificate is just its key: an operator's. */
-enum status credentials_identify(const struct credentials *credentials, struct view certificate,
-                                 uint64_t now_s, struct certificate *ret_certificate,
-                                 struct refusal *ret_refusal)
-{
-    (void)credentials, (void)now_s, (void)ret_refusal;
-    *ret_certificate = (struct certificate){.role = ROLE_OPERATOR, .spki_size = certificate.size};
-    memcpy(ret_certificate->spki, certificate.data, certificate.size);
-    return STATUS_OK;
 }
 
 static void call_keep(struct admin_call *call)
@@ -128,38 +64,65 @@ static void dispatch(struct admin_call *call)
 
 /* --- the world --- */
 
-static int setup(void **state)
+static void enroll(unsigned user, const char *name)
 {
-    (void)state;
+    struct command command = fixture_command(&world.core, COMMAND_USER_ADDED);
+    OWN(private_key) struct private_key *key = NULL;
+
+    assert_ok(private_key_generate(KEY_ECDSA_P256, &key));
+    (void)snprintf(command.user_added.name.text, sizeof command.user_added.name.text, "%s", name);
+    command.user_added.role = USER_OPERATOR;
+    command.user_added.key = private_key_spki(key);
+    assert_int_equal(fixture_do(&world.core, &command), REFUSAL_NONE);
+    assert_ok(credentials_issue(world.leader.keyring.authority, time_wall_s() + 3600, ROLE_OPERATOR,
+                                name, private_key_spki(key), (struct view){0}, 0, time_wall_s(),
+                                &world.certificates[user]));
+}
+
+static int setup(UNUSED void **state)
+{
     memset(&world, 0, sizeof world);
-    assert_int_equal(uv_loop_init(&world.loop), 0);
+    wires_open(&world.wires, on_frame);
     fixture_start(&world.core, 1);
     leader_start(&world.leader, &world.core,
                  (struct leader_hooks){.propose = on_propose, .read = on_read});
-    world.leader.admin.loop = &world.loop;
+    world.credentials.scope = *authority_scope(world.leader.keyring.authority);
+    assert_ok(public_key_parse(authority_tc_sign_public(world.leader.keyring.authority),
+                               &world.credentials.tc_sign));
+    world.leader.keyring.credentials = &world.credentials;
+    world.leader.admin.loop = &world.wires.loop;
     world.leader.admin.dispatch = dispatch;
+    enroll(ALICE, "alice");
+    enroll(BOB, "bob");
     shares_init(&world.users, ADMIN_CONNECTION_OF_USER_MAX);
     return 0;
 }
 
-static int teardown(void **state)
+static int teardown(UNUSED void **state)
 {
-    (void)state;
     assert_int_equal(world.call_count, 0);
+    wires_close(&world.wires);
     shares_free(&world.users);
+    bytes_free(&world.certificates[ALICE]);
+    bytes_free(&world.certificates[BOB]);
+    public_key_free(world.credentials.tc_sign);
     leader_stop(&world.leader);
-    (void)uv_run(&world.loop, UV_RUN_DEFAULT);
-    return uv_loop_close(&world.loop);
+    return 0;
 }
 
 TESTS_HAVE(.before_each = setup, .after_each = teardown);
 
-static struct api_session *connect_as(uint64_t user, struct connection *connection)
+/* As if the user had shown the certificate in a handshake. */
+static struct api_session *connect_as(unsigned user, const struct wire *wire)
 {
-    uint8_t key[CORE_KEY_SIZE_MAX];
-    const struct connection_peer peer = {.address = "test", .certificate = fixture_key(user, key)};
+    const struct connection_peer peer = {.address = "test",
+                                         .certificate = bytes_view(&world.certificates[user])};
+    struct api_session *session =
+        admin_session_new(&world.leader.admin, &world.users, wire->near, &peer);
 
-    return admin_session_new(&world.leader.admin, &world.users, connection, &peer);
+    assert_int_equal(wire->near->phase, PHASE_OPEN);
+    assert_int_equal(wire->near->decoder.size_max == FRAME_SIZE_MAX, wire->near->is_recognised);
+    return session;
 }
 
 static void ask(struct api_session *session, Tccp__AdminRequest__KindCase kind)
@@ -182,7 +145,10 @@ static void ask(struct api_session *session, Tccp__AdminRequest__KindCase kind)
 static void answer_last(void)
 {
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
+    Tccp__Done done = TCCP__DONE__INIT;
 
+    response.kind_case = TCCP__ADMIN_RESPONSE__KIND_DONE;
+    response.done = &done;
     admin_answer(world.calls[--world.call_count], &response);
 }
 
@@ -191,23 +157,27 @@ static void answer_last(void)
 TEST(a_user_has_so_many_connections_and_is_told)
 {
     enum { MAX = ADMIN_CONNECTION_OF_USER_MAX };
-    struct connection connections[MAX + 2] = {0};
+    struct wire *wires[MAX + 2];
     struct api_session *sessions[MAX + 2];
 
     for (unsigned i = 0; i <= MAX; i++) {
-        sessions[i] = connect_as(FIXTURE_OPERATOR, &connections[i]);
-        assert_int_equal(connections[i].is_recognised, i < MAX);
+        wires[i] = wire_new(&world.wires);
+        sessions[i] = connect_as(ALICE, wires[i]);
+        assert_int_equal(wires[i]->near->is_recognised, i < MAX);
     }
     ask(sessions[MAX], TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE);
-    assert_string_equal(connections[MAX].failure, "limit");
-    assert_true(connections[MAX].is_closed);
+    wire_drain(wires[MAX]);
+    assert_string_equal(world.failure, "limit");
+    assert_true(wires[MAX]->is_closed);
     sessions[MAX]->on_close(sessions[MAX], STATUS_OK, "");
     /* Others are not concerned, nor is she once one has gone. */
-    sessions[MAX] = connect_as(FIXTURE_AUDITOR, &connections[MAX]);
-    assert_true(connections[MAX].is_recognised);
+    wires[MAX] = wire_new(&world.wires);
+    sessions[MAX] = connect_as(BOB, wires[MAX]);
+    assert_true(wires[MAX]->near->is_recognised);
     sessions[0]->on_close(sessions[0], STATUS_OK, "");
-    sessions[0] = connect_as(FIXTURE_OPERATOR, &connections[MAX + 1]);
-    assert_true(connections[MAX + 1].is_recognised);
+    wires[MAX + 1] = wire_new(&world.wires);
+    sessions[0] = connect_as(ALICE, wires[MAX + 1]);
+    assert_true(wires[MAX + 1]->near->is_recognised);
     for (unsigned i = 0; i <= MAX; i++) {
         sessions[i]->on_close(sessions[i], STATUS_OK, "");
     }
@@ -217,30 +187,31 @@ TEST(a_user_has_so_many_connections_and_is_told)
 
 TEST(answers_that_may_be_large_are_given_one_by_one)
 {
-    struct connection connection = {0};
-    struct api_session *session = connect_as(FIXTURE_OPERATOR, &connection);
+    const struct wire *wire = wire_new(&world.wires);
+    struct api_session *session = connect_as(ALICE, wire);
 
     ask(session, TCCP__ADMIN_REQUEST__KIND_NODES_LIST);
-    assert_int_equal(connection.pauses, 1);
+    assert_int_equal(wire->near->pauses, 1);
     answer_last();
-    assert_int_equal(connection.pauses, 0);
+    assert_int_equal(wire->near->pauses, 0);
     session->on_close(session, STATUS_OK, "");
 }
 
 TEST(changes_go_on_together_up_to_a_limit)
 {
-    struct connection connection = {0};
-    struct api_session *session = connect_as(FIXTURE_OPERATOR, &connection);
+    const struct wire *wire = wire_new(&world.wires);
+    const unsigned references = wire->near->references;
+    struct api_session *session = connect_as(ALICE, wire);
 
-    while (connection.pauses == 0) {
+    while (wire->near->pauses == 0) {
         ask(session, TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE);
     }
     assert_true(world.call_count > 500);
     answer_last();
-    assert_int_equal(connection.pauses, 0);
+    assert_int_equal(wire->near->pauses, 0);
     session->on_close(session, STATUS_OK, "");
     while (world.call_count > 0) {
         answer_last();
     }
-    assert_int_equal(connection.references, 0);
+    assert_int_equal(wire->near->references, references);
 }

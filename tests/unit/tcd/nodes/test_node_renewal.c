@@ -1,33 +1,32 @@
-/* A renewal whose surroundings change while a worker checks its evidence. The session, the policy
- * and the worker around it are the test's. */
+/* A renewal whose surroundings change while a worker checks its evidence. The node server is real.
+ * The test edits the records and the policy, and decides how each appraisal ends. */
 #include "lib/base/protobuf.h"
 #include "lib/protocol/registration/renewal.h"
 #include "lib/protocol/wire/node_message.h"
 #include "lib/transport/timer.h"
 #include "tcd/nodes/node_session.h"
 
-#include "tests/support/base/test.h"
 #include "tests/support/cluster/leader_fixture.h"
+#include "tests/support/cluster/perimeter.h"
+#include "tests/unit/tcd/wire.h"
 
-#include <stdlib.h>
-#include <string.h>
+#include <semaphore.h>
 
 static struct {
     struct fixture core;
     struct leader leader;
-    struct node_server server;
-    struct node_session session;
     struct perimeter *perimeter;
     struct node *node;
-    struct in_force in_force;
-    struct bundle bundle;
-    struct manifest manifest;
     struct manifest_policy policy;
-    struct manifest_node entry;
-    enum status references; /* of the policy: are they open? */
-    struct reference_set staged;
-    size_t staged_count;
-    void (*done)(struct node_session *session);
+    struct manifest_reference reference; /* of the policy, where it counts one */
+
+    struct wires wires;
+    struct wire *wire;
+    struct node_server *server;
+    struct node_session session;
+    sem_t is_appraised;
+    bool is_worker_idle;
+
     proposal_done committed;
     void *commit;
     unsigned challenges, proposals;
@@ -37,14 +36,7 @@ static struct {
     enum refusal_code refused;
 } world;
 
-/* --- what it leans on --- */
-
-const struct manifest_node *manifest_node_by_ek(const struct manifest *manifest,
-                                                struct view ek_name)
-{
-    (void)manifest, (void)ek_name;
-    return &world.entry;
-}
+/* --- the log and the node --- */
 
 static void on_propose(struct command *command, proposal_done done, void *argument)
 {
@@ -54,164 +46,157 @@ static void on_propose(struct command *command, proposal_done done, void *argume
     world.proposals++;
 }
 
-enum status node_task_begin(struct node_session *session, struct in_force *in_force)
+static void on_frame(struct view frame)
 {
-    node_task_end(session);
-    session->task = calloc(1, sizeof *session->task);
-    assert_non_null(session->task);
-    session->task->in_force = in_force;
-    return STATUS_OK;
-}
-
-void node_task_end(struct node_session *session)
-{
-    if (session->task) {
-        world.server.reappraisal_size -= session->task->reappraisal_size;
-        bytes_free(&session->task->input);
-        free(TAKE(session->task));
-    }
-}
-
-enum status node_task_use_references(struct node_session *session,
-                                     const struct manifest_policy *policy)
-{
-    (void)policy;
-    session->task->references.staged = (struct reference_list){world.staged_count, {&world.staged}};
-    return world.references;
-}
-
-struct refusal node_policy_ended(const struct manifest_policy *policy)
-{
-    (void)policy;
-    return refusal_make(REFUSAL_REFERENCE_ENDED, "ended");
-}
-
-void node_session_work(struct node_session *session, void (*work)(void *session),
-                       void (*done)(struct node_session *session))
-{
-    (void)work;
-    session->state = NODE_SESSION_BUSY;
-    world.done = done;
-}
-
-void node_session_send(struct node_session *session, Tccp__NodeMessageKind kind,
-                       struct view payload)
-{
+    Tccp__NodeMessage *message = node_message_unpack(frame);
+    const struct view payload = protobuf_view(message->payload);
     uint8_t nonce[NONCE_SIZE];
 
-    if (kind == TCCP__NODE_MESSAGE_KIND__RENEW_ACCEPTED) {
+    if (message->kind == TCCP__NODE_MESSAGE_KIND__RENEW_ACCEPTED) {
         Tccp__RenewAccepted *accepted = (Tccp__RenewAccepted *)protobuf_unpack(
             &tccp__renew_accepted__descriptor, payload, NODE_MESSAGE_SIZE_MAX);
 
         assert_non_null(accepted);
         world.lease_ms = accepted->lease_ms;
         tccp__renew_accepted__free_unpacked(accepted, NULL);
-        return;
+    } else if (message->kind == TCCP__NODE_MESSAGE_KIND__REFUSED) {
+        world.refused = node_message_read_refused(payload).code;
+    } else {
+        assert_int_equal(message->kind, TCCP__NODE_MESSAGE_KIND__RENEW_CHALLENGE);
+        assert_int_equal(world.session.state, NODE_SESSION_RENEWING);
+        assert_ok(renewal_read_challenge(payload, world.node->registration.id, nonce, &world.demand,
+                                         NULL));
+        world.challenges++;
     }
-    assert_int_equal(kind, TCCP__NODE_MESSAGE_KIND__RENEW_CHALLENGE);
-    assert_int_equal(session->state, NODE_SESSION_RENEWING);
-    assert_ok(
-        renewal_read_challenge(payload, session->registration_id, nonce, &world.demand, NULL));
-    world.challenges++;
+    node_message_free(message);
 }
 
-void node_session_refuse(struct node_session *session, const struct refusal *refusal)
+/* --- steps: each ends when the node has received what was sent to it --- */
+
+static void node_receives(void)
 {
-    session->state = NODE_SESSION_ENDING;
-    world.refused = refusal->code;
+    wire_drain(world.wire);
+    assert_int_equal(world.wire->is_closed, world.refused != REFUSAL_NONE);
 }
 
-void node_session_keep(struct node_session *session, const struct node *node)
+static void challenge(void)
 {
-    (void)node;
-    session->state = NODE_SESSION_HELD;
+    node_renewal_challenge(&world.session);
+    node_receives();
 }
 
-void node_session_redirect(struct node_session *session)
+static void worker_reaches(UNUSED void *argument)
 {
-    (void)session;
+    ASSERT(sem_post(&world.is_appraised) == 0);
 }
 
-bool node_session_job_ended(struct node_session *session)
+static void worker_is_idle(UNUSED void *argument)
 {
-    session->has_job = false;
-    return true;
+    world.is_worker_idle = true;
 }
 
-void node_session_bind(struct node_session *session, uint64_t registration_id)
+/* The worker appraises the node's answer. Its one thread runs jobs in order, so the test's own job
+ * shows when that is over. The session learns the result only when the loop turns. */
+static void appraisal_begins(void)
 {
-    (void)session, (void)registration_id;
+    struct bytes evidence = {0};
+
+    node_renewal_evidence(&world.session, &evidence);
+    assert_int_equal(world.session.state, NODE_SESSION_BUSY);
+    world.is_worker_idle = false;
+    assert_ok(worker_submit(world.server->config.verifiers, worker_reaches, worker_is_idle, NULL));
+    assert_int_equal(sem_wait(&world.is_appraised), 0);
 }
 
-void node_tap_begin(struct node_session *session, bool is_whole)
+static void appraisal_ends(enum status status)
 {
-    (void)session, (void)is_whole;
+    world.session.task->status = status;
+    assert_true(loop_until(&world.wires.loop, &world.is_worker_idle, WIRE_WAIT_MS));
+    node_receives();
 }
 
-void node_tap_renewal(struct node_session *session, const struct digest *qualifying)
+static void appraise(enum status status)
 {
-    (void)session, (void)qualifying;
+    appraisal_begins();
+    appraisal_ends(status);
 }
 
-void node_tap_end(struct node_session *session)
+static void commit_renewal(enum refusal_code item)
 {
-    (void)session;
-}
-
-void connection_close(struct connection *connection)
-{
-    (void)connection;
-    fail_msg("the connection was closed");
-}
-
-void connection_set_frame_size_max(struct connection *connection, size_t size_max)
-{
-    (void)connection, (void)size_max;
+    world.committed(world.commit, STATUS_OK, &(struct outcome){.item_count = 1, .items = &item});
+    node_receives();
 }
 
 /* --- the world --- */
 
-/* A node was asked, answered, and a worker checks what it said. */
-static int setup(void **state)
+static void node_connects(void)
 {
-    struct bytes evidence = {0};
+    node_task_end(&world.session);
+    world.wire = wire_new(&world.wires);
+    world.session = (struct node_session){.server = world.server, .connection = world.wire->near};
+    world.refused = REFUSAL_NONE;
+}
 
-    (void)state;
+/* The manifest's first node becomes the registry's, under the test's policy. */
+static void documents_make(void)
+{
+    OWN(perimeter_test) struct perimeter_test *perimeter = perimeter_test_new();
+    OWN(bytes) struct bytes bundle = perimeter_test_bundle(perimeter, 1, 1);
+    struct manifest_node *entry;
+
+    assert_ok(in_force_of_bundle(bytes_view(&bundle), &perimeter->root.id, PERIMETER_TEST_NOW_S,
+                                 &world.leader.in_force, NULL));
+    entry = EDITABLE(struct manifest_node, &world.leader.in_force->bundle->manifest->nodes[0]);
+    entry->policy = &world.policy;
+    world.policy = (struct manifest_policy){.name = "plain", .references = &world.reference};
+    assert_ok(pcr_policy_list(&world.policy.pcrs, 0));
+    world.node->ek_name = entry->ek_name;
+    world.node->policy = world.node->registration.policy = world.policy.digest;
+}
+
+/* A node was asked for evidence. */
+static int setup(UNUSED void **state)
+{
+    struct node_server_config config = {.consensus = &world.leader.consensus};
+
     memset(&world, 0, sizeof world);
     fixture_start(&world.core, 1);
     fixture_register(&world.core, 0);
     world.perimeter = EDITABLE(struct perimeter, registry_perimeter(world.core.registry));
     world.node = EDITABLE(struct node, fixture_node(&world.core, 0));
-    world.node->policy = world.node->registration.policy = (struct digest){{0}};
     leader_start(&world.leader, &world.core, (struct leader_hooks){.propose = on_propose});
-    world.leader.in_force = &world.in_force;
-    world.server.config = (struct node_server_config){.consensus = &world.leader.consensus,
-                                                      .leases = world.leader.leases};
-    world.server.vms = vm_orders_callbacks(world.leader.orders);
-    assert_ok(staged_verdicts_new(&world.server.config.staged_verdicts));
-    world.in_force.bundle = &world.bundle;
-    world.bundle.manifest = &world.manifest;
-    world.entry = (struct manifest_node){.name = "n1", .policy = &world.policy};
-    assert_ok(pcr_policy_list(&world.policy.pcrs, 0));
-    world.session.server = &world.server;
+    documents_make();
+    wires_open(&world.wires, on_frame);
+    assert_int_equal(sem_init(&world.is_appraised, 0, 0), 0);
+    config.leases = world.leader.leases;
+    assert_ok(worker_open(&world.wires.loop, 1, 2, &config.verifiers));
+    assert_ok(staged_verdicts_new(&config.staged_verdicts));
+    assert_ok(evidence_tap_new(&config.evidence_tap));
+    assert_ok(node_server_new(&config, &world.server));
+    node_server_attach(world.server, vm_orders_callbacks(world.leader.orders), NULL);
+    node_connects();
     world.session.registration_id = world.node->registration.id;
     world.session.state = NODE_SESSION_LIVE;
-    node_renewal_challenge(&world.session);
+    challenge();
     assert_int_equal(world.challenges, 1);
     assert_false(world.session.is_whole);
-    node_renewal_evidence(&world.session, &evidence);
-    assert_int_equal(world.session.state, NODE_SESSION_BUSY);
     return 0;
 }
 
-static int teardown(void **state)
+static int teardown(UNUSED void **state)
 {
-    (void)state;
+    const struct node_server_config config = world.server->config;
+
+    worker_close(config.verifiers);
     node_task_end(&world.session);
+    node_server_free(world.server);
+    wires_close(&world.wires);
+    staged_verdicts_free(config.staged_verdicts);
+    evidence_tap_free(config.evidence_tap);
+    in_force_release(world.leader.in_force);
     pcr_policy_free(&world.policy.pcrs);
-    staged_verdicts_free(world.server.config.staged_verdicts);
     leader_stop(&world.leader);
-    return 0;
+    return sem_destroy(&world.is_appraised);
 }
 
 TESTS_HAVE(.before_each = setup, .after_each = teardown);
@@ -219,14 +204,14 @@ TESTS_HAVE(.before_each = setup, .after_each = teardown);
 /* The manifest changed meanwhile, and names sets that are not open yet. */
 TEST(whole_evidence_that_cannot_be_asked_for_yet_is_asked_for_later)
 {
-    world.session.task->status = STATUS_CONFLICT;
-    world.references = STATUS_NOT_READY;
-    world.done(&world.session);
+    appraisal_begins();
+    world.policy.reference_count = 1;
+    appraisal_ends(STATUS_CONFLICT);
     assert_int_equal(world.challenges, 1);
     /* As a session that waits for its next renewal, which is due. */
     assert_int_equal(world.session.state, NODE_SESSION_LIVE);
-    world.references = STATUS_OK;
-    node_renewal_challenge(&world.session);
+    world.policy.reference_count = 0;
+    challenge();
     assert_int_equal(world.challenges, 2);
     assert_true(world.session.is_whole);
 }
@@ -236,13 +221,13 @@ TEST(node_that_was_found_bad_meanwhile_is_neither_renewed_nor_asked_again)
     static const enum status ends[] = {STATUS_OK, STATUS_REFUSED, STATUS_CONFLICT};
 
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
-        world.session.state = NODE_SESSION_HELD;
-        world.session.task->status = ends[i];
-        world.done(&world.session);
+        appraisal_begins();
+        node_session_keep(&world.session, world.node);
+        appraisal_ends(ends[i]);
         assert_int_equal(world.session.state, NODE_SESSION_HELD);
         assert_int_equal(world.challenges, 1);
         assert_int_equal(world.proposals, 0);
-        assert_null(world.server.batch);
+        assert_null(world.server->batch);
     }
 }
 
@@ -250,29 +235,25 @@ TEST(node_that_was_found_bad_meanwhile_is_neither_renewed_nor_asked_again)
 TEST(verdict_of_a_policy_that_has_moved_is_not_committed)
 {
     static const enum status ends[] = {STATUS_OK, STATUS_REFUSED};
-    struct bytes evidence = {0};
 
     for (unsigned i = 0; i < ARRAY_SIZE(ends); i++) {
-        world.session.task->status = ends[i];
+        appraisal_begins();
         world.node->policy.bytes[0] = world.policy.digest.bytes[0] + 1;
-        world.done(&world.session);
+        appraisal_ends(ends[i]);
         assert_int_equal(world.proposals, 0);
-        assert_null(world.server.batch);
+        assert_null(world.server->batch);
         assert_int_equal(world.session.state, NODE_SESSION_RENEWING);
         assert_int_equal(world.challenges, i + 2);
         world.policy.digest = world.node->policy;
-        node_renewal_evidence(&world.session, &evidence);
     }
 }
 
 TEST(renewal_whose_policy_moved_before_the_commit_is_asked_for_again)
 {
-    enum refusal_code item = REFUSAL_STALE_VERSION;
-
-    world.done(&world.session);
-    node_renewal_flush(&world.server);
+    appraise(STATUS_OK);
+    node_renewal_flush(world.server);
     assert_int_equal(world.proposals, 1);
-    world.committed(world.commit, STATUS_OK, &(struct outcome){.item_count = 1, .items = &item});
+    commit_renewal(REFUSAL_STALE_VERSION);
     assert_int_equal(world.session.state, NODE_SESSION_RENEWING);
     assert_int_equal(world.challenges, 2);
 }
@@ -285,26 +266,25 @@ TEST(whole_evidence_takes_room_and_waits_for_it_an_hour_at_most)
 
     world.policy.pcrs.needs_ima_log = true;
     registration->progress.ima_count = IMA_ENTRY_COUNT_MAX;
-    world.session.task->status = STATUS_CONFLICT;
-    world.done(&world.session);
+    appraise(STATUS_CONFLICT);
     assert_true(world.session.is_whole);
-    assert_int_equal(world.server.reappraisal_size, IMA_LOG_SIZE_MAX);
+    assert_int_equal(world.server->reappraisal_size, IMA_LOG_SIZE_MAX);
 
     /* The policy has changed since the node was appraised. */
     registration->policy.bytes[0]++;
     world.node->policy_since_s = time_wall_s() - 1000;
     world.session.is_whole = false;
-    node_renewal_challenge(&world.session);
+    challenge();
     assert_true(world.session.is_whole);
-    assert_int_equal(world.server.reappraisal_size, IMA_LOG_SIZE_MAX);
+    assert_int_equal(world.server->reappraisal_size, IMA_LOG_SIZE_MAX);
 
     world.session.is_whole = false;
-    world.server.reappraisal_size = 3 * (size_t)IMA_LOG_SIZE_MAX; /* others' */
-    node_renewal_challenge(&world.session);
+    world.server->reappraisal_size = 3 * (size_t)IMA_LOG_SIZE_MAX; /* others' */
+    challenge();
     assert_false(world.session.is_whole);
     assert_true(world.session.task->keeps_verdict);
     world.node->policy_since_s = time_wall_s() - 3601;
-    node_renewal_challenge(&world.session);
+    challenge();
     assert_true(world.session.is_whole);
 }
 
@@ -314,38 +294,32 @@ TEST(node_of_an_older_epoch_registers_anew)
 {
     world.perimeter->epoch++;
     world.session.state = NODE_SESSION_LIVE;
-    node_renewal_challenge(&world.session);
+    challenge();
     assert_int_equal(world.refused, REFUSAL_OLD_EPOCH);
     assert_int_equal(world.challenges, 1);
 }
 
 TEST(bad_evidence_puts_the_node_into_quarantine)
 {
-    world.session.task->status = STATUS_REFUSED;
-    world.done(&world.session);
+    appraise(STATUS_REFUSED);
     assert_int_equal(world.proposals, 1);
     assert_int_equal(world.proposed, COMMAND_NODE_QUARANTINED);
-    assert_null(world.server.batch);
+    assert_null(world.server->batch);
 }
 
 /* The node would hold its lease for longer than the coordinators do. */
 TEST(node_is_told_no_longer_lease_than_was_committed)
 {
     static const uint32_t cases[][3] = {{5, 30, 5000}, {30, 5, 5000}};
-    enum refusal_code item = REFUSAL_NONE;
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        struct bytes evidence = {0};
-
         world.node->registration.lease_s = cases[i][0];
         world.perimeter->lease_s = cases[i][1];
-        world.done(&world.session);
-        node_renewal_flush(&world.server);
-        world.committed(world.commit, STATUS_OK,
-                        &(struct outcome){.item_count = 1, .items = &item});
+        appraise(STATUS_OK);
+        node_renewal_flush(world.server);
+        commit_renewal(REFUSAL_NONE);
         assert_int_equal(world.lease_ms, cases[i][2]);
-        node_renewal_challenge(&world.session);
-        node_renewal_evidence(&world.session, &evidence);
+        challenge();
     }
 }
 
@@ -353,15 +327,23 @@ TEST(node_is_told_no_longer_lease_than_was_committed)
 TEST(renewal_asks_for_what_the_verdict_rests_on)
 {
     world.node->registration.progress.boot_pcr_mask = 1u << 15;
-    node_renewal_challenge(&world.session);
+    challenge();
     assert_false(world.session.is_whole);
     assert_int_equal(world.demand.pcr_mask, 1u << 15 | 1u << 0);
 }
 
 TEST(set_that_has_said_nothing_yet_is_shown_everything)
 {
-    world.staged_count = 1;
-    node_renewal_challenge(&world.session);
+    static const struct reference_set set = {.digest = {{9}}};
+    struct open_reference open = {.digest = set.digest, .set = &set}, *list[] = {&open};
+
+    world.reference = (struct manifest_reference){.digest = set.digest, .staged = true};
+    world.policy.reference_count = 1;
+    world.leader.in_force->open = list;
+    world.leader.in_force->open_count = 1;
+    challenge();
+    world.leader.in_force->open = NULL;
+    world.leader.in_force->open_count = 0;
     assert_true(world.session.is_whole);
 }
 
@@ -372,20 +354,21 @@ TEST(older_verdict_is_not_committed_as_one_by_the_new_policy)
 
     world.policy.digest = world.node->policy = (struct digest){{7}};
     task->keeps_verdict = true;
-    world.done(&world.session);
+    appraise(STATUS_OK);
     task->keeps_verdict = false;
-    world.done(&world.session);
-    assert_int_equal(world.server.batch->count, 2);
-    assert_true(digest_is_zero(&world.server.batch->items[0].policy));
-    assert_true(digest_equal(&world.server.batch->items[1].policy, &world.policy.digest));
-    node_renewal_drop(&world.server);
+    appraise(STATUS_OK);
+    assert_int_equal(world.server->batch->count, 2);
+    assert_true(digest_is_zero(&world.server->batch->items[0].policy));
+    assert_true(digest_equal(&world.server->batch->items[1].policy, &world.policy.digest));
+    node_renewal_drop(world.server);
 }
 
 TEST(node_whose_policy_has_ended_is_told_so)
 {
-    world.references = STATUS_EXPIRED;
+    world.reference.not_after_s = 1;
+    world.policy.reference_count = 1;
     world.session.state = NODE_SESSION_LIVE;
-    node_renewal_challenge(&world.session);
+    challenge();
     assert_int_equal(world.refused, REFUSAL_REFERENCE_ENDED);
     assert_int_equal(world.challenges, 1);
 }
@@ -397,9 +380,10 @@ static enum refusal_code resume(const struct node_identity *identity)
 
     message.registration_id = world.node->registration.id;
     assert_ok(protobuf_pack(&message.base, NODE_MESSAGE_SIZE_MAX, &payload));
-    world.refused = REFUSAL_NONE;
+    node_connects();
     world.session.identity = *identity;
     node_renewal_resume(&world.session, &payload);
+    node_receives();
     return world.refused;
 }
 
