@@ -105,13 +105,6 @@ bool authority_is_stored(const struct authority *authority, const struct pcr_pol
     return seed_store_is_sealed_to(folder, &authority->scope, pcrs);
 }
 
-enum status authority_cap(struct tpm *tpm)
-{
-    struct digest cap = sha256(view_string("tccp-seed-cap"));
-
-    return tpm_pcr_extend(tpm, AUTHORITY_CAP_PCR, &cap);
-}
-
 const struct scope *authority_scope(const struct authority *authority)
 {
     return &authority->scope;

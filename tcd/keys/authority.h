@@ -63,8 +63,6 @@ WARN_UNUSED enum status authority_store(const struct authority *authority, struc
 /* Whether a seed of this scope lies there, sealed to just that. Reads the disk. */
 bool authority_is_stored(const struct authority *authority, const struct pcr_policy *pcrs,
                          const char *folder);
-/* Extends the cap: until the next boot, what was sealed under AUTHORITY_CAP_PCR opens no more. */
-WARN_UNUSED enum status authority_cap(struct tpm *tpm);
 
 /* --- what is public of it --- */
 

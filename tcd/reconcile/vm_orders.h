@@ -80,7 +80,7 @@ void vm_orders_migration_ready(struct vm_orders *orders, const struct node *node
                                struct view message);
 
 /* How a guest is, by the state and by what its node has told this leader. Valid until the next
- * message of a node is taken. orders may be NULL. */
+ * message of a node is taken. */
 struct guest_condition {
     bool
         is_allow_pending; /* its node is to have the VM's firewall, and has not said that it does */
@@ -100,7 +100,7 @@ struct disk_in_guest vm_orders_disk(const struct vm_orders *orders, const struct
 
 /* How far the copy has come that is being made of a disk: for its wanted snapshot, or for the
  * migration of local ones, which the first has for all. Zeroes until its node has told this leader.
- * orders may be NULL. */
+ */
 struct copy_progress {
     uint64_t copied_size, size; /* bytes; both may rise, and the first is never the greater */
 };
@@ -136,7 +136,7 @@ struct unknown_vm {
     uint64_t found_at_s;
     bool is_condemned; /* an operator had it destroyed; its node has not said yet that it is */
 };
-/* As far as their nodes have told this leader. Starts with *cursor = 0; orders may be NULL. */
+/* As far as their nodes have told this leader. Starts with *cursor = 0. */
 const struct unknown_vm *vm_orders_unknown_next(const struct vm_orders *orders, size_t *cursor);
 bool vm_orders_has_unknown(const struct vm_orders *orders, const struct digest *vm);
 /* Once that is committed as an operator's decision. */

@@ -132,8 +132,7 @@ static bool is_being_copied(const struct disk *disk, uint64_t *ret_number)
 const struct copy_news *vm_snapshots_copy_news(const struct vm_orders *orders,
                                                const struct disk *disk)
 {
-    const struct disk_news *news =
-        orders && disk->vm ? table_find(&orders->disks, &disk->id) : NULL;
+    const struct disk_news *news = disk->vm ? table_find(&orders->disks, &disk->id) : NULL;
     uint64_t number;
 
     return news && is_being_copied(disk, &number) && news->copy.number == number &&

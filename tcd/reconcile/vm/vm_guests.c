@@ -14,7 +14,7 @@ enum { GUEST_STATUS_SIZE_MAX = 8192, REPEAT_MS = 2000, PROPOSE_AGAIN_MS = 200 };
 /* Of its present run; NULL where its node has said nothing of that. */
 static const struct guest_news *news_of(const struct vm_orders *orders, const struct vm *vm)
 {
-    const struct order_state *state = orders ? table_find(&orders->table, &vm->id) : NULL;
+    const struct order_state *state = table_find(&orders->table, &vm->id);
 
     return state && state->guest.start_generation == vm->start_generation ? &state->guest : NULL;
 }

@@ -66,7 +66,7 @@ void vm_unknown_clear(struct vm_orders *orders)
 
 const struct unknown_vm *vm_orders_unknown_next(const struct vm_orders *orders, size_t *cursor)
 {
-    return orders ? table_next(&orders->unknown, cursor) : NULL;
+    return table_next(&orders->unknown, cursor);
 }
 
 bool vm_orders_has_unknown(const struct vm_orders *orders, const struct digest *vm)

@@ -275,6 +275,14 @@ TEST(a_ticket_opens_only_with_its_manifest_in_its_perimeter_and_epoch)
     }
 }
 
+/* Until the next boot, what was sealed under AUTHORITY_CAP_PCR opens no more. */
+static enum status cap_extend(struct tpm *tpm)
+{
+    const struct digest cap = sha256(view_string("a cap"));
+
+    return tpm_pcr_extend(tpm, AUTHORITY_CAP_PCR, &cap);
+}
+
 /* A text that was sealed as a seed is no ticket, and the other way round. */
 TEST(a_sealed_seed_is_no_ticket)
 {
@@ -296,7 +304,7 @@ TEST_WITH(a_stored_seed_survives_a_reboot, setup, teardown)
     OWN(authority) struct authority *loaded = NULL;
 
     assert_ok(store_now(authority, fixture->tpm, fixture->store));
-    assert_ok(authority_cap(fixture->tpm));
+    assert_ok(cap_extend(fixture->tpm));
     tpm_close(fixture->tpm);
     swtpm_reset(&fixture->swtpm);
     assert_ok(tpm_open(fixture->swtpm.tcti, &fixture->tpm));
@@ -313,7 +321,7 @@ TEST_WITH(a_stored_seed_does_not_open_after_the_cap_or_other_software, setup, te
     struct authority *loaded;
 
     assert_ok(store_now(authority, fixture->tpm, fixture->store));
-    assert_ok(authority_cap(fixture->tpm));
+    assert_ok(cap_extend(fixture->tpm));
     assert_status(authority_load(authority_scope(authority), fixture->tpm, fixture->store, &loaded),
                   STATUS_REFUSED);
     tpm_close(fixture->tpm);
@@ -339,7 +347,7 @@ TEST_WITH(a_stored_seed_is_of_one_perimeter_and_epoch, setup, teardown)
     assert_status(authority_load(&other_perimeter, fixture->tpm, fixture->store, &loaded),
                   STATUS_MALFORMED);
     /* The head is looked at first: no TPM is needed to say so. */
-    assert_ok(authority_cap(fixture->tpm));
+    assert_ok(cap_extend(fixture->tpm));
     assert_status(authority_load(&other_perimeter, fixture->tpm, fixture->store, &loaded),
                   STATUS_MALFORMED);
     tpm_close(fixture->tpm);
