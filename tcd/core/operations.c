@@ -80,18 +80,14 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
     const struct node *destination =
         node_find_registration(registry, command->rests.peer_registration);
     const struct node *former = vm->peer.node != 0 ? node_find(registry, vm->peer.node) : NULL;
-    enum refusal_code verdict = check_source(registry, vm, command);
     struct placement_demand demand;
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_source(registry, vm, command));
     if (!vm->policy.may_migrate) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "its policy forbids migration");
     }
-    if (!digest_is_zero(&command->actor) &&
-        (verdict = check_disks_at_rest(registry, vm)) != REFUSAL_NONE) {
-        return verdict;
+    if (!digest_is_zero(&command->actor)) {
+        TRY_VERDICT(check_disks_at_rest(registry, vm));
     }
     if (vm->stop_requested) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is to be stopped");
@@ -118,8 +114,8 @@ static enum refusal_code check_authorize(struct registry *registry, const struct
         return state_refuse(registry, REFUSAL_MALFORMED, "the ticket would outlive the lease");
     }
     demand = placement_demand_of(vm, node_find(registry, vm->owner.node));
-    verdict = vm_check_placement(registry, destination, &demand);
-    return verdict == REFUSAL_NONE ? disk_move_check(registry, vm) : verdict;
+    TRY_VERDICT(vm_check_placement(registry, destination, &demand));
+    return disk_move_check(registry, vm);
 }
 
 enum refusal_code migration_authorize(struct registry *registry, const struct command *command)
@@ -127,11 +123,8 @@ enum refusal_code migration_authorize(struct registry *registry, const struct co
     struct vm *vm = vm_of_command(registry, command);
     const struct node *destination =
         node_find_registration(registry, command->rests.peer_registration);
-    enum refusal_code verdict = check_authorize(registry, vm, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_authorize(registry, vm, command));
     ownership_note_action(registry, vm, ACTION_MIGRATE);
     interrupt_disks(registry, vm);
     disk_move_begin(registry, vm, destination);
@@ -169,7 +162,6 @@ enum refusal_code migration_report(struct registry *registry, const struct comma
     enum migration_side side = command->migration.side;
     const struct vm_place *place = side == SIDE_SOURCE ? &vm->owner : &vm->peer;
     const struct node *node = node_find_registration(registry, command->rests.registration);
-    enum refusal_code verdict;
 
     if (place->registration != command->rests.registration) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "the ticket is another's");
@@ -188,8 +180,8 @@ enum refusal_code migration_report(struct registry *registry, const struct comma
                                 "the other side reported another session");
         }
     }
-    if (side == SIDE_SOURCE && (verdict = disk_release(registry, vm, command)) != REFUSAL_NONE) {
-        return verdict;
+    if (side == SIDE_SOURCE) {
+        TRY_VERDICT(disk_release(registry, vm, command));
     }
     vm->session = command->migration.session;
     vm->configuration = command->migration.configuration;
@@ -239,12 +231,9 @@ static void swap_places(struct registry *registry, struct vm *vm)
 enum refusal_code migration_finish(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
-    enum refusal_code verdict = check_finish(registry, vm, command);
     uint64_t migration = vm->migration;
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_finish(registry, vm, command));
     migration_close(registry, vm, true);
     swap_places(registry, vm);
     vm->peer_complete = true; /* The source is frozen, and could run if the destination is lost. */
@@ -344,7 +333,6 @@ enum refusal_code ownership_revert(struct registry *registry, const struct comma
 {
     struct vm *vm = vm_of_command(registry, command);
     struct node *node = node_find_registration(registry, command->rests.peer_registration);
-    enum refusal_code verdict;
 
     if (!vm->peer_complete) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "no other copy could run");
@@ -359,10 +347,7 @@ enum refusal_code ownership_revert(struct registry *registry, const struct comma
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its policy forbids going back to a copy that may be behind");
     }
-    verdict = vm_check_release(registry, node, &vm->policy);
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(vm_check_release(registry, node, &vm->policy));
     swap_places(registry, vm);
     vm->owner.registration = node->registration.id;
     memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);

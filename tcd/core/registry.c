@@ -327,7 +327,6 @@ static enum refusal_code check_level(struct registry *registry, const struct com
 static enum refusal_code check_vm(struct registry *registry, const struct command *command)
 {
     const struct vm *vm;
-    enum refusal_code verdict;
 
     if ((command_kind_rests(command->kind) & RESTS_GENERATION) == 0) {
         return REFUSAL_NONE;
@@ -336,24 +335,17 @@ static enum refusal_code check_vm(struct registry *registry, const struct comman
     if (!vm) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such VM or open migration");
     }
-    verdict = vm_authorize(registry, vm, command);
-    return verdict == REFUSAL_NONE ? vm_check_move(registry, vm, command->kind) : verdict;
+    TRY_VERDICT(vm_authorize(registry, vm, command));
+    return vm_check_move(registry, vm, command->kind);
 }
 
 static enum refusal_code decide(struct registry *registry, const struct command *command)
 {
-    enum refusal_code verdict = check_level(registry, command);
-
-    if (verdict == REFUSAL_NONE) {
-        verdict = user_authorize(registry, command);
-    }
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_vm(registry, command);
-    }
-    if (verdict == REFUSAL_NONE) {
-        verdict = rests_check(registry, command);
-    }
-    return verdict == REFUSAL_NONE ? appliers[command->kind](registry, command) : verdict;
+    TRY_VERDICT(check_level(registry, command));
+    TRY_VERDICT(user_authorize(registry, command));
+    TRY_VERDICT(check_vm(registry, command));
+    TRY_VERDICT(rests_check(registry, command));
+    return appliers[command->kind](registry, command);
 }
 
 /* A refusal is a decision of the audit log when a known user had asked for it. */

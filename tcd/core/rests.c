@@ -70,7 +70,6 @@ static enum refusal_code check_own(struct registry *registry, const struct comma
 {
     const struct rests *rests = &command->rests;
     const struct node *node;
-    enum refusal_code verdict = REFUSAL_NONE;
 
     if ((which & RESTS_REGISTRATION) == 0) {
         const struct digest *policy =
@@ -79,45 +78,38 @@ static enum refusal_code check_own(struct registry *registry, const struct comma
         return policy ? check_policy(registry, &rests->policy, policy) : REFUSAL_NONE;
     }
     node = node_find_registration(registry, rests->registration);
-    verdict = check_registration(registry, node, rests->registration);
-    if (verdict == REFUSAL_NONE && (which & RESTS_RENEWAL) &&
-        rests->renewal != node->registration.renewal) {
-        verdict = moved(registry, "renewal", rests->renewal, node->registration.renewal);
+    TRY_VERDICT(check_registration(registry, node, rests->registration));
+    if ((which & RESTS_RENEWAL) && rests->renewal != node->registration.renewal) {
+        return moved(registry, "renewal", rests->renewal, node->registration.renewal);
     }
-    if (verdict == REFUSAL_NONE && (which & RESTS_POLICY)) {
-        verdict = check_policy(registry, &rests->policy, &node->policy);
-    }
-    return verdict;
+    return (which & RESTS_POLICY) ? check_policy(registry, &rests->policy, &node->policy)
+                                  : REFUSAL_NONE;
 }
 
 static enum refusal_code check_peer(struct registry *registry, const struct rests *rests,
                                     unsigned which)
 {
     const struct node *node;
-    enum refusal_code verdict;
 
     if ((which & RESTS_PEER_REGISTRATION) == 0) {
         return REFUSAL_NONE;
     }
     node = node_find_registration(registry, rests->peer_registration);
-    verdict = check_registration(registry, node, rests->peer_registration);
-    if (verdict == REFUSAL_NONE && (which & RESTS_PEER_RENEWAL) &&
-        rests->peer_renewal != node->registration.renewal) {
-        verdict = moved(registry, "the destination's renewal", rests->peer_renewal,
-                        node->registration.renewal);
+    TRY_VERDICT(check_registration(registry, node, rests->peer_registration));
+    if ((which & RESTS_PEER_RENEWAL) && rests->peer_renewal != node->registration.renewal) {
+        return moved(registry, "the destination's renewal", rests->peer_renewal,
+                     node->registration.renewal);
     }
-    if (verdict == REFUSAL_NONE && (which & RESTS_PEER_POLICY)) {
-        verdict = check_policy(registry, &rests->peer_policy, &node->policy);
-    }
-    return verdict;
+    return (which & RESTS_PEER_POLICY) ? check_policy(registry, &rests->peer_policy, &node->policy)
+                                       : REFUSAL_NONE;
 }
 
 enum refusal_code rests_check(struct registry *registry, const struct command *command)
 {
     unsigned which = command_kind_rests(command->kind);
-    enum refusal_code verdict = check_perimeter(registry, &command->rests, which);
 
-    if (verdict == REFUSAL_NONE && (which & RESTS_GENERATION)) {
+    TRY_VERDICT(check_perimeter(registry, &command->rests, which));
+    if (which & RESTS_GENERATION) {
         const struct vm *vm = vm_of_command(registry, command);
 
         if (command->rests.generation != vm->generation) {
@@ -126,10 +118,8 @@ enum refusal_code rests_check(struct registry *registry, const struct command *c
                                 (unsigned long long)command->rests.generation);
         }
     }
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_own(registry, command, which);
-    }
-    return verdict == REFUSAL_NONE ? check_peer(registry, &command->rests, which) : verdict;
+    TRY_VERDICT(check_own(registry, command, which));
+    return check_peer(registry, &command->rests, which);
 }
 
 void registry_rest(const struct registry *registry, struct rests *rests)

@@ -67,6 +67,16 @@ struct registry {
     enum refusal_code *items;
 };
 
+/* The core's TRY: returns the code of `call` from the calling function unless it is REFUSAL_NONE.
+ */
+#define TRY_VERDICT(call)                                                                          \
+    do {                                                                                           \
+        const enum refusal_code try_verdict_ = (call);                                             \
+        if (try_verdict_ != REFUSAL_NONE) {                                                        \
+            return try_verdict_;                                                                   \
+        }                                                                                          \
+    } while (0)
+
 /* Fills the outcome's detail; returns the code. */
 PRINTF_LIKE(3, 4)
 enum refusal_code state_refuse(struct registry *registry, enum refusal_code code,

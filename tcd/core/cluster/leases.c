@@ -121,15 +121,12 @@ enum refusal_code node_register(struct registry *registry, const struct command 
 {
     struct digest ek_id = sha256(tpm_name_view(&command->node_registered.ek_name));
     struct node *node = table_find(&registry->nodes_by_ek, &ek_id);
-    enum refusal_code verdict = check_registration(registry, node, command);
     struct digest tk_sign = sha256(command->node_registered.tk_sign);
     struct digest tk_kem = sha256(command->node_registered.tk_kem);
     struct registration before;
     uint64_t former;
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_registration(registry, node, command));
     before = node->registration;
     former = before.id;
     if (former != 0) {

@@ -55,7 +55,6 @@ static enum refusal_code check_manifest(struct registry *registry,
 {
     const struct perimeter *perimeter = &registry->perimeter;
     const struct manifest_facts *facts = change->manifest_facts;
-    enum refusal_code verdict;
     bool signed_again = change->succession_count > 0 &&
                         facts->version == perimeter->manifest_version &&
                         digest_equal(&facts->digest, &perimeter->manifest_digest);
@@ -69,13 +68,10 @@ static enum refusal_code check_manifest(struct registry *registry,
                             (unsigned long long)perimeter->manifest_epoch);
     }
     if (perimeter->manifest_version > 0) {
-        verdict = references_check_manifest(registry, facts);
-        if (verdict != REFUSAL_NONE) {
-            return verdict;
-        }
+        TRY_VERDICT(references_check_manifest(registry, facts));
     }
-    verdict = members_check_manifest(registry, facts);
-    return verdict == REFUSAL_NONE ? nodes_check_manifest(registry, facts) : verdict;
+    TRY_VERDICT(members_check_manifest(registry, facts));
+    return nodes_check_manifest(registry, facts);
 }
 
 static enum refusal_code check_endorsement(struct registry *registry,
@@ -107,7 +103,6 @@ static enum refusal_code check_change(struct registry *registry,
 {
     const struct perimeter *perimeter = &registry->perimeter;
     uint64_t manifest_epoch = perimeter->manifest_epoch, epoch = perimeter->epoch;
-    enum refusal_code verdict = REFUSAL_NONE;
 
     if (!perimeter->adopted) {
         return state_refuse(registry, REFUSAL_NOT_READY, "no perimeter was adopted");
@@ -116,22 +111,22 @@ static enum refusal_code check_change(struct registry *registry,
         return state_refuse(registry, REFUSAL_WRONG_PERIMETER, "the perimeter here is another");
     }
     if (change->succession_count > 0) {
-        verdict = check_successions(registry, change);
+        TRY_VERDICT(check_successions(registry, change));
     }
-    if (verdict == REFUSAL_NONE && change->manifest_facts) {
-        verdict = check_manifest(registry, change);
+    if (change->manifest_facts) {
+        TRY_VERDICT(check_manifest(registry, change));
         manifest_epoch = change->manifest_facts->epoch;
     }
-    if (verdict == REFUSAL_NONE && change->endorsement_facts) {
-        verdict = check_endorsement(registry, change);
+    if (change->endorsement_facts) {
+        TRY_VERDICT(check_endorsement(registry, change));
         epoch = change->endorsement_facts->epoch;
     }
-    if (verdict == REFUSAL_NONE && epoch > 0 && epoch != manifest_epoch) {
-        verdict = state_refuse(registry, REFUSAL_EPOCH_MISMATCH,
-                               "the manifest is of epoch %llu, the endorsement of %llu",
-                               (unsigned long long)manifest_epoch, (unsigned long long)epoch);
+    if (epoch > 0 && epoch != manifest_epoch) {
+        return state_refuse(registry, REFUSAL_EPOCH_MISMATCH,
+                            "the manifest is of epoch %llu, the endorsement of %llu",
+                            (unsigned long long)manifest_epoch, (unsigned long long)epoch);
     }
-    return verdict;
+    return REFUSAL_NONE;
 }
 
 struct refusal registry_check_documents(const struct registry *registry,
@@ -178,11 +173,8 @@ enum refusal_code perimeter_apply(struct registry *registry, const struct comman
 {
     const struct perimeter_change *change = &command->manifest_applied;
     struct perimeter *perimeter = &registry->perimeter;
-    enum refusal_code verdict = check_change(registry, change);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_change(registry, change));
     for (unsigned i = 0; i < change->succession_count; i++) {
         perimeter->successions[perimeter->succession_count++] = state_copy(change->successions[i]);
     }

@@ -162,13 +162,10 @@ enum refusal_code reference_add_chunk(struct registry *registry, const struct co
     uint64_t size = command->reference_chunk.size, offset = command->reference_chunk.offset;
     struct view data = command->reference_chunk.data;
     struct reference_blob *reference = reference_find(registry, digest);
-    enum refusal_code verdict = check_order(registry, reference, offset, size);
     bool is_last = offset + data.size == size;
     struct sha256 hash;
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_order(registry, reference, offset, size));
     if (offset == 0) {
         sha256_init(&hash);
     } else {
@@ -185,10 +182,7 @@ enum refusal_code reference_add_chunk(struct registry *registry, const struct co
         }
     }
     if (offset == 0) {
-        verdict = make_room(registry, size, reference);
-        if (verdict != REFUSAL_NONE) {
-            return verdict;
-        }
+        TRY_VERDICT(make_room(registry, size, reference));
         reference = reference_begin(registry, digest, size);
     }
     memcpy(reference->bytes->data + offset, data.data, data.size);

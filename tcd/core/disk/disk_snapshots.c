@@ -305,11 +305,8 @@ static enum refusal_code check_requests(struct registry *registry, struct disk *
 
     for (unsigned i = 0; i < count; i++) {
         const struct vm_snapshot *namesake = find_named(disks[i], name);
-        const enum refusal_code verdict = check_request(registry, disks[i], namesake);
 
-        if (verdict != REFUSAL_NONE) {
-            return verdict;
-        }
+        TRY_VERDICT(check_request(registry, disks[i], namesake));
         if (!namesake && ++snapshot_count > CORE_DISK_SNAPSHOT_COUNT_MAX) {
             return state_refuse(registry, REFUSAL_LIMIT,
                                 "the coordinator keeps %d snapshots in all",
@@ -340,15 +337,11 @@ static void request(struct registry *registry, struct disk *disk, const struct c
 enum refusal_code snapshot_request(struct registry *registry, const struct command *command)
 {
     struct disk *disk = disk_of_command(registry, command);
-    enum refusal_code verdict = disk_check_owners_word(registry, command);
 
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_requests(registry, &disk, 1, command->vm.snapshot.text);
-    }
-    if (verdict == REFUSAL_NONE) {
-        request(registry, disk, &command->vm.snapshot);
-    }
-    return verdict;
+    TRY_VERDICT(disk_check_owners_word(registry, command));
+    TRY_VERDICT(check_requests(registry, &disk, 1, command->vm.snapshot.text));
+    request(registry, disk, &command->vm.snapshot);
+    return REFUSAL_NONE;
 }
 
 /* The first disk, and behind it the second ones that the command names. */
@@ -356,11 +349,11 @@ static enum refusal_code find_joint(struct registry *registry, const struct comm
                                     struct disk *ret_disks[DISK_SLOT_COUNT])
 {
     struct vm *vm = vm_of_command(registry, command);
-    enum refusal_code verdict = disks_check_owner(registry, vm, command);
     unsigned count = 1;
 
+    TRY_VERDICT(disks_check_owner(registry, vm, command));
     ret_disks[0] = &vm->disk;
-    for (unsigned i = 0; verdict == REFUSAL_NONE && i < vm->second_count; i++) {
+    for (unsigned i = 0; i < vm->second_count; i++) {
         bool is_named = false;
 
         for (unsigned k = 0; k < command->vm.disk_count; k++) {
@@ -368,34 +361,31 @@ static enum refusal_code find_joint(struct registry *registry, const struct comm
         }
         if (is_named) {
             ret_disks[count++] = &vm->seconds[i]->disk;
-            verdict = second_disk_check_owner(registry, vm->seconds[i], command);
+            TRY_VERDICT(second_disk_check_owner(registry, vm->seconds[i], command));
         }
     }
-    if (verdict == REFUSAL_NONE && count != 1 + command->vm.disk_count) {
+    if (count != 1 + command->vm.disk_count) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "not all those disks are attached to it");
     }
-    if (verdict == REFUSAL_NONE && !vm_has_ended(vm) &&
-        !node_find(registry, vm->owner.node)->host.disk_backups) {
+    if (!vm_has_ended(vm) && !node_find(registry, vm->owner.node)->host.disk_backups) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its node is of a release that takes no snapshots of one instant: stop "
                             "the VM first");
     }
-    return verdict;
+    return REFUSAL_NONE;
 }
 
 enum refusal_code snapshots_request(struct registry *registry, const struct command *command)
 {
     const unsigned count = 1 + command->vm.disk_count;
     struct disk *disks[DISK_SLOT_COUNT] = {0};
-    enum refusal_code verdict = find_joint(registry, command, disks);
 
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_requests(registry, disks, count, command->vm.snapshot.text);
-    }
-    for (unsigned i = 0; verdict == REFUSAL_NONE && i < count; i++) {
+    TRY_VERDICT(find_joint(registry, command, disks));
+    TRY_VERDICT(check_requests(registry, disks, count, command->vm.snapshot.text));
+    for (unsigned i = 0; i < count; i++) {
         request(registry, disks[i], &command->vm.snapshot);
     }
-    return verdict;
+    return REFUSAL_NONE;
 }
 
 static bool wants_as_first(const struct disk *disk)
@@ -440,11 +430,8 @@ enum refusal_code snapshot_assign(struct registry *registry, const struct comman
 {
     struct disk *disk = disk_of_command(registry, command);
     struct vm_snapshot *wanted;
-    const enum refusal_code verdict = check_attempt(registry, disk, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_attempt(registry, disk, command));
     wanted = find_wanted(disk);
     ASSERT(wanted);
     attempt_begin(registry, disk, wanted,
@@ -466,11 +453,8 @@ enum refusal_code snapshot_taken(struct registry *registry, const struct command
 {
     struct disk *disk = disk_of_command(registry, command);
     struct vm_snapshot *snapshot;
-    const enum refusal_code verdict = check_attempt(registry, disk, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_attempt(registry, disk, command));
     snapshot = find_wanted(disk);
     if (!vm_has_ended(disk->vm) && !snapshot_may_be_cut_at(registry, disk, &command->vm.disk)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
@@ -507,11 +491,8 @@ enum refusal_code snapshot_failed(struct registry *registry, const struct comman
 {
     struct disk *disk = disk_of_command(registry, command);
     const struct vm_snapshot *snapshot;
-    const enum refusal_code verdict = check_attempt(registry, disk, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_attempt(registry, disk, command));
     snapshot = find_wanted(disk);
     ASSERT(snapshot);
     snapshot_give_up(registry, disk, command->vm.detail);
@@ -525,24 +506,20 @@ enum refusal_code snapshot_failed(struct registry *registry, const struct comman
 static enum refusal_code check_named(struct registry *registry, const struct disk *disk,
                                      const struct command *command)
 {
-    const enum refusal_code verdict = disk_check_owners_word(registry, command);
-
-    if (verdict == REFUSAL_NONE && !find_named(disk, command->vm.snapshot.text)) {
+    TRY_VERDICT(disk_check_owners_word(registry, command));
+    if (!find_named(disk, command->vm.snapshot.text)) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "it has no snapshot named %s",
                             command->vm.snapshot.text);
     }
-    return verdict;
+    return REFUSAL_NONE;
 }
 
 enum refusal_code snapshot_delete(struct registry *registry, const struct command *command)
 {
     struct disk *disk = disk_of_command(registry, command);
     struct vm_snapshot *snapshot, deleted;
-    const enum refusal_code verdict = check_named(registry, disk, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_named(registry, disk, command));
     snapshot = find_named(disk, command->vm.snapshot.text);
     ASSERT(snapshot);
     if (snapshot->number == disk->snapshots.restore) {
@@ -602,11 +579,8 @@ enum refusal_code snapshot_restore(struct registry *registry, const struct comma
 {
     struct disk *disk = disk_of_command(registry, command);
     const struct vm_snapshot *snapshot;
-    const enum refusal_code verdict = check_named(registry, disk, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_named(registry, disk, command));
     snapshot = find_named(disk, command->vm.snapshot.text);
     ASSERT(snapshot);
     if (snapshot->status != SNAPSHOT_READY) {
@@ -640,11 +614,8 @@ enum refusal_code restore_cancel(struct registry *registry, const struct command
 {
     struct disk *disk = disk_of_command(registry, command);
     struct disk_state former;
-    const enum refusal_code verdict = disk_check_owners_word(registry, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(disk_check_owners_word(registry, command));
     if (disk->snapshots.restore == 0) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "no snapshot is to be restored");
     }

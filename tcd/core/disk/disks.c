@@ -165,15 +165,10 @@ enum refusal_code disk_opened(struct registry *registry, const struct command *c
 {
     struct vm *vm = vm_of_command(registry, command);
     struct disk *disk = disk_of_command(registry, command);
-    enum refusal_code verdict = vm_check_owner(registry, vm, command);
     size_t cursor = 0;
 
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_opening(registry, disk, command);
-    }
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(vm_check_owner(registry, vm, command));
+    TRY_VERDICT(check_opening(registry, disk, command));
     if (disk->second) {
         take_opening(disk, &command->vm.disk);
         disk_note_aside(registry, disk);
@@ -400,11 +395,8 @@ enum refusal_code disk_check_owners_word(struct registry *registry, const struct
 {
     const struct vm *vm = vm_of_command(registry, command);
     const struct disk *disk = disk_of_command(registry, command);
-    const enum refusal_code verdict = disks_check_owner(registry, vm, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(disks_check_owner(registry, vm, command));
     if (!disk) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such disk is attached to it");
     }
@@ -416,12 +408,9 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
     struct vm *vm = vm_of_command(registry, command);
     struct disk *disk = disk_of_command(registry, command);
     const struct disk_state *found, *named = &command->vm.found;
-    const enum refusal_code verdict = disk_check_owners_word(registry, command);
     uint64_t former_sequence;
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(disk_check_owners_word(registry, command));
     found = &disk->found;
     if (!found->closed) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
@@ -477,11 +466,8 @@ static enum refusal_code check_resize(struct registry *registry, const struct di
                                       uint64_t size)
 {
     const uint64_t former = disk_size(disk);
-    const enum refusal_code verdict = disk_check_size(registry, size);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(disk_check_size(registry, size));
     if (size < former) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk has %" PRIu64 " bytes, and never becomes smaller", former);
@@ -496,14 +482,9 @@ static enum refusal_code check_resize(struct registry *registry, const struct di
 enum refusal_code disk_resize(struct registry *registry, const struct command *command)
 {
     struct disk *disk = disk_of_command(registry, command);
-    enum refusal_code verdict = disk_check_owners_word(registry, command);
 
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_resize(registry, disk, command->vm.disk_size);
-    }
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(disk_check_owners_word(registry, command));
+    TRY_VERDICT(check_resize(registry, disk, command->vm.disk_size));
     disk_set_size(registry, disk, command->vm.disk_size);
     disk_note_aside(registry, disk);
     audit_number(registry, "disk-size", disk_size(disk));

@@ -72,14 +72,8 @@ static bool is_bound_to_node(const struct vm *vm)
 static enum refusal_code check_vm(struct registry *registry, const struct vm *vm,
                                   const struct command *command)
 {
-    enum refusal_code verdict = disks_check_owner(registry, vm, command);
-
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_vm_state(registry, vm);
-    }
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(disks_check_owner(registry, vm, command));
+    TRY_VERDICT(check_vm_state(registry, vm));
     if (vm->second_count == SECOND_DISK_COUNT_MAX) {
         return state_refuse(registry, REFUSAL_LIMIT, "a VM has %d second disks at most: detach one",
                             SECOND_DISK_COUNT_MAX);
@@ -176,12 +170,9 @@ static enum refusal_code check_new(struct registry *registry, const struct vm *v
                                    const struct new_disk *disk)
 {
     const char *name = disk->name.text;
-    const enum refusal_code verdict = disk_check_size(registry, disk->size);
     struct refusal refusal;
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(disk_check_size(registry, disk->size));
     if (registry_second_disk_by_name(registry, &vm->customer, name) ||
         second_disks_have_name(vm, name)) {
         return state_refuse(registry, REFUSAL_ALREADY_EXISTS,
@@ -202,15 +193,10 @@ enum refusal_code second_disk_add(struct registry *registry, const struct comman
                                   .deed = command->vm.deed,
                                   .key_box = command->vm.key_box};
     struct vm *vm = vm_of_command(registry, command);
-    enum refusal_code verdict = check_vm(registry, vm, command);
     const struct second_disk *second;
 
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_new(registry, vm, &disk);
-    }
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_vm(registry, vm, command));
+    TRY_VERDICT(check_new(registry, vm, &disk));
     second = make(registry, vm, &disk);
     disk_note_aside(registry, &second->disk);
     audit_making(registry, second);
@@ -288,18 +274,16 @@ static enum refusal_code check_right(struct registry *registry, const struct sec
 static enum refusal_code check_detached(struct registry *registry, const struct second_disk *second,
                                         const struct command *command)
 {
-    enum refusal_code verdict;
-
     if (!second || second_disk_is_removed(second)) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such disk");
     }
-    verdict = check_right(registry, second, command);
-    if (verdict == REFUSAL_NONE && second->disk.vm) {
+    TRY_VERDICT(check_right(registry, second, command));
+    if (second->disk.vm) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "the disk %s is attached to %s: detach it first", second->name.text,
                             second->disk.vm->name.text);
     }
-    return verdict;
+    return REFUSAL_NONE;
 }
 
 static enum refusal_code check_fit(struct registry *registry, const struct second_disk *second,
@@ -354,20 +338,14 @@ enum refusal_code second_disk_attach(struct registry *registry, const struct com
 {
     struct vm *vm = vm_of_command(registry, command);
     struct second_disk *second = table_find(&registry->second_disks, &command->vm.disk_id);
-    enum refusal_code verdict = check_detached(registry, second, command);
 
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_vm(registry, vm, command);
-    }
-    if (verdict == REFUSAL_NONE) {
-        ASSERT(second);
-        verdict = check_fit(registry, second, vm);
-    }
-    if (verdict == REFUSAL_NONE) {
-        attach(registry, second, vm, command->vm.key_box);
-        disk_note_aside(registry, &second->disk);
-    }
-    return verdict;
+    TRY_VERDICT(check_detached(registry, second, command));
+    TRY_VERDICT(check_vm(registry, vm, command));
+    ASSERT(second);
+    TRY_VERDICT(check_fit(registry, second, vm));
+    attach(registry, second, vm, command->vm.key_box);
+    disk_note_aside(registry, &second->disk);
+    return REFUSAL_NONE;
 }
 
 /* --- detaching --- */
@@ -453,26 +431,18 @@ static enum refusal_code check_detach(struct registry *registry, const struct di
 enum refusal_code second_disk_detach(struct registry *registry, const struct command *command)
 {
     struct disk *disk = disk_of_command(registry, command);
-    enum refusal_code verdict = disk_check_owners_word(registry, command);
 
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_detach(registry, disk);
-    }
-    if (verdict == REFUSAL_NONE) {
-        detach_and_note(registry, disk, "");
-    }
-    return verdict;
+    TRY_VERDICT(disk_check_owners_word(registry, command));
+    TRY_VERDICT(check_detach(registry, disk));
+    detach_and_note(registry, disk, "");
+    return REFUSAL_NONE;
 }
 
 enum refusal_code second_disk_not_attached(struct registry *registry, const struct command *command)
 {
     struct disk *disk = disk_of_command(registry, command);
-    const enum refusal_code verdict =
-        vm_check_owner(registry, vm_of_command(registry, command), command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(vm_check_owner(registry, vm_of_command(registry, command), command));
     if (!disk || !second_disk_awaits(disk, command->vm.disk_generation)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "no opening is waited for");
     }
@@ -558,11 +528,8 @@ void second_disk_reattach(struct registry *registry, struct second_disk *second,
 enum refusal_code second_disk_remove(struct registry *registry, const struct command *command)
 {
     struct second_disk *second = table_find(&registry->second_disks, &command->vm.disk_id);
-    const enum refusal_code verdict = check_detached(registry, second, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_detached(registry, second, command));
     ASSERT(second);
     disk_uncount(registry, &second->disk);
     bytes_free(&second->deed);

@@ -206,11 +206,8 @@ enum refusal_code health_watch(struct registry *registry, const struct command *
 {
     struct vm *vm = vm_of_command(registry, command);
     const struct health_subscription *subscription = &command->health_watched;
-    const enum refusal_code verdict = check_guest(registry, vm);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_guest(registry, vm));
     for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
         if (subscription->properties & 1U << property) {
             struct health_watch *watch = watch_make(vm, property);
@@ -232,11 +229,8 @@ enum refusal_code health_watch(struct registry *registry, const struct command *
 enum refusal_code health_profile(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
-    const enum refusal_code verdict = check_guest(registry, vm);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_guest(registry, vm));
     vm->health.profile = command->health_profiled.profile;
     vm_note_aside(registry, vm);
     audit_digest(registry, "profile", &vm->health.profile.digest);
@@ -335,14 +329,9 @@ enum refusal_code health_judge(struct registry *registry, const struct command *
 {
     struct vm *vm = vm_of_command(registry, command);
     const struct health_judgement *judgement = &command->health_judged;
-    enum refusal_code verdict = check_guest(registry, vm);
 
-    if (verdict == REFUSAL_NONE) {
-        verdict = check_witness(registry, vm, judgement);
-    }
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_guest(registry, vm));
+    TRY_VERDICT(check_witness(registry, vm, judgement));
     /* The verdict that it is held for stays the last one. */
     if (health_holds(vm)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it is held for its health");

@@ -133,11 +133,8 @@ enum refusal_code guest_request_reboot(struct registry *registry, const struct c
 enum refusal_code guest_rebooted(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
-    enum refusal_code verdict = vm_check_owner(registry, vm, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(vm_check_owner(registry, vm, command));
     if (!vm->guest.reboot_requested || command->vm.reboot_number != vm->guest.reboot_number) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "that reboot is not waited for");
     }

@@ -108,12 +108,9 @@ static enum refusal_code check_launch(struct registry *registry, const struct no
 enum refusal_code vm_launch(struct registry *registry, const struct command *command)
 {
     const struct node *node = resting_node(registry, command);
-    enum refusal_code verdict = check_launch(registry, node, command);
     struct vm *vm;
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_launch(registry, node, command));
     vm = state_alloc(1, sizeof *vm);
     vm->id = command->launch_authorized.vm;
     vm->name = command->launch_authorized.name;
@@ -200,11 +197,8 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
 {
     struct vm *vm = checked_vm(registry, command);
     const struct node *node = resting_node(registry, command);
-    enum refusal_code verdict = check_restart(registry, vm, node, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(check_restart(registry, vm, node, command));
     if (vm->owner.node != node->id) {
         /* What may still lie there is worthless from now on. */
         vm_set_peer(registry, vm, vm->owner);
@@ -233,7 +227,6 @@ enum refusal_code vm_reissue_key(struct registry *registry, const struct command
 {
     struct vm *vm = checked_vm(registry, command);
     const struct vm_place *place = command->vm.destination ? &vm->peer : &vm->owner;
-    enum refusal_code verdict;
 
     if ((vm->state == VM_MIGRATING) != command->vm.destination) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "the VM is %s",
@@ -242,12 +235,9 @@ enum refusal_code vm_reissue_key(struct registry *registry, const struct command
     if (place->registration != command->rests.registration) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "the VM is not that registration's");
     }
-    verdict = vm->state == VM_RUNNING || vm->state == VM_RESUMING
-                  ? vm_check_continuation(registry, resting_node(registry, command), &vm->policy)
-                  : vm_check_release(registry, resting_node(registry, command), &vm->policy);
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(vm->state == VM_RUNNING || vm->state == VM_RESUMING
+                    ? vm_check_continuation(registry, resting_node(registry, command), &vm->policy)
+                    : vm_check_release(registry, resting_node(registry, command), &vm->policy));
     vm->release_count++;
     vm_note(registry, vm, vm->state);
     audit_text(registry, "to", command->vm.destination ? "destination" : "owner");
@@ -258,11 +248,8 @@ enum refusal_code vm_reissue_key(struct registry *registry, const struct command
 enum refusal_code vm_launched(struct registry *registry, const struct command *command)
 {
     struct vm *vm = checked_vm(registry, command);
-    enum refusal_code verdict = vm_check_owner(registry, vm, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(vm_check_owner(registry, vm, command));
     if (vm->disk.is_opening) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "its disk is not opened yet");
     }
@@ -401,11 +388,8 @@ enum refusal_code vm_fence(struct registry *registry, const struct command *comm
 enum refusal_code vm_delete(struct registry *registry, const struct command *command)
 {
     struct vm *vm = checked_vm(registry, command);
-    const enum refusal_code verdict = second_disks_check_parting(registry, vm);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(second_disks_check_parting(registry, vm));
     ownership_note_action(registry, vm, ACTION_DELETE);
     account_add_tombstone(registry, &vm->customer, TOMBSTONE_VM);
     second_disks_outlive(registry, vm);
@@ -429,7 +413,6 @@ enum refusal_code vm_readopt(struct registry *registry, const struct command *co
 {
     struct vm *vm = checked_vm(registry, command);
     const struct node *node = resting_node(registry, command);
-    enum refusal_code verdict;
 
     if (node->id != vm->owner.node) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "the VM's owner is another");
@@ -437,10 +420,7 @@ enum refusal_code vm_readopt(struct registry *registry, const struct command *co
     if (node->registration.id == vm->owner.registration) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "that registration owns it already");
     }
-    verdict = vm_check_continuation(registry, node, &vm->policy);
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(vm_check_continuation(registry, node, &vm->policy));
     vm->owner.registration = node->registration.id;
     memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
     vm->release_count++;
@@ -462,11 +442,8 @@ enum refusal_code vm_grant(struct registry *registry, const struct command *comm
 {
     struct vm *vm = checked_vm(registry, command);
     const struct node *node = resting_node(registry, command);
-    enum refusal_code verdict = vm_check_owner(registry, vm, command);
 
-    if (verdict != REFUSAL_NONE) {
-        return verdict;
-    }
+    TRY_VERDICT(vm_check_owner(registry, vm, command));
     /* Fail closed: what runs there may go on until its fence, but nothing is started anew. */
     if (node->standing != NODE_GOOD) {
         return state_refuse(registry,
