@@ -263,8 +263,8 @@ static struct command demanding_launch(unsigned vm, unsigned node)
 TEST(a_vm_goes_to_no_node_that_lacks_what_it_needs)
 {
     static const char *const reasons[LACK_COUNT] = {
-        "of a release without", "without the firmware uefi", "without the CPU level x86-64-v3",
-        "without the network lan"};
+        "of a release that is too old", "without the firmware uefi",
+        "without the CPU level x86-64-v3", "without the network lan"};
 
     for (enum lack lack = 0; lack < LACK_COUNT; lack++) {
         const unsigned vm = 1 + lack;

@@ -62,12 +62,12 @@ TEST(progress_counts_from_the_taker_for_the_present_attempt_and_never_exceeds_th
 {
     bring_up();
     (void)told_when_owner(COMMAND_SNAPSHOT_REQUESTED, "a");
+    assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).size, 0);
     say_progress(0, 1, 7, 5);
     say_progress(1, 1, 8, 9);
     say_progress(0, 0, 8, 9);
     assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).copied_size, 7);
     assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).size, 7);
-    assert_int_equal(vm_orders_copy_progress(NULL, &vm()->disk).size, 0);
     (void)report(0, EVENT(ENDED), (struct disk_state){0});
     assert_int_equal(vm_orders_copy_progress(world.leader.orders, &vm()->disk).size, 0);
 }
