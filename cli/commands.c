@@ -3,25 +3,26 @@
 #include <string.h>
 
 const struct option_spec common_options[] = {
-    {"output", 'o', "FORMAT", "table, wide, json, yaml or name"},
-    {"addr", 0, "ADDRESS", "a member's address, or unix:/path; may be repeated"},
+    {"output", 'o', "FORMAT", "print as table, wide, json, yaml or name"},
+    {"addr", 0, "ADDRESS", "a member's address, or unix:/path; repeatable"},
     {"perimeter", 0, "ID", "the pinned perimeter id"},
-    {"identity", 0, "FILE", "the user's private key"},
-    {"context", 0, "NAME", "settings from ~/.config/tccp/NAME.conf"},
-    {"timeout", 0, "DURATION", "give up after this long (30s)"},
-    {"wait", 0, NULL, "until then, wait for a member that can be reached"},
-    {"passphrase-file", 0, "FILE", "take a passphrase from the first line of this file"},
-    {"yes", 'y', NULL, "do not ask"},
-    {"quiet", 'q', NULL, "no messages on standard error but failures"},
-    {"verbose", 'v', NULL, "more messages on standard error"},
-    {"no-color", 0, NULL, "no colours"},
+    {"identity", 0, "FILE", "the file with your private key"},
+    {"context", 0, "NAME", "read settings from ~/.config/tccp/NAME.conf"},
+    {"timeout", 0, "DURATION", "give up after this time (default: 30s)"},
+    {"wait", 0, NULL, "wait for a reachable member, up to --timeout"},
+    {"passphrase-file", 0, "FILE", "read a passphrase from this file's first line"},
+    {"yes", 'y', NULL, "do not ask for confirmation"},
+    {"quiet", 'q', NULL, "print no messages except errors"},
+    {"verbose", 'v', NULL, "print more messages"},
+    {"no-color", 0, NULL, "do not use colours"},
     {"help", 'h', NULL, "show help"},
     {"version", 'V', NULL, "show the version of this program"},
     {NULL, 0, NULL, NULL},
 };
 
 static const struct option_spec owner_options[] = {
-    {"owner", 0, "OWNER", "its first owner: a key id, a public key file (*.pub) or a user name"},
+    {"owner", 0, "OWNER",
+     "select by first owner: a key id, a public key file (*.pub) or a user name"},
     OPTIONS_END,
 };
 
@@ -36,16 +37,24 @@ const struct option_spec *command_noun_options(const struct cli_command *command
 OPTIONS(help_options) = {{"man", 0, NULL, "print the man page"}, OPTIONS_END};
 
 static const struct cli_command lone_commands[] = {
-    {"status", NULL, "", 0, 0, "show everything at a glance",
-     "ATTENTION has what needs somebody, each with its next command; with -o json, problems has "
-     "the\n"
-     "same as {code, subject, text, next}, whose codes stay.",
+    {"status", NULL, "", 0, 0, "show the cluster's state and its problems",
+     "The section ATTENTION lists each problem that needs action, with the command to run "
+     "next.\n"
+     "With -o json, the key \"problems\" holds the same list as objects with the keys code, "
+     "subject, text and next. The codes are stable, so scripts can rely on them.",
      NULL, status_run},
-    {"config", NULL, "", 0, 0, "show the settings in force", NULL, NULL, config_run},
-    {"completion", NULL, "SHELL", 1, 1, "print completion for bash, zsh or fish", NULL, NULL,
-     completion_run},
-    {"help", NULL, "[NOUN [VERB]]", 0, ARGUMENT_COUNT_MAX, "show help", NULL, help_options,
-     help_run},
+    {"config", NULL, "", 0, 0, "show the settings in effect",
+     "An option overrides the environment, and the environment overrides the configuration "
+     "file.",
+     NULL, config_run},
+    {"completion", NULL, "SHELL", 1, 1, "print shell completion for bash, zsh or fish",
+     "Example:\n"
+     "  source <(tccpctl completion bash)",
+     NULL, completion_run},
+    {"help", NULL, "[NOUN [VERB]]", 0, ARGUMENT_COUNT_MAX, "show help",
+     "Example:\n"
+     "  tccpctl help vm launch",
+     help_options, help_run},
     {"version", NULL, "", 0, 0, "show the version of this program", NULL, NULL, version_run},
     {0},
 };

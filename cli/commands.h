@@ -16,7 +16,7 @@ const struct cli_command *command_at(size_t index);
     }
 #define NO_PASSPHRASE_OPTION                                                                       \
     {                                                                                              \
-        "no-passphrase", 0, NULL, "leave the key unencrypted"                                      \
+        "no-passphrase", 0, NULL, "do not encrypt the key"                                         \
     }
 
 /* Of every command. */

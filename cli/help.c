@@ -4,56 +4,115 @@
 
 #include "config.h"
 
+#include <ctype.h>
 #include <string.h>
 
-static const char *blank_verb(const struct cli_command *command)
+enum { LINE_WIDTH = 79, DESCRIPTION_COLUMN = 31 };
+
+/* The noun, the verb and the arguments, as in "vm export NAME|ID DIR". */
+struct synopsis {
+    char text[128];
+};
+
+static struct synopsis synopsis_of(const struct cli_command *command)
 {
-    return command->verb ? " " : "";
+    struct synopsis synopsis;
+
+    (void)snprintf(synopsis.text, sizeof synopsis.text, "%s%s%s%s%s", command->noun,
+                   command->verb ? " " : "", command->verb ? command->verb : "",
+                   *command->arguments ? " " : "", command->arguments);
+    return synopsis;
 }
 
-static const char *verb_text(const struct cli_command *command)
+/* The length of the first word of `text`. An option stays on the line of the word before it, where
+ * nobody takes it for an entry in the list of options. */
+static int word_length(const char *text)
 {
-    return command->verb ? command->verb : "";
+    size_t length = strcspn(text, " \n");
+
+    while (strncmp(text + length, " --", 3) == 0) {
+        length += 1 + strcspn(text + length + 1, " \n");
+    }
+    return (int)length;
 }
 
-static void name_print(const struct cli_command *command, FILE *file)
+/* Prints `text` up to its first newline, wrapped, with the cursor already in the column `indent`.
+ */
+static void wrapped_print(const char *text, int indent, FILE *file)
 {
-    (void)fprintf(file, "%s%s%s%s%s", command->noun, blank_verb(command), verb_text(command),
-                  *command->arguments ? " " : "", command->arguments);
+    int column = indent;
+
+    while (*text && *text != '\n') {
+        const int length = word_length(text);
+
+        if (column > indent && column + 1 + length > LINE_WIDTH) {
+            (void)fprintf(file, "\n%*s", indent, "");
+            column = indent;
+        }
+        column += fprintf(file, "%s%.*s", column > indent ? " " : "", length, text);
+        text += length + (text[length] == ' ');
+    }
+    (void)fputc('\n', file);
 }
 
-static void summary_print(const struct cli_command *command, FILE *file)
+/* An entry of a list: its name, and its description in a second column. */
+static void entry_print(const char *name, const char *description, FILE *file)
 {
-    int width =
-        (int)(strlen(command->noun) + strlen(blank_verb(command)) + strlen(verb_text(command)) +
-              (*command->arguments ? 1 : 0) + strlen(command->arguments));
+    const int room = DESCRIPTION_COLUMN - 2 - (int)strlen(name);
 
-    (void)fputs("  ", file);
-    name_print(command, file);
-    (void)fprintf(file, "%*s%s\n", width < 38 ? 38 - width : 1, "", command->summary);
+    if (room >= 2) {
+        (void)fprintf(file, "  %s%*s", name, room, "");
+    } else {
+        (void)fprintf(file, "  %s\n%*s", name, DESCRIPTION_COLUMN, "");
+    }
+    wrapped_print(description, DESCRIPTION_COLUMN, file);
 }
 
 static void options_print(const struct option_spec *options, FILE *file)
 {
     for (const struct option_spec *option = options; option && option->name; option++) {
-        char text[96];
+        const char letter[] = {'-', option->letter, ',', '\0'};
+        char name[96];
 
-        (void)snprintf(text, sizeof text, "--%s%s%s", option->name, option->argument ? " " : "",
+        (void)snprintf(name, sizeof name, "%3s --%s%s%s", option->letter ? letter : "",
+                       option->name, option->argument ? " " : "",
                        option->argument ? option->argument : "");
-        (void)fprintf(file, "  %c%c%s %-28s %s\n", option->letter ? '-' : ' ',
-                      option->letter ? option->letter : ' ', option->letter ? "," : " ", text,
-                      option->help);
+        entry_print(name, option->help, file);
+    }
+}
+
+static const char *next_line(const char *text)
+{
+    text += strcspn(text, "\n");
+    return text + (*text == '\n');
+}
+
+static void description_print(const char *text, FILE *file)
+{
+    for (; text && *text; text = next_line(text)) {
+        if (*text == ' ') {
+            (void)fprintf(file, "%.*s\n", (int)strcspn(text, "\n"), text);
+        } else {
+            (void)fputc('\n', file);
+            wrapped_print(text, 0, file);
+        }
     }
 }
 
 void help_overview(FILE *file)
 {
-    (void)fprintf(file, "usage: tccpctl NOUN VERB [ARGUMENTS] [options]\n\n");
+    (void)fprintf(file, "usage: tccpctl NOUN VERB [ARGUMENTS] [options]\n");
     for (size_t i = 0; command_at(i); i++) {
-        summary_print(command_at(i), file);
+        const struct cli_command *command = command_at(i), *before = i ? command_at(i - 1) : NULL;
+
+        if (!before || (before->verb && strcmp(before->noun, command->noun) != 0)) {
+            (void)fputc('\n', file);
+        }
+        entry_print(synopsis_of(command).text, command->summary, file);
     }
-    (void)fprintf(file, "\noptions of every command:\n");
+    (void)fprintf(file, "\nCommon options:\n");
     options_print(common_options, file);
+    (void)fprintf(file, "\nRun `tccpctl help NOUN VERB` for the details of a command.\n");
 }
 
 void help_noun(const char *noun, const char *group, FILE *file)
@@ -63,47 +122,45 @@ void help_noun(const char *noun, const char *group, FILE *file)
     for (size_t i = 0; command_at(i); i++) {
         if (group ? command_in_group(command_at(i), noun, group) != NULL
                   : strcmp(command_at(i)->noun, noun) == 0) {
-            summary_print(command_at(i), file);
+            entry_print(synopsis_of(command_at(i)).text, command_at(i)->summary, file);
         }
     }
 }
 
 void help_command(const struct cli_command *command, FILE *file)
 {
-    (void)fprintf(file, "usage: tccpctl ");
-    name_print(command, file);
-    (void)fprintf(file, " [options]\n\n%s.\n", command->summary);
-    if (command->help) {
-        (void)fprintf(file, "\n%s\n", command->help);
-    }
+    (void)fprintf(file, "usage: tccpctl %s [options]\n\n%c%s.\n", synopsis_of(command).text,
+                  toupper(command->summary[0]), command->summary + 1);
+    description_print(command->help, file);
     if (command->options || command_noun_options(command)) {
-        (void)fprintf(file, "\noptions:\n");
+        (void)fprintf(file, "\nOptions:\n");
         options_print(command->options, file);
         options_print(command_noun_options(command), file);
     }
-    (void)fprintf(file, "\noptions of every command:\n");
+    (void)fprintf(file, "\nCommon options:\n");
     options_print(common_options, file);
 }
 
 /* --- the man page --- */
 
-/* Text for roff: no line begins with a control character, backslashes and dashes are literal. */
+/* Prints `text` up to its first newline as one line of roff, without any special character. */
 static void roff_print(const char *text, FILE *file)
 {
-    bool begins = true;
-
-    for (; *text; text++) {
-        if (begins && (*text == '.' || *text == '\'')) {
-            (void)fputs("\\&", file);
-        }
+    if (*text == '.' || *text == '\'') {
+        (void)fputs("\\&", file);
+    }
+    for (; *text && *text != '\n'; text++) {
         if (*text == '\\') {
             (void)fputs("\\e", file);
         } else if (*text == '-') {
             (void)fputs("\\-", file);
+        } else if (*text == '`') {
+            (void)fputs("\\(ga", file);
+        } else if (*text == '~') {
+            (void)fputs("\\(ti", file);
         } else {
             (void)fputc(*text, file);
         }
-        begins = *text == '\n';
     }
 }
 
@@ -128,16 +185,14 @@ static void man_options(const struct option_spec *options, FILE *file)
 static void man_command(const struct cli_command *command, FILE *file)
 {
     (void)fprintf(file, ".SS ");
-    roff_print(command->noun, file);
-    (void)fputs(blank_verb(command), file);
-    roff_print(verb_text(command), file);
-    (void)fprintf(file, " %s\n", command->arguments);
-    roff_print(command->summary, file);
+    roff_print(synopsis_of(command).text, file);
+    (void)fprintf(file, "\n%c", toupper(command->summary[0]));
+    roff_print(command->summary + 1, file);
     (void)fprintf(file, ".\n");
-    if (command->help) {
-        (void)fprintf(file, ".PP\n");
-        roff_print(command->help, file);
-        (void)fprintf(file, "\n");
+    for (const char *line = command->help; line && *line; line = next_line(line)) {
+        (void)fputs(*line == ' ' ? ".nf\n" : ".PP\n", file);
+        roff_print(line, file);
+        (void)fputs(*line == ' ' ? "\n.fi\n" : "\n", file);
     }
     if (command->options) {
         man_options(command->options, file);
@@ -150,37 +205,41 @@ static void man_command(const struct cli_command *command, FILE *file)
 void help_man(FILE *file)
 {
     static const char *const exits[][2] = {
-        {"0", "Done."},
-        {"1", "Failed."},
-        {"2", "Not ready: no leader, or not set up yet."},
-        {"3", "Untrusted: a signature, proof or verdict did not hold."},
-        {"4", "Not found."},
-        {"5", "Denied."},
-        {"6", "Timed out."},
-        {"64", "The command line is wrong."},
+        {"0", "The command succeeded."},
+        {"1", "The command failed."},
+        {"2", "The cluster is not ready: it has no leader, or is not set up yet."},
+        {"3", "A signature or a proof is invalid, or a verdict is negative."},
+        {"4", "Something that the command names was not found."},
+        {"5", "Permission was denied."},
+        {"6", "The command timed out."},
+        {"64", "The command line is invalid."},
     };
     static const char *const variables[][2] = {
-        {"TCCP_ADDR", "Addresses of members, separated by commas; unix:/path for a local socket."},
+        {"TCCP_ADDR",
+         "The addresses of members, separated by commas. Use unix:/path for a local socket."},
         {"TCCP_PERIMETER", "The pinned perimeter id."},
-        {"TCCP_IDENTITY", "The file with the user's private key."},
+        {"TCCP_IDENTITY", "The file with your private key."},
         {"TCCP_PASSPHRASE_COMMAND",
          "A shell command whose first line of output is that key's passphrase."},
-        {"TCCP_CONTEXT", "The name of a context: settings in ~/.config/tccp/NAME.conf."},
-        {"TCCP_FORMAT", "The form of the output, as with -o."},
-        {"NO_COLOR", "No colours."},
+        {"TCCP_CONTEXT",
+         "The name of a context, whose settings are read from ~/.config/tccp/NAME.conf."},
+        {"TCCP_FORMAT", "The output format, as with -o."},
+        {"NO_COLOR", "If this is set, the output has no colours."},
     };
 
     (void)fprintf(file, ".TH TCCPCTL 1 \"\" \"%s\" \"User Commands\"\n", PACKAGE_STRING);
     (void)fprintf(file, ".SH NAME\ntccpctl \\- administer and use a trusted cloud perimeter\n");
     (void)fprintf(file, ".SH SYNOPSIS\n.B tccpctl\n.I NOUN VERB\n[arguments] [options]\n");
-    (void)fprintf(file, ".SH DESCRIPTION\nData goes to standard output, messages to standard "
-                        "error. What fails says why, and what to do next; with\n.B \\-o json\n"
-                        "also as JSON.\n");
+    (void)fprintf(
+        file, ".SH DESCRIPTION\ntccpctl prints data to standard output, and messages to standard "
+              "error. An error message says why the command failed and, where possible, what to do "
+              "next. With\n.BR \"\\-o json\" ,\nerrors are printed as JSON too.\n.PP\nAn option "
+              "that is marked as repeatable can be given more than once.\n");
     (void)fprintf(file, ".SH COMMANDS\n");
     for (size_t i = 0; command_at(i); i++) {
         man_command(command_at(i), file);
     }
-    (void)fprintf(file, ".SH OPTIONS OF EVERY COMMAND\n");
+    (void)fprintf(file, ".SH COMMON OPTIONS\n");
     man_options(common_options, file);
     (void)fprintf(file, ".SH ENVIRONMENT\n");
     for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
@@ -188,11 +247,11 @@ void help_man(FILE *file)
         roff_print(variables[i][1], file);
         (void)fprintf(file, "\n");
     }
-    (void)fprintf(file, ".SH FILES\n.TP\n.I ~/.config/tccp/config\nSettings: addr (a list), "
-                        "perimeter, identity, passphrase-command, format.\n.TP\n.I "
-                        "~/.local/state/tccp/\nThe newest "
-                        "epoch and manifest version that were seen of each perimeter; nothing "
-                        "older is accepted.\n");
+    (void)fprintf(file,
+                  ".SH FILES\n.TP\n.I ~/.config/tccp/config\nThe default settings. The keys are "
+                  "addr (a list), perimeter, identity, passphrase-command and format.\n.TP\n.I "
+                  "~/.local/state/tccp/\nThe newest epoch and manifest version that tccpctl has "
+                  "seen of each perimeter. It refuses anything older.\n");
     (void)fprintf(file, ".SH EXIT STATUS\n");
     for (size_t i = 0; i < ARRAY_SIZE(exits); i++) {
         (void)fprintf(file, ".TP\n.B %s\n%s\n", exits[i][0], exits[i][1]);

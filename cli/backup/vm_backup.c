@@ -230,12 +230,18 @@ static enum exit_code vm_copy(struct cli *cli)
 }
 
 /* clang-format off */
-#define EXPORT_OPTIONS \
-    {"snapshot", 0, "SNAPSHOT", "this one of each disk; without it some are taken, and deleted again"}, \
-    {"from", 0, "DIR", "the nodes' folder for exports, as this machine has it (as they have it)"}, \
-    {"image", 0, "DIR", "the files of the VM's image (at the location of its launch)"}, \
-    {"key-file", 0, "FILE", "where the backup's key goes (vm.key in its folder)"}
-#define NO_NETWORK_OPTION {"no-network", 0, NULL, "no card, whatever the exported VM had"}
+#define EXPORT_OPTIONS                                                                             \
+    {"snapshot", 0, "SNAPSHOT",                                                                    \
+     "export this snapshot of each disk (default: take temporary snapshots)"},                     \
+    {"from", 0, "DIR",                                                                             \
+     "where the nodes' export directory is mounted on this machine (default: the same path as "    \
+     "on the nodes)"},                                                                             \
+    {"image", 0, "DIR",                                                                            \
+     "the directory with the VM's image (default: the location given at launch)"},                 \
+    {"key-file", 0, "FILE",                                                                        \
+     "write the backup's key to this file (default: vm.key in the backup's directory)"}
+#define NO_NETWORK_OPTION                                                                          \
+    {"no-network", 0, NULL, "give the VM no NIC, even if the exported VM had one"}
 /* clang-format on */
 
 OPTIONS(vm_export_options) = {EXPORT_OPTIONS, LEAVE_OUT_OPTION, OPTIONS_END};
@@ -244,7 +250,9 @@ OPTIONS(vm_import_options) = {
     AGAIN_OPTION, KEY_FILE_OPTION, OPTIONS_END,
 };
 OPTIONS(vm_copy_options) = {
-    {"out", 0, "DIR", "the folder to make, which nodes have to reach (./NEW-NAME)"},
+    {"out", 0, "DIR",
+     "the directory to create; without an image store, nodes must be able to read it (default: "
+     "./NEW-NAME)"},
     EXPORT_OPTIONS,
     LAUNCH_OPTIONS,
     NO_NETWORK_OPTION,
@@ -252,27 +260,39 @@ OPTIONS(vm_copy_options) = {
 };
 
 const struct cli_command vm_backup_commands[] = {
-    {"vm", "export", "NAME|ID DIR", 2, 2, "make a backup of a VM: all its disks, as a sealed image",
-     "The guest goes on; the backup has what a power cut would leave, of all disks at one "
-     "instant.\n"
-     "The files of snapshots and the VM's image come through the image store, or else through\n"
-     "directories that this machine shares. They are verified, and sealed into the new folder\n"
-     "DIR under a fresh key; nothing is written in the clear. DIR needs neither the VM nor its\n"
-     "image afterwards. A second disk that cannot come along is left out, with a warning also\n"
-     "under -q. Only owners may ask. Ends with 3 where the files are older, newer or changed, and\n"
-     "with 6 after --timeout (10m after the last progress) for a snapshot or its files.",
+    {"vm", "export", "NAME|ID DIR", 2, 2, "back up a VM's disks as a sealed image",
+     "The VM keeps running. The backup is crash-consistent: it holds what a power failure "
+     "would leave, and all disks are captured at the same instant. Only the VM's owners can "
+     "export it.\n"
+     "The command fetches the snapshot files and the VM's image through the image store, or "
+     "else from directories that this machine shares with the nodes. It verifies them and "
+     "seals them under a new key into the new directory DIR. No plaintext is written. The "
+     "backup depends on neither the VM nor its image afterwards.\n"
+     "A data disk that cannot be exported is skipped with a warning, even with -q.\n"
+     "The command exits with status 3 if the files are older or newer than expected, or were "
+     "changed. It exits with status 6 if a snapshot or its files do not arrive within "
+     "--timeout (default: 10m after the last progress).\n"
+     "Example:\n"
+     "  tccpctl vm export web backup",
      vm_export_options, vm_export},
     {"vm", "import", "DIR", 1, 1, "launch a new VM from a backup",
-     "As `vm launch`, but with the policy, networks and firewall of the exported VM. --policy,\n"
-     "--network and --allow take their places; the other options of a policy change it. The new\n"
-     "VM has its own key, addresses and SSH host key, and neither the user data nor the second\n"
-     "key of the old one. It gets new second disks with the names and contents of the backup's.\n"
-     "DIR is its image, and is uploaded to the image store. Without one, DIR has to stay where\n"
-     "nodes reach it for as long as any of its disks does.",
+     "This command works like `vm launch`, but the new VM inherits the policy, networks and "
+     "firewall rules of the exported VM. The options --policy, --network and --allow replace "
+     "them, and the other policy options modify the inherited policy.\n"
+     "The new VM has its own key, addresses and SSH host key. It inherits neither the user "
+     "data nor the second key. It gets new data disks with the names and contents of those in "
+     "the backup.\n"
+     "DIR becomes the VM's image and is uploaded to the image store. If there is no image "
+     "store, DIR must remain accessible to the nodes for as long as any of the VM's disks "
+     "exists.\n"
+     "Example:\n"
+     "  tccpctl vm import backup --name web2 --wait",
      vm_import_options, vm_import},
-    {"vm", "copy", "NAME|ID NEW-NAME", 2, 2, "launch a copy of a VM, with what its disks hold",
-     "`vm export` into the folder NEW-NAME, then `vm import` of it, with the options of both. The\n"
-     "folder is the copy's image, and has to stay.",
+    {"vm", "copy", "NAME|ID NEW-NAME", 2, 2, "launch a copy of a VM and its disks",
+     "This command runs `vm export` into the directory NEW-NAME and then `vm import` from it, "
+     "and accepts options of both. The directory is the image of the copy, so keep it.\n"
+     "Example:\n"
+     "  tccpctl vm copy web web3 --wait",
      vm_copy_options, vm_copy},
     {0},
 };

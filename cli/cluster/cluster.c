@@ -487,54 +487,71 @@ static enum exit_code cluster_raise_level(struct cli *cli)
 /* --- the commands --- */
 
 OPTIONS(bootstrap_options) = {
-    {"out", 0, "FILE", "where the request goes (endorsement-request)"},
+    {"out", 0, "FILE", "write the request to this file (default: endorsement-request)"},
     {"endorsement", 0, "FILE", "complete the bootstrap with this endorsement"},
     OPTIONS_END,
 };
 OPTIONS(request_options) = {
-    {"challenge", 0, "HEX", "have the quote cover this challenge from `ete challenge`"},
-    {"out", 0, "FILE", "where the request goes (endorsement-request)"},
+    {"challenge", 0, "HEX", "make the quote cover this challenge from `ete challenge`"},
+    {"out", 0, "FILE", "write the request to this file (default: endorsement-request)"},
     OPTIONS_END,
 };
 OPTIONS(recover_options) = {
-    {"out", 0, "FILE", "where the request goes (recovery-request)"},
-    {"order", 0, "FILE", "carry out this order of the key holders"},
+    {"out", 0, "FILE", "write the request to this file (default: recovery-request)"},
+    {"order", 0, "FILE", "carry out this recovery order, which the key holders have signed"},
     OPTIONS_END,
 };
 
 const struct cli_command cluster_commands[] = {
-    {"cluster", "bootstrap", "", 0, 0, "start a cluster in its first member",
-     "On that member's machine. Without --endorsement the member makes the seed and writes the\n"
-     "request for the ETE; with it the cluster starts.",
+    {"cluster", "bootstrap", "", 0, 0, "start a new cluster on its first member",
+     "Run this command twice on the first member's machine. The first run makes the member "
+     "generate the cluster's seed, and writes an endorsement request for the key holders (see "
+     "`ete endorse`). The second run, with --endorsement, starts the cluster.\n"
+     "Examples:\n"
+     "  tccpctl cluster bootstrap --out request\n"
+     "  tccpctl cluster bootstrap --endorsement request.endorsement",
      bootstrap_options, cluster_bootstrap},
-    {"cluster", "request", "", 0, 0, "ask a member for a request for the next endorsement",
-     "The request is for the seed in use, and has a quote of that member's current boot. It is\n"
-     "checked against the manifest in force, as the key holders will check it. If the endorsement\n"
-     "has expired, run this on a member's machine, with --addr unix:/run/tccp/tcd.sock.",
+    {"cluster", "request", "", 0, 0, "get a request for the next endorsement",
+     "The request is for the seed in use, and contains a TPM quote of the member's current "
+     "boot. The command checks it against the current manifest, as the key holders will.\n"
+     "If the endorsement has already expired, run this command on a member's machine with "
+     "--addr unix:/run/tccp/tcd.sock.\n"
+     "Example:\n"
+     "  tccpctl cluster request --challenge $challenge --out request",
      request_options, cluster_request},
-    {"cluster", "recover", "", 0, 0, "go on from one member where a majority is lost for good",
-     "On that member's machine. Without --order it writes a request for `ete recover`, and\n"
-     "nothing changes. With it the member leads alone, nodes register anew, VMs go on where they\n"
-     "are found, and other members join as new ones do.",
+    {"cluster", "recover", "", 0, 0, "recover from the permanent loss of a majority",
+     "Run this command twice on the surviving member's machine. The first run changes nothing, "
+     "and writes a request for the key holders (see `ete recover`).\n"
+     "The second run, with --order, makes this member the only one. The nodes then register "
+     "again, VMs continue on the nodes where they are found, and other members can join as new "
+     "members do.\n"
+     "Examples:\n"
+     "  tccpctl cluster recover --out recovery\n"
+     "  tccpctl cluster recover --order recovery.order",
      recover_options, cluster_recover},
     {"cluster", "status", "", 0, 0, "show how one member sees the cluster",
-     "The one that --addr names (on its own machine unix:/run/tccp/tcd.sock), also where nobody\n"
-     "leads.",
+     "The command asks the member that --addr names, and works even when the cluster has no "
+     "leader.\n"
+     "Example:\n"
+     "  tccpctl cluster status --addr unix:/run/tccp/tcd.sock",
      NULL, cluster_status},
-    {"cluster", "members", "", 0, 0, "list the members, and which of them answer",
-     "With -o wide also version, command level, room on the disk, TPM and clock of each.", NULL,
-     cluster_members},
-    {"cluster", "step-down", "", 0, 0, "make the leader hand over the leadership",
-     "To the member that can lead best. Refused where none could lead as well.", NULL,
-     cluster_step_down},
-    {"cluster", "hold-level", "", 0, 0, "keep a way back to the last release",
-     "After an upgrade of all members the command level rises by itself, and older programs "
-     "refuse\n"
-     "the state from then on. Ask one member that is upgraded already (--addr): the level stays\n"
-     "until `cluster raise-level`.",
+    {"cluster", "members", "", 0, 0, "list the members and whether they respond",
+     "With -o wide, the list also shows each member's version, command level, free disk space, "
+     "TPM and clock.",
+     NULL, cluster_members},
+    {"cluster", "step-down", "", 0, 0, "transfer the leadership to another member",
+     "The leader hands over to the member that is best able to lead. The request is refused if "
+     "no other member could lead as well as the current leader.",
+     NULL, cluster_step_down},
+    {"cluster", "hold-level", "", 0, 0, "keep the option to undo an upgrade",
+     "When all members have been upgraded, the command level rises automatically, and from "
+     "then on older programs refuse the cluster's state. This command holds the level until "
+     "you run `cluster raise-level`. Use --addr to send it to a member that is already "
+     "upgraded.",
      NULL, cluster_hold_level},
-    {"cluster", "raise-level", "", 0, 0, "take the next command level into use, held or not",
-     "Refused while a member does not know it: `cluster members` shows what each one knows.", NULL,
-     cluster_raise_level},
+    {"cluster", "raise-level", "", 0, 0, "raise the command level, even if it is held",
+     "The request is refused while any member does not support the next level. `cluster "
+     "members` shows the level that each member supports.",
+     NULL, cluster_raise_level},
     {0},
 };

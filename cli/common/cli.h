@@ -57,8 +57,10 @@ struct cli_command {
     const char *noun, *verb; /* verb NULL: the noun alone; "disk list": one of a group */
     const char *arguments;   /* for help, "" where it takes none */
     size_t argument_min, argument_max;
-    const char *summary; /* one line */
-    const char *help;    /* more, or NULL */
+    const char *summary; /* one line, which starts with a verb in lower case */
+    /* The description, or NULL. Each line is a paragraph, which is wrapped when it is printed. A
+     * line that starts with a space, such as an example, is printed as it is. */
+    const char *help;
     const struct option_spec *options;
     enum exit_code (*run)(struct cli *cli);
 };

@@ -214,31 +214,32 @@ static enum exit_code vm_console(struct cli *cli)
 }
 
 OPTIONS(vm_log_options) = {
-    {"follow", 'f', NULL, "go on with what the guest writes, until the VM ends"},
-    {"tail", 0, "N", "begin with the last N lines (all)"},
+    {"follow", 'f', NULL, "keep printing new output until the VM stops"},
+    {"tail", 0, "N", "start with the last N lines (default: all)"},
     OPTIONS_END,
 };
 OPTIONS(vm_console_options) = {
-    {"tail", 0, "N", "begin with the last N lines (20)"},
+    {"tail", 0, "N", "start with the last N lines (default: 20)"},
     OPTIONS_END,
 };
 
 const struct cli_command vm_console_commands[] = {
-    {"vm", "log", "NAME|ID", 1, 1, "show what a VM wrote to its serial console",
-     "The last MiB since its start, also after it has ended; for its owners only, and encrypted "
-     "up\n"
-     "to its node. A terminal gets text and colours and no other control sequence, a pipe the "
-     "bytes\n"
-     "as they are. --follow goes on through migrations and changes of leader; --timeout then "
-     "counts\n"
-     "only while no leader answers.",
+    {"vm", "log", "NAME|ID", 1, 1, "show the output of a VM's serial console",
+     "The log holds the last MiB that the guest wrote since the VM started, and remains "
+     "available after the VM has stopped. Only the VM's owners can read it, and it is "
+     "encrypted between you and the node.\n"
+     "On a terminal, control sequences other than colours are removed. A pipe receives the "
+     "bytes unchanged.\n"
+     "With --follow, the output continues across migrations and leader changes, and --timeout "
+     "counts only the time in which no leader responds.\n"
+     "Example:\n"
+     "  tccpctl vm log web --follow --tail 10",
      vm_log_options, vm_log},
-    {"vm", "console", "NAME|ID", 1, 1, "type into a VM's serial console; ^] leaves it",
-     "The terminal is the guest's meanwhile, as with ssh. With input from a pipe or a file it "
-     "ends\n"
-     "when all is typed and the guest has been quiet for 2 s; with 1 where some of it may not "
-     "have\n"
-     "arrived. Nothing is ever typed twice.",
+    {"vm", "console", "NAME|ID", 1, 1, "attach to a VM's serial console",
+     "The guest controls your terminal, as it does with ssh. Press Ctrl-] to detach.\n"
+     "If the input comes from a pipe or a file, the command exits when all of it has been sent "
+     "and the guest has been quiet for 2 seconds. It exits with status 1 if some input may "
+     "not have arrived. Input is never sent twice.",
      vm_console_options, vm_console},
     {0},
 };

@@ -6,7 +6,7 @@
 #include "cli/vm/vm.h"
 
 /* clang-format off */
-#define DISK_OPTION {"disk", 0, "DISK", "this second disk of the VM; without it the first"}
+#define DISK_OPTION {"disk", 0, "DISK", "use this data disk (default: the boot disk)"}
 /* clang-format on */
 
 /* The VM's lasting disk that --disk names, or its first. */

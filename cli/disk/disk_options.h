@@ -20,7 +20,7 @@ enum exit_code disk_size_read(const struct cli *cli, const char *what, const cha
                               uint64_t *ret_size);
 
 /* clang-format off */
-#define LEAVE_OUT_OPTION {"leave-out", 0, "DISK", "without this second disk; may be repeated"}
+#define LEAVE_OUT_OPTION {"leave-out", 0, "DISK", "skip this data disk; repeatable"}
 /* clang-format on */
 #define LEAVE_OUT_HINT "--leave-out DISK goes on without a second disk"
 bool disk_is_left_out(const struct cli *cli, const char *name);

@@ -150,44 +150,63 @@ static enum exit_code vm_disk_accept(struct cli *cli)
 
 OPTIONS(vm_disk_options) = {DISK_OPTION, OPTIONS_END};
 OPTIONS(vm_disk_list_options) = {
-    {"all", 'a', NULL, "removed ones too, until their files are erased"},
+    {"all", 'a', NULL, "include removed disks that are not yet erased"},
     OPTIONS_END,
 };
 
 OPTIONS(vm_attach_options) = {IF_NEEDED_OPTION, OPTIONS_END};
 
 const struct cli_command vm_disk_commands[] = {
-    {"vm", "disk list", "[NAME|ID]", 0, 1, "list the disks of a VM, or all second disks",
-     "WRITES counts all writes to one, as of the last renewal of its node's lease; it is CLOSED\n"
-     "after a clean stop. FOUND is what the files had instead, where a start refused them.",
+    {"vm", "disk list", "[NAME|ID]", 0, 1, "list a VM's disks, or all data disks",
+     "WRITES is the number of writes to the disk, as of the last renewal of its node's lease. "
+     "CLOSED says whether the disk was closed by a clean stop. If a start refused the disk's "
+     "files, FOUND shows the state that the files had.",
      vm_disk_list_options, vm_disk_list},
-    {"vm", "disk add", "NAME|ID DISK SIZE", 3, 3, "give a VM a new, empty second disk",
-     "The guest sees it as /dev/disk/by-id/virtio-DISK: at once if it runs, else from its next\n"
-     "start on. DISK is its name among the customer's own, of up to 20 letters, digits, - _ and .\n"
-     "It has a key of its own, lies where the VM's first disk does, and outlives the VM. A VM has\n"
-     "up to 7. Only its owners may ask. With --wait until a running guest has it.",
+    {"vm", "disk add", "NAME|ID DISK SIZE", 3, 3, "add a new, empty data disk to a VM",
+     "DISK is the new disk's name. It must be unique among your disks, and can have up to 20 "
+     "letters, digits, hyphens, underscores and dots. The guest sees the disk as "
+     "/dev/disk/by-id/virtio-DISK, immediately if it is running and otherwise from its next "
+     "start.\n"
+     "A data disk has its own key, is stored in the same place as the VM's boot disk, and is "
+     "kept when the VM is deleted. A VM can have up to 7 data disks. Only the VM's owners can "
+     "add one.\n"
+     "With --wait, the command waits until a running guest has the disk.\n"
+     "Example:\n"
+     "  tccpctl vm disk add web data 100G --wait",
      NULL, vm_disk_add},
-    {"vm", "disk attach", "NAME|ID DISK", 2, 2, "give a VM a second disk that is detached",
-     "DISK is its name or id. It has to lie where the VM's first disk does: on the same node, or\n"
-     "in the same shared folder. Only who owns both may ask, and all owners of the VM can read it\n"
-     "then. With --wait until a running guest has it.",
+    {"vm", "disk attach", "NAME|ID DISK", 2, 2, "attach a detached data disk to a VM",
+     "DISK is the disk's name or id. The disk must be stored in the same place as the VM's "
+     "boot disk: on the same node, or in the same shared directory. You must own both the VM "
+     "and the disk. Afterwards all owners of the VM can read the disk.\n"
+     "With --wait, the command waits until a running guest has the disk.\n"
+     "Example:\n"
+     "  tccpctl vm disk attach web2 data --wait",
      vm_attach_options, vm_disk_attach},
-    {"vm", "disk detach", "NAME|ID DISK", 2, 2, "take a second disk from a VM that is stopped",
-     "It keeps what it holds, and its snapshots. A stop that is under way is waited for. Only\n"
-     "owners may ask.",
+    {"vm", "disk detach", "NAME|ID DISK", 2, 2, "detach a data disk from a stopped VM",
+     "The disk keeps its contents and its snapshots. If the VM is stopping, the command waits "
+     "until it has stopped. Only owners can detach a disk.\n"
+     "Example:\n"
+     "  tccpctl vm stop web && tccpctl vm disk detach web data",
      vm_attach_options, vm_disk_detach},
-    {"vm", "disk remove", "DISK", 1, 1, "erase a second disk that is detached, for good",
-     "DISK is its name or id. Its snapshots go with it. Says what is lost and asks, unless --yes.\n"
-     "Its owners may ask, and operators once all its owners have been removed.",
+    {"vm", "disk remove", "DISK", 1, 1, "erase a detached data disk permanently",
+     "DISK is the disk's name or id. Its snapshots are erased too. The command shows what will "
+     "be lost and asks for confirmation, unless you pass --yes.\n"
+     "The disk's owners can remove it. Operators can remove it after all its owners have been "
+     "removed.",
      NULL, vm_disk_remove},
-    {"vm", "disk resize", "NAME|ID SIZE", 2, 2, "make a VM's lasting disk larger",
-     "SIZE is the new size, as in 20G. A running guest sees it at once, a stopped one at its next\n"
-     "start. Only its owners may ask. With --wait until a running guest has it.",
+    {"vm", "disk resize", "NAME|ID SIZE", 2, 2, "enlarge a persistent disk",
+     "SIZE is the new total size. A running guest sees the new size immediately, and a stopped "
+     "guest at its next start. Only the VM's owners can resize a disk.\n"
+     "With --wait, the command waits until a running guest sees the new size.\n"
+     "Example:\n"
+     "  tccpctl vm disk resize web 40G --wait",
      vm_disk_options, vm_disk_resize},
-    {"vm", "disk accept", "NAME|ID", 1, 1, "go on from a disk that was refused as older or newer",
-     "Shows the state that the coordinator remembers, the one that the last start found, and what\n"
-     "is lost. Asks, unless --yes. Only its owners may ask, and the audit log keeps it. Then\n"
-     "`vm start` takes these files.",
+    {"vm", "disk accept", "NAME|ID", 1, 1, "accept a disk refused as older or newer",
+     "A start refuses a disk whose files are not in the state that the coordinator recorded. "
+     "This command shows the recorded state, the state that the last start found, and what you "
+     "lose by accepting it. It then asks for confirmation, unless you pass --yes. The next "
+     "`vm start` uses the files that were found.\n"
+     "Only the VM's owners can accept a disk, and the audit log records it.",
      vm_disk_options, vm_disk_accept},
     {0},
 };

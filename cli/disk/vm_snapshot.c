@@ -348,33 +348,44 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
 OPTIONS(vm_snapshot_options) = {DISK_OPTION, OPTIONS_END};
 OPTIONS(vm_snapshots_options) = {
     DISK_OPTION,
-    {"all-disks", 0, NULL, "the boot disk and all attached data disks"},
+    {"all-disks", 0, NULL, "use the boot disk and all attached data disks"},
     OPTIONS_END,
 };
 
 const struct cli_command vm_snapshot_commands[] = {
-    {"vm", "snapshot create", "NAME|ID SNAPSHOT", 2, 2, "keep a copy of a VM's disk as it is now",
-     "Of a running VM it has what a power cut would leave, and the guest goes on meanwhile.\n"
-     "Waits until it is ready, for --timeout (10m after the last progress); it goes on without\n"
-     "the client. Only its owners may ask. A disk has up to 16; each counts as much as the disk\n"
-     "in the quota, and lies beside the disk: it is no backup against the loss of those files.\n"
-     "With --all-disks each disk gets a snapshot of this name, all of the same instant.",
+    {"vm", "snapshot create", "NAME|ID SNAPSHOT", 2, 2, "take a snapshot of a VM's disk",
+     "A running VM keeps running. Its snapshot is crash-consistent: it holds what a power "
+     "failure would leave. With --all-disks, each disk gets a snapshot of this name, and all "
+     "are taken at the same instant. Only the VM's owners can take a snapshot.\n"
+     "The command waits until the snapshot is ready, for at most --timeout (default: 10m after "
+     "the last progress). The node finishes the snapshot even if the command exits.\n"
+     "A disk can have up to 16 snapshots, and each counts against your quota with the size of "
+     "the disk. A snapshot is stored beside its disk, so it does not protect against the loss "
+     "of those files. Use `vm export` for that.\n"
+     "Example:\n"
+     "  tccpctl vm snapshot create web before-upgrade",
      vm_snapshots_options, vm_snapshot_create},
     {"vm", "snapshot list", "NAME|ID", 1, 1, "list the snapshots of a VM's disk",
-     "Each is taking, ready or failed. SIZE is the disk's at that time, WRITES as in `vm disk\n"
-     "list`.",
+     "A snapshot's state is taking, ready or failed. SIZE is the size that the disk had when "
+     "the snapshot was taken. WRITES has the same meaning as in `vm disk list`.",
      vm_snapshot_options, vm_snapshot_list},
-    {"vm", "snapshot restore", "NAME|ID SNAPSHOT", 2, 2, "put a VM's disk back to a snapshot",
-     "All that was written since is lost, unless another snapshot keeps it. Asks, unless --yes.\n"
-     "A running VM is stopped by force, and started again, and that is waited for. A stopped one\n"
-     "stays so, and takes the files at its next start. The snapshot stays. Only its owners may\n"
-     "ask.",
+    {"vm", "snapshot restore", "NAME|ID SNAPSHOT", 2, 2, "restore a VM's disk from a snapshot",
+     "Everything that was written after the snapshot is lost, unless another snapshot holds "
+     "it. The command asks for confirmation, unless you pass --yes. The snapshot is kept. Only "
+     "the VM's owners can restore one.\n"
+     "A running VM is stopped by force and started again, and the command waits for that. A "
+     "stopped VM stays stopped, and its disk is restored at its next start.\n"
+     "Example:\n"
+     "  tccpctl vm snapshot restore web before-upgrade",
      vm_snapshots_options, vm_snapshot_restore},
-    {"vm", "snapshot cancel-restore", "NAME|ID", 1, 1, "take back a restore before the VM starts",
-     "The disk is again what it was before. Once a start has begun to copy the snapshot's files,\n"
-     "the disk's own are gone. Only its owners may ask.",
+    {"vm", "snapshot cancel-restore", "NAME|ID", 1, 1, "cancel a restore before the VM starts",
+     "The disk returns to its state before the restore. This is possible only until a start "
+     "begins to copy the snapshot's files, which replace those of the disk. Only the VM's "
+     "owners can cancel a restore.",
      vm_snapshot_options, vm_snapshot_cancel_restore},
-    {"vm", "snapshot delete", "NAME|ID SNAPSHOT", 2, 2, "delete a snapshot, or give up taking it",
-     "Asks, unless --yes. Only its owners may ask.", vm_snapshots_options, vm_snapshot_delete},
+    {"vm", "snapshot delete", "NAME|ID SNAPSHOT", 2, 2, "delete a snapshot, or cancel taking it",
+     "The command asks for confirmation, unless you pass --yes. Only the VM's owners can "
+     "delete a snapshot.",
+     vm_snapshots_options, vm_snapshot_delete},
     {0},
 };

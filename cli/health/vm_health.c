@@ -378,45 +378,60 @@ static enum exit_code vm_resume(struct cli *cli)
 /* --- the commands --- */
 
 OPTIONS(vm_attest_options) = {
-    {"property", 0, "PROPERTY", "what is looked at; may be repeated (all but cpu-covert-channel)"},
-    {"every", 0, "DURATION", "again and again, from 1s to 24h apart"},
-    {"stop", 0, NULL, "not again and again any more"},
-    {"nonce", 0, "HEX", "32 bytes that the reports are to have (fresh ones)"},
-    {"out", 0, "FILE", "wait, and keep the signed reports in this file"},
+    {"property", 0, "PROPERTY",
+     "the property to check; repeatable (default: all except cpu-covert-channel)"},
+    {"every", 0, "DURATION", "repeat the check at this interval, from 1s to 24h"},
+    {"stop", 0, NULL, "stop repeating the check"},
+    {"nonce", 0, "HEX", "a nonce of 32 bytes for the reports (default: a random one)"},
+    {"out", 0, "FILE", "wait, and save the signed reports to this file"},
     OPTIONS_END,
 };
 OPTIONS(vm_health_options) = {
-    {"healthy", 0, NULL, "end with 3 where a verdict is unhealthy, with 2 where it is unknown"},
+    {"healthy", 0, NULL,
+     "exit with status 3 if a verdict is unhealthy, and with status 2 if one is unknown"},
     {"current", 0, NULL, "exit with status 2 if a verdict is stale"},
-    {"out", 0, "FILE", "keep the signed reports in this file"},
-    {"nonce", 0, "HEX", "with verify: the reports have to answer this nonce"},
+    {"out", 0, "FILE", "save the signed reports to this file"},
+    {"nonce", 0, "HEX", "with verify: require this nonce in the reports"},
     OPTIONS_END,
 };
 OPTIONS(vm_resume_options) = {
-    {"for", 0, "DURATION", "a grace period of up to 24h, in which its policy does not respond"},
+    {"for", 0, "DURATION",
+     "a grace period of up to 24h, in which the VM's policy does not respond"},
     OPTIONS_END,
 };
 
 #define PROPERTY_LINE(kind, name, is_the_hosts, version, question) "\n  " name ": " question
 const struct cli_command vm_health_commands[] = {
-    {"vm", "attest", "NAME|ID", 1, 1, "have a running VM's health looked at, once or regularly",
-     "Only its owners may ask. With --wait it verifies and shows the signed reports, and ends "
-     "with\n"
-     "3 where one is unhealthy, with 2 where one is unknown. A report on runtime-integrity comes\n"
-     "with one on startup-integrity. cpu-covert-channel takes 3 s, and is looked at only where it\n"
-     "is named. The properties:" HEALTH_PROPERTY_LIST(PROPERTY_LINE),
+    {"vm", "attest", "NAME|ID", 1, 1, "check a running VM's health, once or regularly",
+     "With --wait, the command verifies and shows the signed reports. It exits with status 3 "
+     "if a verdict is unhealthy, and with status 2 if one is unknown. Only the VM's owners can "
+     "request a check.\n"
+     "A check of runtime-integrity includes one of startup-integrity. The check of "
+     "cpu-covert-channel takes 3 seconds, and runs only if you name it.\n"
+     "The properties answer these questions about the VM:" HEALTH_PROPERTY_LIST(
+         PROPERTY_LINE) "\n"
+                        "Examples:\n"
+                        "  tccpctl vm attest web --wait\n"
+                        "  tccpctl vm attest web --property runtime-integrity --every 60s",
      vm_attest_options, vm_attest},
-    {"vm", "health", "NAME|ID | verify FILE", 1, 2,
-     "show what was found about a VM's health, or verify reports offline",
-     "The last verdict on each property, the responses of its policy, and the last changes.\n"
-     "A verdict is stale after 5m, or after two periods of its checks if that is longer.\n"
-     "`verify` takes a file of --out, asks nobody, and ends with 3 where it is not the\n"
-     "coordinator's word.",
+    {"vm", "health", "NAME|ID | verify FILE", 1, 2, "show a VM's health, or verify saved reports",
+     "The command shows the latest verdict on each property, the responses of the VM's policy, "
+     "and the recent changes. A verdict is stale after 5 minutes, or after two periods of its "
+     "checks if that is longer.\n"
+     "`vm health verify` checks a file that --out wrote, without contacting the cluster. It "
+     "exits with status 3 if the coordinator did not sign the reports.\n"
+     "Examples:\n"
+     "  tccpctl vm health web --out web.health\n"
+     "  tccpctl vm health verify web.health --healthy",
      vm_health_options, vm_health},
-    {"vm", "resume", "NAME|ID", 1, 1, "let a VM go on that its policy has suspended",
-     "Only its owners may. Its policy stays: what is still unhealthy suspends it again at once.\n"
-     "--for leaves time to log in and remove the cause. During that time, this command sets\n"
-     "another end, or without --for ends the grace period. With --wait until it runs.",
+    {"vm", "resume", "NAME|ID", 1, 1, "resume a VM that its policy has suspended",
+     "The policy stays in effect, so a VM that is still unhealthy is suspended again "
+     "immediately. Use --for to get a grace period in which you can log in and remove the "
+     "cause. During a grace period, this command sets a new end for it, or ends it if you omit "
+     "--for.\n"
+     "Only the VM's owners can resume it. With --wait, the command waits until the VM runs.\n"
+     "Example:\n"
+     "  tccpctl vm resume web --for 10m --wait",
      vm_resume_options, vm_resume},
     {0},
 };

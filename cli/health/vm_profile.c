@@ -193,16 +193,20 @@ static enum exit_code vm_profile_add(struct cli *cli)
 }
 
 OPTIONS(vm_profile_add_options) = {
-    {"image", 0, "DIR", "the files of the VM's image (at the location of its launch)"},
+    {"image", 0, "DIR",
+     "the directory with the VM's image (default: the location given at launch)"},
     OPTIONS_END,
 };
 
 const struct cli_command vm_profile_commands[] = {
-    {"vm", "profile add", "NAME|ID KERNEL", 2, 2, "have another kernel of a VM's guest checked",
-     "Makes the profile of that file, as /boot/vmlinuz-..., and puts it beside the VM's image, "
-     "with\n"
-     "those that the VM has. Take the file from your distribution, not from the guest. Only its\n"
-     "owners may ask.",
+    {"vm", "profile add", "NAME|ID KERNEL", 2, 2, "add a kernel to a VM's kernel profile",
+     "Nodes need a profile of the guest's kernel to check runtime-integrity, so add each new "
+     "kernel that the guest is going to boot. The command builds a profile from the file "
+     "KERNEL, and stores it beside the VM's image together with the VM's existing profiles.\n"
+     "Get the file from your distribution, not from the guest. Only the VM's owners can add a "
+     "profile.\n"
+     "Example:\n"
+     "  tccpctl vm profile add web new/boot/vmlinuz-6.1.0-51-cloud-amd64",
      vm_profile_add_options, vm_profile_add},
     {0},
 };

@@ -311,46 +311,56 @@ static enum exit_code image_verify(struct cli *cli)
 /* --- the commands --- */
 
 OPTIONS(image_seal_options) = {
-    {"out", 0, "DIR", "the folder to make"},
-    {"kernel", 0, "FILE", "boot this kernel, instead of what the disk boots by itself"},
-    {"initrd", 0, "FILE", "with this initrd"},
-    {"append", 0, "TEXT", "and this command line"},
+    {"out", 0, "DIR", "the directory to create"},
+    {"kernel", 0, "FILE", "boot this kernel directly, instead of the disk's boot loader"},
+    {"initrd", 0, "FILE", "the initrd for --kernel"},
+    {"append", 0, "TEXT", "the command line for --kernel"},
     {"guest-kernel", 0, "FILE",
-     "a kernel that the disk boots, for the profile (those in /boot); may be repeated"},
-    {"no-kernel-profile", 0, NULL, "make no profile: the guest's kernel cannot be checked then"},
-    {"vcpu", 0, "NUMBER", "virtual processors of the VM"},
-    {"memory", 0, "SIZE", "its memory, in whole MiB (512M, 4G)"},
-    {"format", 0, "FORMAT", "what DISK is, or unpacks to: raw, qcow2, vmdk, vhd, vhdx, ..."},
-    {"firmware", 0, "KIND", "bios, uefi or uefi-secure-boot (bios, unless the disk needs uefi)"},
-    {"cpu", 0, "LEVEL", "host, x86-64-v2, x86-64-v2-aes, x86-64-v3 or x86-64-v4 (host)"},
-    {"machine", 0, "TYPE", "i440fx or q35 (i440fx; q35 with Secure Boot)"},
-    {"key-file", 0, "FILE", "where the image's key goes (DIR/vm.key)"},
+     "build the profile from this kernel, which the disk boots; repeatable (default: the kernels "
+     "in the disk's /boot)"},
+    {"no-kernel-profile", 0, NULL,
+     "build no profile, so that the guest's kernel cannot be checked"},
+    {"vcpu", 0, "NUMBER", "the number of virtual CPUs"},
+    {"memory", 0, "SIZE", "the memory size in whole MiB, such as 512M or 4G"},
+    {"format", 0, "FORMAT",
+     "the format of DISK after unpacking, such as raw, qcow2, vmdk, vhd or vhdx"},
+    {"firmware", 0, "KIND",
+     "bios, uefi or uefi-secure-boot (default: bios, unless the disk needs uefi)"},
+    {"cpu", 0, "LEVEL", "host, x86-64-v2, x86-64-v2-aes, x86-64-v3 or x86-64-v4 (default: host)"},
+    {"machine", 0, "TYPE", "i440fx or q35 (default: i440fx, or q35 with Secure Boot)"},
+    {"key-file", 0, "FILE", "write the image's key to this file (default: DIR/vm.key)"},
     OPTIONS_END,
 };
 OPTIONS(image_verify_options) = {
-    {"public-key", 0, "FILE", "of the customer who signed it (the identity's own)"},
+    {"public-key", 0, "FILE",
+     "the public key of the customer who signed the image (default: your own)"},
     OPTIONS_END,
 };
 
 const struct cli_command image_commands[] = {
-    {"image", "seal", "DISK", 1, 1, "encrypt a disk image under a fresh key, and sign it",
-     "DISK is raw, qcow2, VMDK, VHD, VHDX, VDI, QED or Parallels. It may be compressed by gzip,\n"
-     "xz, zstd, bzip2 or lz4, or be the only disk in a tar or zip archive, an OVA or a Vagrant "
-     "box.\n"
-     "Its bytes say which; where its name says otherwise, --format decides. Say --format raw of a\n"
-     "raw disk that a guest has written. A file that is cut short is refused.\n"
-     "With --cpu host a VM has all that its node's processor has; a level lets it migrate between\n"
-     "different processors.\n"
-     "The kernel profile lets nodes check the running guest's kernel (runtime-integrity). It is "
-     "made\n"
-     "of --kernel and --guest-kernel, or else of the kernels in DISK, and tells which they are.\n"
-     "Writes DIR: the encrypted disk, kernel, initrd and profile, each named by its SHA-256; the\n"
-     "manifest, its signature by --identity, and the image's key, from which each VM's own key is\n"
-     "derived. All but the key may be published.",
+    {"image", "seal", "DISK", 1, 1, "encrypt and sign a disk image",
+     "DISK can be in the format raw, qcow2, VMDK, VHD, VHDX, VDI, QED or Parallels. It can be "
+     "compressed with gzip, xz, zstd, bzip2 or lz4, or be the only disk in a tar or zip "
+     "archive, an OVA or a Vagrant box. The format is detected from the contents. If the file "
+     "name suggests another format, use --format to decide. Always pass --format raw for a raw "
+     "disk that a guest has written to. A truncated file is refused.\n"
+     "With --cpu host, the VM can use all features of its node's processor. A CPU level lets "
+     "it migrate between different processors.\n"
+     "The kernel profile lets nodes check the kernel of the running guest (runtime-integrity). "
+     "It is built from --kernel and --guest-kernel, or else from the kernels in DISK, and it "
+     "reveals which kernels those are.\n"
+     "The command writes these files to the directory that --out names: the encrypted disk, "
+     "the kernel, the initrd and the profile, each named by its SHA-256 digest; the manifest "
+     "and its signature by --identity; and the image's new key, from which each VM's key is "
+     "derived. You can publish everything except the key.\n"
+     "Example:\n"
+     "  tccpctl image seal disk.raw --out web --vcpu 2 --memory 1G",
      image_seal_options, image_seal},
-    {"image", "inspect", "DIR", 1, 1, "show what a sealed image's manifest says", NULL, NULL,
+    {"image", "inspect", "DIR", 1, 1, "show the manifest of a sealed image",
+     "The command verifies neither the signature nor the files. Use `image verify` for that.", NULL,
      image_inspect},
-    {"image", "verify", "DIR", 1, 1, "verify a sealed image's signature and files, offline",
-     "Ends with 3 where anything does not hold.", image_verify_options, image_verify},
+    {"image", "verify", "DIR", 1, 1, "verify a sealed image's signature and files",
+     "The command works offline. It exits with status 3 if the verification fails.",
+     image_verify_options, image_verify},
     {0},
 };

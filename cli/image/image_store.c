@@ -291,15 +291,17 @@ OPTIONS(image_push_options) = {
 
 const struct cli_command image_store_commands[] = {
     {"image", "push", "DIR", 1, 1, "upload a sealed image to the image store",
-     "`vm launch` and `vm import` do this by themselves. Uploads the manifest and the files that\n"
-     "the store lacks, and never the key or a launch record. After an interruption, run it again.",
+     "The command uploads the manifest and the files that the store lacks. It never uploads "
+     "the key or a launch record. If it is interrupted, run it again.\n"
+     "`vm launch` and `vm import` upload the image automatically.",
      image_push_options, image_push},
     {"image", "list", "", 0, 0, "list your images in the image store",
-     "USED BY names the VMs and data disks that need an image. COMPLETE goes by the files' sizes.",
+     "USED BY names the VMs and data disks that need an image. COMPLETE is based on the sizes "
+     "of the files, not on their contents.",
      NULL, image_list},
     {"image", "remove", "DIR|ID", 1, 1, "remove an image from the image store",
-     "Refuses while one of your VMs or data disks needs the image, even a stopped VM. ID may be\n"
-     "shortened to four digits. DIR itself stays as it is.",
+     "The command refuses while one of your VMs or data disks needs the image, even if the VM "
+     "is stopped. You can shorten ID to four digits. The local directory DIR is not changed.",
      NULL, image_remove},
     {0},
 };

@@ -270,31 +270,38 @@ static enum exit_code network_remove_run(struct cli *cli)
 /* --- the commands --- */
 
 OPTIONS(network_add_options) = {
-    {"range", 0, "RANGE", "IPv4 addresses to give out: 10.9.0.10-10.9.0.250/24, or 10.9.0.0/24"},
-    {"gateway", 0, "ADDRESS", "the router of that range"},
-    {"range6", 0, "RANGE", "the same of IPv6: 2001:db8:9::/64"},
-    {"gateway6", 0, "ADDRESS", "the router of that range"},
+    {"range", 0, "RANGE",
+     "the IPv4 addresses to assign, such as 10.9.0.10-10.9.0.250/24 or 10.9.0.0/24"},
+    {"gateway", 0, "ADDRESS", "the IPv4 gateway"},
+    {"range6", 0, "RANGE", "the IPv6 addresses to assign, such as 2001:db8:9::/64"},
+    {"gateway6", 0, "ADDRESS", "the IPv6 gateway"},
     {"dns", 0, "ADDRESS,...", "up to 4 name servers"},
-    {"rate", 0, "RATE", "bits a second for each card, each way: 100M, 1G (no limit)"},
-    {"mtu", 0, "BYTES", "from 1280 to 9000 (1500)"},
-    {"for", 0, "CUSTOMER,...", "only these customers, with the keys that they have now (all)"},
-    {"open", 0, NULL, "its VMs reach each other on all ports, whatever their owners allow"},
+    {"rate", 0, "RATE",
+     "limit each NIC to this many bits per second in each direction, such as 100M (default: no "
+     "limit)"},
+    {"mtu", 0, "BYTES", "the MTU, from 1280 to 9000 (default: 1500)"},
+    {"for", 0, "CUSTOMER,...",
+     "restrict the network to these customers, identified by their current keys (default: all "
+     "customers)"},
+    {"open", 0, NULL,
+     "let the network's VMs reach each other on all ports, regardless of their firewall rules"},
     OPTIONS_END,
 };
 
 const struct cli_command network_commands[] = {
-    {"network", "add", "NAME", 1, 1, "define a network for the cards of VMs",
-     "Each card gets an address of each range, never that of a gateway or name server, and keeps "
-     "it\n"
-     "until its VM is deleted. Without a range the guests ask the operator's own DHCP. A node has "
-     "the\n"
-     "network where its launcher.conf names a bridge for it.",
+    {"network", "add", "NAME", 1, 1, "define a network for the NICs of VMs",
+     "Each NIC gets one address from each range, and keeps it until its VM is deleted. The "
+     "addresses of gateways and name servers are never assigned. If you give no range, guests "
+     "use the operator's own DHCP server.\n"
+     "The network is available on each node whose launcher.conf names a bridge for it.\n"
+     "Example:\n"
+     "  tccpctl network add lan --range 10.9.0.0/24 --gateway 10.9.0.1",
      network_add_options, network_add_run},
-    {"network", "list", "", 0, 0, "list the networks; a customer sees those that it may use",
-     "Operators and auditors also see how many live nodes have each, and its used and free "
-     "addresses.",
+    {"network", "list", "", 0, 0, "list the networks",
+     "Customers see the networks that they may use. Operators and auditors also see how many "
+     "live nodes have each network, and how many of its addresses are used and free.",
      NULL, network_list_run},
-    {"network", "remove", "NAME", 1, 1, "remove a network on which no VM has a card", NULL, NULL,
+    {"network", "remove", "NAME", 1, 1, "remove a network on which no VM has a NIC", NULL, NULL,
      network_remove_run},
     {0},
 };

@@ -322,54 +322,67 @@ static enum exit_code node_revoke(struct cli *cli)
 /* --- the commands --- */
 
 OPTIONS(node_get_options) = {
-    {"save-evidence", 0, "DIR", "ask the node for fresh evidence, and keep it in a new folder"},
+    {"save-evidence", 0, "DIR",
+     "fetch fresh evidence from the node, and save it in this new directory"},
     OPTIONS_END,
 };
 OPTIONS(node_revoke_options) = {
-    {"reason", 0, "TEXT", "for the record"},
+    {"reason", 0, "TEXT", "the reason to record"},
     {"dry-run", 0, NULL, "show the effect, and change nothing"},
     OPTIONS_END,
 };
 OPTIONS(node_replace_options) = {
-    {"ek", 0, "NAME", "TPM name of the new host's endorsement key"},
-    {"manifest", 0, "FILE", "the manifest's text"},
+    {"ek", 0, "NAME", "the TPM name of the new host's endorsement key"},
+    {"manifest", 0, "FILE", "the manifest's text, which is edited in place"},
     OPTIONS_END,
 };
 
 const struct cli_command node_commands[] = {
     {"node", "list", "", 0, 0, "list the nodes",
-     "With -o wide also what each has for VMs, and how much of its memory is taken.", NULL,
-     node_list},
-    {"node", "get", "NAME", 1, 1, "show one node, or keep what it shows",
-     "With --save-evidence for operators and auditors: quote, keys and whole logs, as far as the\n"
-     "node's policy needs them, for `policy try` and `policy learn`. A node whose registrations "
-     "are\n"
-     "refused shows them at its next attempt. Ends with 2 where the node has no connection, with "
-     "6\n"
-     "where it showed nothing within --timeout.",
+     "With -o wide, the list also shows what each node offers to VMs, and how much of its "
+     "memory is in use.",
+     NULL, node_list},
+    {"node", "get", "NAME", 1, 1, "show one node, or save its evidence",
+     "Operators and auditors can use --save-evidence to fetch the node's TPM quote, keys and "
+     "complete logs, as far as the node's policy needs them. `policy try` and `policy learn` "
+     "read this evidence. A node whose registrations are refused sends it at its next attempt.\n"
+     "With --save-evidence, the command exits with status 2 if the node is not connected, and "
+     "with status 6 if the node sends nothing within --timeout.\n"
+     "Example:\n"
+     "  tccpctl node get n1 --save-evidence n1.boot",
      node_get_options, node_get},
-    {"node", "explain", "NAME", 1, 1, "why a node is not trusted, and what would make it so",
-     "Which file, event or PCR it is about, what was expected and what was seen, by which check,\n"
-     "the line of the policy that would accept it, and the steps to that. Ends with 3 where it is\n"
-     "not trusted.",
+    {"node", "explain", "NAME", 1, 1, "explain why a node is not trusted",
+     "The command shows the file, event or PCR that failed, the expected and the observed "
+     "value, and the check that compared them. It also shows the policy line that would accept "
+     "the node, and the steps to apply it.\n"
+     "The command exits with status 3 if the node is not trusted.",
      NULL, node_explain},
-    {"node", "cordon", "NAME", 1, 1, "give the node no more VMs", NULL, NULL, node_cordon},
-    {"node", "uncordon", "NAME", 1, 1, "give the node VMs again", NULL, NULL, node_uncordon},
-    {"node", "drain", "NAME", 1, 1, "move all VMs of a node away, before it is worked on",
-     "Cordons it, and asks for migrations, a few at a time, until the node itself reports no VM.\n"
-     "Ends with 1 where VMs are left that cannot be moved, and names them; with 6 after\n"
-     "--timeout (an hour after the last progress of a local disk). Run again, it goes on where\n"
-     "it was. `node uncordon` gives the node VMs again.",
+    {"node", "cordon", "NAME", 1, 1, "stop placing VMs on a node",
+     "The VMs that are already on the node keep running. Use `node drain` to move them.", NULL,
+     node_cordon},
+    {"node", "uncordon", "NAME", 1, 1, "allow placing VMs on a node again", NULL, NULL,
+     node_uncordon},
+    {"node", "drain", "NAME", 1, 1, "move all VMs off a node for maintenance",
+     "The command cordons the node and migrates its VMs, a few at a time, until the node "
+     "reports that it has none. If you run it again, it resumes where it stopped. After the "
+     "maintenance, run `node uncordon`.\n"
+     "If some VMs cannot be moved, the command names them and exits with status 1. It exits "
+     "with status 6 after --timeout (default: one hour after the last progress in copying a "
+     "local disk).",
      NULL, node_drain},
-    {"node", "revoke", "NAME", 1, 1, "take a node out of the perimeter, now",
-     "No key goes to it any more; its VMs are paused, moved or stopped by their policies.\n"
-     "Shows the effect, with the persistent disks that become unreachable. Nothing is erased.",
+    {"node", "revoke", "NAME", 1, 1, "remove a node from the perimeter immediately",
+     "The node receives no more keys, and its VMs are paused, moved or stopped according to "
+     "their policies. Nothing is erased.\n"
+     "The command shows the effect, including the persistent disks that become unreachable.\n"
+     "Example:\n"
+     "  tccpctl node revoke n1 --dry-run",
      node_revoke_options, node_revoke},
-    {"node", "replace", "NAME", 1, 1, "write new hardware under an old name into a manifest",
-     "Edits the manifest's text in place for the next version: the node's `ek`, and `replaces` "
-     "with\n"
-     "the one that it had. Nothing is replaced before enough keys have signed that and it is "
-     "applied.",
+    {"node", "replace", "NAME", 1, 1, "replace a node's hardware in a manifest",
+     "The command edits the manifest's text in place for the next version. It sets the node's "
+     "`ek` to the new endorsement key, and `replaces` to the previous one. The replacement "
+     "takes effect when enough key holders have signed the manifest and it is applied.\n"
+     "Example:\n"
+     "  tccpctl node replace n1 --ek $ek --manifest manifest",
      node_replace_options, node_replace},
     {0},
 };

@@ -171,26 +171,27 @@ static enum exit_code ete_new_key(struct cli *cli)
 
 #define ROOT_OPTION                                                                                \
     {                                                                                              \
-        "root", 0, "FILE", "the perimeter's root; default: perimeter.root beside the key"          \
+        "root", 0, "FILE", "the perimeter's root (default: perimeter.root beside the key)"         \
     }
 #define KEY_OPTION                                                                                 \
     {                                                                                              \
-        "key", 'k', "FILE", "the key that signs"                                                   \
+        "key", 'k', "FILE", "the private key to sign with"                                         \
     }
 OPTIONS(ete_init_options) = {
-    {"name", 0, "NAME", "the perimeter's name, for people"},
-    {"keys", 0, "NUMBER", "how many keys (3)"},
-    {"threshold", 0, "NUMBER", "how many of them must sign (a majority)"},
-    {"algorithm", 0, "NAME", "p256 or ed25519 (p256)"},
+    {"name", 0, "NAME", "the perimeter's display name"},
+    {"keys", 0, "NUMBER", "the number of keys (default: 3)"},
+    {"threshold", 0, "NUMBER", "the number of keys that must sign (default: a majority)"},
+    {"algorithm", 0, "NAME", "p256 or ed25519 (default: p256)"},
     NO_PASSPHRASE_OPTION,
     OPTIONS_END,
 };
 OPTIONS(ete_sign_options) = {
     KEY_OPTION,
     ROOT_OPTION,
-    {"previous", 0, "FILE", "the manifest in force, for showing what changes"},
-    {"with", 0, "FILE", "a reference set that it names, or its text; may be repeated"},
-    {"out", 0, "FILE", "where the signed manifest goes (FILE.signed)"},
+    {"previous", 0, "FILE", "show the changes from this manifest, which is the current one"},
+    {"with", 0, "FILE",
+     "review this reference set or policy text, which the manifest names; repeatable"},
+    {"out", 0, "FILE", "write the signed manifest to this file (default: MANIFEST.signed)"},
     OPTIONS_END,
 };
 OPTIONS(ete_endorse_options) = {
@@ -198,63 +199,84 @@ OPTIONS(ete_endorse_options) = {
     ROOT_OPTION,
     {"manifest", 0, "FILE", "the signed manifest of this epoch"},
     {"challenge", 0, "HEX", "refuse the request unless its quote covers this challenge"},
-    {"validity", 0, "DURATION", "how long the endorsement holds (30d)"},
-    {"out", 0, "FILE", "where the endorsement goes (REQUEST.endorsement)"},
+    {"validity", 0, "DURATION", "how long the endorsement is valid (default: 30d)"},
+    {"out", 0, "FILE", "write the endorsement to this file (default: REQUEST.endorsement)"},
     OPTIONS_END,
 };
 OPTIONS(ete_recover_options) = {
     KEY_OPTION,
     ROOT_OPTION,
-    {"manifest", 0, "FILE", "the last manifest that was signed"},
-    {"era", 0, "NUMBER", "the era that begins (the one after the member's)"},
-    {"out", 0, "FILE", "where the order goes (REQUEST.order)"},
+    {"manifest", 0, "FILE", "the latest signed manifest"},
+    {"era", 0, "NUMBER", "the number of the new era (default: the one after the member's)"},
+    {"out", 0, "FILE", "write the order to this file (default: REQUEST.order)"},
     OPTIONS_END,
 };
 OPTIONS(ete_succeed_options) = {
     KEY_OPTION,
     ROOT_OPTION,
-    {"add", 0, "FILE", "a public key that joins; may be repeated"},
-    {"remove", 0, "ID", "a key that leaves, by the beginning of its id; may be repeated"},
-    {"threshold", 0, "NUMBER", "how many of the new keys must sign"},
-    {"out", 0, "FILE", "where the succession goes (succession-N.signed beside the root)"},
+    {"add", 0, "FILE", "add this public key; repeatable"},
+    {"remove", 0, "ID", "remove the key whose id starts with ID; repeatable"},
+    {"threshold", 0, "NUMBER", "the number of keys that must sign afterwards"},
+    {"out", 0, "FILE",
+     "write the succession to this file (default: succession-N.signed beside the root)"},
     OPTIONS_END,
 };
 OPTIONS(ete_show_options) = {ROOT_OPTION, OPTIONS_END};
 OPTIONS(new_key_options) = {NO_PASSPHRASE_OPTION, OPTIONS_END};
 
 const struct cli_command ete_commands[] = {
-    {"ete", "init", "DIR", 1, 1, "make a new perimeter: its root and its keys",
-     "Writes DIR/perimeter.root and a file for each key (0600, encrypted), with the public half\n"
-     "beside it. Each key goes to another person and stays offline.",
+    {"ete", "init", "DIR", 1, 1, "create a perimeter's root and signing keys",
+     "The ETE (external trusted entity) is the group of key holders who sign what the "
+     "perimeter trusts. This command writes DIR/perimeter.root and one encrypted file with "
+     "mode 0600 for each key, with the public key beside it. Give each key to a different "
+     "person, and keep it offline.\n"
+     "Example:\n"
+     "  tccpctl ete init ete --name example --keys 3 --threshold 2",
      ete_init_options, ete_init},
-    {"ete", "new-key", "FILE", 1, 1, "make a key for somebody who joins the ETE",
-     "Writes FILE and FILE.pub; `ete succeed --add FILE.pub` brings it in.", new_key_options,
-     ete_new_key},
-    {"ete", "show", "[DIR]", 0, 1, "show a perimeter's root and the keys in force", NULL,
+    {"ete", "new-key", "FILE", 1, 1, "create a key for a new key holder",
+     "The command writes the private key to FILE and the public key to FILE.pub. To add the "
+     "key to the perimeter, use `ete succeed --add FILE.pub`.",
+     new_key_options, ete_new_key},
+    {"ete", "show", "[DIR]", 0, 1, "show a perimeter's root and its current keys", NULL,
      ete_show_options, ete_show},
-    {"ete", "sign", "MANIFEST", 1, 1, "look at a manifest and sign it with one key",
-     "MANIFEST is the text, or the signed file of the key holder before. Shows what changes, "
-     "asks,\n"
-     "and adds one signature. A key never signs two manifests of one version (KEY.ledger).",
+    {"ete", "sign", "MANIFEST", 1, 1, "review a manifest and sign it with one key",
+     "MANIFEST is the manifest's text, or the signed file from the previous key holder. The "
+     "command shows what changes, asks for confirmation, and adds one signature.\n"
+     "A key never signs two different manifests with the same version. The file KEY.ledger "
+     "records what the key has signed.\n"
+     "Examples:\n"
+     "  tccpctl ete sign manifest --key ete/key-1.pem\n"
+     "  tccpctl ete sign manifest.signed --key ete/key-2.pem",
      ete_sign_options, ete_sign},
-    {"ete", "challenge", "", 0, 0, "make a random challenge for the next endorsement request",
-     "Give it to the operator for `cluster request --challenge`, and to the other key holders for\n"
-     "`ete endorse --challenge`. The request then proves an approved boot after this moment. Make "
-     "a\n"
-     "new challenge for each endorsement.",
+    {"ete", "challenge", "", 0, 0, "create a challenge for the next endorsement",
+     "Give the random challenge to the operator for `cluster request --challenge`, and to the "
+     "other key holders for `ete endorse --challenge`. The request then proves that the member "
+     "ran an approved boot after you created the challenge. Create a new challenge for each "
+     "endorsement.",
      NULL, ete_challenge},
-    {"ete", "endorse", "REQUEST", 1, 1, "appraise a cluster's new seed and endorse it with one key",
-     "REQUEST comes from `cluster bootstrap`, or from `cluster request` for the next endorsement.\n"
-     "The member's quote is appraised under the signed manifest. A key never endorses two seeds\n"
-     "for one epoch (KEY.ledger). Without --challenge, the quote may be of any age.",
+    {"ete", "endorse", "REQUEST", 1, 1, "endorse a cluster's seed with one key",
+     "REQUEST comes from `cluster bootstrap`, or from `cluster request` for a later "
+     "endorsement. The command appraises the member's TPM quote against the signed manifest, "
+     "and then adds one signature. Without --challenge, the quote can be of any age.\n"
+     "A key never endorses two different seeds for the same epoch. The file KEY.ledger records "
+     "what the key has signed.\n"
+     "Example:\n"
+     "  tccpctl ete endorse request --manifest manifest.signed --key ete/key-1.pem",
      ete_endorse_options, ete_endorse},
-    {"ete", "recover", "REQUEST", 1, 1, "let one member go on alone, signed by one key",
-     "REQUEST comes from `cluster recover`, and holds for 3 days. Your signature says that the\n"
-     "other members are off, and accepts the loss of what this one has not heard of.",
+    {"ete", "recover", "REQUEST", 1, 1, "sign an order to recover from one member",
+     "REQUEST comes from `cluster recover`, and is valid for 3 days. With your signature you "
+     "confirm that the other members are switched off, and you accept the loss of all changes "
+     "that the surviving member has not received.\n"
+     "Example:\n"
+     "  tccpctl ete recover recovery --manifest manifest.signed --key ete/key-1.pem",
      ete_recover_options, ete_recover},
-    {"ete", "succeed", "", 0, 0, "replace keys of the ETE, signed by one of those in force",
-     "The first key holder says what changes; the others sign the same file. The perimeter's id\n"
-     "stays.",
+    {"ete", "succeed", "", 0, 0, "sign a change of the key holders' keys",
+     "The first key holder describes the change with --add, --remove and --threshold. The "
+     "others sign the same file, without these options. Each signs with a current key. The "
+     "perimeter's id does not change.\n"
+     "Examples:\n"
+     "  tccpctl ete succeed --key ete/key-1.pem --add new.pem.pub\n"
+     "  tccpctl ete succeed --key ete/key-2.pem",
      ete_succeed_options, ete_succeed},
     {0},
 };

@@ -171,19 +171,19 @@ static enum exit_code perimeter_diff(struct cli *cli)
 /* --- the commands --- */
 
 OPTIONS(perimeter_draft_options) = {
-    {"member-policy", 0, "FILE", "what good members booted"},
-    {"node-policy", 0, "FILE", "what good nodes booted"},
+    {"member-policy", 0, "FILE", "the policy that members must match"},
+    {"node-policy", 0, "FILE", "the policy that nodes must match"},
     {"manufacturer-ca", 0, "FILE",
-     "certificates that the TPMs' manufacturer signs with, PEM or DER; may be repeated"},
-    {"operator", 0, "FILE", "an operator's public key, in a file NAME.key.pub; may be repeated"},
-    {"development", 0, NULL, "the TPMs are software, and protect nothing"},
-    {"out", 0, "FILE", "where the text goes (standard output)"},
+     "CA certificates of the TPM manufacturer, in PEM or DER; repeatable"},
+    {"operator", 0, "FILE", "an operator's public key, in a file called NAME.key.pub; repeatable"},
+    {"development", 0, NULL, "declare that the TPMs are emulated, and so give no protection"},
+    {"out", 0, "FILE", "write the text to this file (default: standard output)"},
     OPTIONS_END,
 };
 OPTIONS(perimeter_bundle_options) = {
-    {"root", 0, "FILE", "the perimeter's root; default: perimeter.root beside the manifest"},
+    {"root", 0, "FILE", "the perimeter's root (default: perimeter.root beside the manifest)"},
     {"manifest", 0, "FILE", "the signed manifest"},
-    {"endorsement", 0, "FILE", "the cluster's endorsement, where there is one already"},
+    {"endorsement", 0, "FILE", "the cluster's endorsement, if it has one yet"},
     OPTIONS_END,
 };
 OPTIONS(perimeter_verify_options) = {
@@ -194,50 +194,63 @@ OPTIONS(perimeter_verify_options) = {
 };
 OPTIONS(perimeter_show_options) = {
     {"text", 0, NULL, "print the manifest's text"},
-    {"out", 0, "FILE", "keep the bundle in a file"},
+    {"out", 0, "FILE", "save the bundle to this file"},
     {"allow-expired", 0, NULL, "accept an expired manifest"},
     {"allow-unendorsed", 0, NULL, "accept a bundle without a valid endorsement"},
     OPTIONS_END,
 };
 OPTIONS(perimeter_apply_options) = {
-    {"endorsement", 0, "FILE", "a new endorsement"},
-    {"succession", 0, "FILE", "a succession of the root; may be repeated, in order"},
-    {"with", 0, "FILE", "upload this reference set before; may be repeated"},
+    {"endorsement", 0, "FILE", "apply this endorsement"},
+    {"succession", 0, "FILE",
+     "apply this change of keys from `ete succeed`; repeatable, oldest first"},
+    {"with", 0, "FILE", "upload this reference set first; repeatable"},
     {"dry-run", 0, NULL, "show the effect, and change nothing"},
-    {"accept", 0, "CONSEQUENCE", CONSEQUENCE_NAMES "; may be repeated"},
+    {"accept", 0, "CONSEQUENCE", CONSEQUENCE_NAMES "; repeatable"},
     OPTIONS_END,
 };
 
 const struct cli_command perimeter_commands[] = {
     {"perimeter", "draft", "IDENTITY...", 1, ARGUMENT_COUNT_MAX,
-     "write the first manifest of what machines say of themselves",
-     "IDENTITY is what `tcd --show-identity` or `nodeagent --show-identity` printed, in a file "
-     "named\n"
-     "as its machine is reached: of tc1.example the name is tc1, and the address "
-     "tc1.example:7440.\n"
-     "A policy is a text of `policy learn --values`. Asks nobody. Read the text before you sign "
-     "it.\nmanifest(5) explains every word of it.",
+     "draft a first manifest from machine identities",
+     "Each IDENTITY is a file with the output of `tcd --show-identity` or `nodeagent "
+     "--show-identity`. Name the file after the machine's host name: the file tc1.example "
+     "gives the name tc1 and the address tc1.example:7440. The policies are texts that `policy "
+     "learn --values` wrote.\n"
+     "The command works offline. Read the draft before you sign it. manifest(5) describes its "
+     "format.",
      perimeter_draft_options, perimeter_draft},
-    {"perimeter", "bundle", "FILE", 1, 1, "put root, manifest and endorsement into one file",
-     "The file is what members and nodes are given, and what others verify.",
+    {"perimeter", "bundle", "FILE", 1, 1, "pack root, manifest and endorsement into a file",
+     "You install the bundle on members and nodes, and anybody can check it with `perimeter "
+     "verify`.\n"
+     "Example:\n"
+     "  tccpctl perimeter bundle bundle.tccp --root ete/perimeter.root \\\n"
+     "      --manifest manifest.signed",
      perimeter_bundle_options, perimeter_bundle},
-    {"perimeter", "verify", "FILE", 1, 1, "verify a bundle against the pinned id, offline",
-     "Refuses what is older than what was seen before.", perimeter_verify_options,
-     perimeter_verify},
-    {"perimeter", "diff", "OLD NEW", 2, 2, "show what changes between two manifests",
-     "Each is a text, a signed manifest or a bundle. Signatures are not looked at.", NULL,
-     perimeter_diff},
-    {"perimeter", "show", "[FILE]", 0, 1, "show the perimeter in force, or the one in a bundle",
-     "What a member shows is verified against the pinned id like a stranger's file.",
+    {"perimeter", "verify", "FILE", 1, 1, "verify a bundle against the pinned id",
+     "The command works offline. It refuses a bundle that is older than one that you have seen "
+     "before.",
+     perimeter_verify_options, perimeter_verify},
+    {"perimeter", "diff", "OLD NEW", 2, 2, "show the differences between two manifests",
+     "OLD and NEW can each be a manifest's text, a signed manifest or a bundle. Signatures are "
+     "not checked.",
+     NULL, perimeter_diff},
+    {"perimeter", "show", "[FILE]", 0, 1, "show the current perimeter, or that of a bundle",
+     "A bundle from a member is verified against the pinned perimeter id, exactly as a bundle "
+     "from a file is.\n"
+     "Example:\n"
+     "  tccpctl perimeter show --out bundle.tccp",
      perimeter_show_options, perimeter_show},
-    {"perimeter", "apply", "[MANIFEST]", 0, 1, "bring signed documents into force",
-     "A signed manifest, an endorsement, or both; with a succession all that the new keys signed.\n"
-     "A manifest takes effect only when the coordinator has all reference sets that it names.\n"
-     "Shows the effect on members, nodes, VMs, disks and users. A manifest that would cost the\n"
-     "quorum, strand disks or remove a customer is refused unless --accept names that "
-     "consequence.\n"
-     "What a running coordinator could never survive is refused, whoever signed it. A dry run\n"
-     "uploads nothing, and exits with the status that the change would.",
+    {"perimeter", "apply", "[MANIFEST]", 0, 1, "put a signed manifest or endorsement into effect",
+     "You can apply a signed manifest, an endorsement, or both. With --succession, also give "
+     "all documents that the new keys have signed. A manifest takes effect only when the "
+     "coordinator has all the reference sets that it names.\n"
+     "The command shows the effect on members, nodes, VMs, disks and users. A manifest that "
+     "would cost the quorum, make disks unreachable or remove a customer is refused unless "
+     "--accept names that consequence. A change that a running coordinator could not survive "
+     "is always refused, whoever signed it.\n"
+     "A dry run uploads nothing, and exits with the same status as the real change would.\n"
+     "Example:\n"
+     "  tccpctl perimeter apply manifest.signed --dry-run",
      perimeter_apply_options, perimeter_apply_run},
     {0},
 };

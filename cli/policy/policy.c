@@ -109,54 +109,58 @@ static enum exit_code policy_lint_run(struct cli *cli)
 
 #define POLICY_VALUES_OPTION                                                                       \
     {                                                                                              \
-        "values", 0, NULL, "values of PCRs alone, as the policy of a manifest's members has them"  \
+        "values", 0, NULL,                                                                         \
+            "write only PCR values, which is the form that a manifest's policy for members has"    \
     }
 #define POLICY_TEXT_OPTIONS                                                                        \
-    {"out", 0, "FILE", "where the text goes (standard output)"},                                   \
+    {"out", 0, "FILE", "write the text to this file (default: standard output)"},                  \
     {                                                                                              \
-        "force", 0, NULL, "replace that file"                                                      \
+        "force", 0, NULL, "overwrite the output file"                                              \
     }
 #define POLICY_THIS_MACHINE_OPTION                                                                 \
     {                                                                                              \
-        "this-machine", 0, NULL, "judge PCRs 1 and 5 too, which no other machine has alike"        \
+        "this-machine", 0, NULL, "also check PCRs 1 and 5, which differ from machine to machine"   \
     }
 #define MANIFEST_TEXT_OPTION                                                                       \
     {                                                                                              \
-        "manifest", 0, "FILE", "the manifest's text, which becomes that of the next version"       \
+        "manifest", 0, "FILE",                                                                     \
+            "the manifest's text, which is edited in place for the next version"                   \
     }
 #define DRY_RUN_OPTION                                                                             \
     {                                                                                              \
         "dry-run", 0, NULL, "show what would change, and write nothing"                            \
     }
 OPTIONS(policy_download_options) = {
-    {"out", 0, "FILE", "where the set goes"},
+    {"out", 0, "FILE", "write the reference set to this file"},
     OPTIONS_END,
 };
 OPTIONS(policy_learn_options) = {
     {"from", 0, "EVIDENCE",
-     "a folder with a good boot's evidence, or a node to ask for it; may be repeated"},
-    {"name", 0, "NAME", "the policy's name (learned)"},
-    {"firmware", 0, NULL, "allow the TPM's firmware version only"},
+     "a directory with the evidence of a good boot, or a node to fetch it from; repeatable"},
+    {"name", 0, "NAME", "the policy's name (default: learned)"},
+    {"firmware", 0, NULL, "allow only this version of the TPM's firmware"},
     POLICY_THIS_MACHINE_OPTION,
     POLICY_VALUES_OPTION,
     POLICY_TEXT_OPTIONS,
     OPTIONS_END,
 };
 OPTIONS(policy_predict_options) = {
-    {"image", 0, "FILE", "the unified kernel image that hosts are going to boot"},
-    {"like", 0, "EVIDENCE", "a good boot of such a machine, whatever its kernel; or a node"},
-    {"root", 0, "DIR", "allow the files of an unpacked root; may be repeated"},
-    {"package", 0, "FILE", "allow the files of a Debian package; may be repeated"},
-    {"no-files", 0, NULL, "say nothing of files"},
-    {"name", 0, "NAME", "the policy's name (predicted)"},
-    {"firmware", 0, NULL, "allow the TPM's firmware version only"},
+    {"image", 0, "FILE", "the unified kernel image that the hosts will boot"},
+    {"like", 0, "EVIDENCE",
+     "the evidence of a good boot of the same kind of machine, with any kernel, or a node to fetch "
+     "it from"},
+    {"root", 0, "DIR", "allow the files in this unpacked root file system; repeatable"},
+    {"package", 0, "FILE", "allow the files in this Debian package; repeatable"},
+    {"no-files", 0, NULL, "make a policy that does not check files"},
+    {"name", 0, "NAME", "the policy's name (default: predicted)"},
+    {"firmware", 0, NULL, "allow only this version of the TPM's firmware"},
     POLICY_THIS_MACHINE_OPTION,
     POLICY_VALUES_OPTION,
     POLICY_TEXT_OPTIONS,
     OPTIONS_END,
 };
 OPTIONS(policy_compile_options) = {
-    {"out", 0, "FILE", "where the reference set goes (POLICY.set)"},
+    {"out", 0, "FILE", "write the reference set to this file (default: POLICY.set)"},
     OPTIONS_END,
 };
 OPTIONS(policy_lint_options) = {
@@ -166,79 +170,104 @@ OPTIONS(policy_lint_options) = {
 OPTIONS(policy_stage_options) = {MANIFEST_TEXT_OPTION, DRY_RUN_OPTION, OPTIONS_END};
 OPTIONS(policy_enable_options) = {
     MANIFEST_TEXT_OPTION,
-    {"others-until", 0, "TIME", "the sets enforced so far hold until then"},
+    {"others-until", 0, "TIME", "let the sets that are already enforced expire at this time"},
     DRY_RUN_OPTION,
     OPTIONS_END,
 };
 OPTIONS(policy_try_options) = {
-    {"ca", 0, "FILE", "CAs of the TPM's manufacturer, PEM or DER; may be repeated"},
-    {"intermediate", 0, "FILE", "CAs below those, not trusted by themselves; may be repeated"},
-    {"at", 0, "TIME", "judge the certificates as of then, not now"},
-    {"accept-expired-ek", 0, NULL, "as with `accept_expired_ek = yes` in the manifest"},
+    {"ca", 0, "FILE", "CA certificates of the TPM manufacturer, in PEM or DER; repeatable"},
+    {"intermediate", 0, "FILE",
+     "intermediate CA certificates, which are not trusted on their own; repeatable"},
+    {"at", 0, "TIME", "check the certificates as of this time (default: now)"},
+    {"accept-expired-ek", 0, NULL,
+     "accept an expired EK certificate, as the manifest's `accept_expired_ek = yes` does"},
     OPTIONS_END,
 };
 OPTIONS(policy_diff_options) = {
-    {"evidence", 0, "DIR", "say whether NEW changes the verdict on this evidence; may be repeated"},
-    {"nodes", 0, NULL, "the same of every live node, which is asked for fresh evidence"},
+    {"evidence", 0, "DIR", "show whether NEW changes the verdict on this evidence; repeatable"},
+    {"nodes", 0, NULL,
+     "fetch fresh evidence from every live node, and show whether NEW changes its verdict"},
     OPTIONS_END,
 };
 
 const struct cli_command policy_commands[] = {
-    {"policy", "learn", "", 0, 0, "make a policy of what good boots show",
-     "Events and Secure Boot of the first --from, files of all. The quotes and logs are checked.\n"
-     "Evidence that `nodeagent --save-evidence` wrote adds the software that the node may use "
-     "later.\n"
-     "What cannot be learned is a comment (`# open:`); the rest is written, and it ends with 3.\n"
-     "Look at the text before you trust it: it allows whatever ran there.",
+    {"policy", "learn", "", 0, 0, "create a policy from evidence of good boots",
+     "The policy takes the boot events and the Secure Boot state from the first --from, and "
+     "the files from all of them. The quotes and logs are verified. Evidence from `nodeagent "
+     "--save-evidence` also contributes the software that the node may use later.\n"
+     "If something cannot be learned, the command marks it with an `# open:` comment, writes "
+     "the rest, and exits with status 3.\n"
+     "Review the policy before you trust it, because it allows whatever ran on those machines.\n"
+     "Example:\n"
+     "  tccpctl policy learn --from n1.boot --name compute --out compute.policy",
      policy_learn_options, policy_learn_run},
-    {"policy", "predict", "", 0, 0, "make a policy for an image that was not booted yet",
-     "The firmware's events come from --like, those of kernel, command line and initrd from the\n"
-     "image, and the files from its initrd, from roots and from packages. Warns of a node's\n"
-     "programs, libraries and firmware that none of them holds.",
+    {"policy", "predict", "", 0, 0, "create a policy for an image not yet booted",
+     "The firmware's events come from --like. The events of the kernel, the command line and "
+     "the initrd come from --image. The files come from the image's initrd, from --root and "
+     "from --package.\n"
+     "The command warns if none of these contains a program, library or firmware file that a "
+     "node needs.\n"
+     "Example:\n"
+     "  tccpctl policy predict --image linux.efi --like n1.boot --root rootfs",
      policy_predict_options, policy_predict_run},
     {"policy", "compile", "POLICY", 1, 1, "compile a policy's text into a reference set",
-     "A manifest names the set by its digest. Says what the policy leaves open.",
+     "A manifest names a reference set by its digest. The command also reports what the policy "
+     "leaves unchecked.",
      policy_compile_options, policy_compile_run},
-    {"policy", "lint", "POLICY", 1, 1, "say what a policy leaves open",
-     "Also names the programs and firmware of a node that the policy lacks; with --evidence, the\n"
-     "libraries and kernel modules too.",
+    {"policy", "lint", "POLICY", 1, 1, "report what a policy leaves unchecked",
+     "The command also names the programs and firmware files that a node needs and the policy "
+     "lacks. With --evidence, it checks the libraries and kernel modules too.",
      policy_lint_options, policy_lint_run},
-    {"policy", "try", "POLICY EVIDENCE", 2, 2, "appraise kept evidence by a policy, offline",
-     "POLICY is a text or a reference set, EVIDENCE a folder. Ends with 0 where it is accepted,\n"
-     "with 3 where it is refused, with 1 where it cannot be read or does not show what is judged.\n"
-     "Every reason is shown, of the events of each PCR the first that does not fit: add the lines\n"
-     "that would accept them (`or` after the expected event, `event` before it), and try again.",
+    {"policy", "try", "POLICY EVIDENCE", 2, 2, "appraise saved evidence against a policy",
+     "POLICY is a policy's text or a reference set, and EVIDENCE is a directory. The command "
+     "works offline. It exits with status 0 if the evidence is accepted, and with status 3 if "
+     "it is refused. It exits with status 1 if the evidence cannot be read, or lacks something "
+     "that the policy checks.\n"
+     "The command shows every reason for a refusal, but only the first mismatching event of "
+     "each PCR. Add the lines that would accept these events (`or` after the expected event, "
+     "or `event` before it), and try again.\n"
+     "Example:\n"
+     "  tccpctl policy try compute.policy n1.boot --ca root.pem",
      policy_try_options, policy_try_run},
-    {"policy", "diff", "OLD NEW", 2, 2, "show how two policies differ, and for which hosts",
-     "Each is a text or a compiled set; texts are compared by their statements, which -v shows. "
-     "For\n"
-     "each host it says newly-accepted, newly-refused (and why), unchanged, or unknown where its\n"
-     "evidence does not show what a policy judges. Ends with 0 whatever the difference.",
+    {"policy", "diff", "OLD NEW", 2, 2, "compare two policies and their effect on hosts",
+     "OLD and NEW can each be a policy's text or a reference set. Texts are compared statement "
+     "by statement, and -v shows the statements.\n"
+     "Each host is reported as newly-accepted, newly-refused (with the reason) or unchanged. "
+     "It is reported as unknown if its evidence lacks something that a policy checks. The "
+     "command exits with status 0 even if the policies differ.\n"
+     "Example:\n"
+     "  tccpctl policy diff old.policy new.policy --nodes",
      policy_diff_options, policy_diff_run},
-    {"policy", "stage", "NAME SET", 2, 2, "name a set in a manifest: appraised, not enforced",
-     "SET is a policy's text, a compiled set or its digest. Nodes are appraised by it besides, "
-     "and\n"
-     "`node get` says what would come of it.",
+    {"policy", "stage", "NAME SET", 2, 2, "add a set to a manifest without enforcing it",
+     "NAME is a policy in the manifest. SET is a policy's text, a reference set or its digest. "
+     "Nodes are also appraised against a staged set, but the result has no effect. `node get` "
+     "shows that result.\n"
+     "Example:\n"
+     "  tccpctl policy stage compute new.policy --manifest manifest",
      policy_stage_options, policy_stage},
-    {"policy", "enable", "NAME SET", 2, 2, "name a set in a manifest: hosts may be as it says",
-     "Beside the sets that are enforced already: a host has to fit one of them. Nodes are "
-     "appraised\n"
-     "again at their next renewals.",
+    {"policy", "enable", "NAME SET", 2, 2, "add a set to a manifest and enforce it",
+     "The set is enforced alongside those that are already enabled, and a host must match one "
+     "of them. Each node is appraised again at its next lease renewal.\n"
+     "Example:\n"
+     "  tccpctl policy enable compute new.policy --manifest manifest",
      policy_enable_options, policy_enable},
-    {"policy", "rollback", "NAME SET", 2, 2, "take a set out of a manifest again", NULL,
+    {"policy", "rollback", "NAME SET", 2, 2, "remove a reference set from a manifest", NULL,
      policy_stage_options, policy_rollback},
     {"policy", "upload", "FILE...", 1, ARGUMENT_COUNT_MAX,
-     "give the coordinator reference sets that a manifest is to name",
-     "Each is a reference set, or a policy's text. Prints their digests. What was interrupted "
-     "goes\n"
-     "on where it stopped; what is there already is not sent again.",
+     "upload reference sets to the coordinator",
+     "Each FILE is a reference set or a policy's text. The command prints the digests by which "
+     "a manifest can name the sets. An interrupted upload resumes where it stopped, and a set "
+     "that is already there is not sent again.",
      NULL, policy_upload},
-    {"policy", "list", "", 0, 0, "list the reference sets, and the policies that name them",
-     "STATE is complete, uploading, or missing where the manifest names one that is not there.\n"
-     "ACCEPTS and REFUSES count the nodes that a staged set would; `node get` says why.\n"
-     "ATTENTION tells of a set that ends within five days, or has ended, while nodes rest on it.",
+    {"policy", "list", "", 0, 0, "list the reference sets and their policies",
+     "STATE is complete or uploading, or missing if the manifest names a set that was not "
+     "uploaded. ACCEPTS and REFUSES count the nodes that a staged set would accept and refuse, "
+     "and `node get` shows why. ATTENTION warns if nodes depend on a set that has expired or "
+     "expires within five days.",
      NULL, policy_list},
-    {"policy", "download", "DIGEST", 1, 1, "get a reference set, to appraise hosts by oneself",
-     "What comes is compared with the digest.", policy_download_options, policy_download},
+    {"policy", "download", "DIGEST", 1, 1, "download a reference set",
+     "Use the set to appraise hosts yourself with `policy try`. The download is verified "
+     "against DIGEST.",
+     policy_download_options, policy_download},
     {0},
 };

@@ -213,21 +213,26 @@ static enum exit_code vm_inventory(struct cli *cli)
 static const struct option_spec host_options[] = {
     {"login", 'l', "USER", "the user to log in as"},
     {"ipv4", '4', NULL, "use the VMs' IPv4 addresses"},
-    {"ipv6", '6', NULL, "use their IPv6 addresses"},
+    {"ipv6", '6', NULL, "use the VMs' IPv6 addresses"},
     OPTIONS_END,
 };
 
 const struct cli_command vm_inventory_commands[] = {
     {"vm", "ssh-config", "", 0, 0, "print a configuration for ssh, scp and rsync",
-     "Has a host NAME.tccp for each of your VMs that has a NIC, with its address and its host "
-     "key.\n"
-     "Save it, and include it in the first line of ~/.ssh/config. It holds no secret, and stays\n"
-     "right until a VM is deleted. VMs of which you hold the second key need --owner.",
+     "The configuration defines a host NAME.tccp, with its address and host key, for each of "
+     "your VMs that has a NIC. Save it, and include it in the first line of ~/.ssh/config. It "
+     "contains no secret, and an entry stays valid until its VM is deleted.\n"
+     "For VMs of which you hold the second key, pass --owner.\n"
+     "Example:\n"
+     "  tccpctl vm ssh-config >~/.ssh/tccp.conf",
      host_options, vm_ssh_config},
     {"vm", "inventory", "", 0, 0, "print an inventory for Ansible",
-     "YAML, or JSON with -o json. Has each of your VMs that has a NIC, with its address and its\n"
-     "host key, in the groups tccp, state_STATE, network_NAME, and health_VERDICT or, for an old\n"
-     "verdict, health_stale. VMs of which you hold the second key need --owner.",
+     "The inventory is in YAML, or in JSON with -o json. It lists each of your VMs that has a "
+     "NIC, with its address and host key. The groups are tccp, state_STATE, network_NAME and "
+     "health_VERDICT. A VM with a stale verdict is in health_stale instead.\n"
+     "For VMs of which you hold the second key, pass --owner.\n"
+     "Example:\n"
+     "  tccpctl vm inventory --login debian >inventory.yml",
      host_options, vm_inventory},
     {0},
 };

@@ -172,29 +172,36 @@ static enum exit_code quota_list_run(struct cli *cli)
 
 #define DEFAULT_OPTION                                                                             \
     {                                                                                              \
-        "default", 0, NULL, "the quota of all who have none of their own"                          \
+        "default", 0, NULL,                                                                        \
+            "act on the default quota, which applies to customers without their own"               \
     }
 OPTIONS(quota_set_options) = {
     DEFAULT_OPTION,
-    {"vms", 0, "COUNT", "VMs that are not deleted"},
-    {"memory", 0, "SIZE", "memory of the VMs that are not stopped: 64G"},
-    {"vcpus", 0, "COUNT", "vCPUs of the VMs that are not stopped"},
-    {"disk", 0, "SIZE", "disks, as large as the guests see them, until they are deleted"},
-    {"addresses", 0, "COUNT", "addresses from the ranges of networks, IPv4 and IPv6 each"},
+    {"vms", 0, "COUNT", "the number of VMs that are not deleted"},
+    {"memory", 0, "SIZE", "the memory of all VMs that are not stopped, such as 64G"},
+    {"vcpus", 0, "COUNT", "the vCPUs of all VMs that are not stopped"},
+    {"disk", 0, "SIZE", "the size of all disks as the guests see them, until they are deleted"},
+    {"addresses", 0, "COUNT",
+     "the number of addresses from network ranges; IPv4 and IPv6 addresses both count"},
     OPTIONS_END,
 };
 OPTIONS(quota_remove_options) = {DEFAULT_OPTION, OPTIONS_END};
 
 const struct cli_command quota_commands[] = {
-    {"quota", "set", "[CUSTOMER]", 0, 1, "bound what a customer's VMs take",
-     "Limits that are not given stay as they are; `none` lifts one, also where the default has "
-     "it.\n"
-     "A limit holds at every launch and start from now on: it ends no VM.",
+    {"quota", "set", "[CUSTOMER]", 0, 1, "limit the resources of a customer's VMs",
+     "Limits that you do not name stay unchanged. The value `none` removes a limit, even one "
+     "that the default quota sets.\n"
+     "A new limit applies to every later launch and start. It does not stop VMs that are "
+     "running.\n"
+     "Examples:\n"
+     "  tccpctl quota set --default --vms 10 --memory 32G --vcpus 16\n"
+     "  tccpctl quota set carol --vms 50 --memory none",
      quota_set_options, quota_set_run},
-    {"quota", "list", "", 0, 0, "show use and limits; a customer sees its own", NULL, NULL,
-     quota_list_run},
-    {"quota", "remove", "[CUSTOMER]", 0, 1, "leave a customer to the default, or lift that",
-     "The quota of a user who was removed is named by its key id: `tccpctl quota list -o wide`.",
+    {"quota", "list", "", 0, 0, "show resource usage and limits",
+     "Customers see only their own quota.", NULL, quota_list_run},
+    {"quota", "remove", "[CUSTOMER]", 0, 1, "remove a customer's quota, or the default",
+     "The default quota then applies to the customer. To remove the quota of a user who has "
+     "been removed, give the key id that `quota list -o wide` shows.",
      quota_remove_options, quota_remove_run},
     {0},
 };

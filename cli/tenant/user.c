@@ -135,7 +135,7 @@ static enum exit_code audit_note(struct cli *cli)
 /* --- the commands --- */
 
 OPTIONS(user_new_options) = {
-    {"out", 0, "FILE", "where the key goes (~/.config/tccp/NAME.key)"},
+    {"out", 0, "FILE", "write the key to this file (default: ~/.config/tccp/NAME.key)"},
     NO_PASSPHRASE_OPTION,
     OPTIONS_END,
 };
@@ -151,21 +151,30 @@ OPTIONS(user_remove_options) = {
 };
 
 const struct cli_command user_commands[] = {
-    {"user", "new", "NAME", 1, 1, "make a key for a user", NULL, user_new_options, user_new},
-    {"user", "enroll", "", 0, 0, "get a certificate for the identity's key",
-     "The manifest or an operator must have named the key. It is needed once: when the "
-     "certificate\n"
-     "has expired, any command gets a new one by itself.",
+    {"user", "new", "NAME", 1, 1, "create a key pair for a user",
+     "Example:\n"
+     "  tccpctl user new carol --out carol.key",
+     user_new_options, user_new},
+    {"user", "enroll", "", 0, 0, "get a certificate for your identity key",
+     "The manifest must name your key, or an operator must have added it. You need to enroll "
+     "only once, because any command renews an expired certificate automatically.",
      NULL, user_enroll},
-    {"user", "add", "NAME", 1, 1, "let a user in",
-     "An operator or auditor that is added this way is removed when its sponsor leaves the\n"
-     "manifest. The sponsor is the manifest's operator who added it, directly or through others.",
+    {"user", "add", "NAME", 1, 1, "give a user access",
+     "The sponsor of an operator or auditor is the operator in the manifest who added that "
+     "user, directly or through others. The user is removed when the sponsor leaves the "
+     "manifest.\n"
+     "Example:\n"
+     "  tccpctl user add carol --role customer --public-key carol.key.pub",
      user_add_options, user_add},
     {"user", "list", "", 0, 0, "list the users", NULL, NULL, user_list},
-    {"user", "remove", "NAME", 1, 1, "shut a user out",
-     "First lists the VMs and data disks that the user owns, and at a terminal asks if there are\n"
-     "any. They stay as they are, but operators may delete those that have no other owner.",
+    {"user", "remove", "NAME", 1, 1, "revoke a user's access",
+     "The command first lists the VMs and data disks that the user owns. If there are any and "
+     "you are at a terminal, it asks for confirmation. The VMs and disks are not changed, but "
+     "operators can then delete those that have no other owner.",
      user_remove_options, user_remove_run},
-    {"audit", "note", "TEXT", 1, 1, "write a note into the audit log", NULL, NULL, audit_note},
+    {"audit", "note", "TEXT", 1, 1, "write a note into the audit log",
+     "Example:\n"
+     "  tccpctl audit note \"Replaced the power supply of n1\"",
+     NULL, audit_note},
     {0},
 };

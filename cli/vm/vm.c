@@ -288,99 +288,127 @@ OPTIONS(vm_launch_options) = {
 };
 OPTIONS(vm_proof_options) = {KEY_FILE_OPTION, OPTIONS_END};
 OPTIONS(vm_migrate_options) = {
-    {"node", 0, "NODE", "to this node; without it the coordinator picks one"},
+    {"node", 0, "NODE", "the destination node (default: the coordinator chooses)"},
     OPTIONS_END,
 };
 OPTIONS(vm_start_options) = {
-    {"node", 0, "NODE", "on this node; without it the coordinator picks one"},
+    {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},
     IF_NEEDED_OPTION,
     OPTIONS_END,
 };
 /* clang-format off */
-#define POWER_OPTIONS \
-    {"grace", 0, "DURATION", \
-     "so long the guest has to shut down, up to 1h (1m, or half of --wait's --timeout if less)"}, \
-    {"force", 0, NULL, "at once, without asking the guest"}
+#define POWER_OPTIONS                                                                              \
+    {"grace", 0, "DURATION",                                                                       \
+     "how long the guest has to shut down, up to 1h (default: 1m, or half of --timeout if you "    \
+     "pass it with --wait and that is less)"},                                                     \
+    {"force", 0, NULL, "do not wait for the guest to shut down"}
 /* clang-format on */
 OPTIONS(vm_reboot_options) = {POWER_OPTIONS, OPTIONS_END};
 OPTIONS(vm_stop_options) = {POWER_OPTIONS, IF_NEEDED_OPTION, OPTIONS_END};
 OPTIONS(vm_delete_options) = {IF_NEEDED_OPTION, OPTIONS_END};
 OPTIONS(vm_resize_options) = {
-    {"memory", 0, "SIZE", "its memory, in whole MiB (512M, 4G)"},
-    {"vcpu", 0, "NUMBER", "its virtual processors"},
+    {"memory", 0, "SIZE", "the memory size in whole MiB, such as 512M or 4G"},
+    {"vcpu", 0, "NUMBER", "the number of virtual CPUs"},
     OPTIONS_END,
 };
-OPTIONS(vm_list_options) = {{"all", 'a', NULL, "deleted ones too"}, OPTIONS_END};
+OPTIONS(vm_list_options) = {{"all", 'a', NULL, "include deleted VMs"}, OPTIONS_END};
 
 const struct cli_command vm_commands[] = {
     {"vm", "launch", "DIR", 1, 1, "launch a VM from a sealed image",
-     "Verifies the perimeter against the pinned id, seals the VM's key and policy to its endorsed\n"
-     "coordinator, and asks for the launch. With --wait until the VM runs and that was proved;\n"
-     "writes DIR/NAME.launch and DIR/NAME.proof. Each VM has a key of its own; only its node and\n"
-     "its owners can read its host name, SSH keys and user data. Its disk lasts until `vm "
-     "delete`,\n"
-     "unless --ephemeral; where it cannot, a warning says so. The image is uploaded to the image\n"
-     "store, if the operator has named one; otherwise nodes have to reach DIR or --location.",
+     "The command verifies the perimeter against the pinned id, seals the VM's key and policy "
+     "to the endorsed coordinator, and requests the launch. It writes the launch record to "
+     "DIR/NAME.launch. With --wait, it waits until the VM runs, verifies the proof of the "
+     "launch, and writes it to DIR/NAME.proof.\n"
+     "Each VM has its own key. Only the VM's node and its owners can read its host name, SSH "
+     "keys and user data.\n"
+     "The boot disk is persistent, and is kept until `vm delete`, unless you pass --ephemeral. "
+     "The command warns if the disk cannot be persistent.\n"
+     "If the operator has set up an image store, the image is uploaded to it. Otherwise the "
+     "nodes must be able to read DIR or --location.\n"
+     "Example:\n"
+     "  tccpctl vm launch web --name web --network lan \\\n"
+     "      --ssh-key ~/.ssh/id_ed25519.pub --wait",
      vm_launch_options, vm_launch_run},
     {"vm", "proof", "get|verify FILE...", 2, ARGUMENT_COUNT_MAX,
-     "get the proof of the node where a VM runs, or verify offline",
-     "FILE is the NAME.launch or NAME.proof that `vm launch` wrote. `verify` asks nobody, and "
-     "ends\n"
-     "with 3 where anything does not hold. `get` also takes a VM's name, and then keeps nothing.",
+     "get or verify the proof of where a VM runs",
+     "FILE is the NAME.launch or NAME.proof file that `vm launch` wrote. `vm proof get` "
+     "fetches and verifies the proof for the VM's current node. It also accepts a VM's name, "
+     "but then saves nothing.\n"
+     "`vm proof verify` works offline, and exits with status 3 if the verification fails.\n"
+     "Examples:\n"
+     "  tccpctl vm proof get web/web.launch --wait\n"
+     "  tccpctl vm proof verify web/web.proof",
      vm_proof_options, vm_proof},
-    {"vm", "list", "", 0, 0, "list the VMs; a customer sees its own", NULL, vm_list_options,
+    {"vm", "list", "", 0, 0, "list the VMs", "Customers see only their own VMs.", vm_list_options,
      vm_list},
     {"vm", "get", "NAME|ID", 1, 1, "show one VM",
-     "Also shows who last started, stopped, rebooted, migrated and deleted it, and when; no user "
-     "is\n"
-     "named where the guest, its node or its policy did it. Of a VM that ended or panicked, its\n"
-     "owners also see the last lines of its console.",
+     "The output includes who last started, stopped, rebooted, migrated and deleted the VM, "
+     "and when. No user is named if the guest, the node or the VM's policy caused the action. "
+     "If the VM has stopped or its kernel has panicked, its owners also see the last lines of "
+     "its console.",
      NULL, vm_get},
     {"vm", "ssh", "[USER@]NAME|ID [-- [SSH-OPTION...] COMMAND...]", 1, ARGUMENT_COUNT_MAX,
-     "log in to a VM, whose host key is known beforehand",
-     "Runs ssh(1), which accepts no other host key than the VM's own, and ends as ssh does. Waits\n"
-     "for a guest that still boots. Takes the options of ssh; those that tccpctl has itself (-o, "
-     "-q,\n"
-     "-v, -y, -V) stand behind the --.",
+     "log in to a VM with its verified host key",
+     "The command runs ssh(1) so that it accepts only the VM's own host key, and exits with "
+     "the status of ssh. If the guest is still booting, it waits.\n"
+     "You can use the options of ssh. Put those that tccpctl also has (-o, -q, -v, -y and -V) "
+     "after the --.\n"
+     "Examples:\n"
+     "  tccpctl vm ssh debian@web -L 8080:localhost:80\n"
+     "  tccpctl vm ssh debian@web -- -o ServerAliveInterval=30 uptime",
      vm_ssh_options, vm_ssh},
-    {"vm", "allow", "NAME|ID RULES...", 2, ARGUMENT_COUNT_MAX, "say who reaches a VM from outside",
-     "The rules replace all that it had: tcp/443, udp/5000-5010, icmp or all, each for anybody "
-     "or,\n"
-     "as in tcp/22@192.0.2.0/24, for some; or none. Only its owners may ask. With --wait until "
-     "its\n"
-     "node has them in force.",
+    {"vm", "allow", "NAME|ID RULES...", 2, ARGUMENT_COUNT_MAX, "set a VM's inbound firewall rules",
+     "The new rules replace all previous rules. A rule has a form such as tcp/443, "
+     "udp/5000-5010, icmp or all. It applies to any source, unless you add a source range, as "
+     "in tcp/22@192.0.2.0/24. The word none allows nothing.\n"
+     "Only the VM's owners can set the rules. With --wait, the command waits until the node "
+     "enforces them.\n"
+     "Example:\n"
+     "  tccpctl vm allow web tcp/443 tcp/22@192.0.2.0/24 icmp",
      NULL, vm_allow},
     {"vm", "resize", "NAME|ID", 1, 1, "change the memory or CPUs of a stopped VM",
-     "For its next starts; what is not named stays. The start checks the quota, and needs a node\n"
-     "with room. Only its owners may ask. `vm disk resize` makes its disk larger.",
+     "The change applies from the next start, which checks your quota and needs a node with "
+     "enough room. A value that you do not name stays unchanged. Only the VM's owners can "
+     "resize it.\n"
+     "To enlarge a disk, use `vm disk resize`.\n"
+     "Example:\n"
+     "  tccpctl vm resize web --memory 4G --vcpu 4",
      vm_resize_options, vm_resize},
-    {"vm", "reboot", "NAME|ID", 1, 1, "reboot a VM; it keeps what it wrote",
-     "Presses its power button, and resets it when it has shut down or the grace is over. With\n"
-     "--wait until it was reset.",
+    {"vm", "reboot", "NAME|ID", 1, 1, "reboot a VM",
+     "The node presses the VM's power button, and resets the VM when the guest has shut down "
+     "or the grace period is over. The VM keeps what it has written. With --wait, the command "
+     "waits until the VM has been reset.",
      vm_reboot_options, vm_reboot},
     {"vm", "migrate", "NAME|ID", 1, 1, "move a running VM to another node",
-     "Its policy must allow it; its owner and operators may ask. Local disks and their snapshots\n"
-     "are copied while the guest goes on. With --wait until it runs there; ends with 1 where it\n"
-     "was not moved, with 6 where that is not decided within --timeout (10m after the last\n"
-     "progress).",
+     "The VM's policy must allow migration. Its owners and operators can migrate it. Local "
+     "disks and their snapshots are copied while the guest keeps running.\n"
+     "With --wait, the command waits until the VM runs on the new node. It exits with status 1 "
+     "if the VM was not moved, and with status 6 if the outcome is still open after --timeout "
+     "(default: 10m after the last progress).\n"
+     "Example:\n"
+     "  tccpctl vm migrate web --node n2 --wait",
      vm_migrate_options, vm_migrate},
-    {"vm", "stop", "NAME|ID", 1, 1, "stop a VM; a disk that lasts keeps what it wrote",
-     "Presses its power button, and ends it when the grace is over. A VM whose disk does not last\n"
-     "(--ephemeral) loses what it wrote since its start: for that one it asks at a terminal, "
-     "unless\n"
-     "--yes. With --wait until it has ended.",
+    {"vm", "stop", "NAME|ID", 1, 1, "stop a VM",
+     "The node presses the VM's power button, and powers the VM off when the grace period is "
+     "over. With --wait, the command waits until the VM has stopped.\n"
+     "A persistent disk keeps its contents. A VM that was launched with --ephemeral loses "
+     "everything that it has written since it started, so at a terminal the command asks for "
+     "confirmation, unless you pass --yes.",
      vm_stop_options, vm_stop},
     {"vm", "start", "NAME|ID", 1, 1, "start a VM that is stopped or lost",
-     "From its disk where that lasts, else anew from its image. Its owner may always ask,\n"
-     "operators too, but for a VM that was lost only where its policy has may-restart. With\n"
-     "--wait until it runs; ends with 3 where its disk is refused as older, newer or changed. A\n"
-     "stop that is under way is waited for first.",
+     "The VM starts from its persistent disk, or from its image if it is ephemeral. If the VM "
+     "is still stopping, the command first waits until it has stopped.\n"
+     "The VM's owners can always start it. Operators can too, but they can start a lost VM "
+     "only if its policy has may-restart.\n"
+     "With --wait, the command waits until the VM runs. It exits with status 3 if the disk is "
+     "refused as older, newer or changed.",
      vm_start_options, vm_start},
-    {"vm", "delete", "NAME|ID", 1, 1, "delete a VM that is stopped or lost, and its disk, for good",
-     "Its snapshots go with it; its second disks stay, detached. Says what is lost and asks,\n"
-     "unless --yes. Only its owners may delete it. Operators may delete a VM whose owners were "
-     "all\n"
-     "removed, and one that the coordinator does not know (`unknown`).",
+    {"vm", "delete", "NAME|ID", 1, 1, "delete a stopped or lost VM and its boot disk",
+     "The boot disk and its snapshots are erased permanently. Data disks are detached and "
+     "kept. The command shows what will be lost and asks for confirmation, unless you pass "
+     "--yes.\n"
+     "The VM's owners can delete it. Operators can delete a VM whose owners have all been "
+     "removed, and a VM that the coordinator has no record of (state `unknown`).",
      vm_delete_options, vm_delete_run},
     {0},
 };

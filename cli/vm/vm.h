@@ -89,7 +89,8 @@ enum exit_code vm_change_listed(const struct cli *cli, struct cli_session *sessi
                                 struct vm_subject *ret_subject, Tccp__AdminResponse **ret_response);
 
 /* clang-format off */
-#define IF_NEEDED_OPTION {"if-needed", 0, NULL, "succeed, and change nothing, if that is so already"}
+#define IF_NEEDED_OPTION                                                                           \
+    {"if-needed", 0, NULL, "succeed without a change if there is nothing to do"}
 /* clang-format on */
 /* The result of a command with --if-needed that found its goal reached: a note, or in JSON and YAML
  * `changed: false`. */

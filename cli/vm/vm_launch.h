@@ -15,49 +15,68 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct cli_session *sess
                                  const struct backup_settings *former, uint64_t disk_size);
 
 /* clang-format off */
-#define NAME_OPTION \
-    {"name", 0, "NAME", "the VM's name among the customer's own: letters, digits, - _ . @"}
-#define AGAIN_OPTION {"again", 0, NULL, "ask for the same launch again, as DIR/NAME.launch has it"}
-#define DRY_RUN_OPTION {"dry-run", 0, NULL, "launch nothing: show how many nodes would do, and why others would not"}
-#define KEY_FILE_OPTION {"key-file", 0, "FILE", "the image's key (vm.key beside the image)"}
-#define LAUNCH_OPTIONS \
-    {"network", 0, "NETWORK", "a card on this network; may be repeated, up to 8 times"}, \
-    {"allow", 0, "RULES", "who reaches it from outside, as `vm allow` takes it (tcp/22)"}, \
-    {"ssh-key", 0, "FILE", "public keys of SSH that may log in; may be repeated"}, \
-    {"user-data", 0, "FILE", "for cloud-init: #cloud-config or a script, up to 16K; may be gzip"}, \
-    {"hostname", 0, "HOST", "what the guest calls itself (its name)"}, \
-    {"second-key", 0, "FILE", "the public key of a user who can do with it all that you can"}, \
-    {"memory", 0, "SIZE", "its memory, in whole MiB, as in 4G (the image's)"}, \
-    {"vcpu", 0, "NUMBER", "its virtual processors (the image's)"}, \
-    {"disk-size", 0, "SIZE", "of its disk, as in 20G; no less than the image's (the image's)"}, \
-    {"ephemeral", 0, NULL, "its disk does not last: each start begins from the image"}, \
-    LEAVE_OUT_OPTION, \
-    {"node", 0, "NODE", "on this node; without it the coordinator picks one"}, \
-    {"policy", 0, "FILE", "the policy, as a file with the words of the options that follow"}, \
-    {"require", 0, "KEY=VALUE,...", "nodes with one of these values only; or secure-boot, hardware-tpm, memory-isolation; may be repeated"}, \
-    {"on-lost-lease", 0, "ACTION", "pause or stop, when the node lost its lease (pause)"}, \
-    {"on-quarantine", 0, "ACTION", \
-     "fence, pause, stop or migrate, when the node is found bad (fence: on-lost-lease, then)"}, \
-    {"after", 0, "DURATION", "so long after it lost it, up to 7d (5m)"}, \
-    {"may-migrate", 0, NULL, "the VM may be moved to another node"}, \
-    {"may-restart", 0, NULL, \
-     "restart it when QEMU crashes or its node is lost (default with a persistent disk)"}, \
-    {"no-restart", 0, NULL, "when it is lost it stays down until its owner starts it"}, \
-    {"may-revert", 0, NULL, \
-     "a migration that got lost may go back to the copy that was left, above a disk that may " \
-     "be newer"}, \
-    {"needs-host-profile", 0, NULL, \
-     "nodes of the hardened host profile only; this version can tell of none"}, \
-    {"on-unhealthy", 0, "RULE", \
-     "PROPERTY=notify, migrate, suspend or terminate, with :N after N bad verdicts in a row; may " \
-     "be repeated"}, \
-    {"attest-every", 0, "DURATION", "how often the properties of --on-unhealthy are looked at (1m)"}, \
-    {"cpu-share", 0, "PERCENT", "cpu-availability is unhealthy below this (50)"}, \
-    {"forbid-tracing", 0, NULL, "tracers in the guest's kernel make runtime-integrity unhealthy"}, \
-    {"unknown-is-bad", 0, NULL, "--on-unhealthy counts the verdict unknown as a bad one"}, \
-    {"location", 0, "URL", \
-     "where nodes find the image: a directory, or HTTP(S) (the image store, else file://DIR)"}, \
-    {"validity", 0, "DURATION", "how long the ticket can be used (1d)"}
+#define NAME_OPTION                                                                                \
+    {"name", 0, "NAME",                                                                            \
+     "the VM's name, unique among your VMs; it can have letters, digits and - _ . @"}
+#define AGAIN_OPTION {"again", 0, NULL, "repeat the request that DIR/NAME.launch records"}
+#define DRY_RUN_OPTION                                                                             \
+    {"dry-run", 0, NULL,                                                                           \
+     "launch nothing, but show how many nodes could run the VM, and why the others could not"}
+#define KEY_FILE_OPTION                                                                            \
+    {"key-file", 0, "FILE", "the image's key (default: vm.key in the image's directory)"}
+#define LAUNCH_OPTIONS                                                                             \
+    {"network", 0, "NETWORK", "add a NIC on this network; repeatable up to 8 times"},              \
+    {"allow", 0, "RULES", "the inbound firewall rules, as for `vm allow` (default: tcp/22)"},      \
+    {"ssh-key", 0, "FILE", "SSH public keys that may log in; repeatable"},                         \
+    {"user-data", 0, "FILE",                                                                       \
+     "user data for cloud-init: #cloud-config or a script, up to 16K, optionally compressed "      \
+     "with gzip"},                                                                                 \
+    {"hostname", 0, "HOST", "the guest's host name (default: the VM's name)"},                     \
+    {"second-key", 0, "FILE",                                                                      \
+     "the public key of a second owner, who gets the same rights to the VM as you"},               \
+    {"memory", 0, "SIZE", "the memory size in whole MiB, such as 4G (default: the image's)"},      \
+    {"vcpu", 0, "NUMBER", "the number of virtual CPUs (default: the image's)"},                    \
+    {"disk-size", 0, "SIZE",                                                                       \
+     "the size of the boot disk, such as 20G (default and minimum: the image's size)"},            \
+    {"ephemeral", 0, NULL, "use no persistent disk, so that each start begins from the image"},    \
+    LEAVE_OUT_OPTION,                                                                              \
+    {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},             \
+    {"policy", 0, "FILE",                                                                          \
+     "read the VM's policy from this file, whose keys are the options from --require to "          \
+     "--unknown-is-bad"},                                                                          \
+    {"require", 0, "KEY=VALUE,...",                                                                \
+     "use only nodes whose attribute KEY has one of these values, or that have the trait "         \
+     "secure-boot, hardware-tpm or memory-isolation; repeatable"},                                 \
+    {"on-lost-lease", 0, "ACTION",                                                                 \
+     "pause or stop the VM when its node loses its lease (default: pause)"},                       \
+    {"on-quarantine", 0, "ACTION",                                                                 \
+     "fence, pause, stop or migrate the VM when its node is quarantined (default: fence, "         \
+     "which acts as for a lost lease)"},                                                           \
+    {"after", 0, "DURATION",                                                                       \
+     "how long after the loss of the lease to act, up to 7d (default: 5m)"},                       \
+    {"may-migrate", 0, NULL, "allow migration to another node"},                                   \
+    {"may-restart", 0, NULL,                                                                       \
+     "restart the VM when QEMU crashes or its node is lost (default with a persistent disk)"},     \
+    {"no-restart", 0, NULL, "leave a lost VM down until an owner starts it"},                      \
+    {"may-revert", 0, NULL,                                                                        \
+     "if a migration loses the new copy of the VM, allow the old copy to resume, although the "    \
+     "disk may have changed since"},                                                               \
+    {"needs-host-profile", 0, NULL,                                                                \
+     "use only nodes with the hardened host profile; no node qualifies in this version"},          \
+    {"on-unhealthy", 0, "RULE",                                                                    \
+     "respond to an unhealthy verdict: PROPERTY=notify, migrate, suspend or terminate; append "    \
+     ":N to respond after N such verdicts in a row; repeatable"},                                  \
+    {"attest-every", 0, "DURATION",                                                                \
+     "how often to check the properties that --on-unhealthy names (default: 1m)"},                 \
+    {"cpu-share", 0, "PERCENT",                                                                    \
+     "the share below which cpu-availability is unhealthy (default: 50)"},                         \
+    {"forbid-tracing", 0, NULL,                                                                    \
+     "treat tracers in the guest's kernel as a failure of runtime-integrity"},                     \
+    {"unknown-is-bad", 0, NULL, "let --on-unhealthy treat the verdict unknown as unhealthy"},      \
+    {"location", 0, "URL",                                                                         \
+     "the directory or HTTP(S) URL where nodes find the image (default: the image store, or "      \
+     "else file://DIR)"},                                                                          \
+    {"validity", 0, "DURATION", "how long the launch ticket is valid (default: 1d)"}
 /* clang-format on */
 
 #endif

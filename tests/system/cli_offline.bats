@@ -167,6 +167,24 @@ perimeter_signed() {
     expect 64
 }
 
+@test "all help fits a terminal of 80 columns, and its examples use options that exist" {
+    "$tccpctl" help >all.help
+    "$tccpctl" help --man | sed -nE 's/\\-/-/g; s/^\.SS ([a-z -]*[a-z])( .*)?$/\1/p' >commands
+    grep -qx 'vm snapshot cancel-restore' commands
+    while read -ra words; do
+        "$tccpctl" help "${words[@]}" >>all.help
+    done <commands
+    refute grep -E '^.{80}' all.help
+    # Without -r, read joins the lines that end in a backslash. --help stops before any action.
+    # shellcheck disable=SC2162
+    while read -a words; do
+        [ "${words[0]-}" = tccpctl ] || continue
+        line=${words[*]:1}
+        read -ra words <<<"${line%% [>&\"]*}"
+        "$tccpctl" --help "${words[@]}" >/dev/null
+    done < <(grep '^  ' all.help)
+}
+
 @test "keys are written for their owner only, and nothing is overwritten" {
     t ete init --keys 4 --threshold 3 --name test --no-passphrase ete
     expect 0
